@@ -29,6 +29,8 @@ type stream struct {
 	chunks   []chunk
 	buffered int
 	lastDue  time.Time // of what was sent last: order is kept when the latency shrinks
+	sent     int64     // bytes ever
+	acked    int64     // of them, as far as the sender knew when it asked last
 
 	fin    bool // the sender closed; EOF after the chunks
 	finDue time.Time
@@ -150,6 +152,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 
 func (s *stream) putLocked(b []byte, now time.Time) {
 	s.buffered += len(b)
+	s.sent += int64(len(b))
 	b = append([]byte(nil), b...)
 	for s.link.rate.Load() > 0 && len(b) > pieceMax {
 		s.chunks = append(s.chunks, chunk{data: b[:pieceMax], due: s.dueLocked(s.link.pass(pieceMax, now))})
@@ -166,6 +169,23 @@ func (s *stream) dueLocked(now time.Time) time.Time {
 	}
 	s.lastDue = due
 	return due
+}
+
+// Acknowledged is how many bytes the peer's system has acknowledged, and whether it owes that for more. The peer itself may not have read them.
+func (c *Conn) Acknowledged() (bytes int64, owes bool) {
+	c.pair.mu.Lock()
+	defer c.pair.mu.Unlock()
+	out, back := c.out(), c.in().link
+	if !out.link.cut.Load() && !back.cut.Load() {
+		arrived := out.sent
+		for _, ch := range out.chunks {
+			if ch.due.Add(back.delay()).After(time.Now()) {
+				arrived -= int64(len(ch.data))
+			}
+		}
+		out.acked = max(out.acked, arrived)
+	}
+	return out.acked, out.acked < out.sent
 }
 
 // usableLocked is the reason why this end can do nothing more, if there is one.

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/netsim"
 )
 
@@ -261,5 +262,34 @@ func TestConnectionsShareTheRateOfTheirLink(t *testing.T) {
 		if _, err := far.Read(make([]byte, 1)); err != nil || time.Since(began) > 10*time.Millisecond {
 			t.Errorf("without a rate: %v after %v", err, time.Since(began))
 		}
+	})
+}
+
+func TestOnlyWhatArrivedIsAcknowledged(t *testing.T) {
+	bubble(t, func(t *testing.T, n *netsim.Network) {
+		n.SetDefaultLatency(3 * time.Millisecond)
+		near, far := connect(t, n)
+		defer near.Close()
+		defer far.Close()
+		want := func(what string, bytes int64, owes bool) {
+			t.Helper()
+			if b, o := near.(*netsim.Conn).Acknowledged(); b != bytes || o != owes {
+				t.Errorf("%s: %d bytes, owes more %v", what, b, o)
+			}
+		}
+		near.Write([]byte("one"))
+		time.Sleep(5 * time.Millisecond)
+		want("on its way back", 0, true)
+		time.Sleep(time.Millisecond)
+		want("nobody has read it", 3, false)
+		n.CutOneWay("b", "a")
+		near.Write([]byte("four"))
+		if _, err := io.ReadFull(far, make([]byte, 7)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		want("the way back is cut", 3, true)
+		n.HealAll()
+		want("healed", 7, false)
 	})
 }

@@ -22,6 +22,7 @@ type Mem struct {
 	locks    map[string]bool
 	capacity int64
 	used     int64
+	halted   bool // see Halt
 
 	hooks hooks
 }
@@ -226,7 +227,7 @@ func (m *Mem) SyncAll(dir string) error {
 	err := m.hooks.run(&op)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err != nil {
+	if err = m.allowLocked(op, err); err != nil {
 		m.root.eachFile((*node).failSync)
 	} else if m.find(dir) == nil {
 		err = fs.ErrNotExist
@@ -275,7 +276,9 @@ func (m *Mem) do(op Op, f func() error) error {
 	err := m.hooks.run(&op)
 	if err == nil {
 		m.mu.Lock()
-		err = f()
+		if err = m.allowLocked(op, nil); err == nil {
+			err = f()
+		}
 		m.mu.Unlock()
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -195,6 +196,46 @@ func TestHangHoldsAnOperationUntilReleased(t *testing.T) {
 		release()
 		must(t, <-done)
 	})
+}
+
+// TestAHaltedFileSystemTakesNothingThatWasUnderWay halts in the middle of each kind of change: it fails, since the clone does not have it.
+func TestAHaltedFileSystemTakesNothingThatWasUnderWay(t *testing.T) {
+	for name, change := range map[string]func(*vfs.Mem, vfs.File) error{
+		"write":       func(_ *vfs.Mem, f vfs.File) error { _, err := f.WriteAt([]byte("new"), 0); return err },
+		"sync":        func(_ *vfs.Mem, f vfs.File) error { return f.Sync() },
+		"truncate":    func(_ *vfs.Mem, f vfs.File) error { return f.Truncate(1) },
+		"preallocate": func(_ *vfs.Mem, f vfs.File) error { return f.Preallocate(10) },
+		"create":      func(m *vfs.Mem, _ vfs.File) error { _, err := m.Create("g"); return err },
+		"rename":      func(m *vfs.Mem, _ vfs.File) error { return m.Rename("f", "g") },
+		"remove":      func(m *vfs.Mem, _ vfs.File) error { return m.Remove("f") },
+		"link":        func(m *vfs.Mem, _ vfs.File) error { return m.Link("f", "g") },
+		"syncdir":     func(m *vfs.Mem, _ vfs.File) error { return m.SyncDir("/") },
+		"syncall":     func(m *vfs.Mem, _ vfs.File) error { return m.SyncAll("/") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := vfs.NewMem()
+			f := create(t, m, "f", "old")
+			var left *vfs.Mem
+			m.AddHook(func(op *vfs.Op) error {
+				if left == nil && op.Changes() {
+					left = m.Halt()
+				}
+				return nil
+			})
+			if err := change(m, f); !errors.Is(err, syscall.EIO) {
+				t.Errorf("the change was answered with %v", err)
+			}
+			if got := readName(t, left, "f"); got != "old" {
+				t.Errorf("the clone has %q", got)
+			}
+			if _, err := left.CrashClone(nil).Open("f"); !errors.Is(err, fs.ErrNotExist) {
+				t.Error("the change made a name durable:", err)
+			}
+			if got := readName(t, m, "f"); got != "old" {
+				t.Errorf("the original has %q", got)
+			}
+		})
+	}
 }
 
 func TestFlipBitIsDurableAndFlipsOneBit(t *testing.T) {

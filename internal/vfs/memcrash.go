@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 )
 
 // CrashClone returns the file system as it may be found after a power cut at this moment: what was synced, and
@@ -25,6 +26,27 @@ func (m *Mem) CrashClone(rng *rand.Rand) *Mem {
 func (m *Mem) KillClone() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.killCloneLocked()
+}
+
+// Halt is KillClone at the last moment of a process. The original takes no change after it: also one that began before fails with EIO, so that
+// nobody counts on bytes that the clone does not have. It may be called from a hook.
+func (m *Mem) Halt() *Mem {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.halted = true
+	return m.killCloneLocked()
+}
+
+// allowLocked returns err, the answer of the hooks, or why a halted file system refuses op.
+func (m *Mem) allowLocked(op Op, err error) error {
+	if err == nil && m.halted && op.Changes() {
+		return syscall.EIO
+	}
+	return err
+}
+
+func (m *Mem) killCloneLocked() *Mem {
 	c := cloner{from: m, to: NewMem(), nodes: map[*node]*node{}}
 	c.kill()
 	return c.to

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 )
 
 // OpKind is the kind of a file operation.
@@ -142,6 +143,31 @@ func (m *Mem) Hang(match func(Op) bool) (hung <-chan struct{}, release func()) {
 		remove()
 		once.Do(func() { close(free) })
 	}
+}
+
+// RefuseRemovals makes each removal of a file that has content fail, as on a full file system that copies on write, until remove is called.
+func (m *Mem) RefuseRemovals() (remove func()) {
+	return m.AddHook(func(op *Op) error {
+		if op.Kind != OpRemove && op.Kind != OpRemoveAll {
+			return nil
+		}
+		m.mu.RLock()
+		defer m.mu.RUnlock()
+		if n := m.find(op.Path); n != nil && n.hasContent() {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+}
+
+// hasContent reports whether a file has bytes, or one in a directory.
+func (n *node) hasContent() bool {
+	for _, child := range n.names {
+		if child.hasContent() {
+			return true
+		}
+	}
+	return n.size > 0
 }
 
 // FlipBit inverts one bit of a file, durably: bit 0 is the lowest bit of the first byte.

@@ -41,12 +41,12 @@ func (h *memHandle) WriteAt(b []byte, off int64) (int, error) {
 	if err == nil && (!h.writable || off < 0) {
 		return 0, h.wrap(op, fs.ErrInvalid)
 	}
-	if err != nil {
+	h.mem.mu.Lock()
+	defer h.mem.mu.Unlock()
+	if err = h.mem.allowLocked(op, err); err != nil {
 		b = b[:min(max(op.Short, 0), len(b))]
 	}
-	h.mem.mu.Lock()
 	n, spaceErr := h.node.writeAt(h.mem, b, off)
-	h.mem.mu.Unlock()
 	if err == nil {
 		err = spaceErr
 	}
@@ -58,7 +58,7 @@ func (h *memHandle) Sync() error {
 	err := h.begin(&op)
 	h.mem.mu.Lock()
 	defer h.mem.mu.Unlock()
-	if err != nil {
+	if err = h.mem.allowLocked(op, err); err != nil {
 		h.node.failSync()
 		return h.wrap(op, err)
 	}
@@ -91,6 +91,9 @@ func (h *memHandle) change(op Op, f func() error) error {
 	}
 	h.mem.mu.Lock()
 	defer h.mem.mu.Unlock()
+	if err := h.mem.allowLocked(op, nil); err != nil {
+		return h.wrap(op, err)
+	}
 	return h.wrap(op, f())
 }
 

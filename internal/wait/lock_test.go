@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 func TestALockThatIsHeldLetsTimePass(t *testing.T) {

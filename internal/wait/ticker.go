@@ -7,6 +7,7 @@ import (
 
 // Ticker is a time.Ticker that ticks at the same moments as all others of its interval, and of those that it divides: a process that has nothing to do wakes
 // up once for all of them. A moment is a multiple of the interval by the wall clock; one that jumps moves the moments, not the pauses between them.
+// Heartbeats leave at these moments, too: work that takes long is better done at others.
 type Ticker struct {
 	C        <-chan time.Time
 	ticks    chan time.Time
@@ -22,7 +23,7 @@ func NewTicker(interval time.Duration) *Ticker {
 	t := &Ticker{C: ticks, ticks: ticks, interval: interval}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.timer = time.AfterFunc(untilTick(time.Now(), interval), t.tick)
+	t.timer = time.AfterFunc(UntilTick(time.Now(), interval), t.tick)
 	return t
 }
 
@@ -45,12 +46,12 @@ func (t *Ticker) tick() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.timer != nil {
-		t.timer.Reset(untilTick(now, t.interval))
+		t.timer.Reset(UntilTick(now, t.interval))
 	}
 }
 
-// untilTick is how long it is from now until the moment that lies nearest to a whole interval away.
-func untilTick(now time.Time, interval time.Duration) time.Duration {
+// UntilTick is how long it is from now until the moment that lies nearest to a whole interval away.
+func UntilTick(now time.Time, interval time.Duration) time.Duration {
 	left := interval - time.Duration(now.UnixNano()%int64(interval))
 	if left < interval/2 {
 		left += interval

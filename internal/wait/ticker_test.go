@@ -47,7 +47,7 @@ func TestUntilTick(t *testing.T) {
 	for _, c := range []struct{ now, want time.Duration }{
 		{0, 100}, {1, 99}, {50, 50}, {51, 149}, {99, 101}, {100, 100},
 	} {
-		if got := untilTick(time.Unix(0, int64(c.now*time.Millisecond)), 100*time.Millisecond); got != c.want*time.Millisecond {
+		if got := UntilTick(time.Unix(0, int64(c.now*time.Millisecond)), 100*time.Millisecond); got != c.want*time.Millisecond {
 			t.Errorf("%d ms after a tick: %v, want %d ms", c.now, got, c.want)
 		}
 	}
