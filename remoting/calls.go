@@ -53,8 +53,6 @@ type callTable struct {
 	armed   time.Time // when timer fires; zero: it does not
 }
 
-func (t *callTable) init() { t.pending = map[int32]*call{} }
-
 // opaque returns a number for a one-way request.
 func (t *callTable) opaque() int32 {
 	t.mu.Lock()
@@ -78,6 +76,9 @@ func (t *callTable) add(c *call, limit int) error {
 		if _, used := t.pending[t.next]; !used {
 			break
 		}
+	}
+	if t.pending == nil {
+		t.pending = map[int32]*call{}
 	}
 	c.opaque = t.next
 	t.pending[c.opaque] = c

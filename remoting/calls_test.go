@@ -14,7 +14,6 @@ func TestACallEndsOnlyWhenItsRequestIsEncoded(t *testing.T) {
 		"close":    func(table *callTable) { table.failAll(0, ErrConnClosed) },
 	} {
 		var table callTable
-		table.init()
 		var encoded atomic.Bool
 		ended := make(chan bool, 1)
 		c := &call{deadline: time.Now().Add(-time.Second), done: func(*Command, error) { ended <- encoded.Load() }}

@@ -202,15 +202,7 @@ func (c *Client) link(addr string) *link {
 
 // dead reports whether the link's connection has begun to close. It needs Client.mu.
 func (l *link) dead() bool {
-	if l.conn == nil {
-		return false
-	}
-	select {
-	case <-l.conn.closing:
-		return true
-	default:
-		return false
-	}
+	return l.conn != nil && l.conn.Closed()
 }
 
 // keep dials, releases those who wait, and runs the connection until it ends.
@@ -239,6 +231,8 @@ func (c *Client) keep(addr string, l *link) {
 	if l.conn == nil {
 		return
 	}
+	stop := context.AfterFunc(c.ctx, func() { l.conn.Close() }) // Close does not know one that another has replaced, and that is still read
+	defer stop()
 	l.conn.run()
 	c.mu.Lock()
 	if c.links[addr] == l {

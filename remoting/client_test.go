@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -366,6 +367,45 @@ func TestClientCloseEndsEverything(t *testing.T) {
 		}
 		if _, err := c.Invoke(t.Context(), "a", &Command{}); !errors.Is(err, ErrClientClosed) || !errors.Is(err, ErrNotSent) {
 			t.Error(err)
+		}
+	})
+}
+
+// TestCloseDoesNotWaitForWhatIsStillRead: a server takes nothing any more and goes on sending, and another connection to it is open.
+func TestCloseDoesNotWaitForWhatIsStillRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers := make(chan net.Conn, 2)
+		c := NewClient(ClientOptions{Limits: Limits{WriteTimeout: 10 * time.Second}, Dial: func(context.Context, string) (net.Conn, error) {
+			ours, theirs := net.Pipe()
+			servers <- theirs
+			return ours, nil
+		}})
+		conn, err := c.Conn(t.Context(), "server")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := <-servers
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() {
+			frame, _ := AppendFrame(nil, &Command{Flag: FlagOneway})
+			for err := error(nil); err == nil; time.Sleep(100 * time.Millisecond) {
+				_, err = server.Write(frame)
+			}
+		})
+		if err := conn.Oneway(&Command{}); err != nil {
+			t.Fatal(err)
+		}
+		for !conn.Closed() {
+			time.Sleep(time.Second)
+		}
+		if other, err := c.Conn(t.Context(), "server"); err != nil || other == conn {
+			t.Fatal("no other connection", err)
+		}
+		began := time.Now()
+		c.Close()
+		if took := time.Since(began); took > 0 {
+			t.Errorf("it takes %v", took)
 		}
 	})
 }

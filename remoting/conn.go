@@ -3,9 +3,9 @@ package remoting
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -16,8 +16,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// lingerTime is how long a drained connection waits for the peer to close it, so that what the peer had still sent does
-// not reset the connection under our last replies.
+// lingerTime is how long a connection that is not written any more waits for what its peer had sent. That would also reset a drained connection under our last
+// replies.
 const lingerTime = time.Second
 
 // connIDs numbers connections. Nothing depends on the numbers but that they differ.
@@ -39,6 +39,7 @@ type shared struct {
 	requests *sync.Pool // of *Request
 	onOpen   func(*Conn)
 	onClose  func(*Conn)
+	ended    func(*Conn) // after onClose; nil for a Client
 }
 
 // Conn is one connection, on the server or the client side. Both sides may send requests.
@@ -51,7 +52,7 @@ type Conn struct {
 	remote atomic.Pointer[netip.AddrPort]
 	value  atomic.Pointer[any]
 
-	in     frameReader // the reader's
+	rests
 	out    outQueue
 	writer sync.WaitGroup // of the goroutine that writes, if there is one
 	calls  callTable
@@ -60,25 +61,29 @@ type Conn struct {
 	inFlight     atomic.Int64 // requests to be answered, without those that wait
 	waiting      atomic.Int64 // see Request.Park
 	inFlightSize atomic.Int64 // of both
-	room         wait.Bell    // look again whether to read, or whether all is answered
+	room         wait.Bell    // look again whether to read, or whether all is answered and written
 	full         atomic.Bool  // the reader looks at room for what is to be written
 
 	lastWrite     atomic.Int64 // since opened, ns
 	writeDeadline time.Time    // the writer's
+	records       *records     // the writer's; nil below no TLS
 
-	draining atomic.Bool
-	closing  chan struct{} // closed by shut
-	done     chan struct{} // closed when both goroutines have ended
-	shutOnce sync.Once
-	reason   error // why it closed; set before closing
+	draining   atomic.Bool
+	unwritable atomic.Pointer[error] // why; nil: it can be written
+	closing    chan struct{}         // closed by shut
+	done       chan struct{}         // closed when both goroutines have ended
+	shutOnce   sync.Once
+	reason     error // why it closed; set before closing
 }
 
 func newConn(nc net.Conn, o *shared) *Conn {
 	c := &Conn{id: connIDs.Add(1), nc: nc, o: o, opened: time.Now(), local: addrPort(nc.LocalAddr()), room: wait.NewBell(),
 		closing: make(chan struct{}), done: make(chan struct{})}
 	c.SetRemoteAddr(addrPort(nc.RemoteAddr()))
-	c.out = outQueue{pool: o.pool, total: o.unread, idle: wait.NewBell(), start: func() { c.writer.Go(c.writeOut) }}
-	c.calls.init()
+	if t, ok := nc.(*tls.Conn); ok {
+		c.records = &records{nc: t, limit: o.limits.WriteTimeout}
+	}
+	c.out = outQueue{pool: o.pool, total: o.unread, start: func() { c.writer.Go(c.writeOut) }}
 	return c
 }
 
@@ -117,13 +122,13 @@ func (c *Conn) Abort() {
 	_ = c.Close()
 }
 
-// Closed reports whether the connection closes or has closed. OnClose is called only after that.
+// Closed reports whether the connection closes or has closed: the peer gets nothing more. OnClose is called only after that.
 func (c *Conn) Closed() bool {
 	select {
 	case <-c.closing:
 		return true
 	default:
-		return false
+		return c.unwritable.Load() != nil
 	}
 }
 
@@ -133,24 +138,56 @@ func (c *Conn) Done() <-chan struct{} { return c.done }
 // shut begins the end of the connection; the first reason counts.
 func (c *Conn) shut(reason error) {
 	c.shutOnce.Do(func() {
+		if why := c.unwritable.Load(); why != nil {
+			reason = *why
+		}
 		c.reason = reason
 		c.out.close(ErrConnClosed)
 		close(c.closing)
 		c.nc.Close()
+		c.wake()
 	})
 }
 
-// run is the reader goroutine and, in the end, tidies up: 1 the reader has stopped, 2 a draining connection answers what
-// it has and lets the peer read it, 3 the socket is closed and with it the writer ends, 4 pending calls end, which can
-// now be told apart by what was written, 5 the owner learns of it.
+// run is the first reader goroutine.
 func (c *Conn) run() {
 	c.o.stats.Connections.Add(1)
 	if c.o.onOpen != nil {
 		c.o.onOpen(c)
 	}
-	err := c.readLoop()
-	if err == errDraining {
-		c.finish()
+	if err := c.agree(); err != nil {
+		c.end(err)
+		return
+	}
+	c.read()
+}
+
+// agree ends the handshake of a TLS connection, unless that is done. A reader must not: the first of its deadlines to pass within would end the connection.
+func (c *Conn) agree() error {
+	t, ok := c.nc.(*tls.Conn)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.o.limits.FrameTimeout)
+	defer cancel()
+	err := t.HandshakeContext(ctx)
+	if ctx.Err() != nil && err != nil {
+		return errFrameTimeout
+	}
+	return err
+}
+
+// read is a reader goroutine. It ends when the connection rests; another one begins when something comes.
+func (c *Conn) read() {
+	if err := c.readLoop(); err != errResting {
+		c.end(err)
+	}
+}
+
+// end tidies up: 1 the reader has stopped, 2 what came after the farewell of a draining connection is done, 3 the socket is closed and with it the writer ends,
+// 4 pending calls end, which can now be told apart by what was written, 5 the owner learns of it.
+func (c *Conn) end(err error) {
+	for c.draining.Load() && c.unwritable.Load() != nil && c.busy() && c.awaitRoom() {
 	}
 	c.shut(err)
 	c.writer.Wait()
@@ -162,7 +199,13 @@ func (c *Conn) run() {
 	if c.o.onClose != nil {
 		c.o.onClose(c)
 	}
+	if c.o.ended != nil {
+		c.o.ended(c)
+	}
 	close(c.done)
+	if c.at != nil {
+		c.at.conns.Done()
+	}
 }
 
 // report counts and logs why the connection closed, if its peer is to blame.
@@ -202,7 +245,7 @@ func (c *Conn) release(size int64, parked bool) {
 		c.room.Ring()
 	}
 	if parked {
-		if c.waiting.Add(-1) == 0 {
+		if c.waiting.Add(-1) == 0 && c.draining.Load() {
 			c.room.Ring()
 		}
 	} else {
@@ -212,7 +255,7 @@ func (c *Conn) release(size int64, parked bool) {
 
 // leave counts a request less that is being answered.
 func (c *Conn) leave() {
-	if n := c.inFlight.Add(-1); n == 0 || n == int64(c.o.limits.InFlight)-1 {
+	if n := c.inFlight.Add(-1); n == 0 && c.draining.Load() || n == int64(c.o.limits.InFlight)-1 {
 		c.room.Ring()
 	}
 }
@@ -252,31 +295,57 @@ func (c *Conn) awaitRead() error {
 	return nil
 }
 
-// drain makes the reader stop between frames; run then finishes.
+// Drain closes the connection when all that came is answered and all that is queued is written, or when ctx ends. Pending calls end with ErrConnClosed.
+func (c *Conn) Drain(ctx context.Context) {
+	c.drain()
+	c.drained(ctx)
+}
+
+// drained waits until a draining connection has closed, and closes it when ctx ends.
+func (c *Conn) drained(ctx context.Context) {
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+		c.Close()
+		<-c.done
+	}
+}
+
+// drain makes the reader stop between frames, and finish.
 func (c *Conn) drain() {
 	c.draining.Store(true)
 	c.nc.SetReadDeadline(time.Unix(1, 0))
+	c.wake()
 }
 
-// finish waits until everything received is answered and written, says so to the peer, and waits for it to close.
-func (c *Conn) finish() {
-	for c.inFlight.Load() > 0 || c.waiting.Load() > 0 {
-		select {
-		case <-c.room:
-		case <-c.closing:
-			return
+// finish waits until everything received is answered and written, and says so to the peer. It reports whether what that had still sent is to be read.
+func (c *Conn) finish() bool {
+	for c.busy() || !c.out.empty() {
+		if !c.awaitRoom() {
+			return false
+		}
+		if c.unwritable.Load() != nil {
+			return true
 		}
 	}
-	for !c.out.empty() {
-		select {
-		case <-c.out.idle:
-		case <-c.closing:
-			return
-		}
+	half, ok := c.nc.(interface{ CloseWrite() error })
+	if !ok || errors.Is(half.CloseWrite(), errors.ErrUnsupported) {
+		return false
 	}
-	if half, ok := c.nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		c.nc.SetReadDeadline(time.Now().Add(lingerTime))
-		io.Copy(io.Discard, c.nc)
+	c.mute(errDraining, lingerTime) // a peer that has broken the connection may have sent something before
+	return true
+}
+
+// busy reports whether something that was received is not done.
+func (c *Conn) busy() bool { return c.inFlight.Load() > 0 || c.waiting.Load() > 0 }
+
+// awaitRoom waits for a change of what is under way, and reports false when the connection closes first.
+func (c *Conn) awaitRoom() bool {
+	select {
+	case <-c.room:
+		return true
+	case <-c.closing:
+		return false
 	}
 }
 

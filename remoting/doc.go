@@ -11,8 +11,11 @@
 // (conn.go): a reader goroutine cuts frames out of a growing buffer (reader.go), decodes the header (frame.go, then
 // json_decode.go or binary.go) and gives requests to the [Handler] and responses to the call that waits (calls.go).
 // Whoever has something to send encodes it straight into the connection's queue (json_encode.go, outqueue.go),
-// and the writer goroutine (writer.go), which runs while there is something to send, writes what gathered during its previous write. A large answer is not even made before the
+// and the writer goroutine (writer.go), which runs while there is something to send, writes what gathered during its previous write, below TLS record by record (records.go). A large answer is not even made before the
 // peer has taken the earlier ones (turns.go).
+//
+// A connection that a Server accepted rests while nothing comes (rest.go): it has no goroutine, no buffer and no timer. On Linux one goroutine watches all that rest
+// (watch_linux.go), and starts the reader of one for which something came. Elsewhere each keeps its reader.
 //
 // # Invariants
 //
@@ -25,6 +28,8 @@
 //  6. Unknown codes, unknown opaques, panics and a full queue keep the connection; a malformed frame closes it, and so does a peer that gives
 //     less than 64 KiB of a frame, or takes nothing of what waits for it, for as long as the limits say.
 //  7. The memory of a request of ours is the caller's again when its call has ended.
+//  8. A connection that rests has no reader, and any other has one: whoever takes resting back starts it.
+//  9. What had come from a peer is served, also when nothing more is written to it.
 //
 // # Concurrency
 //

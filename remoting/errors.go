@@ -34,4 +34,5 @@ var (
 	errNotRead      = errors.New("the peer does not read")
 	errOverBudget   = errors.New("too many bytes of unanswered requests")
 	errDraining     = errors.New("draining")
+	errResting      = errors.New("resting") // it stays open
 )

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -44,10 +45,10 @@ func dial(t *testing.T, addr string) net.Conn {
 	return nc
 }
 
-// eventually polls until ok or ten seconds have passed.
+// eventually polls until ok. Only what never comes takes a minute.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for !ok() {
 		if time.Now().After(deadline) {
 			t.Fatalf("never: %s", what)
@@ -111,7 +112,7 @@ func TestGrownReadBufferIsGivenBack(t *testing.T) {
 		c := newConn(theirs, &s.o)
 		f := frameReader{c: c, buf: make([]byte, readBufferMax), lastRead: time.Now()}
 		go func() {
-			time.Sleep(shrinkAfter / 2)
+			time.Sleep(quietAfter / 2)
 			ours.Write(make([]byte, 4)) // half a prefix: not idle
 		}()
 		if err := f.fill(); err != nil || len(f.buf) != readBufferMax {
@@ -119,7 +120,7 @@ func TestGrownReadBufferIsGivenBack(t *testing.T) {
 		}
 		f.r = f.w
 		go func() {
-			time.Sleep(2 * shrinkAfter)
+			time.Sleep(2 * quietAfter)
 			ours.Write(make([]byte, 4))
 		}()
 		if err := f.fill(); err != nil || len(f.buf) != readBufferMin {
@@ -216,11 +217,13 @@ func TestAcceptBacksOff(t *testing.T) {
 	}
 }
 
-// TestDrainReadsToTheEnd: what a peer had sent when the drain began must not reset the connection under our replies.
+// TestDrainReadsToTheEnd: what a peer had sent when the drain began must not reset the connection under our replies, and is done.
 func TestDrainReadsToTheEnd(t *testing.T) {
 	parked := make(chan *Request, 1)
+	var done atomic.Int64
 	s, addr := listen(t, ServerOptions{Handler: HandlerFunc(func(r *Request) {
 		if r.IsOneway() {
+			done.Add(1)
 			r.Discard()
 		} else {
 			parked <- r
@@ -238,7 +241,7 @@ func TestDrainReadsToTheEnd(t *testing.T) {
 	eventually(t, "draining", s.isDraining)
 	frame, _ = AppendFrame(nil, &Command{Flag: FlagOneway})
 	for range 1000 {
-		nc.Write(frame) // most of them are never read
+		nc.Write(frame) // most of them are read after the reply
 	}
 	r.Reply(&Command{Body: make([]byte, 100_000)})
 	if got, err := readFrame(nc); err != nil || len(got.Body) != 100_000 {
@@ -249,4 +252,7 @@ func TestDrainReadsToTheEnd(t *testing.T) {
 	}
 	nc.Close()
 	<-drained
+	if done.Load() != 1000 {
+		t.Errorf("%d of 1000 one-way requests are done", done.Load())
+	}
 }

@@ -5,13 +5,13 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-
-	"github.com/raftmq/raftmq/internal/wait"
 )
 
 const (
 	// writeBufferSize is a pooled write buffer; a connection holds none while it has nothing to send.
 	writeBufferSize = 16 << 10
+	// littleSize is a pooled buffer of a connection that sends little at once, as the answer to one message. Thousands may do so at the same time.
+	littleSize = 1 << 10
 	// bodyCopyMax is the largest body that is copied behind its header; a larger one stays where it lies until it is written.
 	bodyCopyMax = 4 << 10
 	// writeMax is how much is given to the socket at once.
@@ -27,7 +27,6 @@ type outQueue struct {
 	pool  *sync.Pool
 	total *atomic.Int64 // what waits on all connections, without less than writeBufferSize on each
 	start func()        // a writer: there is something to write, and none runs
-	idle  wait.Bell     // everything was written
 
 	// written counts the bytes handed to the socket, and those of frames that left the queue instead. A frame whose end lies beyond it was
 	// not sent (invariant 5).
@@ -45,6 +44,7 @@ type outQueue struct {
 	queued  int64   // bytes ever queued
 	counted int64   // what total has of size
 	writing bool    // a writer runs, and has not found the queue empty
+	much    bool    // a little buffer would not do
 	ended   bool    // the writer has ended
 }
 
@@ -72,6 +72,12 @@ var scratches = sync.Pool{New: func() any {
 	return &b
 }}
 
+// littles are the buffers of connections that send little at once.
+var littles = sync.Pool{New: func() any {
+	b := make([]byte, 0, littleSize)
+	return &b
+}}
+
 func newBufferPool() *sync.Pool {
 	return &sync.Pool{New: func() any {
 		b := make([]byte, 0, writeBufferSize)
@@ -87,9 +93,10 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 	if q.closed != nil {
 		return q.closed
 	}
-	if q.buf == nil || len(q.cur) > writeBufferSize*3/4 {
+	if q.buf == nil || len(q.cur) > cap(q.cur)*3/4 {
+		q.much = q.much || q.buf != nil || len(cmd.Body) > 0
 		q.retire()
-		q.buf = q.pool.Get().(*[]byte)
+		q.buf = q.emptyBuffer()
 		q.cur, q.from = (*q.buf)[:0], 0
 	}
 	start := len(q.cur)
@@ -128,6 +135,13 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 	return nil
 }
 
+func (q *outQueue) emptyBuffer() *[]byte {
+	if q.much {
+		return q.pool.Get().(*[]byte)
+	}
+	return littles.Get().(*[]byte)
+}
+
 // seal finishes the segment in cur; what is appended later begins a new one in the same buffer.
 func (q *outQueue) seal() {
 	if len(q.cur) > q.from {
@@ -157,9 +171,6 @@ func (q *outQueue) resize(n int64) {
 	if d := size - q.counted; d >= writeBufferSize || d <= -writeBufferSize || size == 0 && d != 0 {
 		q.total.Add(d)
 		q.counted = size
-	}
-	if size == 0 {
-		q.idle.Ring()
 	}
 }
 
@@ -195,7 +206,9 @@ func (q *outQueue) take(b *batch) bool {
 		clear(q.segs[n:])
 		q.segs, q.next = q.segs[:n], 0
 	}
-	q.writing = b.size > 0
+	if q.writing = b.size > 0; q.writing {
+		q.much = b.size > littleSize/2
+	}
 	return q.writing
 }
 
@@ -230,8 +243,11 @@ func (b *batch) add(piece []byte) {
 // recycle returns the buffers of a batch that was written to their pools, but not those that grew.
 func (q *outQueue) recycle(b *batch) {
 	for i, buf := range b.bufs {
-		if cap(*buf) <= 2*writeBufferSize {
-			*buf = (*buf)[:0]
+		*buf = (*buf)[:0]
+		switch size := cap(*buf); {
+		case size == littleSize:
+			littles.Put(buf)
+		case size >= writeBufferSize && size <= 2*writeBufferSize:
 			q.pool.Put(buf)
 		}
 		b.bufs[i] = nil
@@ -292,4 +308,5 @@ func (q *outQueue) forget() {
 	defer q.mu.Unlock()
 	q.total.Add(-q.counted)
 	q.segs, q.next, q.counted, q.ended = nil, 0, 0, true
+	q.size.Store(0)
 }

@@ -22,7 +22,7 @@ func TestTheStreamIsWhole(t *testing.T) {
 	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		var total atomic.Int64
-		q := outQueue{pool: newBufferPool(), total: &total, start: func() {}, idle: make(chan struct{}, 1)}
+		q := outQueue{pool: newBufferPool(), total: &total, start: func() {}}
 		limits := Limits{}.withDefaults(time.Minute)
 		sizes := []int{0, 100, bodyCopyMax, bodyCopyMax + 1, writeBufferSize, writeBufferSize + 1, scratchSize, writeMax, 2<<20 + 5}
 		var stream []byte
@@ -222,6 +222,29 @@ func TestABodyIsTheCallersWhenItsCallHasEnded(t *testing.T) {
 					})
 				})
 			}
+		}
+	}
+}
+
+// Thousands of connections may be answered at the same time: none takes a large buffer for a short answer.
+func TestShortAnswersTakeLittleBuffers(t *testing.T) {
+	q := outQueue{pool: newBufferPool(), total: &atomic.Int64{}, start: func() {}}
+	limits := Limits{}.withDefaults(time.Minute)
+	var b batch
+	for i, tt := range []struct{ answers, body, want int }{
+		{1, 0, littleSize}, {1, 1000, writeBufferSize}, {1, 0, writeBufferSize}, {1, 0, littleSize}, {100, 0, writeBufferSize}, {100, 0, writeBufferSize},
+	} {
+		for range tt.answers {
+			if err := q.add(&Command{Body: make([]byte, tt.body)}, &limits, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := cap(q.cur); got != tt.want {
+			t.Errorf("step %d: the buffer has %d bytes, want %d", i, got, tt.want)
+		}
+		for q.take(&b) {
+			q.wrote(int64(b.size))
+			q.recycle(&b)
 		}
 	}
 }

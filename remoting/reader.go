@@ -3,43 +3,68 @@ package remoting
 import (
 	"errors"
 	"os"
+	"sync"
 	"time"
 )
 
 const (
-	// readBufferRare is what a connection waits with on which something comes less than once in shrinkAfter: most clients send heartbeats only.
-	readBufferRare = 512
-	// readBufferMin is what any other connection keeps to read into.
+	// readBufferMin is what a connection begins to read into.
 	readBufferMin = 4 << 10
 	// readBufferMax is how far the buffer of a busy connection grows; only a frame larger than it goes beyond.
 	readBufferMax = 64 << 10
 	// progress is how much of a frame must come within Limits.FrameTimeout.
 	progress = 64 << 10
-	// shrinkAfter without a byte gives a grown buffer back.
-	shrinkAfter = time.Second
+	// quietAfter without a byte a connection that never rests gives a grown buffer back, and what comes counts as rare.
+	quietAfter = time.Second
+	// restAfter without a byte a connection rests on which more came than a few rare frames. Each that is busy looks at the time so often.
+	restAfter = 4 * time.Second
+	// fewFrames may come in quick succession, as a heartbeat and a pull do, and the connection still rests after each.
+	fewFrames = 3
+	// lastPart of a limit of time begins when this process sees that the rest is over: what came while it stood still is yet to be read.
+	lastPart = 10
 )
 
 // frameReader cuts frames out of what one connection reads. It belongs to the connection's reader goroutine.
 type frameReader struct {
-	c     *Conn
-	buf   []byte
-	r, w  int  // buf[r:w] was read and is not yet used
-	first bool // no byte was looked at yet
-	full  bool // the last read filled the buffer: a larger one would read more at once
-	rare  bool // before the last frame nothing had come for shrinkAfter
+	c    *Conn
+	buf  []byte
+	r, w int  // buf[r:w] was read and is not yet used
+	full bool // the last read filled the buffer: a larger one would read more at once
+	rare bool // what was read last was one of few frames
 
 	begun    time.Time // when the first byte of an incomplete frame came, or it had grown by progress; zero between frames
 	came     int       // since begun
+	lastLook time.Time // when the peer is given up; zero until the last part of its time
 	lastRead time.Time
 	armed    time.Time // the read deadline that is set; never later than the first thing that is due
 	held     int64     // bytes of buffer held for an incomplete large frame, counted in the budget
 }
 
-// readLoop reads and dispatches frames until the connection fails or drains, and returns why.
+// readers are those of connections that rest or have ended.
+var readers = sync.Pool{New: func() any { return &frameReader{buf: make([]byte, readBufferMin)} }}
+
+func newFrameReader(c *Conn) *frameReader {
+	f := readers.Get().(*frameReader)
+	now := time.Now()
+	if now.Sub(c.opened)-time.Duration(c.since.Load()) >= quietAfter {
+		c.brisk = 0
+	}
+	*f = frameReader{c: c, buf: f.buf, lastRead: now}
+	return f
+}
+
+// end gives back what the reader has.
+func (f *frameReader) end() {
+	f.c.o.budget.release(f.held)
+	if f.c = nil; len(f.buf) == readBufferMin {
+		readers.Put(f)
+	}
+}
+
+// readLoop reads and dispatches frames until the connection fails, drains or rests, and returns why.
 func (c *Conn) readLoop() error {
-	f := &c.in // on the stack of this goroutine it would double that of an idle connection
-	*f = frameReader{c: c, buf: make([]byte, readBufferMin), first: true, lastRead: c.opened}
-	defer func() { c.o.budget.release(f.held) }()
+	f := newFrameReader(c)
+	defer f.end()
 	for {
 		p, ok, err := f.next()
 		switch {
@@ -50,7 +75,7 @@ func (c *Conn) readLoop() error {
 		default:
 			err = c.dispatch(f, p)
 		}
-		if err != nil {
+		if err != nil && !(err == errDraining && c.finish()) {
 			return err
 		}
 	}
@@ -82,8 +107,8 @@ func (c *Conn) dispatch(f *frameReader, p prefix) error {
 
 // next reports whether a whole frame is buffered, and its prefix. The frame stays in the buffer.
 func (f *frameReader) next() (p prefix, ok bool, err error) {
-	if f.first && f.w > 0 {
-		f.first = false
+	if !f.c.spoke && f.w > 0 {
+		f.c.spoke = true
 		if f.buf[0] == tlsHandshake {
 			return p, false, ErrTLS
 		}
@@ -103,7 +128,7 @@ func (f *frameReader) take(p prefix, r *Request) error {
 	if err := decodeHeader(frame[prefixSize:prefixSize+p.header], p.serialize, &r.Command); err != nil {
 		return err
 	}
-	f.begun = time.Time{}
+	f.begin(time.Time{})
 	f.r += p.size
 	if len(f.buf) > readBufferMax && f.r == f.w {
 		r.Body = body
@@ -123,18 +148,23 @@ func (f *frameReader) fill() error {
 		return err
 	}
 	if f.w > f.r && (f.begun.IsZero() || f.came >= progress) {
-		f.begun, f.came = time.Now(), 0
+		f.begin(time.Now())
 	}
 	for {
 		f.arm()
-		if f.c.draining.Load() { // after arming: Drain sets the flag before it moves the deadline into the past
+		var last time.Time // until when to read, if the connection is not written any more
+		switch {           // after arming: drain and mute set the flag before they move the deadline into the past
+		case f.c.unwritable.Load() != nil:
+			last = time.Now().Add(lingerTime)
+			f.c.nc.SetReadDeadline(last)
+		case f.c.draining.Load():
 			return errDraining
 		}
 		n, err := f.c.nc.Read(f.buf[f.w:])
 		if n > 0 {
 			now := time.Now()
 			if f.w == 0 {
-				f.rare = now.Sub(f.lastRead) >= shrinkAfter
+				f.count(now.Sub(f.lastRead))
 			}
 			f.lastRead = now
 			f.w += n
@@ -142,7 +172,7 @@ func (f *frameReader) fill() error {
 			f.full = f.w == len(f.buf)
 			return nil
 		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !last.IsZero() && !time.Now().Before(last) {
 			return err
 		}
 		if err := f.overdue(time.Now()); err != nil {
@@ -150,6 +180,18 @@ func (f *frameReader) fill() error {
 		}
 	}
 }
+
+// count notes that something came after a silence.
+func (f *frameReader) count(silence time.Duration) {
+	if silence >= quietAfter {
+		f.c.brisk = 0
+	}
+	f.c.brisk = min(f.c.brisk+1, fewFrames+1)
+	f.rare = f.c.brisk <= fewFrames
+}
+
+// begin has the time of a frame, or of its next part, begin at t; zero: none has come.
+func (f *frameReader) begin(t time.Time) { f.begun, f.came, f.lastLook = t, 0, time.Time{} }
 
 // makeRoom gives the next read at least half of the buffer, or a larger one: up to readBufferMax when reads fill it,
 // beyond that only for a frame that has filled all there is (invariant 3).
@@ -159,10 +201,8 @@ func (f *frameReader) makeRoom() error {
 	}
 	size := len(f.buf)
 	switch {
-	case f.w == 0 && f.rare && !f.full && size > readBufferRare:
-		f.resize(readBufferRare)
 	case f.full && size < readBufferMax:
-		f.resize(max(2*size, readBufferMin))
+		f.resize(2 * size)
 	case f.w-f.r == size:
 		p, err := decodePrefix(f.buf[f.r:], &f.c.o.limits)
 		if err != nil {
@@ -190,12 +230,15 @@ func (f *frameReader) resize(size int) {
 
 // arm moves the read deadline only if something is due before it. A deadline that fires too early costs one look.
 func (f *frameReader) arm() {
-	due := f.lastRead.Add(f.c.o.limits.IdleTimeout)
+	due := f.lastRead.Add(exceptLast(f.c.o.limits.IdleTimeout))
 	if !f.begun.IsZero() {
-		due = earlier(due, f.begun.Add(f.c.o.limits.FrameTimeout))
+		due = earlier(due, f.begun.Add(exceptLast(f.c.o.limits.FrameTimeout)))
 	}
-	if len(f.buf) > readBufferMin && f.r == f.w {
-		due = earlier(due, f.lastRead.Add(shrinkAfter))
+	if f.r == f.w && (f.c.mayRest() || len(f.buf) > readBufferMin) {
+		due = earlier(due, f.quietAt())
+	}
+	if !f.lastLook.IsZero() {
+		due = f.lastLook
 	}
 	if f.armed.IsZero() || due.Before(f.armed) {
 		f.armed = due
@@ -203,23 +246,57 @@ func (f *frameReader) arm() {
 	}
 }
 
+// quietAt is when the connection counts as quiet if nothing comes. Most clients send a heartbeat, and then nothing for long.
+func (f *frameReader) quietAt() time.Time {
+	switch {
+	case !f.c.mayRest():
+		return f.lastRead.Add(quietAfter)
+	case f.rare:
+		return f.lastRead
+	default:
+		return f.lastRead.Add(restAfter)
+	}
+}
+
 // overdue decides what the deadline fired for.
 func (f *frameReader) overdue(now time.Time) error {
-	l := &f.c.o.limits
 	f.armed = time.Time{}
 	if wrote := f.c.opened.Add(time.Duration(f.c.lastWrite.Load())); wrote.After(f.lastRead) {
 		f.lastRead = wrote // what we wrote is traffic too
 	}
+	quiet := f.r == f.w && !now.Before(f.quietAt())
+	if quiet && f.c.rest(now) {
+		return errResting
+	}
+	limit, late := f.late(now)
 	switch {
-	case !f.begun.IsZero() && now.Sub(f.begun) >= l.FrameTimeout:
-		return errFrameTimeout
-	case now.Sub(f.lastRead) >= l.IdleTimeout:
-		return errIdle
-	case f.r == f.w && len(f.buf) > readBufferMin:
-		f.resize(readBufferMin)
+	case late == nil:
+		f.lastLook = time.Time{}
+		if quiet && len(f.buf) > readBufferMin {
+			f.resize(readBufferMin)
+		}
+	case f.lastLook.IsZero():
+		f.lastLook = now.Add(limit / lastPart)
+	case !now.Before(f.lastLook):
+		return late
 	}
 	return nil
 }
+
+// late returns which limit of time the peer has all but used up, and what it is then closed for; nil if there is none.
+func (f *frameReader) late(now time.Time) (limit time.Duration, closes error) {
+	l := &f.c.o.limits
+	switch {
+	case !f.begun.IsZero() && !now.Before(f.begun.Add(exceptLast(l.FrameTimeout))):
+		return l.FrameTimeout, errFrameTimeout
+	case !now.Before(f.lastRead.Add(exceptLast(l.IdleTimeout))):
+		return l.IdleTimeout, errIdle
+	default:
+		return 0, nil
+	}
+}
+
+func exceptLast(limit time.Duration) time.Duration { return limit - limit/lastPart }
 
 func earlier(a, b time.Time) time.Time {
 	if b.Before(a) {

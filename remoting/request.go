@@ -30,8 +30,9 @@ type Request struct {
 	answered atomic.Bool
 	parked   bool
 	size     int64
-	room     [16]protocol.Field
-	body     []byte // where a body is copied to, kept for the next request
+	room     *fieldRoom // nil while it is packed
+	packed   string     // Ext, then
+	body     []byte     // where a body is copied to, kept for the next request
 }
 
 // bodyKept is the largest buffer that goes back to the pool with its request.
@@ -43,7 +44,7 @@ func (o *shared) newRequest() *Request {
 	if r == nil {
 		r = &Request{}
 	}
-	r.Ext = r.room[:0]
+	r.makeRoom()
 	return r
 }
 
@@ -55,7 +56,9 @@ func (r *Request) Recycle() {
 		r.body = nil
 	}
 	r.Command, r.Conn, r.size, r.parked = Command{}, nil, 0, false
-	clear(r.room[:])
+	if r.room != nil {
+		*r.room = fieldRoom{}
+	}
 	r.answered.Store(false)
 	pool.Put(r)
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,6 +53,7 @@ func NewServer(o ServerOptions) *Server {
 			onClose: o.OnClose},
 		listeners: map[net.Listener]struct{}{}, conns: map[*Conn]netip.Addr{}, perHost: map[netip.Addr]int{},
 	}
+	s.o.ended = s.removeConn
 	if s.o.version == 0 {
 		s.o.version = protocol.Version
 	}
@@ -70,16 +73,42 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		ln.Close()
 		return ErrServerClosed
 	}
-	stop := context.AfterFunc(ctx, func() { ln.Close() })
+	at := &listening{idleTimeout: s.o.limits.IdleTimeout}
+	stop := context.AfterFunc(ctx, func() {
+		ln.Close()
+		s.closeAll(at)
+	})
 	defer stop()
-	var conns sync.WaitGroup
 	err := s.accept(ctx, ln, func(nc net.Conn) {
-		host := hostOf(nc)
-		conns.Go(func() { s.serve(ctx, nc, host) })
+		at.conns.Add(1)
+		go func() {
+			c, err := s.open(nc, hostOf(nc), at)
+			if err != nil {
+				at.conns.Done()
+				return
+			}
+			if ctx.Err() != nil { // the others may have been closed before it was there
+				c.Close()
+			}
+			c.run()
+		}()
 	})
 	s.removeListener(ln)
-	conns.Wait()
+	at.conns.Wait()
+	at.close()
 	return err
+}
+
+// closeAll closes the connections of one listener.
+func (s *Server) closeAll(at *listening) {
+	s.mu.Lock()
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	for _, c := range conns {
+		if c.at == at {
+			c.Close()
+		}
+	}
 }
 
 // accept runs the accept loop. Errors that may pass, such as too many open files, are waited out, longer each time.
@@ -118,17 +147,18 @@ func temporary(err error) bool {
 // ServeConn serves one ready connection (a forwarding stream) until it closes, ctx ends, or the server has drained.
 // It does not count against the limits of connections. The error is why it closed, nil after ctx.
 func (s *Server) ServeConn(ctx context.Context, nc net.Conn) error {
-	return s.serve(ctx, nc, netip.Addr{})
+	return s.ServeConnWith(ctx, nc, nil)
 }
 
-func (s *Server) serve(ctx context.Context, nc net.Conn, host netip.Addr) error {
-	c, err := s.open(nc, host)
+// ServeConnWith is ServeConn for a connection that begins with a value.
+func (s *Server) ServeConnWith(ctx context.Context, nc net.Conn, value any) error {
+	c, err := s.open(nc, netip.Addr{}, nil)
 	if err != nil {
 		return err
 	}
+	c.SetValue(value)
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	c.run()
-	s.removeConn(c)
 	if !stop() {
 		return nil
 	}
@@ -136,8 +166,9 @@ func (s *Server) serve(ctx context.Context, nc net.Conn, host netip.Addr) error 
 }
 
 // open makes nc a connection, or closes it if it is one too many.
-func (s *Server) open(nc net.Conn, host netip.Addr) (*Conn, error) {
+func (s *Server) open(nc net.Conn, host netip.Addr, at *listening) (*Conn, error) {
 	c := newConn(nc, &s.o)
+	c.at = at
 	if err := s.addConn(c, host); err != nil {
 		nc.Close()
 		s.o.stats.Refused.Add(1)
@@ -199,7 +230,8 @@ func (s *Server) isDraining() bool {
 }
 
 // Drain ends the server in order: 1 listeners close, so that clients dial elsewhere; 2 connections are read no more;
-// 3 each is closed when everything it had asked was answered and written, 4 or when ctx ends. It returns when all are
+// 3 each peer is told when everything it had asked was answered and written, and what it had sent meanwhile is served, as far as that
+// wants no answer; 4 it is closed then, or when ctx ends. Drain returns when all are
 // closed. Who parks requests must release them at the same time, or they last until ctx ends. Calls after the first wait
 // likewise.
 func (s *Server) Drain(ctx context.Context) {
@@ -208,21 +240,13 @@ func (s *Server) Drain(ctx context.Context) {
 	for ln := range s.listeners {
 		ln.Close()
 	}
-	conns := make([]*Conn, 0, len(s.conns))
-	for c := range s.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	for _, c := range conns {
 		c.drain()
 	}
 	for _, c := range conns {
-		select {
-		case <-c.done:
-		case <-ctx.Done():
-			c.Close()
-			<-c.done
-		}
+		c.drained(ctx)
 	}
 }
 

@@ -338,7 +338,7 @@ func TestRN5_PeerThatDoesNotReadIsClosed(t *testing.T) {
 		p := newPeer(t, ServerOptions{Handler: HandlerFunc(echo)})
 		begin := time.Now()
 		p.send(Command{})
-		if err := p.closedFor(); err == nil || time.Since(begin) != 10*time.Second {
+		if err := p.closedFor(); err == nil || time.Since(begin) != 10*time.Second+lingerTime {
 			t.Errorf("%v after %v", err, time.Since(begin))
 		}
 	})
@@ -362,7 +362,7 @@ func TestRN5_PeerThatDoesNotReadIsClosed(t *testing.T) {
 		begin := time.Now()
 		p.send(Command{})
 		(<-parked).Reply(&Command{Body: make([]byte, 1000)})
-		if err := p.closedFor(); err != errNotRead || time.Since(begin) != 10*time.Second || p.server.Stats().ReplyOverflows.Load() != 1 {
+		if err := p.closedFor(); err != errNotRead || time.Since(begin) != 10*time.Second+lingerTime || p.server.Stats().ReplyOverflows.Load() != 1 {
 			t.Errorf("%v after %v", err, time.Since(begin))
 		}
 	})

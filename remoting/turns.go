@@ -34,6 +34,10 @@ type turn struct {
 // first, r is discarded.
 func (r *Request) AwaitTurn(answer func()) bool {
 	c := r.Conn
+	if c.Closed() {
+		r.Discard()
+		return true
+	}
 	if c.turns.count.Load() == 0 && c.out.size.Load() <= turnMax {
 		return false
 	}

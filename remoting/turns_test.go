@@ -67,15 +67,19 @@ func TestParkedRequestsHoldUpNoOther(t *testing.T) {
 
 // answersInTurn makes answers of a size, each when it is the request's turn, and notes which it has made.
 type answersInTurn struct {
-	size int
-	mu   sync.Mutex
-	made []int32
+	size  int
+	mu    sync.Mutex
+	made  []int32
+	large int // of made, those that do not fail
 }
 
 func (a *answersInTurn) Serve(r *Request) {
 	answer := func() {
 		a.mu.Lock()
 		a.made = append(a.made, r.Opaque)
+		if r.Code != 1 {
+			a.large++
+		}
 		a.mu.Unlock()
 		if r.Code == 1 {
 			panic("one that fails")
@@ -94,10 +98,17 @@ func (a *answersInTurn) count() int {
 	return len(a.made)
 }
 
+func (a *answersInTurn) countLarge() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.large
+}
+
 // TestLargeAnswersAreMadeInTurn: a client asks for 100 large answers at once and takes them slowly. Few are made before it takes them, each comes, about
 // in the order in which they were asked for, and one that fails holds up none.
 func TestLargeAnswersAreMadeInTurn(t *testing.T) {
 	const rate, size, asked = 1 << 20, 1 << 20, 100
+	const most = turnsAtOnce + 1 // as many are made at once, and one is on its way
 	a := &answersInTurn{size: size}
 	slowly(t, rate, ServerOptions{Handler: a}, ClientOptions{}, func(t *testing.T, s *Server, client *Client) {
 		c, err := client.Conn(t.Context(), "server:1")
@@ -105,6 +116,7 @@ func TestLargeAnswersAreMadeInTurn(t *testing.T) {
 			t.Fatal(err)
 		}
 		var came []int32
+		var large int
 		var calls sync.WaitGroup
 		for i := range asked {
 			calls.Add(1)
@@ -115,8 +127,11 @@ func TestLargeAnswersAreMadeInTurn(t *testing.T) {
 					return
 				}
 				came = append(came, resp.Opaque)
-				if ahead := a.count() - len(came); ahead > 8 {
-					t.Errorf("%d answers were made before they could be sent", ahead)
+				if resp.Code == 0 {
+					large++
+				}
+				if ahead := a.countLarge() - large; ahead > most {
+					t.Errorf("%d large answers were made before they could be sent", ahead)
 				}
 			})
 		}

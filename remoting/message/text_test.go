@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 

@@ -36,7 +36,7 @@ type PolicyEntryInfo struct {
 	Actions   Names    `json:"actions"`
 	Decision  string   `json:"decision"` // Allow or Deny
 	Resource  string   `json:"resource"`
-	SourceIPs []string `json:"sourceIps,omitempty"`
+	SourceIPs []string `json:"sourceIps,omitzero"` // empty: from anywhere
 }
 
 // Names is a list of names; some clients send one text with commas.

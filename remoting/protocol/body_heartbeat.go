@@ -30,7 +30,7 @@ type ConsumerData struct {
 	SubscriptionDataSet []SubscriptionData `json:"subscriptionDataSet"`
 	UnitMode            bool               `json:"unitMode"`
 	// Own is what the client itself is subscribed to, where members tell each other of it: the others are those of its group.
-	Own []SubscriptionData `json:"raftmqOwn,omitempty"`
+	Own []SubscriptionData `json:"raftmqOwn,omitzero"`
 }
 
 // SubscriptionData is what a group wants of one topic. CodeSet is as the client computed it; SubString is what counts.

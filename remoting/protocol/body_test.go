@@ -221,6 +221,17 @@ func TestGroupDefaultsFillWhatIsMissing(t *testing.T) {
 	}
 }
 
+func TestTopicDefaultsFillWhatIsMissing(t *testing.T) {
+	var list TopicConfigList
+	if err := list.Decode([]byte(`{"topicConfigList":[{"topicName":"T"},{"topicName":"U","perm":4,"readQueueNums":0}]}`)); err != nil {
+		t.Fatal(err)
+	}
+	want := TopicConfigList{[]TopicConfig{{TopicName: "T", Perm: 6, ReadQueueNums: 16, WriteQueueNums: 16}, {TopicName: "U", Perm: 4, WriteQueueNums: 16}}}
+	if !equalBodies(&list, &want) {
+		t.Errorf("%+v", list)
+	}
+}
+
 func FuzzBodies(f *testing.F) {
 	for _, text := range golden(f) {
 		f.Add([]byte(text))

@@ -1,5 +1,7 @@
 package protocol
 
+import "encoding/json"
+
 // DataVersion identifies a version of a broker's topic table. StateVersion is the Raft term (design D19).
 type DataVersion struct {
 	Counter      int64 `json:"counter"`
@@ -31,6 +33,16 @@ func (c TopicConfig) MarshalJSON() ([]byte, error) {
 		p.TopicFilterType = "SINGLE_TAG"
 	}
 	return encode(p), nil
+}
+
+// UnmarshalJSON leaves what is missing at RocketMQ's default.
+func (c *TopicConfig) UnmarshalJSON(b []byte) error {
+	p := plainTopicConfig{Perm: PermRead | PermWrite, ReadQueueNums: 16, WriteQueueNums: 16}
+	if err := json.Unmarshal(b, &p); err != nil {
+		return err
+	}
+	*c = TopicConfig(p)
+	return nil
 }
 
 func (c TopicConfig) Encode() []byte         { return encode(c) }

@@ -29,6 +29,10 @@ const (
 	attributeSysFlag = "topicSysFlag"
 )
 
+// AbsentGroupsField has the broker groups that a NameServer of ours expects and of which no member is registered, in its answer to 106: "CLUSTER/NAME", separated
+// by ";".
+const AbsentGroupsField = "raftmqAbsent"
+
 // RegisterRefusedField says in the answer of a NameServer of ours why 103 or 904 was refused with code 1.
 const (
 	RegisterRefusedField = "raftmqRefused"
