@@ -21,7 +21,7 @@ type backup struct {
 
 func (c *testCluster) backUp(tn *testNode) backup {
 	c.t.Helper()
-	b := backup{tn.fs.KillClone(), c.t.TempDir()}
+	b := backup{tn.fs.KillClone(), vfs.MemDir(c.t)}
 	copyFile(c.t, filepath.Join(tn.real, stable.File), filepath.Join(b.real, stable.File))
 	return b
 }

@@ -248,7 +248,7 @@ func TestABackupThatIsNotWhole(t *testing.T) {
 			t.Error(err)
 		} else {
 			r.Manifest.Level = 99
-			_, err := r.Restore(Options{FS: vfs.NewMem(), Dir: "data", RealDir: t.TempDir(), Name: "m0", Peers: c.peers})
+			_, err := r.Restore(Options{FS: vfs.NewMem(), Dir: "data", RealDir: vfs.MemDir(t), Name: "m0", Peers: c.peers})
 			if !errors.Is(err, ErrBackup) || !strings.Contains(err.Error(), "level 99") {
 				t.Errorf("a higher level: %v", err)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/internal/stable"
@@ -374,25 +375,39 @@ func TestAStopThatHangsEnds(t *testing.T) {
 
 // TestAFullDiskTakesAChangeOfTheMembers, which may be what an operator does about it. A member that starts on the full disk, and one whose state is beyond the
 // change when there is space again, still know who the members are.
-func TestAFullDiskTakesAChangeOfTheMembers(t *testing.T) {
+func TestAFullDiskTakesAChangeOfTheMembers(t *testing.T) { takesAChangeOfTheMembers(t, false) }
+
+// TestAFullDiskThatRemovesNothingTakesAChangeOfTheMembers: some file systems have no room to remove a file that has content.
+func TestAFullDiskThatRemovesNothingTakesAChangeOfTheMembers(t *testing.T) {
+	takesAChangeOfTheMembers(t, true)
+}
+
+func takesAChangeOfTheMembers(t *testing.T, removesNothing bool) {
 	bubbleOf(t, func(o *Options) { o.Applier.(*testState).every = 0 }, func(t *testing.T, c *testCluster) {
 		want := c.sendTexts("a", 10)
-		capacity := func(bytes int64) {
+		var free []func()
+		fill := func() {
 			for _, tn := range c.nodes {
-				tn.fs.SetCapacity(bytes)
+				tn.fs.SetCapacity(0)
+				free = append(free, func() { tn.fs.SetCapacity(1 << 40) })
+				if removesNothing {
+					free = append(free, tn.fs.RefuseRemovals())
+				}
 			}
 		}
-		capacity(0)
+		fill()
 		f := c.followers()[0]
 		if err := c.leader().node.DemoteMember(t.Context(), f.name); err != nil {
 			t.Fatal(err)
 		}
 		contains(t, c.converged(2*time.Second), want)
 		c.kill(f.name)
-		capacity(0)
+		fill()
 		f = c.start(f.name)
 		contains(t, c.converged(2*time.Second), want)
-		capacity(1 << 40)
+		for _, do := range free {
+			do()
+		}
 		want = append(want, c.sendTexts("b", 1)...)
 		contains(t, c.converged(2*time.Second), want)
 		c.stop(f.name)

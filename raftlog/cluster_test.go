@@ -81,7 +81,7 @@ func (c *testCluster) start(name string) *testNode {
 }
 
 func (c *testCluster) tryStart(name string, change func(*Options)) (*testNode, error) {
-	tn := &testNode{name: name, host: c.net.Host(name), fs: vfs.NewMem(), real: c.t.TempDir(), ended: make(chan error, 1)}
+	tn := &testNode{name: name, host: c.net.Host(name), fs: vfs.NewMem(), real: vfs.MemDir(c.t), ended: make(chan error, 1)}
 	if old := c.nodes[name]; old != nil {
 		tn.fs, tn.real = old.fs, old.real
 	}
@@ -139,7 +139,7 @@ func (c *testCluster) end(name string, leave func(*vfs.Mem) *vfs.Mem) {
 	tn := c.nodes[name]
 	tn.host.Kill()
 	files := leave(tn.fs)
-	real := c.t.TempDir()
+	real := vfs.MemDir(c.t)
 	copyFile(c.t, filepath.Join(tn.real, stable.File), filepath.Join(real, stable.File))
 	c.nodes[name] = &testNode{name: name, fs: files, real: real}
 	// What is left of the process cannot be heard any more; let it go away.
@@ -187,7 +187,7 @@ func (c *testCluster) stopAll() {
 
 // wipe empties a stopped or killed member's directory.
 func (c *testCluster) wipe(name string) {
-	c.nodes[name] = &testNode{name: name, fs: vfs.NewMem(), real: c.t.TempDir()}
+	c.nodes[name] = &testNode{name: name, fs: vfs.NewMem(), real: vfs.MemDir(c.t)}
 }
 
 // until waits for a condition in virtual time.

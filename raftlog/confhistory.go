@@ -81,7 +81,7 @@ func (h *confHistory) storeLocked(next []configuration) error {
 	}
 	err = smallfile.Write(h.fs, h.name, content)
 	if vfs.IsFull(err) {
-		err = smallfile.Remove(h.fs, h.name) // no file is true and an old one is not: the next start reads them from the log
+		err = errors.Join(vfs.Discard(h.fs, h.name), h.fs.SyncDir(path.Dir(h.name))) // no file is true and an old one is not: the next start reads them from the log
 	}
 	if err != nil {
 		return err

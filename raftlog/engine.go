@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/internal/wire"
 )
@@ -39,6 +40,7 @@ type engine struct {
 	changed    func()                         // raft may know another leader
 	settled    func(ctx context.Context) bool // waits until the proposals of this member are answered
 	accepted   func(term uint64)              // a peer has accepted a request of this leader
+	appends    *wait.Pulse                    // touched when the log grows
 
 	current   atomic.Pointer[instance]
 	mu        sync.Mutex // held while an instance is made, replaced or stopped
@@ -168,7 +170,10 @@ func (e *engine) newInstance() (*instance, error) {
 		logs.scanning.Store(false)
 		s.images.setBase(nil)
 	})
-	logs.grown = t.Stir
+	logs.grown = func() {
+		t.Grew(s.log.LastIndex())
+		e.appends.Touch()
+	}
 	r, err := raft.NewRaft(e.raftConfig(), f, logs, s.stable, s.images, t)
 	if err != nil {
 		t.Cut()

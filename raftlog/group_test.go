@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -139,6 +140,63 @@ func TestARestartedLeaderIsReplacedAtOnce(t *testing.T) {
 			contains(t, c.converged(2*time.Second), want)
 		}
 	})
+}
+
+// slowStart is an Applier that has much to recover.
+type slowStart struct {
+	Applier
+	takes time.Duration
+}
+
+func (s slowStart) Start(h Host) error {
+	time.Sleep(s.takes)
+	return s.Applier.Start(h)
+}
+
+// TestALeaderThatRecoversForLongIsReplacedAtOnce: its port is open, so that nothing is refused, and it serves nobody yet. When it does, it knows at once who leads.
+func TestALeaderThatRecoversForLongIsReplacedAtOnce(t *testing.T) {
+	for _, takes := range []time.Duration{0, 100 * time.Millisecond, time.Second, 5 * time.Second} {
+		t.Run(takes.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T, c *testCluster) {
+				c.net.SetDefaultLatency(2 * time.Millisecond)
+				want := c.sendTexts("before", 10)
+				c.pass(300 * time.Millisecond)
+				old, others := c.leader(), c.followers()
+				elected := make(chan time.Duration, 1)
+				c.kill(old.name)
+				go func(began time.Time) {
+					leads := func(tn *testNode) bool { l, _ := tn.node.Leadership(); return l.Self }
+					for !slices.ContainsFunc(others, leads) && time.Since(began) < 10*time.Second {
+						time.Sleep(time.Millisecond)
+					}
+					elected <- time.Since(began)
+				}(time.Now())
+				again, err := c.tryStart(old.name, func(o *Options) { o.Applier = slowStart{o.Applier, takes} })
+				if err != nil {
+					t.Fatal(err)
+				}
+				if d := <-elected; d > 100*time.Millisecond {
+					t.Errorf("the next leader was elected after %v", d)
+				}
+				c.until("the restarted member to know the leader", 50*time.Millisecond, func() bool { l, _ := again.node.Leadership(); return l.Leader != "" })
+				want = append(want, c.sendTexts("after", 1)...)
+				contains(t, c.converged(2*time.Second), want)
+			})
+		})
+	}
+}
+
+// TestAMemberThatComesBackLearnsAtOnceWhoLeads, however long nobody has answered the leader there.
+func TestAMemberThatComesBackLearnsAtOnceWhoLeads(t *testing.T) {
+	for _, away := range []time.Duration{100 * time.Millisecond, time.Second, 10 * time.Second} {
+		bubble(t, func(t *testing.T, c *testCluster) {
+			name := c.followers()[0].name
+			c.kill(name)
+			c.pass(away)
+			again := c.start(name)
+			c.until("it to know the leader", 20*time.Millisecond, func() bool { l, _ := again.node.Leadership(); return l.Leader != "" })
+		})
+	}
 }
 
 func TestACutLeaderIsReplacedByTimersAndTruncatesItsTail(t *testing.T) {

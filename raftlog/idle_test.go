@@ -3,6 +3,7 @@ package raftlog
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ func (c countingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestAnIdleLeaderRepeatsItselfRarely: with nothing new, ten requests a second and the heartbeats go to each follower.
+// TestAnIdleLeaderRepeatsItselfRarely: with nothing new, ten heartbeats a second go to each follower, and next to nothing else.
 func TestAnIdleLeaderRepeatsItselfRarely(t *testing.T) {
 	var requests atomic.Int64
 	tune := func(o *Options) {
@@ -34,7 +35,7 @@ func TestAnIdleLeaderRepeatsItselfRarely(t *testing.T) {
 		c.pass(time.Second)
 		before := requests.Load()
 		c.pass(10 * time.Second)
-		if n := requests.Load() - before; n < 2*10*10 || n > 2*10*(10+20) {
+		if n := requests.Load() - before; n < 2*10*10 || n > 2*(10*10+2) {
 			t.Errorf("%d requests in ten seconds to two followers", n)
 		}
 	})
@@ -118,6 +119,89 @@ func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
 		c.pass(100 * time.Millisecond)
 		if n := requests.Load() - before; n != 0 || c.leader() != nil {
 			t.Errorf("%d requests in a group without a leader", n)
+		}
+	})
+}
+
+// TestHeartbeatsLeaveTogether: each wakes two processes. None comes so late that the group would take its leader for gone.
+func TestHeartbeatsLeaveTogether(t *testing.T) {
+	var mu sync.Mutex
+	var moments []time.Time
+	tune := func(o *Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			return heldConn{conn, func() {
+				mu.Lock()
+				defer mu.Unlock()
+				if now := time.Now(); len(moments) == 0 || now.Sub(moments[len(moments)-1]) > time.Millisecond {
+					moments = append(moments, now)
+				}
+			}}, err
+		}
+	}
+	bubbleOf(t, tune, func(t *testing.T, c *testCluster) {
+		c.pass(time.Second)
+		mu.Lock()
+		moments = nil
+		mu.Unlock()
+		c.pass(10 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		if n := len(moments); n < 100 || n > 105 {
+			t.Errorf("members talk at %d moments in ten seconds", n)
+		}
+		for i, at := range moments[1:] {
+			if pause := at.Sub(moments[i]); pause > 130*time.Millisecond {
+				t.Errorf("the leader was silent for %v", pause)
+			}
+		}
+	})
+}
+
+// TestAReadNeedNotWaitForTheNextHeartbeat: it has one sent.
+func TestAReadNeedNotWaitForTheNextHeartbeat(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		leader := c.leader().node
+		for i := range 100 {
+			c.pass(time.Duration(i) * 3 * time.Millisecond)
+			began := time.Now()
+			if _, err := leader.Acknowledged(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(began); took > 5*time.Millisecond {
+				t.Errorf("an answer after %v", took)
+			}
+		}
+	})
+}
+
+// TestReadsDoNotDialADeadMember: each read has heartbeats sent at once, and there may be thousands a second.
+func TestReadsDoNotDialADeadMember(t *testing.T) {
+	var dials atomic.Int64
+	tune := func(o *Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			if err != nil {
+				dials.Add(1)
+			}
+			return conn, err
+		}
+	}
+	bubbleOf(t, tune, func(t *testing.T, c *testCluster) {
+		leader := c.leader().node
+		c.kill(c.followers()[0].name)
+		c.pass(time.Second)
+		before := dials.Load()
+		for range 1000 {
+			if _, err := leader.Acknowledged(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			c.pass(time.Millisecond)
+		}
+		if n := dials.Load() - before; n > 50 {
+			t.Errorf("%d dials in a second", n)
 		}
 	})
 }

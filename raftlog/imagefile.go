@@ -63,6 +63,7 @@ func (s *imageStore) create(index offset.Index) (*imageWriter, error) {
 	}
 	f, err := s.fs.Create(path.Join(tmp, imageStateFile))
 	if err != nil {
+		vfs.Discard(s.fs, tmp) // else the next start does
 		return nil, err
 	}
 	return &imageWriter{store: s, index: index, tmp: tmp, file: f, sum: sha256.New()}, nil
@@ -100,7 +101,7 @@ func (w *imageWriter) finish() error {
 // Commit publishes the image of this member's own state.
 func (w *imageWriter) Commit() error {
 	if err := w.commit(); err != nil {
-		w.store.fs.RemoveAll(w.tmp)
+		vfs.Discard(w.store.fs, w.tmp)
 		return fmt.Errorf("image %d: %w", w.index, err)
 	}
 	return nil
@@ -149,7 +150,7 @@ func (w *imageWriter) describe(log *commitlog.Log) (*imageMeta, error) {
 // Abort discards the image.
 func (w *imageWriter) Abort() {
 	w.file.Close()
-	w.store.fs.RemoveAll(w.tmp)
+	vfs.Discard(w.store.fs, w.tmp)
 }
 
 // received makes the image that another member described complete in its temporary directory, without publishing it.

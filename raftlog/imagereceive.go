@@ -52,7 +52,7 @@ func (i *installer) weigh(o *wire.Offer, m *imageMeta) (term uint64, err error) 
 	if current := in.raft.CurrentTerm(); o.Term < current {
 		return current, fmt.Errorf("term %d: %w", current, errTermPassed)
 	}
-	if m.index() <= i.store.applier.Applied() || i.store.holds(m.index(), m.boundary.Term) {
+	if i.store.has(m) {
 		return o.Term, nil
 	}
 	return o.Term, i.switchTo(o, m)
@@ -63,6 +63,10 @@ func (i *installer) switchTo(o *wire.Offer, m *imageMeta) error {
 	w, err := i.store.images.take(o, m)
 	if err != nil {
 		return err
+	}
+	if i.store.has(m) { // another leader has sent the entries meanwhile
+		w.Abort()
+		return nil
 	}
 	if err := i.engine.switchTo(w, m); err != nil {
 		w.Abort()
@@ -87,6 +91,11 @@ func (s *imageStore) take(o *wire.Offer, m *imageMeta) (*imageWriter, error) {
 		return nil, err
 	}
 	return w, nil
+}
+
+// has reports whether an image brings nothing new.
+func (s *storage) has(m *imageMeta) bool {
+	return m.index() <= s.applier.Applied() || s.holds(m.index(), m.boundary.Term)
 }
 
 // holds reports whether the log has the entry at index with that term.

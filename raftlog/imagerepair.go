@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/internal/smallfile"
 	"github.com/raftmq/raftmq/raftlog/internal/wire"
@@ -160,7 +161,7 @@ func (r *imageRepair) fetchFrom(ctx context.Context, id ServerID, index offset.I
 			return err
 		}
 		if err := r.store.images.publish(w.tmp, index); err != nil {
-			return errors.Join(err, r.store.fs.RemoveAll(w.tmp)) // it is fetched again in a moment
+			return errors.Join(err, vfs.Discard(r.store.fs, w.tmp)) // it is fetched again in a moment
 		}
 		return nil
 	})

@@ -69,7 +69,7 @@ func openImageStore(o *Options, log *commitlog.Log, history *confHistory, logger
 	}
 	for _, name := range names {
 		if strings.HasPrefix(name, imageTmp) {
-			if err := s.fs.RemoveAll(path.Join(s.dir, name)); err != nil {
+			if err := vfs.Discard(s.fs, path.Join(s.dir, name)); err != nil {
 				return nil, err
 			}
 			continue
@@ -180,24 +180,23 @@ func (s *imageStore) openWhole(index offset.Index) (*openImage, bool, error) {
 func (s *imageStore) publish(tmp string, index offset.Index) error {
 	s.changing <- struct{}{}
 	defer func() { <-s.changing }()
-	if slices.Contains(s.list(), index) {
-		if err := s.verify(index, io.Discard); err == nil {
-			return s.fs.RemoveAll(tmp)
-		}
-		if err := s.fs.RemoveAll(path.Join(s.dir, imageName(index))); err != nil { // a damaged one is replaced
-			return err
-		}
-		s.forget(index)
+	if slices.Contains(s.list(), index) && s.verify(index, io.Discard) == nil {
+		return vfs.Discard(s.fs, tmp)
 	}
+	name := path.Join(s.dir, imageName(index))
+	if err := vfs.Discard(s.fs, name); err != nil { // a damaged one is replaced, or one whose name could not be synced
+		return err
+	}
+	s.forget(index)
 	// The files in tmp are synced. 1. Their names. 2. The switch. 3. Its name.
 	if err := s.fs.SyncDir(tmp); err != nil {
 		return err
 	}
-	if err := s.fs.Rename(tmp, path.Join(s.dir, imageName(index))); err != nil {
+	if err := s.fs.Rename(tmp, name); err != nil {
 		return err
 	}
 	if err := s.fs.SyncDir(s.dir); err != nil {
-		return err
+		return fmt.Errorf("image %d has its name, which is not synced: %v", index, err) // not vfs.IsFull, which says that nothing has changed
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,7 +224,7 @@ func (s *imageStore) removeWhere(stale func(offset.Index) bool) error {
 		if !stale(index) {
 			continue
 		}
-		if err := s.fs.RemoveAll(path.Join(s.dir, imageName(index))); err != nil {
+		if err := vfs.Discard(s.fs, path.Join(s.dir, imageName(index))); err != nil {
 			return fmt.Errorf("image %d: %w", index, err)
 		}
 		s.forget(index)

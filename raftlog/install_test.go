@@ -39,10 +39,12 @@ func (c *testCluster) retainFrom(index offset.Index) {
 	})
 }
 
-// leaveBehind kills a follower after n entries, and has the others go on until it needs an image. It returns the follower and what was sent.
+// leaveBehind kills a follower after n entries and an image, and has the others go on until it needs another one. It returns the follower and what was sent.
 func (c *testCluster) leaveBehind(n int) (f *testNode, sent []string) {
 	sent = c.sendTexts("a", n)
+	c.boundary()
 	f = c.followers()[0]
+	c.until("its image", time.Second, func() bool { return len(f.node.Status().Images) > 0 })
 	c.kill(f.name)
 	sent = append(sent, c.sendTexts("b", n)...)
 	first := c.boundary()
@@ -457,18 +459,33 @@ func TestAVoterIsWipedAndAnotherDiesWhileItIsReplaced(t *testing.T) {
 	})
 }
 
-// TestAnInstallOnADiskThatTheOldLogFills: there is no room for a segment beside the log that the image replaces.
-func TestAnInstallOnADiskThatTheOldLogFills(t *testing.T) {
+// TestAnImageThatComesTooLateReplacesNothing: while a follower receives an image, a new leader whose log reaches further back brings it up to date. What the
+// two of them have acknowledged since must not go with the follower's log.
+func TestAnImageThatComesTooLateReplacesNothing(t *testing.T) {
 	bubble(t, func(t *testing.T, c *testCluster) {
-		f, want := c.leaveBehind(20)
-		fs := c.nodes[f.name].fs
-		fs.SetCapacity(1 << 40)
-		_, available, err := fs.Usage("data")
-		if err != nil {
+		want := c.sendTexts("a", 8)
+		old, f, next := c.leader(), c.followers()[0], c.followers()[1]
+		defer next.node.retention.pins.hold()() // as a backup does
+		c.kill(f.name)
+		want = append(want, c.sendTexts("b", 8)...)
+		first := c.boundary()
+		want = append(want, c.sendTexts("c", 4)...)
+		c.send(retainRecord(first))
+		c.until("retention", 5*time.Second, func() bool { return old.node.Status().FirstIndex == first })
+		received, release := c.nodes[f.name].fs.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpSync && strings.Contains(op.Path, imageTmp) })
+		defer release()
+		c.start(f.name)
+		<-received
+		if err := old.node.TransferLeadership(t.Context(), next.name); err != nil {
 			t.Fatal(err)
 		}
-		fs.SetCapacity(1<<40 - available - 64<<10 + 40<<10) // the start removes the spare segment
-		c.start(f.name)
+		c.until("the next leader", time.Second, func() bool { return c.leader() == next })
+		c.net.Cut(old.name, next.name)
+		want = append(want, c.sendTexts("d", 4)...) // which the former leader lacks
+		release()
+		c.pass(10 * time.Millisecond)
+		c.kill(next.name)
+		c.waitLeader()
 		contains(t, c.converged(10*time.Second), want)
 	})
 }

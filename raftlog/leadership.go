@@ -30,7 +30,7 @@ type leadershipWatch struct {
 	changed chan struct{} // closed and replaced when current changes
 }
 
-const leadershipTick = 100 * time.Millisecond
+const leadershipTick = time.Second
 
 func newLeadershipWatch(look func() Leadership, onChange func(old, now Leadership)) *leadershipWatch {
 	return &leadershipWatch{look: look, onChange: onChange, wake: wait.NewBell(), changed: make(chan struct{})}

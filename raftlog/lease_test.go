@@ -50,3 +50,25 @@ func TestALeaseNeedsAMajorityOfTheVoters(t *testing.T) {
 		}
 	})
 }
+
+// TestALeaderUnderLoadSeldomLooksWhoVotes: each of its many answers would copy the configuration.
+func TestALeaderUnderLoadSeldomLooksWhoVotes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		looks := 0
+		servers := func() []raft.Server {
+			looks++
+			return []raft.Server{ServerID("self").server(raft.Voter), ServerID("a").server(raft.Voter), ServerID("b").server(raft.Voter)}
+		}
+		l := newLease(time.Second, "self", servers, func(ServerID, uint64) time.Time { return time.Now() })
+		l.lead(true, 7)
+		for range 10_000 {
+			time.Sleep(100 * time.Microsecond)
+			if l.answered(7); !l.valid() {
+				t.Fatal("the lease has ended")
+			}
+		}
+		if looks > 40 {
+			t.Errorf("it looked %d times in a second", looks)
+		}
+	})
+}

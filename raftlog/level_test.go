@@ -1,12 +1,15 @@
 package raftlog
 
 import (
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog/internal/wire"
 )
 
 // TestTheLeaderKnowsWhatAllMembersKnow replaces the programs of a group one by one, and then puts an old one back.
@@ -43,6 +46,32 @@ func TestTheLeaderKnowsWhatAllMembersKnow(t *testing.T) {
 		})
 		install(late, 2)
 		c.converged(10 * time.Second)
+	})
+}
+
+// A member that is alone has nobody who would refuse an old program.
+func TestAnOldProgramDoesNotGoOnAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, "n0")
+		start := func(level uint32) *testNode {
+			c.tune = func(o *Options) { o.Level, o.GroupLevel = level, func() uint32 { return 2 } }
+			return c.start("n0")
+		}
+		start(2)
+		c.sendTexts("new", 3)
+		c.stop("n0")
+		old := start(1)
+		select {
+		case err := <-old.ended:
+			if old.ended <- nil; !errors.Is(err, wire.ErrTooOld) {
+				t.Errorf("the old program ended with %v", err)
+			}
+		case <-time.After(10 * time.Second):
+			t.Error("the old program goes on")
+		}
+		c.stop("n0")
+		start(2)
+		c.sendTexts("again", 3)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -87,7 +88,9 @@ func (r *retention) retain() error {
 		return nil
 	}
 	// Images first: an image without its boundary in the log serves nobody, a log without an image in front only waits.
-	if err := images.retain(from); err != nil {
+	if err := images.retain(from); vfs.IsFull(err) {
+		r.logger.Warn("old images stay until the log is cut again", "error", err) // some file systems have no room to remove a file when they are full
+	} else if err != nil {
 		return err
 	}
 	return log.Retain(from)

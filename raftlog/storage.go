@@ -257,11 +257,19 @@ func (s *storage) begin(w *imageWriter, m *imageMeta) (begun bool, err error) {
 	return true, s.images.publish(w.tmp, m.index())
 }
 
+// withdraw undoes begin: without the image the mark is void.
+func (s *storage) withdraw(m *imageMeta) error {
+	if err := s.images.removeWhere(func(i offset.Index) bool { return i == m.index() }); err != nil {
+		return err
+	}
+	return smallfile.Remove(s.fs, path.Join(s.dir, installFile))
+}
+
 // restart makes the boundary of an image the first record of the log and its configuration the only one known. It may be
 // repeated.
 func (s *storage) restart(m *imageMeta) error {
 	if s.log.FirstIndex() != m.index() || !s.holds(m.index(), m.boundary.Term) {
-		if err := s.log.Reset(m.index(), m.position); err != nil {
+		if err := s.log.ResetFor(m.boundary, m.position); err != nil {
 			return fmt.Errorf("log reset to index %d: %w", m.index(), err)
 		}
 		if err := s.log.Append([]commitlog.Entry{m.boundary}); err != nil {
@@ -271,6 +279,7 @@ func (s *storage) restart(m *imageMeta) error {
 	if err := s.log.Sync(); err != nil { // in FlushAsync, too: without the boundary the image is a reason for quarantine
 		return fmt.Errorf("boundary %d: %w", m.index(), err)
 	}
+	s.log.RemoveReplaced() // the state may need the room
 	if err := s.history.reset(m.configuration); err != nil {
 		return err
 	}
@@ -278,13 +287,21 @@ func (s *storage) restart(m *imageMeta) error {
 }
 
 // install replaces log and state by a received image. No raft instance runs meanwhile. An error after it has begun is fatal:
-// the next start completes what this one did not.
+// the next start completes what this one did not. It has not begun if the disk has no room for the new log.
 func (s *storage) install(w *imageWriter, m *imageMeta) (begun bool, err error) {
-	if begun, err := s.begin(w, m); err != nil {
-		return begun, err
+	if s.has(m) { // since a moment ago
+		w.Abort()
+		return false, nil
 	}
-	if err := s.restart(m); err != nil {
-		return true, err
+	begun, err = s.begin(w, m)
+	if err == nil {
+		err = s.restart(m)
+	}
+	if begun && vfs.IsFull(err) && s.log.Err() == nil && !s.has(m) && (s.log.NextIndex() != m.index() || s.log.FirstIndex() > 0) { // the old log is there
+		begun = s.withdraw(m) != nil
+	}
+	if err != nil {
+		return begun, err
 	}
 	image, err := s.images.open(m.index())
 	if err != nil {

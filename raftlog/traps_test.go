@@ -146,7 +146,7 @@ func TestAListenerForOthersNeedsASecret(t *testing.T) {
 		}
 		defer l.Close()
 		mem := vfs.NewMem()
-		o := Options{FS: mem, Dir: "data", RealDir: t.TempDir(), Group: "g", Name: "n0", Peers: []Peer{{"n0", "n0:1"}}, Listener: l, Applier: &testState{fs: mem, dir: "data"}}
+		o := Options{FS: mem, Dir: "data", RealDir: vfs.MemDir(t), Group: "g", Name: "n0", Peers: []Peer{{"n0", "n0:1"}}, Listener: l, Applier: &testState{fs: mem, dir: "data"}}
 		if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "secret") {
 			t.Errorf("open: %v", err)
 		}

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	watchInterval = 100 * time.Millisecond
-	stallSuspends = time.Second      // a storage call older than this stops the member's Raft traffic
-	stallFatal    = 30 * time.Second // and one older than this ends the process
+	watchInterval = 100 * time.Millisecond // while the log grows, or something is wrong; else it is commitlog.StallGap
+	stallSuspends = time.Second            // a storage call older than this stops the member's Raft traffic
+	stallFatal    = 30 * time.Second       // and one older than this ends the process
 )
 
 // watchdog looks at storage (design D12). Raft goes on heart-beating while the leader's disk hangs, so somebody else must make
@@ -32,6 +32,8 @@ type watchdog struct {
 	fail     func(error)
 	notify   func(Notice)
 	logger   hclog.Logger
+	pulse    *wait.Pulse // touched when the log grows
+	space    *spaceWatch
 
 	resume func()    // the lease; nil while the member takes part. Owned by run.
 	since  time.Time // when the call began that does not return
@@ -39,12 +41,15 @@ type watchdog struct {
 
 // run looks until ctx ends.
 func (w *watchdog) run(ctx context.Context) {
-	tick := wait.NewTicker(watchInterval)
-	defer tick.Stop()
+	defer w.pulse.Stop()
 	for {
-		w.look()
+		if w.look() {
+			w.pulse.Touch()
+		}
+		w.pulse.Next()
+		w.space.due.Ring()
 		select {
-		case <-tick.C:
+		case <-w.pulse.C:
 		case <-ctx.Done():
 			if w.resume != nil {
 				w.resume()
@@ -54,7 +59,8 @@ func (w *watchdog) run(ctx context.Context) {
 	}
 }
 
-func (w *watchdog) look() {
+// look reports whether it has to look again soon.
+func (w *watchdog) look() (soon bool) {
 	stalled := w.store.stalled()
 	err := w.store.failure()
 	switch {
@@ -68,9 +74,8 @@ func (w *watchdog) look() {
 	case stalled < stallSuspends && w.resume != nil:
 		w.comeBack()
 	}
-	if w.resume == nil {
-		w.lease.extend()
-	}
+	alone := w.resume == nil && w.lease.extend()
+	return stalled > 0 || w.resume != nil || alone || w.proposer.fullRemark() != ""
 }
 
 // leave cuts this member off from its group.
@@ -94,20 +99,19 @@ func (w *watchdog) comeBack() {
 
 // spaceWatch has proposals refused while the disk is full. It has a goroutine of its own, since the question for free space may hang with the disk.
 type spaceWatch struct {
+	due      wait.Bell
 	has      func() (ok bool, remark string)
 	proposer *proposer
 	notify   func(Notice)
 	logger   hclog.Logger
 }
 
-// run looks until ctx ends.
+// run looks when it is due, until ctx ends.
 func (w *spaceWatch) run(ctx context.Context) {
-	tick := wait.NewTicker(watchInterval)
-	defer tick.Stop()
 	for {
-		w.look()
 		select {
-		case <-tick.C:
+		case <-w.due:
+			w.look()
 		case <-ctx.Done():
 			return
 		}

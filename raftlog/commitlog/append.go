@@ -75,11 +75,28 @@ func (l *Log) append(entries []Entry, synced bool) error {
 		}
 		return l.fail(err)
 	}
-	if err := l.write(entries); err != nil {
+	begin := l.next
+	if err := l.write(entries); errors.Is(err, ErrFull) {
+		return l.takeBack(begin, err)
+	} else if err != nil {
 		return l.fail(err)
 	}
 	l.keeper.appended(l)
 	return nil
+}
+
+// takeBack removes what an append has written since begin, which met a directory without room for the name of the next segment. It returns full, the reason.
+func (l *Log) takeBack(begin place, full error) error {
+	l.returnSpares()
+	if l.next == begin {
+		return full
+	}
+	l.housekeeping.Lock()
+	defer l.housekeeping.Unlock()
+	if err := l.truncate(begin); err != nil {
+		return l.fail(err)
+	}
+	return full
 }
 
 // checkSequence refuses what would break the log. All of it is a mistake of ours, not of a client.

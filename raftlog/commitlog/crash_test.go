@@ -213,7 +213,7 @@ func TestCrashDuringRecovery(t *testing.T) {
 func TestFailEveryOperation(t *testing.T) {
 	every := func(*vfs.Op) bool { return true }
 	needsSpace := func(op *vfs.Op) bool {
-		return op.Kind == vfs.OpWrite || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpCreate
+		return op.Kind == vfs.OpWrite || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpCreate || op.Kind == vfs.OpRename || op.Kind == vfs.OpMkdirAll || op.Kind == vfs.OpRemoveAll
 	}
 	write := func(op *vfs.Op) bool { return op.Kind == vfs.OpWrite }
 	for name, f := range map[string]struct {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )

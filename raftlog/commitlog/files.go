@@ -2,9 +2,6 @@ package commitlog
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
-	"path"
 	"slices"
 	"strings"
 
@@ -64,13 +61,13 @@ func truncateFiles(fsys vfs.FS, dir string, at offset.Physical) error {
 	}
 	// 1. The segments behind go, newest first, and with them every index file that is no longer true.
 	for _, first := range slices.Backward(l.segments[n+1:]) {
-		if err := fsys.Remove(segmentName(dir, first)); err != nil {
+		if err := vfs.Discard(fsys, segmentName(dir, first)); err != nil {
 			return err
 		}
 	}
 	for _, first := range l.indexes {
 		if first >= l.segments[n] {
-			if err := fsys.Remove(indexName(dir, first)); err != nil {
+			if err := vfs.Discard(fsys, indexName(dir, first)); err != nil {
 				return err
 			}
 		}
@@ -92,52 +89,4 @@ func truncateSegment(fsys vfs.FS, name string, size int64) error {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
-}
-
-// resetFiles sets all segments aside and makes spare, a preallocated file, the only one, which begins at h.first.
-// It may be interrupted and done again like truncateFiles.
-func resetFiles(fsys vfs.FS, dir string, h segmentHeader, spare *spare) (*segment, error) {
-	// 1. Segments and index files move to a new directory.
-	aside, err := makeAside(fsys, dir)
-	if err != nil {
-		return nil, err
-	}
-	l, err := list(fsys, dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, first := range l.indexes {
-		if err := fsys.Remove(indexName(dir, first)); err != nil {
-			return nil, err
-		}
-	}
-	for _, first := range l.segments {
-		if err := fsys.Rename(segmentName(dir, first), segmentName(aside, first)); err != nil {
-			return nil, err
-		}
-	}
-	if err := errors.Join(fsys.SyncDir(aside), fsys.SyncDir(dir)); err != nil {
-		return nil, err
-	}
-	// 2. The new segment gets its header and its name.
-	return spare.become(fsys, dir, h)
-}
-
-// makeAside makes the first reset-* directory that does not exist yet.
-func makeAside(fsys vfs.FS, dir string) (string, error) {
-	for n := 0; ; n++ {
-		name := path.Join(dir, fmt.Sprintf("%s%d", resetPrefix, n))
-		if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {
-			return name, errors.Join(fsys.MkdirAll(name), fsys.SyncDir(dir))
-		} else if err != nil {
-			return "", err
-		}
-	}
-}
-
-func removeIfThere(fsys vfs.FS, name string) error {
-	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

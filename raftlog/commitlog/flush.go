@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"runtime"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -109,6 +110,7 @@ func (l *Log) runFlusher() {
 			case <-time.After(l.opts.FlushInterval):
 			}
 		}
+		runtime.Gosched() // who sends the entry to the followers goes first: an fsync holds the processor for a while
 		if l.Sync() != nil {
 			return
 		}

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// An index file holds where the records of a sealed segment begin, so that opening a log does not have to
-// follow their headers. It is derived: written without fsync, and made anew when it is missing or does not fit.
+// An index file holds where the records of a segment begin, so that opening a log does not have to follow their headers. That of the segment which is
+// appended to ends somewhere below the durable mark. It is derived: written without fsync, and made anew when it is missing or does not fit.
 // All integers are big-endian.
 //
 //	index file, 56 + 4 × count bytes
@@ -54,6 +55,14 @@ func indexChecksum(b []byte) uint32 {
 
 var errIndexMismatch = errors.New("index file does not fit its segment")
 
+// indexEnd returns where an index file of a segment that begins at first says that its records end. decodeIndex checks the rest.
+func indexEnd(b []byte, first place) place {
+	if len(b) < indexHeaderSize {
+		return first
+	}
+	return place{first.index + offset.Index(binary.BigEndian.Uint32(b[48:])), first.position + offset.Physical(binary.BigEndian.Uint64(b[40:]))}
+}
+
 // decodeIndex returns the offsets in an index file, which must be that of the segment from first to end.
 func decodeIndex(b []byte, group UUID, first, end place) ([]uint32, error) {
 	if len(b) < indexHeaderSize {
@@ -87,7 +96,7 @@ func decodeIndex(b []byte, group UUID, first, end place) ([]uint32, error) {
 
 // writeIndexFile replaces the index file name.
 func writeIndexFile(fsys vfs.FS, name string, content []byte) error {
-	if err := removeIfThere(fsys, name); err != nil {
+	if err := vfs.Discard(fsys, name); err != nil {
 		return err
 	}
 	f, err := fsys.Create(name)
@@ -98,8 +107,8 @@ func writeIndexFile(fsys vfs.FS, name string, content []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// readIndexFile returns the whole content of an index file, if it is as long as count records make it.
-func readIndexFile(fsys vfs.FS, name string, count uint64) ([]byte, error) {
+// readIndexFile returns the whole content of an index file, if it is no longer than most records make it.
+func readIndexFile(fsys vfs.FS, name string, most uint64) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
 		return nil, err
@@ -109,7 +118,7 @@ func readIndexFile(fsys vfs.FS, name string, count uint64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if uint64(size) != indexHeaderSize+4*count {
+	if uint64(size) > indexHeaderSize+4*most {
 		return nil, errIndexMismatch
 	}
 	b := make([]byte, size)

@@ -2,9 +2,11 @@ package commitlog
 
 import (
 	"path"
+	"sort"
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -12,6 +14,10 @@ const (
 	// markInterval and markBytes are how old and how far behind the durable mark may become.
 	markInterval = time.Second
 	markBytes    = 64 << 20
+	// noteParts and closeParts are the parts of a segment that are written, while the log is open and before it closes, until its index file follows: a start reads
+	// as much.
+	noteParts  = 16
+	closeParts = 1024
 )
 
 // keeper does in the background what must not be on the write path: it preallocates the next segment, moves the
@@ -22,6 +28,7 @@ type keeper struct {
 	awake    atomic.Bool
 	marked   atomic.Int64 // the mark last written
 	lastMark time.Time    // the keeper's own
+	refused  bool         // old segments could not be removed, and the log says so; whoever holds housekeeping
 }
 
 func (k *keeper) nudge() { k.wake.Ring() }
@@ -75,6 +82,9 @@ func (l *Log) tend() (again bool, err error) {
 	if err := l.moveMark(); err != nil {
 		return false, err
 	}
+	l.housekeeping.Lock()
+	l.noteRecords(l.opts.SegmentBytes / noteParts)
+	l.housekeeping.Unlock()
 	return !filled || !removed || l.unmarked(), nil
 }
 
@@ -125,7 +135,7 @@ func (l *Log) refillSpare() bool {
 	return true
 }
 
-// writeIndexes writes the index file of each sealed segment that has none. A failure is no failure of the log.
+// writeIndexes writes the index file of each sealed segment that has none, or a damaged one. A failure is no failure of the log.
 func (l *Log) writeIndexes() {
 	for l.writeIndex() {
 	}
@@ -138,12 +148,38 @@ func (l *Log) writeIndex() (written bool) {
 	if seg == nil {
 		return false
 	}
-	seg.indexed = true
-	content := encodeIndex(l.opts.Group, seg.first, seg.size, seg.offsets)
-	if err := writeIndexFile(l.fs, seg.name+indexSuffix, content); err != nil {
+	offsets, err := l.wake(seg)
+	if err == nil {
+		err = writeIndexFile(l.fs, seg.name+indexSuffix, encodeIndex(l.opts.Group, seg.first, seg.size, offsets))
+	}
+	if err != nil {
 		l.opts.Logger.Warn("index file not written", "segment", seg.name, "error", err)
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	seg.indexed = true // or not to be tried again, unless the places are needed
+	if err == nil {
+		l.keepLocked(seg)
+	}
 	return true
+}
+
+// noteRecords writes the index file of the segment that is appended to, up to the durable mark, if that has gone on by so many bytes. It needs housekeeping, under which
+// no record is taken away.
+func (l *Log) noteRecords(bytes int64) {
+	l.mu.RLock()
+	seg := l.activeLocked()
+	size := l.keeper.marked.Load() - int64(seg.first.position)
+	n := sort.Search(len(seg.offsets), func(i int) bool { return int64(seg.offsets[i]) >= size })
+	offsets := seg.offsets[:n]
+	l.mu.RUnlock()
+	if size-seg.noted < max(bytes, 1) {
+		return
+	}
+	seg.noted = size
+	if err := writeIndexFile(l.fs, seg.name+indexSuffix, encodeIndex(l.opts.Group, seg.first, size, offsets)); err != nil {
+		l.opts.Logger.Warn("index file not written", "segment", seg.name, "error", err)
+	}
 }
 
 // unindexed returns a sealed segment without index file, whose offsets and size no longer change while
@@ -159,7 +195,10 @@ func (l *Log) unindexed() *segment {
 	return nil
 }
 
-// removeSetAside removes the segments that a reset has set aside, once something was appended after it. It
+// RemoveReplaced removes what the log had before a reset, once something was appended after it. The log does so too, some time later.
+func (l *Log) RemoveReplaced() { l.removeSetAside() }
+
+// removeSetAside removes the segments that a reset has set aside, once something was appended after it, and what a full file system has not let go. It
 // reports whether nothing of that is left to do.
 func (l *Log) removeSetAside() bool {
 	l.housekeeping.Lock()
@@ -171,11 +210,15 @@ func (l *Log) removeSetAside() bool {
 		return true // the next append wakes the keeper
 	}
 	for _, name := range names {
-		if err := l.fs.RemoveAll(path.Join(l.opts.Dir, name)); err != nil {
-			l.opts.Logger.Warn("segments of before the reset not removed", "dir", name, "error", err)
+		if err := vfs.Discard(l.fs, path.Join(l.opts.Dir, name)); err != nil {
+			if !l.keeper.refused {
+				l.opts.Logger.Warn("old segments not removed, tried again every second", "name", name, "error", err)
+			}
+			l.keeper.refused = true
 			return false
 		}
 	}
+	l.keeper.refused = false
 	l.mu.Lock()
 	l.setAside = nil
 	l.mu.Unlock()

@@ -45,13 +45,16 @@ type Log struct {
 	mu sync.RWMutex
 	// segments, oldest first. The last one is appended to; there always is one.
 	segments []*segment
+	awake    []*segment // sealed ones whose offsets are in memory and on disk, the first to be let go first
+	// placesMax is how many offsets awake may have.
+	placesMax int
 	// Invariant: first <= flushed <= next. first == next means empty.
 	first, flushed, next place
 	committed            offset.Index
 	cache                tailCache
 	// removals counts truncations and resets, so that a read can tell that its bytes were taken away under it.
 	removals uint64
-	setAside []string // reset-* directories that await the first append
+	setAside []string // what is to be removed: reset-* directories, after the first append, and files before the log that a full file system has not let go
 	failure  error
 	failed   chan struct{} // closed with failure set
 	closed   bool

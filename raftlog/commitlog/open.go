@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/raftmq/raftmq/internal/awake"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -30,6 +31,7 @@ func Open(o Options) (*Log, error) {
 		side.file.Close()
 		return nil, fmt.Errorf("log in %s: %w", o.Dir, err)
 	}
+	l.removeSetAside()
 	l.running.Go(l.runKeeper)
 	l.running.Go(l.runFlusher)
 	return l, nil
@@ -90,19 +92,9 @@ func finishIntent(o Options, side *sideFile) error {
 		}
 		return side.update(true, func(s *sideState) { s.intent, s.target = intentNone, place{} })
 	case intentReset:
-		spare, err := newSpare(o.FS, o.Dir, 0, o.SegmentBytes)
-		if errors.Is(err, ErrFull) && side.state.first != target { // no new log, see Reset
-			spare, err = newSpare(o.FS, o.Dir, 0, 0)
-		}
-		if err != nil {
+		if err := finishReset(o, target, side.state.first == target); err != nil {
 			return err
 		}
-		seg, err := resetFiles(o.FS, o.Dir, segmentHeader{o.Group, o.Instance, target}, spare)
-		if err != nil {
-			spare.file.Close()
-			return err
-		}
-		seg.release()
 		return side.update(true, func(s *sideState) { s.begin(target) })
 	}
 	return fmt.Errorf("intent %d: %w", side.state.intent, ErrVersion)
@@ -114,7 +106,7 @@ func recoverLog(o Options, side *sideFile) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &recovery{fs: o.FS, open: o.FS.OpenReadWrite, dir: o.Dir, instance: o.Instance, side: side.state, files: files}
+	r := &recovery{fs: o.FS, open: o.FS.OpenReadWrite, dir: o.Dir, instance: o.Instance, side: side.state, files: files, lazy: true}
 	err = r.load()
 	if err == nil {
 		err = r.act(o)
@@ -153,7 +145,7 @@ func (r *recovery) act(o Options) error {
 func (r *recovery) cutTail(o Options) error {
 	seg := r.segments[len(r.segments)-1]
 	if r.torn {
-		if r.side.reach == 0 {
+		if r.tornAppend() {
 			o.Logger.Warn("torn tail cut", "file", seg.name, "position", int64(r.end.position), "reason", r.bad)
 		}
 		if err := seg.file.Truncate(seg.fileOffset(r.end.position)); err != nil {
@@ -194,36 +186,34 @@ func (r *recovery) rewrite(seg *segment) error {
 	return seg.file.Sync()
 }
 
-// removeLeftovers removes segments below the first place, a segment whose roll was interrupted, index files
-// without sealed segment, spares, and what a reset set aside if the log has gone on since.
+// removeLeftovers removes a segment whose roll was interrupted, index files without segment or of no use, and spares. What lies before the log is set aside.
 func (r *recovery) removeLeftovers() error {
-	var names []string
+	names := r.files.spares
+	remove := func(first offset.Physical, name string) {
+		if first < r.segments[0].first.position {
+			r.files.setAside = append(r.files.setAside, name)
+		} else {
+			names = append(names, name)
+		}
+	}
 	kept := map[offset.Physical]bool{}
 	for _, seg := range r.segments {
 		kept[seg.first.position] = true
 	}
 	for _, first := range r.files.segments {
 		if !kept[first] {
-			names = append(names, segmentName(r.dir, first))
+			remove(first, first.String())
 		}
 	}
-	last := r.segments[len(r.segments)-1].first.position
+	last := r.segments[len(r.segments)-1]
 	for _, first := range r.files.indexes {
-		if !kept[first] || first == last {
-			names = append(names, indexName(r.dir, first))
+		if !kept[first] || first == last.first.position && last.noted == 0 {
+			remove(first, first.String()+indexSuffix)
 		}
-	}
-	for _, name := range r.files.spares {
-		names = append(names, path.Join(r.dir, name))
-	}
-	if r.side.first != r.end {
-		for _, name := range r.files.setAside {
-			names = append(names, path.Join(r.dir, name))
-		}
-		r.files.setAside = nil
 	}
 	for _, name := range names {
-		if err := r.fs.RemoveAll(name); err != nil {
+		err := vfs.Discard(r.fs, path.Join(r.dir, name))
+		if spare := strings.HasPrefix(name, sparePrefix); err != nil && !(spare && vfs.IsFull(err)) { // a spare that stays goes when its name is wanted
 			return err
 		}
 	}
@@ -233,8 +223,8 @@ func (r *recovery) removeLeftovers() error {
 func newLog(o Options, side *sideFile, r *recovery) *Log {
 	l := &Log{
 		opts: o, fs: o.FS, seed: newSeed(o.Group), side: side,
-		segments: r.segments,
-		first:    r.side.first, flushed: r.end, next: r.end,
+		segments: r.segments, placesMax: placesKept,
+		first: r.side.first, flushed: r.end, next: r.end,
 		cache:    tailCache{limit: o.TailCacheBytes},
 		calls:    storageCalls{clock: awake.New(StallGap)},
 		setAside: slices.Clone(r.files.setAside),
@@ -250,6 +240,9 @@ func newLog(o Options, side *sideFile, r *recovery) *Log {
 		l.w.zeros = make([]byte, min(1<<20, o.UnsyncedBytesMax/8))
 	}
 	l.w.active, l.w.lastTerm = r.segments[len(r.segments)-1], r.lastTerm
+	if first := r.segments[0]; first.indexed {
+		l.awake = []*segment{first}
+	}
 	l.keeper.wake = wait.NewBell()
 	l.keeper.marked.Store(int64(r.end.position))
 	return l
@@ -301,7 +294,11 @@ func (l *Log) seal() error {
 			return err
 		}
 	}
-	return l.updateSide(false, func(s *sideState) { s.mark, s.clean, s.reach = l.next.position, true, 0 })
+	err := l.updateSide(false, func(s *sideState) { s.mark, s.clean, s.reach = l.next.position, true, 0 })
+	if err == nil {
+		l.noteRecords(l.opts.SegmentBytes / closeParts)
+	}
+	return err
 }
 
 func (l *Log) dropSpare() {

@@ -63,13 +63,15 @@ func (l *Log) suspect(err error) {
 	if l.opts.OnDamage == nil || !errors.As(err, &d) {
 		return
 	}
+	l.mu.RLock()
+	removals := l.removals
+	l.mu.RUnlock()
 	f, err := l.findRecordAt(d.Position)
-	if err != nil {
-		return
+	if err == nil {
+		_, err = l.readEntry(f)
+		f.seg.release()
 	}
-	_, err = l.readEntry(f)
-	f.seg.release()
-	if errors.As(err, &d) && !l.removedSince(f.removals) {
+	if errors.As(err, &d) && !l.removedSince(removals) {
 		l.opts.OnDamage(d)
 	}
 }
@@ -121,28 +123,47 @@ func (l *Log) Header(index offset.Index) (Entry, error) {
 
 // DataPosition returns the position of the first byte of Data of the entry at index.
 func (l *Log) DataPosition(index offset.Index) (offset.Physical, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if index < l.first.index || index >= l.next.index {
-		return 0, ErrNotFound
+	at, err := withPlaces(l, func() (place, error) {
+		l.mu.RLock()
+		defer l.mu.RUnlock()
+		if index < l.first.index || index >= l.next.index {
+			return place{}, ErrNotFound
+		}
+		return l.placeLocked(index)
+	})
+	if err != nil {
+		return 0, err
 	}
+	return at.position + RecordHeaderSize, nil
+}
+
+// placeLocked returns where the record of index begins, which is within [first, next). It needs mu.
+func (l *Log) placeLocked(index offset.Index) (place, error) {
 	seg := l.segmentOfIndexLocked(index)
+	if err := l.awakeLocked(seg); err != nil {
+		return place{}, err
+	}
 	pos, _ := seg.record(int(index - seg.first.index))
-	return pos + RecordHeaderSize, nil
+	return place{index, pos}, nil
 }
 
 // findIndex looks up the record of index.
 func (l *Log) findIndex(index offset.Index) (found, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if index < l.first.index || index >= l.next.index {
-		return found{}, ErrNotFound
-	}
-	seg := l.segmentOfIndexLocked(index)
-	return l.takeLocked(seg, int(index-seg.first.index)), nil
+	return withPlaces(l, func() (found, error) {
+		l.mu.RLock()
+		defer l.mu.RUnlock()
+		if index < l.first.index || index >= l.next.index {
+			return found{}, ErrNotFound
+		}
+		seg := l.segmentOfIndexLocked(index)
+		if err := l.awakeLocked(seg); err != nil {
+			return found{}, err
+		}
+		return l.takeLocked(seg, int(index-seg.first.index)), nil
+	})
 }
 
-// takeLocked returns the n-th record of seg. It needs mu.
+// takeLocked returns the n-th record of seg, which is awake. It needs mu.
 func (l *Log) takeLocked(seg *segment, n int) found {
 	pos, size := seg.record(n)
 	seg.acquire()
@@ -258,13 +279,18 @@ func (l *Log) findUpTo(pos offset.Physical, size int64) (found, error) {
 
 // findRecordAt looks up the record that holds the byte at pos.
 func (l *Log) findRecordAt(pos offset.Physical) (found, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if pos < l.first.position || pos >= l.next.position {
-		return found{}, ErrNotFound
-	}
-	seg := l.segmentAtLocked(pos)
-	return l.takeLocked(seg, seg.recordAt(pos)), nil
+	return withPlaces(l, func() (found, error) {
+		l.mu.RLock()
+		defer l.mu.RUnlock()
+		if pos < l.first.position || pos >= l.next.position {
+			return found{}, ErrNotFound
+		}
+		seg := l.segmentAtLocked(pos)
+		if err := l.awakeLocked(seg); err != nil {
+			return found{}, err
+		}
+		return l.takeLocked(seg, seg.recordAt(pos)), nil
+	})
 }
 
 // subRecordAt returns the sub-record that starts at an offset within the data of an entry, ErrNotFound if none does.

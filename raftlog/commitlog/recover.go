@@ -19,6 +19,7 @@ type recovery struct {
 	instance UUID // that must be in every header; zero takes the first one found
 	side     sideState
 	files    listing
+	lazy     bool // the places of records in sealed segments are read when somebody needs them
 
 	segments   []*segment
 	incomplete offset.Physical // of a segment whose roll was interrupted, -1 if none
@@ -39,7 +40,7 @@ func (r *recovery) load() error {
 	for i, seg := range r.segments {
 		var err error
 		if i+1 < len(r.segments) {
-			err = r.loadSealed(seg, r.segments[i+1].first)
+			err = r.loadSealed(seg, r.segments[i+1].first, r.lazy && i > 0) // checkFirst looks into the first
 		} else {
 			err = r.loadLast(seg)
 		}
@@ -129,12 +130,12 @@ func (r *recovery) missing(at offset.Physical) error {
 }
 
 // loadSealed finds the records of a segment that must end exactly where the next one begins.
-func (r *recovery) loadSealed(seg *segment, end place) error {
+func (r *recovery) loadSealed(seg *segment, end place, lazy bool) error {
 	size := int64(end.position - seg.first.position)
 	if size < 0 || size > segmentBytesMax+RecordHeaderSize+DataBytesMax || end.index < seg.first.index {
 		return r.missing(seg.first.position + 1)
 	}
-	if end.position <= r.side.mark && r.loadIndex(seg, end) {
+	if end.position <= r.side.mark && r.loadIndex(seg, end, lazy) {
 		return nil
 	}
 	got, _, bad, err := r.walk(seg, end.position)
@@ -150,13 +151,18 @@ func (r *recovery) loadSealed(seg *segment, end place) error {
 	return nil
 }
 
-// loadIndex takes the records of a sealed segment from its index file, if that fits.
-func (r *recovery) loadIndex(seg *segment, end place) bool {
+// loadIndex takes the records of a sealed segment from its index file, if that fits. lazy: it looks only whether there is one of the right size.
+func (r *recovery) loadIndex(seg *segment, end place, lazy bool) bool {
 	fileSize, err := seg.file.Size()
 	if err != nil || fileSize < seg.fileOffset(end.position) {
 		return false
 	}
-	b, err := readIndexFile(r.fs, seg.name+indexSuffix, uint64(end.index-seg.first.index))
+	count := uint64(end.index - seg.first.index)
+	if info, err := r.fs.Stat(seg.name + indexSuffix); lazy && err == nil && uint64(info.Size()) == indexHeaderSize+4*count && count > 0 {
+		seg.asleep, seg.size, seg.indexed = int(count), int64(end.position-seg.first.position), true
+		return true
+	}
+	b, err := readIndexFile(r.fs, seg.name+indexSuffix, count)
 	if err != nil {
 		return false
 	}
@@ -168,6 +174,27 @@ func (r *recovery) loadIndex(seg *segment, end place) bool {
 	return true
 }
 
+// loadPart takes the first records of a segment from its index file, as far as that goes and fits. It returns the place behind them, and the header of the last one.
+func (r *recovery) loadPart(seg *segment, s *scanner) (end place, last header) {
+	seg.offsets = nil
+	b, err := readIndexFile(r.fs, seg.name+indexSuffix, uint64(s.size/RecordHeaderSize))
+	if err != nil {
+		return seg.first, header{}
+	}
+	end = indexEnd(b, seg.first)
+	offsets, err := decodeIndex(b, r.side.group, seg.first, end)
+	if err != nil || len(offsets) == 0 || end.position > r.side.mark {
+		return seg.first, header{}
+	}
+	newest := place{end.index - 1, seg.first.position + offset.Physical(offsets[len(offsets)-1])}
+	last, _, err = s.next(newest, false)
+	if err != nil || newest.position+offset.Physical(last.size()) != end.position {
+		return seg.first, header{}
+	}
+	seg.offsets, seg.noted = offsets, int64(end.position-seg.first.position)
+	return end, last
+}
+
 // walk follows the records of seg up to limit or the first bad one. Headers are verified everywhere, data from the
 // durable mark on: below it the disk has answered for it, and reads verify it again.
 func (r *recovery) walk(seg *segment, limit offset.Physical) (end place, last header, bad, err error) {
@@ -175,7 +202,11 @@ func (r *recovery) walk(seg *segment, limit offset.Physical) (end place, last he
 	if err != nil {
 		return place{}, header{}, nil, err
 	}
-	seg.offsets, end, last, bad, err = s.walk(seg.offsets[:0], seg.first, limit, r.side.mark)
+	from, newest := r.loadPart(seg, s)
+	seg.offsets, end, last, bad, err = s.walk(seg.offsets, from, limit, r.side.mark)
+	if end == from {
+		last = newest
+	}
 	seg.size = int64(end.position - seg.first.position)
 	return end, last, bad, err
 }
@@ -227,6 +258,12 @@ func (r *recovery) judgeTail(seg *segment, bad error) error {
 	}
 	r.torn, r.bad = dirty || r.side.reach != 0, bad
 	return nil
+}
+
+// tornAppend reports whether an append was under way at the end. It cannot be told where a removed segment is written over: what stands there may be old records.
+// Nothing was appended yet to a segment that the side file does not know.
+func (r *recovery) tornAppend() bool {
+	return r.torn && r.side.reach == 0 && r.segments[len(r.segments)-1].first.position <= r.side.lastSegment
 }
 
 // zeroAt reports whether zeros stand where the next record header would.

@@ -2,8 +2,10 @@ package commitlog
 
 import (
 	"fmt"
+	"path"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // Retain makes from the first index and removes segments that lie wholly below it. The first index moves durably
@@ -15,7 +17,7 @@ func (l *Log) Retain(from offset.Index) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	first, err := l.retainTarget(from)
+	first, err := withPlaces(l, func() (place, error) { return l.retainTarget(from) })
 	if err != nil || first == (place{}) {
 		return err
 	}
@@ -35,9 +37,7 @@ func (l *Log) retainTarget(from offset.Index) (place, error) {
 	case from <= l.first.index:
 		return place{}, nil
 	}
-	seg := l.segmentOfIndexLocked(from)
-	pos, _ := seg.record(int(from - seg.first.index))
-	return place{from, pos}, nil
+	return l.placeLocked(from)
 }
 
 // retain moves the first place: flushed up to it, then durably in both slots, then in memory, then the files go.
@@ -55,7 +55,7 @@ func (l *Log) retain(first place) error {
 		return nil
 	}
 	for i, seg := range removed {
-		if err := removeIfThere(l.fs, seg.name+indexSuffix); err != nil {
+		if err := l.discard(seg.name + indexSuffix); err != nil {
 			return err
 		}
 		if newest := i+1 == len(removed); newest && seg.refs.Load() == 1 {
@@ -64,12 +64,25 @@ func (l *Log) retain(first place) error {
 			}
 			continue
 		}
-		if err := l.fs.Remove(seg.name); err != nil {
+		seg.release()
+		if err := l.discard(seg.name); err != nil {
 			return err
 		}
-		seg.release()
 	}
 	return l.fs.SyncDir(l.opts.Dir)
+}
+
+// discard removes a file that lies before the log. If the file system is too full for that, the keeper tries again. It needs housekeeping.
+func (l *Log) discard(name string) error {
+	err := vfs.Discard(l.fs, name)
+	if !vfs.IsFull(err) {
+		return err
+	}
+	l.mu.Lock()
+	l.setAside = append(l.setAside, path.Base(name))
+	l.mu.Unlock()
+	l.keeper.nudge()
+	return nil
 }
 
 // dropSegments moves the first place in memory and takes the segments below it off the list.
@@ -83,5 +96,6 @@ func (l *Log) dropSegments(first place) (removed []*segment) {
 	}
 	removed = l.segments[:n:n]
 	l.segments = append([]*segment(nil), l.segments[n:]...)
+	l.forgetLocked()
 	return removed
 }

@@ -16,14 +16,14 @@ func (l *Log) reuse(seg *segment) error {
 	switch err := l.fs.Rename(seg.name, s.name); {
 	case vfs.IsFull(err): // the directory has no room for another name
 		seg.release()
-		return l.fs.Remove(seg.name)
+		return l.discard(seg.name)
 	case err != nil:
 		return err
 	}
 	size, err := s.file.Size()
 	if err != nil || !s.file.Alone() || s.reserve(SegmentHeaderSize+l.opts.SegmentBytes) != nil {
-		s.discard(l.fs)
-		return nil
+		seg.release()
+		return l.discard(s.name)
 	}
 	s.allocated, s.written = max(s.allocated, size), size
 	l.dropSpare()

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -126,5 +127,33 @@ func TestAFullDiskTakesNoOtherName(t *testing.T) {
 		}
 		must(t, l.Append(entriesFrom(4, 1, 2000, 2000)))
 		must(t, l.Close())
+	})
+}
+
+// TestOldRecordsAreNoTornTail: wherever a process dies, what the next segment had before is not reported as an append that was under way.
+func TestOldRecordsAreNoTornTail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := small(m)
+		var mu sync.Mutex
+		var died []*vfs.Mem
+		m.AddHook(func(op *vfs.Op) error {
+			if op.Changes() {
+				mu.Lock()
+				defer mu.Unlock()
+				died = append(died, m.KillClone())
+			}
+			return nil
+		})
+		l, want := reused(t, m, o)
+		must(t, l.TruncateSuffix(want.next()-1))
+		must(t, l.Append(entriesFrom(want.next()-1, 2, 1500, 1500, 1500, 1500)))
+		mu.Lock() // the keeper may still be at work
+		defer mu.Unlock()
+		for i, c := range died {
+			if r, err := Verify(c, o.Dir, nil); err == nil && r.TornTail {
+				t.Errorf("state %d of %d: %+v", i, len(died), r)
+			}
+		}
 	})
 }

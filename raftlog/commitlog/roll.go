@@ -19,16 +19,15 @@ func (l *Log) roll() error {
 	if err := l.trimActive(); err != nil {
 		return err
 	}
-	next := l.w.spares[0]
-	l.w.spares = l.w.spares[1:]
 	var seg *segment
 	err := l.calls.watch(func() (err error) {
-		seg, err = next.become(l.fs, l.opts.Dir, l.segmentHeader(l.next))
+		seg, err = l.w.spares[0].become(l.fs, l.opts.Dir, l.segmentHeader(l.next))
 		return err
 	})
 	if err != nil {
 		return err
 	}
+	l.w.spares = l.w.spares[1:]
 	err = l.updateSide(false, func(s *sideState) {
 		s.mark, s.lastSegment, s.reach = seg.first.position, seg.first.position, seg.reach
 	})

@@ -136,17 +136,12 @@ func (s *scanner) search(after place, from offset.Physical) (found offset.Physic
 	zeros := make([]byte, len(buf))
 	fromOffset := SegmentHeaderSize + int64(from-s.base)
 	alike := alikeIn(after.index, s.size)
-	data := int64(0) // there is none from at on up to here
-	for at := SegmentHeaderSize + int64(after.position-s.base); at < s.size; at += searchBytes {
+	parts, err := s.written(SegmentHeaderSize + int64(after.position-s.base))
+	if err != nil {
+		return 0, false, false, err
+	}
+	for _, at := range parts {
 		b := buf[:min(int64(len(buf)), s.size-at)]
-		if behind := at + int64(len(b)); data < behind {
-			if data, err = s.file.NextData(at); err != nil {
-				return 0, false, false, err
-			}
-		}
-		if data >= at+int64(len(b)) { // most of a segment that was not filled yet
-			continue
-		}
 		if n, err := s.file.ReadAt(b, at); n < len(b) {
 			return 0, false, false, err
 		}
@@ -166,6 +161,24 @@ func (s *scanner) search(after place, from offset.Physical) (found offset.Physic
 		}
 	}
 	return 0, false, dirty, nil
+}
+
+// written returns where the parts of searchBytes from an offset on begin in which there may be anything but zeros: most of a segment that was not filled yet has none. All
+// are found before the first is read, as a file system takes for written what it has read ahead.
+func (s *scanner) written(from int64) (parts []int64, err error) {
+	data := int64(0) // there is none from at on up to here
+	for at := from; at < s.size; at += searchBytes {
+		behind := min(at+searchBytes+RecordHeaderSize-1, s.size)
+		if data < behind {
+			if data, err = s.file.NextData(at); err != nil {
+				return nil, err
+			}
+		}
+		if data < behind {
+			parts = append(parts, at)
+		}
+	}
+	return parts, nil
 }
 
 // indexAt is where the index is in a record header.

@@ -17,11 +17,15 @@ const scrubChunk = 256 << 10
 func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64)) error {
 	p := pacer{rate: rate, began: time.Now()}
 	for index := l.FirstIndex(); ; index++ {
-		f, ok := l.findSealed(&index)
-		if !ok {
+		f, err := withPlaces(l, func() (found, error) { return l.findSealed(&index) })
+		if err == ErrNotFound {
 			return nil
 		}
-		_, err := l.readEntry(f)
+		if err != nil {
+			l.suspect(err)
+			return err
+		}
+		_, err = l.readEntry(f)
 		f.seg.release()
 		if err != nil && !l.removedSince(f.removals) {
 			l.suspect(err)
@@ -36,19 +40,22 @@ func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64))
 	}
 }
 
-// findSealed looks up the record of index, or the first retained one behind it, unless it is in the segment that is appended to.
-func (l *Log) findSealed(index *offset.Index) (found, bool) {
+// findSealed looks up the record of index, or the first retained one behind it. ErrNotFound: it is in the segment that is appended to.
+func (l *Log) findSealed(index *offset.Index) (found, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	*index = max(*index, l.first.index)
 	if l.closed || *index >= l.next.index {
-		return found{}, false
+		return found{}, ErrNotFound
 	}
 	seg := l.segmentOfIndexLocked(*index)
 	if seg == l.activeLocked() {
-		return found{}, false
+		return found{}, ErrNotFound
 	}
-	return l.takeLocked(seg, int(*index-seg.first.index)), true
+	if err := l.awakeLocked(seg); err != nil {
+		return found{}, err
+	}
+	return l.takeLocked(seg, int(*index-seg.first.index)), nil
 }
 
 // pacer holds a rate.

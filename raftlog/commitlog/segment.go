@@ -84,7 +84,7 @@ func decodeSegmentHeader(b []byte) (segmentHeader, error) {
 	}, nil
 }
 
-// segment is an open segment file. Log.mu protects offsets and size; allocated is the writer's; the rest does
+// segment is an open segment file. Log.mu protects offsets, size and indexed; allocated is the writer's; the rest does
 // not change.
 type segment struct {
 	first place
@@ -94,16 +94,17 @@ type segment struct {
 	// read under way survives the removal of the segment.
 	refs atomic.Int64
 
-	// offsets holds where each record begins, relative to first.position: four bytes a record are the whole
-	// index in memory.
+	// offsets holds where each record begins, relative to first.position. Of a sealed segment it may be on disk only: then it is nil, and asleep is how many there are.
 	offsets []uint32
+	asleep  int
 	size    int64 // bytes of records
 
 	allocated int64 // bytes of the file that certainly have disk space
 	written   int64 // where the space ends that was written once, with zeros ahead or by a segment before; the writer's
 	// reach is that of the side file, 0 unless the file was a segment before; the writer's.
 	reach   offset.Physical
-	indexed bool // the index file was written or read; the keeper's
+	indexed bool  // the keeper has nothing to do for the index file of the sealed segment
+	noted   int64 // bytes of records in the index file before that; whoever holds housekeeping
 }
 
 func newSegment(file vfs.File, name string, first place) *segment {
@@ -123,10 +124,10 @@ func (s *segment) release() {
 
 // end is the place of the record after the last one.
 func (s *segment) end() place {
-	return place{s.first.index + offset.Index(len(s.offsets)), s.first.position + offset.Physical(s.size)}
+	return place{s.first.index + offset.Index(max(len(s.offsets), s.asleep)), s.first.position + offset.Physical(s.size)}
 }
 
-// record returns where the i-th record begins and its size.
+// record returns where the i-th record begins and its size. It needs offsets, as recordAt does.
 func (s *segment) record(i int) (pos offset.Physical, size int64) {
 	start, end := int64(s.offsets[i]), s.size
 	if i+1 < len(s.offsets) {

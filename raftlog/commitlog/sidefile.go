@@ -132,7 +132,7 @@ type sideFile struct {
 // createSideFile makes the side file durable, with s in both slots, before it gets its name.
 func createSideFile(fsys vfs.FS, dir string, s sideState) error {
 	tmp := path.Join(dir, sideTmpName)
-	if err := removeIfThere(fsys, tmp); err != nil {
+	if err := vfs.Discard(fsys, tmp); err != nil {
 		return err
 	}
 	f, err := fsys.Create(tmp)

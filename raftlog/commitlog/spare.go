@@ -22,8 +22,8 @@ func spareName(dir string, number int64) string {
 // newSpare reserves the disk space of a segment. ErrFull if there is none; nothing is left behind then.
 func newSpare(fsys vfs.FS, dir string, number int64, segmentBytes int64) (*spare, error) {
 	name := spareName(dir, number)
-	if err := removeIfThere(fsys, name); err != nil {
-		return nil, err
+	if err := vfs.Discard(fsys, name); err != nil {
+		return nil, fullError(err)
 	}
 	file, err := fsys.Create(name)
 	if err != nil {
@@ -36,7 +36,7 @@ func newSpare(fsys vfs.FS, dir string, number int64, segmentBytes int64) (*spare
 	}
 	if err := file.Sync(); err != nil { // so that the roll has little left to sync
 		s.discard(fsys)
-		return nil, err
+		return nil, fullError(err)
 	}
 	return s, nil
 }
@@ -54,17 +54,17 @@ func (s *spare) reserve(size int64) error {
 }
 
 // become makes the spare the segment of h: header, fsync, name, fsync of the directory. A segment therefore
-// never has a name without a header.
+// never has a name without a header. ErrFull if the directory has no room for the name; it is a spare still then.
 func (s *spare) become(fsys vfs.FS, dir string, h segmentHeader) (*segment, error) {
 	if _, err := s.file.WriteAt(appendSegmentHeader(nil, h), 0); err != nil {
-		return nil, err
+		return nil, fullError(err)
 	}
 	if err := s.file.Sync(); err != nil {
-		return nil, err
+		return nil, fullError(err)
 	}
 	name := segmentName(dir, h.first.position)
 	if err := fsys.Rename(s.name, name); err != nil {
-		return nil, err
+		return nil, fullError(err)
 	}
 	if err := fsys.SyncDir(dir); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (s *spare) become(fsys vfs.FS, dir string, h segmentHeader) (*segment, erro
 // discard removes the file. A failure leaves a file that the next Open removes.
 func (s *spare) discard(fsys vfs.FS) {
 	s.file.Close()
-	fsys.Remove(s.name)
+	_ = vfs.Discard(fsys, s.name)
 }
 
 func fullError(err error) error {

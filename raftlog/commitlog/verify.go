@@ -127,7 +127,7 @@ func (v *verifier) record(pos offset.Physical, h header, data []byte) error {
 
 func (v *verifier) summarize() {
 	first, end := v.r.side.first, v.r.end
-	v.report.Instance, v.report.Segments, v.report.TornTail = v.r.instance, len(v.r.segments), v.r.torn && v.r.side.reach == 0
+	v.report.Instance, v.report.Segments, v.report.TornTail = v.r.instance, len(v.r.segments), v.r.tornAppend()
 	v.report.FirstPosition, v.report.NextPosition = first.position, end.position
 	if first.index < end.index {
 		v.report.FirstIndex, v.report.LastIndex = first.index, end.index-1

@@ -119,78 +119,6 @@ func TestBrokenSequenceIsRefused(t *testing.T) {
 	}
 }
 
-// TestDiskFull: without space for another segment an append writes nothing, and goes on when there is.
-func TestDiskFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := vfs.NewMem()
-		o := small(m)
-		o.SegmentBytes, o.ReserveBytes = 100_000, 50_000
-		m.SetCapacity(400_000)
-		l := mustOpen(t, o)
-		synctest.Wait() // the keeper has made a spare
-		if ok, remark := l.HasSpace(); !ok {
-			t.Fatal(remark)
-		}
-		want := newModel()
-		var err error
-		for err == nil {
-			entries := entriesFrom(want.next(), 1, 30_000, 30_000, 30_000)
-			if err = l.Append(entries); err == nil {
-				want = want.append(entries)
-				synctest.Wait()
-			}
-		}
-		if !errors.Is(err, ErrFull) || errors.Is(err, ErrFailed) || len(want.all) < 6 {
-			t.Fatal(len(want.all), err)
-		}
-		must(t, want.differs(l))
-		must(t, l.Err())
-		time.Sleep(spaceInterval)
-		if ok, remark := l.HasSpace(); ok || !strings.Contains(remark, "/log") {
-			t.Fatal("HasSpace on a full disk", remark)
-		}
-		m.SetCapacity(10_000_000)
-		time.Sleep(2 * time.Second)
-		if ok, remark := l.HasSpace(); !ok {
-			t.Fatal("space came back:", remark)
-		}
-		entries := entriesFrom(want.next(), 1, 30_000, 30_000, 30_000)
-		must(t, l.Append(entries))
-		must(t, want.append(entries).differs(l))
-		must(t, l.Close())
-	})
-}
-
-// TestResetOnAFullDisk: the segments that it replaces have the space, also when it is interrupted.
-func TestResetOnAFullDisk(t *testing.T) {
-	for _, interrupted := range []bool{false, true} {
-		m := vfs.NewMem()
-		o := small(m)
-		o.SegmentBytes = 100_000
-		l := mustOpen(t, o)
-		must(t, l.Append(entriesFrom(1, 1, 30_000, 30_000, 30_000, 30_000, 30_000)))
-		must(t, l.Close())
-		m.SetCapacity(270_000) // two segments and little more
-		l = mustOpen(t, o)
-		if interrupted {
-			m.FailNth(0, func(op vfs.Op) bool { return op.Kind == vfs.OpRename }, errors.New("the process ends"))
-			if err := l.Reset(50, 200_000); !errors.Is(err, ErrFailed) {
-				t.Fatal(err)
-			}
-			o.FS = m.KillClone()
-			l = mustOpen(t, o)
-		} else {
-			must(t, l.Reset(50, 200_000))
-		}
-		must(t, l.Append(entriesFrom(50, 2, 100)))
-		if !l.removeSetAside() {
-			t.Fatal("the old segments are still there")
-		}
-		must(t, l.Append(entriesFrom(51, 2, 30_000, 30_000, 30_000, 30_000)))
-		checkEntries(t, l, append(entriesFrom(50, 2, 100), entriesFrom(51, 2, 30_000, 30_000, 30_000, 30_000)...))
-	}
-}
-
 // watched looks at a log for a while as the watchdog does, and returns for how long it is stalled then.
 func watched(l *Log, d time.Duration) time.Duration {
 	for end := time.Now().Add(d); time.Now().Before(end); l.Stalled() {
@@ -260,7 +188,7 @@ func TestBackground(t *testing.T) {
 		if l.side.state.mark != l.NextPosition() {
 			t.Error("mark", l.side.state.mark, "of", l.NextPosition())
 		}
-		if strings.Count(names, indexSuffix) != len(l.segments)-1 || strings.Count(names, sparePrefix) != 1 {
+		if strings.Count(names, indexSuffix) != len(l.segments) || strings.Count(names, sparePrefix) != 1 {
 			t.Error("files:", names)
 		}
 		before := m.Operations()

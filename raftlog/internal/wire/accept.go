@@ -56,7 +56,7 @@ func (n *Network) greeted(conn net.Conn) (*link, error) {
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	stop := context.AfterFunc(n.ctx, func() { conn.Close() })
 	defer stop()
-	h, err := receive(conn, n.conf.Secret, challenge{id: n.conf.ID, standing: n.standing()}, n.judge)
+	h, err := receive(conn, n.conf.Secret, n.introduce, n.judge)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +67,23 @@ func (n *Network) greeted(conn net.Conn) (*link, error) {
 	l := newLink(n, conn, h.from, h.purpose, false)
 	l.process = h.process
 	return n.admit(l)
+}
+
+// introduce is what this process says of itself to who has said hello. What the disk holds is not known before Serve, so whoever wants more than to know
+// the process waits until then, as long as he would.
+func (n *Network) introduce(h hello) (challenge, error) {
+	if h.purpose != purposeBootstrap {
+		timer := time.NewTimer(dialTimeout)
+		defer timer.Stop()
+		select {
+		case <-n.serving:
+		case <-timer.C:
+			return challenge{}, ErrUnavailable
+		case <-n.ctx.Done():
+			return challenge{}, ErrUnavailable
+		}
+	}
+	return challenge{id: n.conf.ID, standing: n.standing()}, nil
 }
 
 // serve returns when the connection is done.

@@ -74,6 +74,7 @@ const (
 var (
 	errHandshake = errors.New("handshake")
 	errRemote    = errors.New("member refused the request")
+	errDeposed   = errors.New("this member does not lead any more")
 
 	// ErrRefused may be wrapped by the error of a Config.Dial that was refused, as syscall.ECONNREFUSED: the host answered that nobody listens.
 	ErrRefused = errors.New("connection refused")
@@ -221,13 +222,17 @@ func greet(conn net.Conn, secret []byte, h hello) (challenge, error) {
 	return c, nil
 }
 
-// receive is the listening side. judge decides on a hello whose sender has proved that it knows the secret.
-func receive(conn net.Conn, secret []byte, self challenge, judge func(hello) (verdictCode, string)) (hello, error) {
+// receive is the listening side. introduce answers a hello, and judge decides on it when its sender has proved that it knows the secret.
+func receive(conn net.Conn, secret []byte, introduce func(hello) (challenge, error), judge func(hello) (verdictCode, string)) (hello, error) {
 	said, err := readSized(conn)
 	if err != nil {
 		return hello{}, err
 	}
 	h, err := decodeHello(said)
+	if err != nil {
+		return hello{}, err
+	}
+	self, err := introduce(h)
 	if err != nil {
 		return hello{}, err
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bufio"
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
@@ -28,19 +29,32 @@ type link struct {
 	outbound bool
 	owner    *Network
 	once     sync.Once
-	head     []byte // scratch of the writer
+	ended    chan struct{} // closed by Close
+	head     []byte        // scratch of the writer
 }
 
-// SetLinger is that of net.TCPConn.
+// SetLinger is that of net.TCPConn, also below TLS.
 func (l *link) SetLinger(sec int) error {
-	if c, ok := l.Conn.(interface{ SetLinger(sec int) error }); ok {
+	conn := l.Conn
+	if t, ok := conn.(*tls.Conn); ok {
+		conn = t.NetConn()
+	}
+	if c, ok := conn.(interface{ SetLinger(sec int) error }); ok {
 		return c.SetLinger(sec)
 	}
 	return errors.ErrUnsupported
 }
 
+// CloseWrite is that of net.TCPConn, or of the TLS connection: the other side gets what was written, and then the end, whatever it sends meanwhile.
+func (l *link) CloseWrite() error {
+	if c, ok := l.Conn.(interface{ CloseWrite() error }); ok {
+		return c.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
 func newLink(owner *Network, conn net.Conn, other raft.ServerID, p purpose, outbound bool) *link {
-	l := &link{Conn: conn, from: other, purpose: p, outbound: outbound, owner: owner}
+	l := &link{Conn: conn, from: other, purpose: p, outbound: outbound, owner: owner, ended: make(chan struct{})}
 	if p != purposeStream {
 		l.r = bufio.NewReaderSize(conn, bufferOf(p))
 	}
@@ -58,6 +72,7 @@ func bufferOf(p purpose) int {
 func (l *link) Close() error {
 	var err error
 	l.once.Do(func() {
+		close(l.ended)
 		l.owner.forget(l)
 		err = l.Conn.Close()
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
@@ -26,7 +27,7 @@ type Config struct {
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Book     Book
 
-	HeartbeatTimeout, ElectionTimeout time.Duration
+	HeartbeatTimeout, ElectionTimeout, LeaseTimeout time.Duration
 
 	// Relaxed: members need not keep what was not fsynced.
 	Relaxed bool
@@ -92,6 +93,8 @@ type Network struct {
 
 	greetings greetings
 	leader    leader
+	serving   chan struct{} // closed by Serve
+	open      sync.Once     // closes it
 
 	mu        sync.Mutex
 	links     map[*link]struct{}
@@ -104,14 +107,18 @@ type Network struct {
 func New(c Config, m Member) *Network {
 	n := &Network{
 		conf: c, member: m, logger: c.Logger.Named("transport"), process: newProcess(),
-		links: map[*link]struct{}{}, peers: map[raft.ServerID]*Peer{},
+		links: map[*link]struct{}{}, peers: map[raft.ServerID]*Peer{}, serving: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
 
-// Start serves the listener until the Network is closed.
+// Start answers the listener until the Network is closed. Before Serve it tells only who this process is: that lets the others know at once that the one before
+// has died, however long this one recovers.
 func (n *Network) Start() { n.wg.Go(n.accept) }
+
+// Serve lets in who waits for more than that. It may be called more than once.
+func (n *Network) Serve() { n.open.Do(func() { close(n.serving) }) }
 
 // Peer returns another member.
 func (n *Network) Peer(id raft.ServerID) *Peer {
@@ -119,7 +126,7 @@ func (n *Network) Peer(id raft.ServerID) *Peer {
 	defer n.mu.Unlock()
 	p := n.peers[id]
 	if p == nil {
-		p = &Peer{id: id, net: n}
+		p = &Peer{id: id, net: n, asked: wait.NewBell()}
 		n.peers[id] = p
 	}
 	return p

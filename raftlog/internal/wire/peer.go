@@ -11,13 +11,15 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // Peer is another member: idle connections, whether it can be reached, and, while this member leads, how much
 // of the log it holds (raft exports none of it; design D8).
 type Peer struct {
-	id  raft.ServerID
-	net *Network
+	id    raft.ServerID
+	net   *Network
+	asked wait.Bell // for a heartbeat at once
 
 	mu    sync.Mutex
 	good  string          // the address at which it answered last
@@ -31,6 +33,7 @@ type Peer struct {
 	// acked is when the newest request that the peer accepted from the leader of term had been sent.
 	acked   time.Time
 	contact time.Time // when it last answered
+	beaten  time.Time // when the last heartbeat left, see awaitBeat
 
 	promised promises  // over all leaderships
 	image    time.Time // when a piece of an image that it is sent went out, or it said that it works on it

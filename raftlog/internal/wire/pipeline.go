@@ -59,7 +59,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 		sent: make(chan *appendFuture, pipelineDepth), results: make(chan raft.AppendFuture, pipelineDepth), closed: make(chan struct{}),
 		stir: wait.NewBell(),
 	}
-	t.resting.add(pl.stir)
+	t.pipelines.add(pl)
 	t.net.wg.Go(pl.read)
 	return pl, nil
 }
@@ -73,27 +73,34 @@ func (p *pipeline) AppendEntries(a *raft.AppendEntriesRequest, r *raft.AppendEnt
 		return nil, raft.ErrPipelineShutdown
 	default:
 	}
-	f := &appendFuture{start: time.Now(), request: a, response: r, done: make(chan struct{})}
+	f := newFuture(a, r, time.Now())
 	if !p.told.isNews(a, f.start) {
-		err := p.rest(f.start)
+		err := p.rest(a, f.start)
 		f.end(err)
 		return f, err
 	}
 	p.called = f.start
+	if err := p.send(f); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (p *pipeline) send(f *appendFuture) error {
 	p.told.done = f.done
-	f.parts = sliceAppend(a)
+	f.parts = sliceAppend(f.request)
 	select {
 	case p.sent <- f:
 	case <-p.closed:
-		return nil, raft.ErrPipelineShutdown
+		return raft.ErrPipelineShutdown
 	}
 	for _, part := range f.parts {
 		if err := sendAppend(p.link, part); err != nil {
 			p.Close()
-			return nil, err
+			return err
 		}
 	}
-	return f, nil
+	return nil
 }
 
 // isNews reports whether the follower has to be told a, and notes it.
@@ -110,12 +117,16 @@ func (t *told) isNews(a *raft.AppendEntriesRequest, now time.Time) bool {
 	return true
 }
 
-// read takes the answers in order until one fails.
+// read takes the answers in order until one fails. An answer wakes it, and no request does but the first after a long silence.
 func (p *pipeline) read() {
 	defer p.Close()
 	stop := context.AfterFunc(p.t.ctx, func() { p.Close() })
 	defer stop()
+	p.link.SetReadDeadline(progressDeadline(0))
 	for {
+		if _, err := p.link.r.Peek(1); err != nil && !timedOut(err) {
+			return
+		}
 		select {
 		case f := <-p.sent:
 			if !p.finish(f) {
@@ -166,7 +177,7 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.results }
 func (p *pipeline) Close() error {
 	p.once.Do(func() {
 		close(p.closed)
-		p.t.resting.remove(p.stir)
+		p.t.pipelines.remove(p)
 		p.link.Close()
 	})
 	return nil
@@ -180,6 +191,10 @@ type appendFuture struct {
 	parts    []*raft.AppendEntriesRequest
 	done     chan struct{}
 	err      error // set before done is closed
+}
+
+func newFuture(a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse, start time.Time) *appendFuture {
+	return &appendFuture{start: start, request: a, response: r, done: make(chan struct{})}
 }
 
 func (f *appendFuture) end(err error) {

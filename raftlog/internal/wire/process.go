@@ -16,8 +16,24 @@ func newProcess() uint64 {
 	return binary.BigEndian.Uint64(b[:]) | 1
 }
 
-// Gone reports whether a process of the peer has died: nobody listens where it was, or another process answers there.
-func (p *Peer) Gone(process uint64) bool { return p.refusesDials() || p.restarted(process) }
+// Gone reports whether a process of the peer has died: nobody listens where it was, or another process answers there. It looks again when a connection was
+// accepted and then broke: a dying process may hold its listener for longer than its connections.
+func (p *Peer) Gone(process uint64) bool {
+	ctx, cancel := context.WithTimeout(p.net.ctx, p.net.conf.HeartbeatTimeout) // not longer than raft's timers wait
+	defer cancel()
+	for range 5 {
+		if p.refusesDials() {
+			return true
+		}
+		if now, err := p.present(ctx); err == nil {
+			return now != process
+		}
+		if ctx.Err() != nil {
+			return false
+		}
+	}
+	return false
+}
 
 // refusesDials dials without a handshake and reports whether nobody listens at any address of the peer: its process is
 // dead, while the host and the network answer. A connection that is accepted and then breaks is tried again, because a
@@ -34,17 +50,15 @@ func (p *Peer) refusesDials() bool {
 	return false
 }
 
-// restarted reports whether the peer answers, and by another process than the one named. It waits for a process that is just starting, but no
-// longer than raft's timers do.
-func (p *Peer) restarted(process uint64) bool {
-	ctx, cancel := context.WithTimeout(p.net.ctx, p.net.conf.HeartbeatTimeout)
-	defer cancel()
+// present is the process of the peer that answers. One that is just starting is waited for.
+func (p *Peer) present(ctx context.Context) (process uint64, err error) {
+	err = ErrUnavailable
 	for _, addr := range p.addresses() {
-		if now, err := p.processAt(ctx, addr); err == nil {
-			return now != process
+		if process, err = p.processAt(ctx, addr); err == nil {
+			return process, nil
 		}
 	}
-	return false
+	return 0, err
 }
 
 type processState int
@@ -85,7 +99,7 @@ func (p *Peer) look() processState {
 	return state
 }
 
-// processAt asks which process of the peer answers at addr.
+// processAt asks which process of the peer answers at addr. One that recovers answers, too, as this is a bootstrap connection.
 func (p *Peer) processAt(ctx context.Context, addr string) (uint64, error) {
 	conn, err := p.net.conf.Dial(ctx, addr)
 	if err != nil {
@@ -94,7 +108,7 @@ func (p *Peer) processAt(ctx context.Context, addr string) (uint64, error) {
 	defer conn.Close()
 	deadline, _ := ctx.Deadline()
 	conn.SetDeadline(deadline)
-	c, err := greet(conn, p.net.conf.Secret, p.net.helloTo(p.id, purposeVote))
+	c, err := greet(conn, p.net.conf.Secret, p.net.helloTo(p.id, purposeBootstrap))
 	switch {
 	case c.id == p.id: // whatever it thinks of us
 		return c.process, nil

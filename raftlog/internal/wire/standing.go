@@ -166,6 +166,9 @@ func (n *Network) acquaint(id raft.ServerID, s standing, calls bool) error {
 			n.closeLinks(func(l *link) bool { return l.from == id && l.process != s.process })
 			p.adopt(s)
 		}
+		if calls {
+			p.asked.Ring() // it may not know who leads
+		}
 		return nil
 	}
 	if p.complain(err) {

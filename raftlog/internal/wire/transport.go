@@ -34,13 +34,14 @@ type Raft interface {
 
 // Transport is the raft.Transport of one raft instance over a Network (design D8).
 type Transport struct {
-	net      *Network
-	raft     Raft
-	consumer chan raft.RPC
-	onBeat   atomic.Pointer[func(raft.RPC)]
-	ctx      context.Context // ends when the instance does
-	cancel   context.CancelFunc
-	resting  resting
+	net       *Network
+	raft      Raft
+	consumer  chan raft.RPC
+	onBeat    atomic.Pointer[func(raft.RPC)]
+	ctx       context.Context // ends when the instance does
+	cancel    context.CancelFunc
+	pipelines pipelines
+	last      atomic.Uint64 // entry of the log
 
 	constructed func()
 }
@@ -212,29 +213,6 @@ func (t *Transport) park(p *Peer, term uint64) bool {
 			}
 		}
 	}
-}
-
-func (t *Transport) heartbeat(p *Peer, a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) error {
-	beat := heartbeat{term: a.Term}
-	var members []raft.ServerID
-	beat.commit, beat.next, members = t.raft.Known()
-	beat.others = t.net.tell(p.id, members)
-	var sent time.Time
-	_, err := t.call(p, purposeHeartbeat, t.net.conf.HeartbeatTimeout, func(l *link) error {
-		sent = time.Now()
-		l.head = appendHeartbeat(l.head[:0], beat)
-		if err := l.send(l.head); err != nil {
-			return err
-		}
-		return readAppendAnswer(l, r)
-	})
-	t.reached(p, err)
-	if err != nil {
-		t.net.breakAppends(p.id)
-		return err
-	}
-	t.note(p, a, r, sent)
-	return nil
 }
 
 // reached records whether a peer answers, and says so when that changes: raft would say it at every attempt.

@@ -144,7 +144,7 @@ func converse(t *testing.T, client, server []byte, h hello, judge func(hello) (v
 			c, err := l.Accept()
 			if err == nil {
 				c.SetDeadline(time.Now().Add(time.Second))
-				_, err = receive(c, server, challenge{id: "s@1", standing: standing{process: 7, held: 8, term: 9, commit: 10}}, judge)
+				_, err = receive(c, server, says(challenge{id: "s@1", standing: standing{process: 7, held: 8, term: 9, commit: 10}}), judge)
 				c.Close()
 			}
 			done <- err
@@ -160,6 +160,10 @@ func converse(t *testing.T, client, server []byte, h hello, judge func(hello) (v
 		errS = <-done
 	})
 	return id, errC, errS
+}
+
+func says(c challenge) func(hello) (challenge, error) {
+	return func(hello) (challenge, error) { return c, nil }
 }
 
 func welcomeAll(hello) (verdictCode, string) { return verdictWelcome, "" }
@@ -264,7 +268,7 @@ func FuzzHandshake(f *testing.F) {
 	f.Add([]byte{0xff, 0xff, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c := &scripted{in: bytes.NewReader(b)}
-		if _, err := receive(c, []byte("secret"), challenge{id: "b@2"}, welcomeAll); err == nil {
+		if _, err := receive(c, []byte("secret"), says(challenge{id: "b@2"}), welcomeAll); err == nil {
 			t.Error("a stranger was let in")
 		}
 	})

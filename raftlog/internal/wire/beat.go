@@ -1,0 +1,148 @@
+package wire
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// beatsPerTimeout is how many heartbeats a member gets within a heartbeat timeout. Within a lease, by default half as long, one may come late: on a busy
+// machine a leader would otherwise step down for no reason.
+const beatsPerTimeout = 5
+
+// heartbeat is a call of raft. It goes on with further heartbeats while a pipeline to the member is open, and hands their answers over there. Between two
+// calls raft would wake the process by a timer of its own for each member.
+func (t *Transport) heartbeat(p *Peer, a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) error {
+	pl := t.pipelines.to(p)
+	for {
+		if !t.awaitBeat(p, a.Term) {
+			return errDeposed
+		}
+		sent, err := t.insist(p, a, r)
+		if err != nil {
+			return err
+		}
+		if pl == nil || !pl.heard(a, r, sent) {
+			return nil
+		}
+	}
+}
+
+// insist sends a heartbeat until it is answered, and at once when the member dials this one: a process that has just started learns who leads. Raft would not
+// look before its back-off is over.
+func (t *Transport) insist(p *Peer, a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) (sent time.Time, err error) {
+	for pause := t.net.conf.beatPause(); ; pause = min(2*pause, t.net.conf.HeartbeatTimeout/2) {
+		if sent, err = t.beat(p, a, r); err == nil {
+			return sent, nil
+		}
+		timer := time.NewTimer(pause)
+		select {
+		case <-timer.C:
+		case <-p.asked:
+		case <-t.ctx.Done():
+		}
+		timer.Stop()
+		if t.ctx.Err() != nil || !t.raft.Leads(a.Term, p.id) {
+			return sent, err
+		}
+	}
+}
+
+// beat sends a heartbeat and takes the answer.
+func (t *Transport) beat(p *Peer, a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) (sent time.Time, err error) {
+	beat := heartbeat{term: a.Term}
+	var members []raft.ServerID
+	beat.commit, beat.next, members = t.raft.Known()
+	beat.others = t.net.tell(p.id, members)
+	_, err = t.call(p, purposeHeartbeat, t.net.conf.HeartbeatTimeout, func(l *link) error {
+		sent = time.Now()
+		l.head = appendHeartbeat(l.head[:0], beat)
+		if err := l.send(l.head); err != nil {
+			return err
+		}
+		return readAppendAnswer(l, r)
+	})
+	t.reached(p, err)
+	if err != nil {
+		t.net.breakAppends(p.id)
+		return sent, err
+	}
+	t.note(p, a, r, sent)
+	return sent, nil
+}
+
+// heard hands raft the answer to a heartbeat: as contact with the member, or as news of a later term, which raft overlooks in answers to heartbeats. It reports
+// false if raft has to get the answer otherwise.
+func (p *pipeline) heard(a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse, sent time.Time) bool {
+	if !r.Success && r.Term <= a.Term {
+		return false
+	}
+	answer := *r
+	f := newFuture(a, &answer, sent)
+	f.end(nil)
+	select {
+	case <-p.closed:
+		return false
+	default:
+	}
+	select {
+	case p.results <- f:
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitBeat holds a heartbeat back until the next moment at which this process sends heartbeats to all members, of all its groups: each wakes two processes. It
+// reports whether this member still leads. Nothing is held back that Beat asked for, that would come late, or that goes to a member which did not answer.
+func (t *Transport) awaitBeat(p *Peer, term uint64) (leads bool) {
+	defer func() {
+		p.mu.Lock()
+		p.beaten = time.Now()
+		p.mu.Unlock()
+	}()
+	p.mu.Lock()
+	last, reachable := p.beaten, p.down == nil
+	p.mu.Unlock()
+	pause, now := t.net.conf.beatPause(), time.Now()
+	left := untilBeat(now, pause)
+	if !reachable || now.Add(left).Sub(last) > pause+pause/4 {
+		return true
+	}
+	timer := time.NewTimer(left)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-p.asked:
+	case <-t.ctx.Done():
+	}
+	return t.raft.Leads(term, p.id)
+}
+
+func (c *Config) beatPause() time.Duration {
+	return min(c.HeartbeatTimeout, 2*c.LeaseTimeout) / beatsPerTimeout
+}
+
+// untilBeat is how long it is until the next multiple of pause by the wall clock. One that is very near was meant by the heartbeat before: the clocks of timers
+// and of the wall do not go alike.
+func untilBeat(now time.Time, pause time.Duration) time.Duration {
+	left := pause - time.Duration(now.UnixNano()%int64(pause))
+	if left < pause/8 {
+		left += pause
+	}
+	return left
+}
+
+// Beat has heartbeats leave at once, but for members that did not answer: each would be a dial, and reads ask thousands of times a second.
+func (t *Transport) Beat() {
+	t.net.mu.Lock()
+	peers := slices.Collect(maps.Values(t.net.peers))
+	t.net.mu.Unlock()
+	for _, p := range peers {
+		if p.Reachable() {
+			p.asked.Ring()
+		}
+	}
+}

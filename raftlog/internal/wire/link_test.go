@@ -1,0 +1,45 @@
+package wire
+
+import (
+	"io"
+	"net"
+	"testing"
+)
+
+// TestAStreamEndsOneWay: a member has said all over a stream, and answers still come to it. They reset nothing: the other one gets everything, and its end.
+func TestAStreamEndsOneWay(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	near, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer near.Close()
+	far, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer far.Close()
+	var stream net.Conn = newLink(nil, near, "", purposeStream, true)
+	const size = 1 << 20
+	go func() {
+		_, _ = stream.Write(make([]byte, size))
+		_ = stream.(interface{ CloseWrite() error }).CloseWrite()
+	}()
+	if _, err := far.Write([]byte("a late answer")); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := io.ReadAll(far); len(all) != size || err != nil {
+		t.Errorf("%d bytes of %d, %v", len(all), size, err)
+	}
+	if _, err := far.Write([]byte(", and another")); err != nil {
+		t.Error(err)
+	}
+	far.Close()
+	if got, err := io.ReadAll(stream); string(got) != "a late answer, and another" || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
