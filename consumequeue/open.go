@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // Open opens the store and cuts every queue back to its tail in the checkpoint; units beyond it are discarded, since they
@@ -129,7 +130,7 @@ func (s *Store) discard(name string) error {
 	if s.view {
 		return nil
 	}
-	return s.opts.FS.RemoveAll(name)
+	return vfs.Discard(s.opts.FS, name)
 }
 
 func parseKey(topic, queue string) (Key, bool) {

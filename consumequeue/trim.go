@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // Trim makes units whose position is below first unreadable in every queue. It does no I/O: where a queue now begins is found when it is
@@ -61,7 +62,7 @@ func (s *Store) removeDroppedLocked(q *queue) error {
 	s.files.forget(func(id fileID) bool { return id.key == q.key })
 	dir := s.queueDir(q.key)
 	delete(s.write.dirs, dir)
-	if err := s.opts.FS.RemoveAll(dir); err != nil {
+	if err := vfs.Discard(s.opts.FS, dir); err != nil {
 		return err
 	}
 	s.drops.Lock()
@@ -104,7 +105,7 @@ func (s *Store) removeBelowLocked(q *queue, first offset.Queue) error {
 		q.mu.Unlock()
 		id := fileID{q.key, file}
 		s.files.forget(func(o fileID) bool { return o == id })
-		if err := s.opts.FS.Remove(s.filePath(id)); err != nil {
+		if err := vfs.Discard(s.opts.FS, s.filePath(id)); err != nil && !vfs.IsFull(err) { // what stays on a full file system is for the next Open
 			return err
 		}
 	}
@@ -129,7 +130,7 @@ func (s *Store) Reset(tails []Tail) error {
 
 // clearDir makes the directory empty for good: no old file may come back between new ones after a power cut.
 func (s *Store) clearDir() error {
-	if err := s.opts.FS.RemoveAll(s.opts.Dir); err != nil {
+	if err := vfs.Discard(s.opts.FS, s.opts.Dir); err != nil {
 		return err
 	}
 	if err := s.opts.FS.MkdirAll(s.opts.Dir); err != nil {

@@ -53,6 +53,43 @@ func TestTrimMovesMinAndRemovesFilesAfterTheCommit(t *testing.T) {
 	}
 }
 
+// TestFilesGoFromAFullDisk, also if its file system has no room to remove a file that has content. One that is linked elsewhere keeps it.
+func TestFilesGoFromAFullDisk(t *testing.T) {
+	fs := vfs.NewMem()
+	s := mustOpen(t, spillingOptionsOn(fs))
+	k, dropped := Key{1, 0}, Key{2, 0}
+	mustAppend(t, s, k, 0, 700)
+	mustAppend(t, s, dropped, 700, 1000)
+	mustCheckpoint(t, s)
+	const linked, copied = "data/cq/1/0/00000000000000000200", "data/copy"
+	before, err := fs.Stat(linked)
+	if err == nil {
+		err = fs.Link(linked, copied)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	fs.RefuseRemovals()
+	s.Trim(unitPosition(620))
+	s.Drop(dropped)
+	tails := mustCheckpoint(t, s)
+	if names, _ := fs.List("data/cq/1/0"); !slices.Equal(names, []string{"00000000000000000200", "00000000000000000600"}) {
+		t.Errorf("files %v", names)
+	}
+	if names, _ := fs.List("data/cq"); !slices.Equal(names, []string{"1"}) {
+		t.Errorf("topics %v", names)
+	}
+	if after, err := fs.Stat(copied); err != nil || after.Size() != before.Size() {
+		t.Errorf("the copy: %v, %v", after, err)
+	}
+	s.Close()
+	again := fs.KillClone()
+	mustOpen(t, spillingOptionsOn(again), tails[1:]...)
+	if names, _ := again.List("data/cq/1/0"); !slices.Equal(names, []string{"00000000000000000600"}) {
+		t.Errorf("files after a start: %v", names)
+	}
+}
+
 // TestAnAppendWhileAllBeforeItIsTrimmed has a unit appended while somebody finds that a Trim took all units before it: the next Trim takes that one too.
 func TestAnAppendWhileAllBeforeItIsTrimmed(t *testing.T) {
 	s := mustOpen(t, optionsOn(vfs.NewMem()))

@@ -17,11 +17,12 @@
 //
 // # Invariants
 //
-//  1. Runs cover ranges of log indexes that follow each other; a gap between two is a range that held no log any more when it was to be added.
+//  1. Runs cover ranges of log indexes that follow each other; a gap between two is a range that held no log any more when it was to be added. With
+//     Options.Kept it may also be one that no disk took.
 //  2. A file with a run's name is whole: it is written under another name, synced and renamed.
 //  3. What Find returns was added. Bytes that do not fit their checksum are never interpreted.
 //
 // # Concurrency
 //
-// One goroutine at a time calls Add, Trim and Reset. Find may be called by any number at any time.
+// One goroutine at a time calls Add, Flush, Trim, Cut and Reset. Find may be called by any number at any time.
 package keyindex

@@ -106,51 +106,73 @@ func readHeader(fsys vfs.FS, dir string, next offset.Index) (h header, err error
 type runReader struct {
 	file  io.ReaderAt
 	count int // entries
+	at    int // the number of block, if that has entries
 	block []Entry
 	bytes [blockSize]byte
 }
 
 func (r *runReader) blocks() int { return (r.count + blockEntries - 1) / blockEntries }
 
-// read returns the entries of block i, until the next call.
+// read returns the entries of block i, until another one is read.
 func (r *runReader) read(i int) ([]Entry, error) {
+	if i == r.at && len(r.block) > 0 {
+		return r.block, nil
+	}
 	n := min(blockEntries, r.count-i*blockEntries)*entrySize + 4
 	if _, err := r.file.ReadAt(r.bytes[:n], headerSize+int64(i)*blockSize); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	var err error
+	r.at = i
 	r.block, err = decodeBlock(r.block[:0], r.bytes[:n])
 	return r.block, err
 }
 
-// find appends the entries of a hash, in the order of their positions.
-func (r *runReader) find(dst []Entry, hash uint32) ([]Entry, error) {
-	low, high := 0, r.blocks() // the first block whose last hash is not below
+// find appends the entries of the hashes, which ascend; those of one hash in the order of their positions. Of many hashes it reads hardly a block twice.
+func (r *runReader) find(dst []Entry, hashes []uint32) ([]Entry, error) {
+	low, near := 0, r.blocks()/len(hashes)
+	if near < 8 { // a search would read as many
+		near = 0
+	}
+	for _, hash := range hashes {
+		var err error
+		if low, err = r.seek(low, near, hash); err != nil {
+			return dst, err
+		}
+		for i, more := low, true; more && i < r.blocks(); i++ {
+			block, err := r.read(i)
+			if err != nil {
+				return dst, err
+			}
+			for _, e := range block {
+				if e.Hash == hash {
+					dst = append(dst, e)
+				}
+			}
+			more = block[len(block)-1].Hash <= hash
+		}
+	}
+	return dst, nil
+}
+
+// seek returns the first block from low on whose last hash is not below hash. It looks near blocks further first, then further and further; with 0 at one after the other.
+func (r *runReader) seek(low, near int, hash uint32) (int, error) {
+	high := r.blocks()
 	for low < high {
-		middle := (low + high) / 2
+		middle := low + near
+		if middle >= high {
+			middle = (low + high) / 2
+		}
 		block, err := r.read(middle)
 		if err != nil {
-			return dst, err
+			return 0, err
 		}
 		if block[len(block)-1].Hash < hash {
 			low = middle + 1
+			near *= 2
 		} else {
 			high = middle
 		}
 	}
-	for ; low < r.blocks(); low++ {
-		block, err := r.read(low)
-		if err != nil {
-			return dst, err
-		}
-		for _, e := range block {
-			if e.Hash > hash {
-				return dst, nil
-			}
-			if e.Hash == hash {
-				dst = append(dst, e)
-			}
-		}
-	}
-	return dst, nil
+	return low, nil
 }

@@ -1,6 +1,7 @@
 package keyindex
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,8 +17,12 @@ import (
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// RunEntries is how many entries become a run [262,144: 5 MiB]. So many are added again after a start.
+	// RunEntries is how many entries become a run [262,144: 5 MiB]. So many are added again after a start, unless Flush was called.
 	RunEntries int
+	// Turn, below 1, is the part of a run that the first one after a start lacks: members whose turns differ write their runs at different moments.
+	Turn float64
+	// Kept is how many entries stay in memory while no run can be written [all]: the oldest go.
+	Kept int
 }
 
 const runEntries = 1 << 18
@@ -31,6 +36,7 @@ type Store struct {
 	recent []Entry  // after the runs, in the order of the log
 	first  offset.Index
 	next   offset.Index // the log index that is to be added next
+	due    int          // so many recent entries become a run
 }
 
 // Open reads the headers of the runs in o.Dir; there need not be any. ErrDamaged: Reset makes the index usable again.
@@ -38,7 +44,7 @@ func Open(o Options) (*Store, error) {
 	if o.RunEntries <= 0 {
 		o.RunEntries = runEntries
 	}
-	s := &Store{opts: o}
+	s := &Store{opts: o, due: o.RunEntries - int(o.Turn*float64(o.RunEntries))}
 	names, err := o.FS.List(o.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, err
@@ -51,6 +57,9 @@ func Open(o Options) (*Store, error) {
 		h, err := readHeader(o.FS, o.Dir, offset.Index(next))
 		if err != nil {
 			return s, fmt.Errorf("key index, run %s: %w", name, err)
+		}
+		if h.first < s.next { // one of them could be neither finished nor removed: its entries would be found twice
+			return s, fmt.Errorf("%w: runs %d and %s overlap", ErrDamaged, s.next, name)
 		}
 		s.runs = append(s.runs, h)
 		s.next = h.next
@@ -66,8 +75,8 @@ func (s *Store) Next() offset.Index {
 	return s.next
 }
 
-// Add adds the keys of the log entry at index, which is not below Next. After an error the entries are still found, and the next Add tries to
-// write them again.
+// Add adds the keys of the log entry at index, which is not below Next. After an error, that a run was not written, the entries are still found. They are written
+// when as many more have come.
 func (s *Store) Add(index offset.Index, entries []Entry) error {
 	s.mu.Lock()
 	if len(s.recent) == 0 {
@@ -75,32 +84,84 @@ func (s *Store) Add(index offset.Index, entries []Entry) error {
 	}
 	s.recent = append(s.recent, entries...)
 	s.next = index + 1
-	full := len(s.recent) >= s.opts.RunEntries
-	run, first, next := s.recent, s.first, s.next
+	full := len(s.recent) >= s.due
 	s.mu.Unlock()
 	if !full {
 		return nil
 	}
-	h, err := writeRun(s.opts.FS, s.opts.Dir, first, next, run)
-	if err != nil {
-		return fmt.Errorf("key index: %w", err)
+	return s.write()
+}
+
+// Refused reports whether Add could not write a run, and nothing has been written since.
+func (s *Store) Refused() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.due > s.opts.RunEntries
+}
+
+// Retry writes what Add could not write. Who adds much and wants it on disk calls it before.
+func (s *Store) Retry() error {
+	if !s.Refused() {
+		return nil
 	}
+	return s.write()
+}
+
+// Flush writes what is in memory only.
+func (s *Store) Flush() error {
+	s.mu.RLock()
+	none := len(s.recent) == 0
+	s.mu.RUnlock()
+	if none {
+		return nil
+	}
+	return s.write()
+}
+
+// write makes a run of the recent entries.
+func (s *Store) write() error {
+	s.mu.RLock()
+	run, first, next := s.recent, s.first, s.next
+	s.mu.RUnlock()
+	h, err := writeRun(s.opts.FS, s.opts.Dir, first, next, run)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err != nil {
+		if kept := s.opts.Kept; kept > 0 && len(s.recent) > kept {
+			s.recent = slices.Clone(s.recent[len(s.recent)-kept:])
+		}
+		s.due = len(s.recent) + s.opts.RunEntries
+		return fmt.Errorf("key index: %w", err)
+	}
 	s.runs = append(s.runs, h)
-	s.recent, s.first = nil, next
+	s.recent, s.first, s.due = nil, next, s.opts.RunEntries
 	return nil
 }
 
 // Find returns the positions of at most max entries of a hash whose store time lies in [begin, end] (ms), newest first. ErrDamaged: Reset.
 func (s *Store) Find(hash uint32, begin, end int64, max int) ([]offset.Physical, error) {
+	return s.FindAny([]uint32{hash}, begin, end, max)
+}
+
+// FindAny is Find for entries of any of several hashes, which ascend.
+func (s *Store) FindAny(hashes []uint32, begin, end int64, max int) ([]offset.Physical, error) {
+	if len(hashes) == 0 {
+		return nil, nil
+	}
 	s.mu.RLock()
 	recent, runs := s.recent, s.runs // neither is changed in place
 	s.mu.RUnlock()
+	wanted := func(hash uint32) bool {
+		if len(hashes) == 1 {
+			return hash == hashes[0]
+		}
+		_, ok := slices.BinarySearch(hashes, hash)
+		return ok
+	}
 	var found []offset.Physical
 	take := func(entries []Entry) bool {
 		for i := len(entries) - 1; i >= 0 && len(found) < max; i-- {
-			if e := entries[i]; e.Hash == hash && e.StoreTime >= begin && e.StoreTime <= end {
+			if e := entries[i]; e.StoreTime >= begin && e.StoreTime <= end && wanted(e.Hash) {
 				found = append(found, e.Position)
 			}
 		}
@@ -110,7 +171,7 @@ func (s *Store) Find(hash uint32, begin, end int64, max int) ([]offset.Physical,
 		if runs[i].from > end || runs[i].to < begin {
 			continue
 		}
-		entries, err := s.inRun(&runs[i], hash)
+		entries, err := s.inRun(&runs[i], hashes)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // trimmed meanwhile
 		}
@@ -122,16 +183,20 @@ func (s *Store) Find(hash uint32, begin, end int64, max int) ([]offset.Physical,
 	return found, nil
 }
 
-func (s *Store) inRun(h *header, hash uint32) ([]Entry, error) {
+// inRun returns the entries of the hashes in a run, in the order of the log.
+func (s *Store) inRun(h *header, hashes []uint32) ([]Entry, error) {
 	f, err := s.opts.FS.Open(runName(s.opts.Dir, h.next))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	r := runReader{file: f, count: int(h.count)}
-	entries, err := r.find(nil, hash)
+	entries, err := r.find(nil, hashes)
 	if err != nil {
 		return nil, fmt.Errorf("key index, run %d: %w", h.next, err)
+	}
+	if len(hashes) > 1 {
+		slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Position, b.Position) })
 	}
 	return entries, nil
 }
@@ -153,10 +218,28 @@ func (s *Store) Trim(first offset.Physical) error {
 	}
 }
 
+// Cut removes, durably, the runs that know entries from end on, which the log has lost. It is called before the first Add.
+func (s *Store) Cut(end offset.Index) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.next > end {
+		if err := s.opts.FS.Remove(runName(s.opts.Dir, s.next)); err != nil {
+			return fmt.Errorf("key index: %w", err)
+		}
+		s.runs = s.runs[:len(s.runs)-1]
+		s.next = 0
+		if n := len(s.runs); n > 0 {
+			s.next = s.runs[n-1].next
+		}
+	}
+	s.first = s.next
+	return s.opts.FS.SyncDir(s.opts.Dir)
+}
+
 // Reset forgets everything: Next is 0 afterwards.
 func (s *Store) Reset() error {
 	s.mu.Lock()
-	s.runs, s.recent, s.first, s.next = nil, nil, 0, 0
+	s.runs, s.recent, s.first, s.next, s.due = nil, nil, 0, 0, s.opts.RunEntries
 	s.mu.Unlock()
 	if err := s.opts.FS.RemoveAll(s.opts.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("key index: %w", err)

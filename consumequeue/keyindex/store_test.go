@@ -124,6 +124,50 @@ func TestAgainstModel(t *testing.T) {
 	})
 }
 
+// TestManyHashesAreLookedUpAtOnce: all entries are found that are found one hash after the other, and no block is read much more than once, however many hashes there are.
+func TestManyHashesAreLookedUpAtOnce(t *testing.T) {
+	const runs, run, unknown = 3, 5000, 1 << 18
+	fsys := newFS(t)
+	s, err := Open(Options{FS: fsys, Dir: "m/keyindex", RunEntries: run})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rng := rand.New(rand.NewPCG(1, 0))
+	for i := range runs*run + run/2 {
+		if err := s.Add(offset.Index(i+1), []Entry{{rng.Uint32N(unknown), offset.Physical(i), int64(i)}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, count := range []int{0, 1, 2, 5, 10, 40, 500} {
+		hashes := make([]uint32, count)
+		for i := range hashes {
+			hashes[i] = rng.Uint32N(2 * unknown)
+		}
+		slices.Sort(hashes)
+		hashes = slices.Compact(hashes)
+		var want []offset.Physical
+		for _, hash := range hashes {
+			found, err := s.Find(hash, 100, runs*run, run)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want = append(want, found...)
+		}
+		slices.SortFunc(want, func(a, b offset.Physical) int { return int(b - a) })
+		before := fsys.Operations()
+		got, err := s.FindAny(hashes, 100, runs*run, len(want)+1)
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%d hashes: %d entries, want %d: %v", count, len(got), len(want), err)
+		}
+		if operations := int(fsys.Operations() - before); operations > 3*runs*run/blockEntries/2 {
+			t.Errorf("%d hashes: %d file operations for %d blocks", count, operations, runs*run/blockEntries)
+		}
+		if some, err := s.FindAny(hashes, 100, runs*run, 5); err != nil || !slices.Equal(some, want[:min(5, len(want))]) {
+			t.Errorf("the newest five of %d hashes: %v, want %v", count, some, want[:min(5, len(want))])
+		}
+	}
+}
+
 // filled is a store with three runs.
 func filled(t *testing.T, fsys *vfs.Mem) *Store {
 	s := open(t, fsys)
@@ -190,15 +234,38 @@ func TestAFailedWriteLosesNothing(t *testing.T) {
 		if err == nil {
 			t.Errorf("a failure of operation %d is not told", n)
 		}
-		if err := s.Add(2, nil); err != nil {
-			t.Fatalf("the next add: %v", err)
+		for next, more := range [][]Entry{nil, entries} { // it is tried again when as many have come
+			if err := s.Add(offset.Index(2+next), more); err != nil {
+				t.Fatalf("add %d after it: %v", next+1, err)
+			}
 		}
 		if names, _ := fsys.List(s.opts.Dir); len(names) != 1 {
 			t.Errorf("after a failure of operation %d the directory has %v", n, names)
 		}
-		if again := open(t, fsys); again.Next() != 3 {
+		if again := open(t, fsys); again.Next() != 4 {
 			t.Errorf("after a restart next is %d", again.Next())
 		}
+	}
+}
+
+// TestRunsInTurn: after a start the first run is shorter by the member's turn, and all later ones are whole.
+func TestRunsInTurn(t *testing.T) {
+	s, err := Open(Options{FS: newFS(t), Dir: "m/keyindex", RunEntries: 100, Turn: 0.7})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range 500 {
+		if err := s.Add(offset.Index(n+1), []Entry{{1, offset.Physical(n), int64(n)}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, run := range s.runs {
+		if want := offset.Index(30 + 100*i + 1); run.next != want {
+			t.Errorf("run %d ends before %d, want %d", i, run.next, want)
+		}
+	}
+	if len(s.runs) != 5 {
+		t.Errorf("%d runs", len(s.runs))
 	}
 }
 
