@@ -35,7 +35,7 @@ func newRealBroker(t testing.TB) *realBroker {
 	front, vip, raft := listen(), listen(), listen()
 	o := Options{
 		Cluster: "TestCluster", Name: "RaftNode00", Node: "n0", Advertise: front.Addr().String(), Listener: front, VIPListener: vip,
-		FS: vfs.NewMem(), Dir: "/data", RealDir: t.TempDir(), AutoCreateTopic: true, AutoCreateGroup: true, FollowerReads: true,
+		FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t), AutoCreateTopic: true, AutoCreateGroup: true, FollowerReads: true,
 		Raft: raftlog.Options{Listener: raft, Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}}, SegmentBytes: 16 << 20},
 	}
 	b, err := New(o)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"

@@ -1,20 +1,47 @@
 package broker
 
+import (
+	"slices"
+	"strings"
+
+	lru "github.com/hashicorp/golang-lru"
+)
+
+// askers are the clients that have lately sent requests to other clients through this leader.
+type askers struct{ ids *lru.Cache }
+
+// askersMax is how many are remembered.
+const askersMax = 8192
+
+func newAskers() askers {
+	ids, _ := lru.New(askersMax)
+	return askers{ids}
+}
+
+func (a askers) note(clientID string) {
+	if len(clientID) <= clientIDMax {
+		a.ids.Add(strings.Clone(clientID), nil)
+	}
+}
+
+func (a askers) has(clientID string) bool { return a.ids.Contains(clientID) }
+
 // callers has the connections of producers by client id: a reply names the client that waits for it. It is guarded by clients.mu.
-type callers map[string]map[uint64]*channel
+type callers map[string][]*channel
 
 func (c callers) enter(ch *channel) {
-	lines := c[ch.clientID]
-	if lines == nil {
-		lines = map[uint64]*channel{}
-		c[ch.clientID] = lines
+	for i, known := range c[ch.clientID] {
+		if known.conn.ID() == ch.conn.ID() {
+			c[ch.clientID][i] = ch
+			return
+		}
 	}
-	lines[ch.conn.ID()] = ch
+	c[ch.clientID] = append(c[ch.clientID], ch)
 }
 
 func (c callers) leave(ch *channel) {
-	lines := c[ch.clientID]
-	if delete(lines, ch.conn.ID()); len(lines) == 0 {
+	rest := slices.DeleteFunc(c[ch.clientID], func(known *channel) bool { return known.conn.ID() == ch.conn.ID() })
+	if c[ch.clientID] = rest; len(rest) == 0 {
 		delete(c, ch.clientID)
 	}
 }

@@ -20,8 +20,11 @@ func (q *pull) decode(r *request) error {
 	if h.QueueOffset < 0 {
 		return refuse(errBadParameter, "queueOffset %d is negative", h.QueueOffset)
 	}
-	if h.MaxMsgNums < 1 {
-		return refuse(errBadParameter, "maxMsgNums %d is below 1", h.MaxMsgNums)
+	if h.MaxMsgNums < 0 {
+		return refuse(errBadParameter, "maxMsgNums %d is negative", h.MaxMsgNums)
+	}
+	if h.MaxMsgNums == 0 { // pull consumers of Go leave it to the broker
+		h.MaxMsgNums = pullUnasked
 	}
 	q.from, q.max = offset.Queue(h.QueueOffset), int(min(h.MaxMsgNums, pullMessages))
 	return nil

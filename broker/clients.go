@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,17 @@ type channel struct {
 	wants    []protocol.SubscriptionData // what it said last of the group in which this is; nil: not known
 }
 
+// update replaces what is known of a client by what it says next, and reports false if that is another client, or nothing is known.
+func (ch *channel) update(next *channel) bool {
+	if ch == nil || ch.clientID != next.clientID {
+		return false
+	}
+	id := ch.clientID // it is the key of maps, too
+	*ch = *next
+	ch.clientID = id
+	return true
+}
+
 // clients knows which producers and consumers are connected to this member, by their heartbeats, and to the others, which tell it (clients_far.go). It is lost
 // with the process.
 type clients struct {
@@ -40,8 +52,9 @@ type clients struct {
 	clock   *awake.Clock
 
 	mu        sync.Mutex
-	producers map[string]map[uint64]*channel // by group and connection
+	producers map[string]*producerGroup
 	callers   callers
+	askers    askers
 	consumers map[string]*consumerGroup
 	groups    map[uint64]*groupsOf // by connection
 	far       map[farKey]*farLine
@@ -49,13 +62,21 @@ type clients struct {
 }
 
 // groupsOf are the groups that a connection belongs to.
-type groupsOf struct{ producers, consumers map[string]bool }
+type groupsOf struct{ producers, consumers nameSet }
+
+func (of *groupsOf) none() bool { return len(of.producers)+len(of.consumers) == 0 }
+
+// producerGroup is guarded by clients.mu.
+type producerGroup struct {
+	name     string
+	channels map[uint64]*channel // by connection
+}
 
 func newClients(notices func(group string) bool) *clients {
 	return &clients{
 		notices: notices, leads: func() bool { return false }, others: func(uint64) {}, left: func(string, string) {},
-		clock: awake.New(clientScanInterval + clientPauseMin), producers: map[string]map[uint64]*channel{}, consumers: map[string]*consumerGroup{},
-		callers: callers{}, groups: map[uint64]*groupsOf{}, far: map[farKey]*farLine{}, tellers: map[uint64]teller{},
+		clock: awake.New(clientScanInterval + clientPauseMin), producers: map[string]*producerGroup{}, consumers: map[string]*consumerGroup{},
+		callers: callers{}, askers: newAskers(), groups: map[uint64]*groupsOf{}, far: map[farKey]*farLine{}, tellers: map[uint64]teller{},
 	}
 }
 
@@ -84,16 +105,23 @@ func (c *clients) heartbeat(ch channel, h *protocol.HeartbeatData) (changed, new
 }
 
 func (c *clients) produceLocked(ch channel, group string) (joined bool) {
-	channels := c.producers[group]
-	if channels == nil {
-		channels = map[uint64]*channel{}
-		c.producers[group] = channels
+	g := c.producers[group]
+	if g == nil {
+		g = &producerGroup{name: group, channels: map[uint64]*channel{}}
+		c.producers[group] = g
 	}
-	joined = channels[ch.conn.ID()] == nil
-	channels[ch.conn.ID()] = &ch
+	known := g.channels[ch.conn.ID()]
+	if known.update(&ch) {
+		c.callers.enter(known)
+		return false
+	}
+	if known != nil {
+		c.callers.leave(known)
+	}
+	g.channels[ch.conn.ID()] = &ch
 	c.callers.enter(&ch)
-	c.groupsLocked(ch.conn.ID()).producers[group] = true
-	return joined
+	c.groupsLocked(ch.conn.ID()).producers.add(g.name)
+	return known == nil
 }
 
 func (c *clients) groupLocked(name string) *consumerGroup {
@@ -114,22 +142,22 @@ func (c *clients) consumeLocked(ch channel, d *protocol.ConsumerData, fingerprin
 	changed = !g.has(ch.clientID)
 	before := g.wishesOf(ch.conn.ID())
 	if ch.wants = before; !withoutSub {
-		ch.wants = d.SubscriptionDataSet
+		ch.wants = g.wishes(d.SubscriptionDataSet)
 	}
 	news = g.join(ch) || !protocol.SameWishes(before, ch.wants)
 	c.foundLocked(g, ch.clientID)
-	if !withoutSub {
-		topics, altered := g.describe(d, g.isOnly(ch.clientID))
+	if only := g.isOnly(ch.clientID); !withoutSub && (only || len(d.SubscriptionDataSet) > 0) { // who pulls from queues of its choice has none beside others
+		topics, altered := g.describe(d, only)
 		changed, news = changed || topics, news || altered
 	}
-	c.groupsLocked(ch.conn.ID()).consumers[d.GroupName] = true
+	c.groupsLocked(ch.conn.ID()).consumers.add(g.name)
 	return changed, news, unsure
 }
 
 func (c *clients) groupsLocked(conn uint64) *groupsOf {
 	g := c.groups[conn]
 	if g == nil {
-		g = &groupsOf{map[string]bool{}, map[string]bool{}}
+		g = &groupsOf{}
 		c.groups[conn] = g
 	}
 	return g
@@ -158,10 +186,10 @@ func (c *clients) closed(conn uint64) {
 		return
 	}
 	if of != nil {
-		for group := range of.producers {
+		for _, group := range slices.Clone(of.producers) {
 			c.leaveProducersLocked(conn, group)
 		}
-		for group := range of.consumers {
+		for _, group := range slices.Clone(of.consumers) {
 			notices = append(notices, c.leaveConsumersLocked(conn, group)...)
 		}
 		delete(c.groups, conn)
@@ -174,15 +202,16 @@ func (c *clients) closed(conn uint64) {
 }
 
 func (c *clients) leaveProducersLocked(conn uint64, group string) {
-	channels := c.producers[group]
-	left := channels[conn]
-	delete(channels, conn)
-	if channels != nil && len(channels) == 0 {
+	g := c.producers[group]
+	if g == nil || g.channels[conn] == nil {
+		return
+	}
+	left := g.channels[conn]
+	if delete(g.channels, conn); len(g.channels) == 0 {
 		delete(c.producers, group)
 	}
 	if of := c.groups[conn]; of != nil {
-		delete(of.producers, group)
-		if left != nil && len(of.producers) == 0 {
+		if of.producers.remove(group); len(of.producers) == 0 {
 			c.callers.leave(left)
 		}
 	}
@@ -195,7 +224,7 @@ func (c *clients) leaveConsumersLocked(conn uint64, group string) []notice {
 	}
 	ch := g.leave(conn)
 	if of := c.groups[conn]; of != nil {
-		delete(of.consumers, group)
+		of.consumers.remove(group)
 	}
 	if len(g.channels) == 0 {
 		delete(c.consumers, group)
@@ -243,8 +272,8 @@ func (c *clients) expire() {
 	now := c.clock.Now()
 	c.hangUp(now)
 	c.mu.Lock()
-	for group, channels := range c.producers {
-		for conn, ch := range channels {
+	for group, g := range c.producers {
+		for conn, ch := range g.channels {
 			if ch.silent(now) {
 				silent[conn] = true
 				c.leaveProducersLocked(conn, group)
@@ -260,7 +289,7 @@ func (c *clients) expire() {
 		}
 	}
 	for conn := range silent {
-		if of := c.groups[conn]; of != nil && len(of.producers)+len(of.consumers) == 0 {
+		if of := c.groups[conn]; of != nil && of.none() {
 			delete(c.groups, conn)
 		}
 	}

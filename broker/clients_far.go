@@ -31,10 +31,10 @@ func (c *clients) report(conn uint64) *remoting.Command {
 		return req
 	}
 	data := protocol.HeartbeatData{ClientID: ch.clientID}
-	for group := range c.groups[conn].producers {
+	for _, group := range c.groups[conn].producers {
 		data.ProducerDataSet = append(data.ProducerDataSet, protocol.ProducerData{GroupName: group})
 	}
-	for group := range c.groups[conn].consumers {
+	for _, group := range c.groups[conn].consumers {
 		told := c.consumers[group].told()
 		told.Own = c.consumers[group].wishesOf(conn)
 		data.ConsumerDataSet = append(data.ConsumerDataSet, told)
@@ -49,11 +49,11 @@ func (c *clients) channelLocked(conn uint64) *channel {
 	if of == nil {
 		return nil
 	}
-	for group := range of.consumers {
+	for _, group := range of.consumers {
 		return c.consumers[group].channels[conn]
 	}
-	for group := range of.producers {
-		return c.producers[group][conn]
+	for _, group := range of.producers {
+		return c.producers[group].channels[conn]
 	}
 	return nil
 }
@@ -129,30 +129,30 @@ func (c *clients) reported(stream *remoting.Conn, there uint64, addr netip.AddrP
 		c.far[key] = l
 	}
 	ch.conn = l
-	producers, consumers := map[string]bool{}, map[string]bool{}
+	var producers, consumers nameSet
 	for i := range data.ProducerDataSet {
-		producers[data.ProducerDataSet[i].GroupName] = true
+		producers.add(data.ProducerDataSet[i].GroupName)
 		c.produceLocked(ch, data.ProducerDataSet[i].GroupName)
 	}
 	for i := range data.ConsumerDataSet {
 		d := &data.ConsumerDataSet[i]
-		consumers[d.GroupName] = true
+		consumers.add(d.GroupName)
 		if c.consumeFarLocked(ch, d) && c.leads() {
 			notices = append(notices, c.noticeLocked(d.GroupName))
 		}
 	}
 	of := c.groupsLocked(l.id)
-	for group := range of.producers {
-		if !producers[group] {
+	for _, group := range slices.Clone(of.producers) {
+		if !producers.has(group) {
 			c.leaveProducersLocked(l.id, group)
 		}
 	}
-	for group := range of.consumers {
-		if !consumers[group] {
+	for _, group := range slices.Clone(of.consumers) {
+		if !consumers.has(group) {
 			notices = append(notices, c.leaveConsumersLocked(l.id, group)...)
 		}
 	}
-	if len(of.producers)+len(of.consumers) == 0 {
+	if of.none() {
 		delete(c.groups, l.id)
 		delete(c.far, key)
 	}
@@ -163,9 +163,9 @@ func (c *clients) reported(stream *remoting.Conn, there uint64, addr netip.AddrP
 func (c *clients) consumeFarLocked(ch channel, d *protocol.ConsumerData) (changed bool) {
 	g := c.groupLocked(d.GroupName)
 	known := g.has(ch.clientID)
-	ch.wants = d.Own
+	ch.wants = g.wishes(d.Own)
 	g.join(ch)
-	c.groupsLocked(ch.conn.ID()).consumers[d.GroupName] = true
+	c.groupsLocked(ch.conn.ID()).consumers.add(g.name)
 	c.foundLocked(g, ch.clientID)
 	if len(d.SubscriptionDataSet) > 0 && (!g.described || g.isOnly(ch.clientID) || newest(d.SubscriptionDataSet) > g.newest()) {
 		g.consumeType, g.messageModel, g.fromWhere = d.ConsumeType, d.MessageModel, d.ConsumeFromWhere
@@ -187,8 +187,7 @@ func (c *clients) foundLocked(g *consumerGroup, clientID string) {
 func (c *clients) dropFarLocked(g *consumerGroup, id uint64) {
 	g.leave(id)
 	of := c.groups[id]
-	delete(of.consumers, g.name)
-	if len(of.consumers)+len(of.producers) == 0 {
+	if of.consumers.remove(g.name); of.none() {
 		delete(c.groups, id)
 	}
 }
@@ -207,7 +206,7 @@ func (c *clients) streamClosed(stream uint64) {
 		delete(c.far, key)
 		of := c.groups[l.id]
 		c.loseLocked(l.id, now)
-		for group := range of.consumers {
+		for _, group := range slices.Clone(of.consumers) {
 			if g := c.consumers[group]; g.lives(g.channels[l.id].clientID) {
 				c.dropFarLocked(g, l.id)
 			}
@@ -218,10 +217,10 @@ func (c *clients) streamClosed(stream uint64) {
 // loseLocked notes that a connection is lost whose client may have another one by now. As a consumer it stays for lostLease.
 func (c *clients) loseLocked(conn uint64, now time.Time) {
 	of := c.groups[conn]
-	for group := range of.producers {
+	for _, group := range slices.Clone(of.producers) {
 		c.leaveProducersLocked(conn, group)
 	}
-	for group := range of.consumers {
+	for _, group := range of.consumers {
 		c.consumers[group].channels[conn].lost = now
 	}
 	if len(of.consumers) == 0 {

@@ -69,7 +69,7 @@ func (p *peer) channel(id string) channel {
 }
 
 func subscribed(group string, version int64, topics ...string) *protocol.HeartbeatData {
-	d := protocol.ConsumerData{GroupName: group, MessageModel: "CLUSTERING", ConsumeType: "CONSUME_PASSIVELY"}
+	d := protocol.ConsumerData{GroupName: group, MessageModel: "CLUSTERING", ConsumeType: "CONSUME_PASSIVELY", SubscriptionDataSet: []protocol.SubscriptionData{}}
 	for _, topic := range topics {
 		d.SubscriptionDataSet = append(d.SubscriptionDataSet, protocol.SubscriptionData{Topic: topic, SubString: "*", SubVersion: version})
 	}
@@ -123,6 +123,21 @@ func TestAClientWithTwoConnectionsIsOneConsumer(t *testing.T) {
 		}
 		if ids, _ := c.consumerIDs("g", func(*channel) bool { return false }); !slices.Equal(ids, []string{"a", "b"}) {
 			t.Errorf("consumers = %v, want each once", ids)
+		}
+	})
+}
+
+// What is for a client goes over the connection that it speaks on: of the other nobody may know yet that it is dead.
+func TestAClientIsAskedWhereItSpokeLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestClients()
+		peers := []*peer{newPeer(t), newPeer(t)}
+		for _, i := range []int{0, 1, 0, 1, 1, 0} {
+			time.Sleep(30 * time.Second)
+			c.heartbeat(peers[i].channel("a"), subscribed("g", 1, "T"))
+			if ch, ok := c.consumer("g", "a"); !ok || ch.conn != peers[i].conn {
+				t.Errorf("after a heartbeat over connection %d the client is asked over the other one", i)
+			}
 		}
 	})
 }
@@ -196,9 +211,36 @@ func TestSubscriptionReplacement(t *testing.T) {
 		c.heartbeat(b.channel("b"), tagged(3000, "C"))
 		expect("a newer version", "C")
 		c.heartbeat(b.channel("b"), subscribed("g", 3000, "U"))
-		if s := c.subscriptionOf("g", "T"); !s.known || s.subscription != nil {
+		if s := c.subscriptionOf("g", "T"); !s.described || s.subscription != nil {
 			t.Errorf("a topic that is left out stays: %+v", s)
 		}
+	})
+}
+
+// TestAConsumerWithoutSubscriptions: one that pulls from queues of its own choice says nothing of the topics that its group reads, neither of those that others subscribe to
+// nor of those where it has offsets.
+func TestAConsumerWithoutSubscriptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestClients()
+		pulls, subscribes := newPeer(t), newPeer(t)
+		expect := func(what, topic string, want bool) {
+			t.Helper()
+			if left := c.hasLeft("g", topic); left != want {
+				t.Errorf("%s: the group has left %s: %v, want %v", what, topic, left, want)
+			}
+		}
+		c.heartbeat(pulls.channel("pulls"), subscribed("g", 1))
+		expect("alone", "T", false)
+		c.heartbeat(subscribes.channel("subscribes"), subscribed("g", 1, "T"))
+		expect("beside one that subscribes", "T", false)
+		expect("beside one that subscribes", "U", true)
+		c.heartbeat(pulls.channel("pulls"), subscribed("g", 2))
+		if s := c.subscriptionOf("g", "T"); s.subscription == nil {
+			t.Errorf("the subscription is gone: %+v", s)
+		}
+		c.closed(subscribes.conn.ID())
+		c.heartbeat(pulls.channel("pulls"), subscribed("g", 3))
+		expect("alone again", "U", false)
 	})
 }
 

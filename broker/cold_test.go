@@ -40,7 +40,7 @@ func TestBytesLimitAPull(t *testing.T) {
 		for range large {
 			g.send(0, "T", 0, "", strings.Repeat("x", 16<<10), protocol.Success)
 		}
-		for _, c := range []struct{ from, asked, want int }{{0, 32, 32}, {0, 256, 256}, {10, small, small}, {small, 1024, 15}} {
+		for _, c := range []struct{ from, asked, want int }{{0, 32, 32}, {0, 256, 256}, {10, small, small}, {small, 1024, 15}, {0, 0, pullUnasked}} {
 			resp, all := g.pulled(0, pullFields("g", "T", 0, int64(c.from), "maxMsgNums", c.asked))
 			if len(all) < c.want || c.want < c.asked && len(all) != c.want || number(t, resp, "nextBeginOffset") != int64(c.from+len(all)) {
 				t.Errorf("%d messages from %d on, asked for %d, want %d", len(all), c.from, c.asked, c.want)
@@ -113,7 +113,7 @@ func TestBacklogIsReadFromAFollower(t *testing.T) {
 			g.send(leader, "T", 0, "TAGS\x01TagA\x02", string(body), protocol.Success)
 		}
 		g.drain(leader, "T", 0) // makes the group
-		time.Sleep(2 * viewInterval)
+		time.Sleep(2 * viewFor)
 		var slow, recent int64
 		g.eventually("the suggestion of a follower", func() bool {
 			resp, _ := g.pulled(leader, pullFields("drain", "T", 0, 0))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -22,6 +23,7 @@ type gauges struct {
 	reserve     int64                      // bytes of it that sends leave free
 	topic       func(id uint32) string     // "" if it is gone
 	backlogs    func() map[reader]backlog
+	waiting     func(topic string, of state.Waiting) (count int64, leads bool)
 	denials     *refusals
 	now         func() time.Time
 }
@@ -65,6 +67,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.collectStatus(out)
 	c.collectTraffic(out)
 	c.collectBacklogs(out)
+	if half, leads := c.look.waiting(message.HalfTopic, state.HalfMessages); leads {
+		out.put(metricHalf, float64(half))
+	}
+	if timed, leads := c.look.waiting(message.TimerTopic, state.TimedMessages); leads {
+		out.put(metricTimed, float64(timed))
+	}
 }
 
 // output takes the values of metrics.

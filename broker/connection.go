@@ -2,14 +2,21 @@ package broker
 
 import (
 	"sync/atomic"
+	"time"
 
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 )
 
 // connection is what a broker keeps of a connection, beside what remoting does: of a client, or of a member that forwards. It is the connection's value.
 type connection struct {
-	refused atomic.Int64 // ns since 1970: when its client was last refused the offset of a group; see misled
+	from    raftlog.ServerID // of a stream: the member that forwards
+	client  *remoting.Conn   // nil of a stream
+	links   *links           // hears of sends; nil of a stream
+	refused atomic.Int64     // ns since 1970: when its client was last refused the offset of a group; see misled
 	sends   atomic.Pointer[newestSends]
+
+	journeys atomic.Pointer[journeys] // of sends; nil before the first
 }
 
 // Of so many sends the broker remembers that they came over a connection: of more, the more come in clientTimeout.
@@ -19,7 +26,7 @@ const (
 )
 
 // opened gives a connection its value before anything is read from it.
-func opened(c *remoting.Conn) { c.SetValue(&connection{}) }
+func (l *links) opened(c *remoting.Conn) { c.SetValue(&connection{client: c, links: l}) }
 
 // connectionOf is nil for a connection that no server of a broker accepted.
 func connectionOf(c *remoting.Conn) *connection {
@@ -44,6 +51,12 @@ func (s *newestSends) each(since int64, yield func(id uint32, at int64)) {
 	}
 }
 
+// pause is how long before now (ms) the newest send came.
+func (s *newestSends) pause(now int64) time.Duration {
+	newest := s.sends[int(s.next.Load())&(len(s.sends)-1)].Load()
+	return time.Duration(int32(uint32(now)-uint32(newest))) * time.Millisecond
+}
+
 // grown returns s or, if its oldest send is still young at (ms), one with twice the room. A send that is added meanwhile may be forgotten.
 func (s *newestSends) grown(at int64) *newestSends {
 	oldest := uint32(s.sends[1].Load())
@@ -65,7 +78,9 @@ func (c *connection) sent(id uint32, at int64) {
 	}
 	s := c.sends.Load()
 	if s == nil {
-		c.sends.CompareAndSwap(nil, &newestSends{sends: make([]atomic.Uint64, sendsMin)})
+		if c.sends.CompareAndSwap(nil, &newestSends{sends: make([]atomic.Uint64, sendsMin)}) && c.links != nil {
+			defer c.links.add(c) // when it has the send
+		}
 		if s = c.sends.Load(); s == nil {
 			return // its client leaves
 		}

@@ -15,13 +15,14 @@ type consumerGroup struct {
 	consumeType   string
 	messageModel  string
 	fromWhere     string
-	subscriptions map[string]*subscription // by topic; replaced, never changed
-	channels      map[uint64]*channel      // by connection; see enter and leave
-	clients       map[string][]*channel    // the same by client id
-	fingerprint   int32                    // of the last heartbeat, 0 for V1
-	heard         bool                     // there was one
-	described     bool                     // one had subscriptions; false on a member that restarted until clients with fingerprints tell them again
-	awaited       bool                     // a pull waits for a version of them that was not told
+	subscriptions map[string]*subscription    // by topic; replaced, never changed
+	channels      map[uint64]*channel         // by connection; see enter and leave
+	clients       map[string][]*channel       // the same by client id
+	fingerprint   int32                       // of the last heartbeat, 0 for V1
+	heard         bool                        // there was one
+	described     bool                        // one had subscriptions; false on a member that restarted until clients with fingerprints tell them again
+	awaited       bool                        // a pull waits for a version of them that was not told
+	wished        []protocol.SubscriptionData // what one of its clients wants, and most others
 }
 
 // subscription is one topic of a group with what it wants of it. It is immutable.
@@ -56,9 +57,12 @@ func (g *consumerGroup) unsure(fingerprint int32, withoutSub bool) bool {
 
 // join adds or refreshes a channel and reports whether it is new.
 func (g *consumerGroup) join(ch channel) (joined bool) {
-	old := g.leave(ch.conn.ID())
+	if g.channels[ch.conn.ID()].update(&ch) {
+		return false
+	}
+	g.leave(ch.conn.ID())
 	g.enter(&ch)
-	return old == nil || old.clientID != ch.clientID
+	return true
 }
 
 // describe replaces the group's subscriptions by a heartbeat's and reports whether the set of topics changed, or anything of them. A subscription with a lower
@@ -127,7 +131,7 @@ func (g *consumerGroup) leave(conn uint64) *channel {
 // best is the shortest line to a client, of several the one that was heard of last; nil if the client is not in the group.
 func (g *consumerGroup) best(clientID string) (best *channel) {
 	for _, ch := range g.clients[clientID] {
-		if best == nil || ch.rank() <= best.rank() {
+		if best == nil || ch.rank() < best.rank() || ch.rank() == best.rank() && !ch.seen.Before(best.seen) {
 			best = ch
 		}
 	}
@@ -156,8 +160,7 @@ func (g *consumerGroup) told() protocol.ConsumerData {
 
 // groupSubscription is what a pull needs to know of a group.
 type groupSubscription struct {
-	known        bool // the group has a live consumer here
-	described    bool // and its subscriptions were told
+	described    bool // the group has a live consumer here, and its subscriptions were told
 	broadcasting bool
 	subscription *subscription // nil if it is not subscribed to the topic
 }
@@ -170,7 +173,7 @@ func (c *clients) subscriptionOf(group, topic string) groupSubscription {
 	if g == nil {
 		return groupSubscription{}
 	}
-	return groupSubscription{known: true, described: g.described, broadcasting: g.broadcasts(), subscription: g.subscriptions[topic]}
+	return groupSubscription{described: g.described, broadcasting: g.broadcasts(), subscription: g.subscriptions[topic]}
 }
 
 // await has the clients of a group asked for their subscriptions: what they told is older than what one of them pulls by.
@@ -182,10 +185,23 @@ func (c *clients) await(group string) {
 	}
 }
 
-// hasLeft reports whether the live consumers of a group do not subscribe to a topic: its offsets there are of the past.
+// hasLeft reports whether the live consumers of a group subscribe to other topics than this one: its offsets there are of the past. Consumers that pull from queues of
+// their own choice subscribe to nothing, and say nothing by that.
 func (c *clients) hasLeft(group, topic string) bool {
-	s := c.subscriptionOf(group, topic)
-	return s.known && s.subscription == nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.consumers[group]
+	return g != nil && len(g.subscriptions) > 0 && g.subscriptions[topic] == nil && g.subscribes()
+}
+
+// subscribes reports whether some client of the group may subscribe to something: what one did that has left stays known until others say more.
+func (g *consumerGroup) subscribes() bool {
+	for _, ch := range g.channels {
+		if ch.wants == nil || len(ch.wants) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // consumerIDs are the client ids of a group's channels, each once: clients share the queues out by this list, and what falls to the second entry of one
@@ -210,7 +226,7 @@ func (c *clients) nameOf(conn uint64) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if of := c.groups[conn]; of != nil {
-		for group := range of.consumers {
+		for _, group := range of.consumers {
 			return c.consumers[group].channels[conn].clientID
 		}
 	}
@@ -250,7 +266,10 @@ func (c *clients) consumerGroup(group string) (v consumerView, ok bool) {
 func (c *clients) producerGroup(group string) []channel {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return sorted(c.producers[group])
+	if g := c.producers[group]; g != nil {
+		return sorted(g.channels)
+	}
+	return nil
 }
 
 // producerGroups returns all producer groups.
@@ -258,8 +277,8 @@ func (c *clients) producerGroups() map[string][]channel {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := make(map[string][]channel, len(c.producers))
-	for group, channels := range c.producers {
-		all[group] = sorted(channels)
+	for group, g := range c.producers {
+		all[group] = sorted(g.channels)
 	}
 	return all
 }

@@ -14,6 +14,17 @@ func (g *consumerGroup) wishesOf(conn uint64) []protocol.SubscriptionData {
 	return nil
 }
 
+// wishes returns wants, or what was the same already: most clients of a group want the same.
+func (g *consumerGroup) wishes(wants []protocol.SubscriptionData) []protocol.SubscriptionData {
+	if wants != nil && (g.wished == nil || !protocol.SameWishes(g.wished, wants)) {
+		g.wished = slices.Clip(slices.Clone(wants))
+	}
+	if wants == nil {
+		return nil
+	}
+	return g.wished
+}
+
 // contradictions are the topics of which the group's clients want different things. Clients that have not said what they want are left out.
 func (g *consumerGroup) contradictions() []protocol.Contradiction {
 	if len(g.clients) < 2 {

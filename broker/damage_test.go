@@ -25,7 +25,13 @@ func (g *testGroup) rot(i int, topic string, at offset.Queue) {
 	if err != nil || len(units) != 1 {
 		g.t.Fatal(units, err)
 	}
-	pos := units[0].Position + offset.Physical(units[0].Size) - 20
+	g.rotAt(i, units[0].Position+offset.Physical(units[0].Size)-20)
+}
+
+// rotAt flips a bit at a position of the log of member i.
+func (g *testGroup) rotAt(i int, pos offset.Physical) {
+	g.t.Helper()
+	m := g.members[i]
 	names, err := m.fs.List("/data/commitlog")
 	if err != nil {
 		g.t.Fatal(err)
@@ -85,4 +91,25 @@ func TestRL6_BadRecordGoesToNobody(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestADamagedMessageOfAGroupOfOne: nobody has a copy. Consumers stop before the message, and an administrator can have them go on behind it.
+func TestADamagedMessageOfAGroupOfOne(t *testing.T) {
+	one(t, func(o *Options) { o.Raft.TailCacheBytes, o.Raft.SegmentBytes = 1, 16<<10 }, func(t *testing.T, g *testGroup) {
+		for i := range 50 {
+			g.send(0, "T", 0, "", fmt.Sprintf("message %02d %s", i, strings.Repeat("x", 200)), protocol.Success)
+		}
+		g.drain(0, "T", 0)
+		g.pass(5 * time.Second) // nobody keeps what was read
+		g.rot(0, "T", 7)
+		if _, all := g.pulled(0, pullFields("g", "T", 0, 0)); len(all) != 7 {
+			t.Errorf("%d messages came before the damaged one, want 7", len(all))
+		}
+		if resp, _ := g.pulled(0, pullFields("g", "T", 0, 7)); resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, "damaged") {
+			t.Errorf("the damaged message: %d %s", resp.Code, resp.Remark)
+		}
+		if _, all := g.pulled(0, pullFields("g", "T", 0, 8, "maxMsgNums", 50)); len(all) != 42 {
+			t.Errorf("%d messages came after the damaged one, want 42", len(all))
+		}
+	})
 }

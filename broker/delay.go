@@ -60,7 +60,7 @@ func (d *delayService) run(ctx context.Context) { wait.Repeat(ctx, d.wake, d.rel
 
 // releaseDue releases what is due on every level and returns how long until more is.
 func (d *delayService) releaseDue(ctx context.Context) time.Duration {
-	pause := releaseIdle
+	pause := wait.UntilTick(time.Now(), releaseIdle)
 	topic := d.state.Topic(message.ScheduleTopic)
 	if topic == nil {
 		return pause
@@ -142,7 +142,7 @@ func (d *delayService) waited(level int32, units []consumequeue.Unit) int {
 		if err != nil {
 			return now + 1 // what cannot be read is reported when its time has come
 		}
-		return came + d.delays.Delay(level)
+		return came + d.delays.Delay(level) + 1 // both times are cut to whole ms
 	}
 	if first := due(0); first > now {
 		d.overdue[level] = max(first, now+releaseIdle.Milliseconds())

@@ -129,6 +129,42 @@ func TestDelayedMessageComesOnceAndNotEarly(t *testing.T) {
 	})
 }
 
+// TestNoDelayIsCutShort looks at a delayed message all the time just before it is due. The clocks that release it count whole milliseconds, and begin at
+// different parts of one.
+func TestNoDelayIsCutShort(t *testing.T) {
+	const delay, part = 5000, 100 * time.Microsecond
+	for apart := time.Duration(0); apart < time.Millisecond; apart += 3 * part {
+		wall := func() time.Time { return time.Now().Add(apart) }
+		one(t, func(o *Options) { o.WallClock = wall }, func(t *testing.T, g *testGroup) {
+			for range 10 {
+				g.pass(releaseIdle + part)
+				sent, born := time.Now(), wall().UnixMilli()
+				for queue, property := range []string{"DELAY\x012\x02", fmt.Sprintf("TIMER_DELAY_MS\x01%d\x02", delay)} {
+					g.call(0, 310, sendFields("T", queue, property, "g", born), []byte("x"))
+				}
+				g.pass(time.Until(sent.Add((delay - 1) * time.Millisecond)))
+				for range 20 {
+					g.members[0].broker.member.Load().delay.wake.Ring()
+					g.members[0].broker.member.Load().timers.wake.Ring()
+					g.pass(part)
+				}
+				g.pass(2 * releaseIdle)
+			}
+			for queue := range 2 {
+				all := g.drain(0, "T", queue)
+				if len(all) != 10 {
+					t.Errorf("%d messages came, want 10", len(all))
+				}
+				for _, m := range all {
+					if after := m.StoreTimestamp - m.BornTimestamp; after < delay {
+						t.Errorf("clocks %v apart: a message was released after %d ms of %d", apart, after, delay)
+					}
+				}
+			}
+		})
+	}
+}
+
 func TestSendBackRetriesAndThenBuries(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "poison", protocol.Success)

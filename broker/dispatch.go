@@ -46,7 +46,7 @@ func newDispatcher(admin admission, budget time.Duration, roles *roles, logger h
 
 // Serve is called for each request of a client.
 func (d *dispatcher) Serve(r *remoting.Request) {
-	req := &request{Request: r, client: r.Conn.RemoteAddr(), deadline: r.Received.Add(d.budgetOf(r))}
+	req := &request{Request: r, client: r.Conn.RemoteAddr(), deadline: r.Received.Add(d.budgetOf(r)), once: r.IsOneway()}
 	if known := d.hosts.Load(); known != nil {
 		req.hosts = known.of(req.client.Addr())
 	}
@@ -63,7 +63,8 @@ func (d *dispatcher) servePeer(r *remoting.Request) {
 		return
 	}
 	user, _ := r.Ext.Get(userKey)
-	req := &request{Request: r, client: takeClient(r), forwarded: true, deadline: r.Received.Add(left(r.Ext, d.budgetOf(r)))}
+	_, once := r.Ext.Get(onceKey)
+	req := &request{Request: r, client: takeClient(r), forwarded: true, deadline: r.Received.Add(left(r.Ext, d.budgetOf(r))), once: once || r.IsOneway()}
 	if m := d.recovered.Load(); m != nil && user != "" {
 		req.account = m.guard.accounts().named(user)
 	}
@@ -72,8 +73,12 @@ func (d *dispatcher) servePeer(r *remoting.Request) {
 
 // budgetOf is how long a request may wait here.
 func (d *dispatcher) budgetOf(r *remoting.Request) time.Duration {
-	if rule := d.ruleOf(r.Code); rule != nil && rule.waits != nil {
+	rule := d.ruleOf(r.Code)
+	switch {
+	case rule != nil && rule.waits != nil:
 		return d.budget + rule.waits(r.Ext)
+	case rule != nil && rule.stores && r.IsOneway(): // the leader may be silent for half of that
+		return 2 * d.budget
 	}
 	return d.budget
 }
@@ -84,7 +89,10 @@ func (d *dispatcher) accept(r *request) {
 		r.fail(refuse(errNotSupported, "%s", protocol.RemarkNotSupported(r.Code)))
 		return
 	}
-	if d.draining.Load() && r.Version > protocol.VersionGoAway {
+	if r.abandoned() { // it lay in the socket when that broke
+		return
+	}
+	if d.draining.Load() && r.Version > protocol.VersionGoAway && !r.once { // nobody sends that again
 		r.answer(protocol.GoAway, protocol.RemarkGoAway, nil, nil)
 		return
 	}
@@ -114,6 +122,7 @@ func (d *dispatcher) ruleOf(code int32) *rule {
 //	served anywhere   here             here                     here
 //	leader's          here             forward                  wait
 //	leader's, forwarded once already   refuse: not here         refuse: not here
+//	the same, one way                  forward                  wait
 //
 // What the leader answers from memory waits first until its followers have confirmed that it leads.
 func (d *dispatcher) serve(r *request) {
@@ -143,9 +152,9 @@ func (d *dispatcher) serve(r *request) {
 	case now.ready:
 		m.awaits(r)
 		d.handle(m.workers, r)
-	case r.forwarded && !now.self:
+	case r.forwarded && !r.IsOneway() && !now.self:
 		r.fail(errNotHere)
-	case now.known() && !r.forwarded:
+	case now.known():
 		m.forward.forward(r, now.leader)
 	default:
 		d.gate.park(r, errNoLeader)

@@ -144,6 +144,7 @@ func TestToolsWalkARoute(t *testing.T) {
 		g.commit(leader, 6, protocol.Success)
 		query := queryFields("T", "order-1")
 		var found, resets []string
+		var spans []protocol.QueueTimeSpan
 		generation := func() uint32 {
 			_, n, _ := g.members[leader].broker.member.Load().state.ConsumerOffset("g", "T", 0)
 			return n
@@ -162,6 +163,12 @@ func TestToolsWalkARoute(t *testing.T) {
 			if got := table.OffsetTable[protocol.MessageQueue{Topic: "T", BrokerName: "RaftNode00"}].MaxOffset; got != 6 {
 				t.Errorf("%s says that the queue ends at %d", b.BrokerName, got)
 			}
+			var span protocol.ConsumeTimeSpan
+			resp = g.administer(at, 303, fields("topic", "T", "group", "g"))
+			if err := span.Decode(resp.Body); err != nil || resp.Code != protocol.Success {
+				t.Fatal(err, resp.Remark)
+			}
+			spans = append(spans, span.ConsumeTimeSpanSet...)
 			resp = g.administer(at, 222, resetFields("timestamp", 0))
 			resets = append(resets, fmt.Sprint(resp.Code, string(resp.Body)))
 			if i == 0 {
@@ -170,6 +177,9 @@ func TestToolsWalkARoute(t *testing.T) {
 		}
 		if len(found) != 1 || found[0] != "m4 m3 m2 m1 m0" {
 			t.Errorf("found %q", found)
+		}
+		if len(spans) != 4 {
+			t.Errorf("the time spans of 4 queues are %+v", spans)
 		}
 		if n := slices.Compact(slices.Clone(resets)); len(n) != 1 || !strings.HasPrefix(n[0], "0{") {
 			t.Errorf("resets were answered %q", resets)
@@ -211,6 +221,35 @@ func TestQueriesThroughOtherMembers(t *testing.T) {
 		}
 		if found != [2]bool{true, true} {
 			t.Errorf("the tools found the message: %v", found)
+		}
+	})
+}
+
+// Stock clients ask all broker names at once, and put the answers together. Any of the requests may be the first to arrive.
+func TestAQueryOfAllBrokerNamesAtOnce(t *testing.T) {
+	withDoors(t, func(g *testGroup, leader int) {
+		g.send(leader, "T", 0, "KEYS\x01order-1\x02", "m", protocol.Success)
+		g.alike()
+		for name, ways := range map[string][]int{
+			"leader last": {1, 2, 0}, "leader first": {0, 1, 2}, "old route": {1, 2},
+			"leader last, a member is away": {1, 1, 0}, "leader first, a member is away": {0, 1, 1}, "old route, a member is away": {1, 1}, // both doors lead to the other follower
+		} {
+			found, query := make(chan string, len(ways)), queryFields("T", "order-1")
+			for _, way := range ways {
+				go func() {
+					resp := g.call((leader+way)%3, 12, query, nil)
+					found <- bodiesOf(t, resp)
+				}()
+				g.pass(10 * time.Millisecond)
+			}
+			all := ""
+			for range ways {
+				all += <-found
+			}
+			if all != "m" {
+				t.Errorf("%s: found %q", name, all)
+			}
+			g.pass(walkTime)
 		}
 	})
 }

@@ -62,7 +62,7 @@ func (e *events) awaits(r *request) {
 	if !changes {
 		return
 	}
-	c := Change{Request: strconv.Itoa(int(r.Code)), On: strings.Join(on, " "), With: strings.TrimSpace(sayings(r.Ext) + " " + rulesIn(r)), From: r.client.Addr().Unmap().String()}
+	c := Change{Request: strconv.Itoa(int(r.Code)), On: strings.Join(on, " "), With: strings.TrimSpace(sayings(r.Ext) + " " + rulesIn(r)), From: r.from()}
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}
@@ -70,6 +70,21 @@ func (e *events) awaits(r *request) {
 		c.By = r.account.name
 	}
 	r.done = func() { e.changed(c) }
+}
+
+// FieldFor names, in a request that a console passes on, the host of the person who asked for it.
+const FieldFor = "consoleFor"
+
+// hostBytesMax is longer than any address.
+const hostBytesMax = 64
+
+// from is the host that a request comes from, after that of the person whom it is for.
+func (r *request) from() string {
+	host := r.client.Addr().Unmap().String()
+	if person, _ := r.Ext.Get(FieldFor); person != "" && person != host && len(person) <= hostBytesMax {
+		return person + " through " + host
+	}
+	return host
 }
 
 // changeNamesMax is how many topics or groups of one request are named: more would not fit.

@@ -31,7 +31,7 @@ func TestChangesAreKept(t *testing.T) {
 		for range 2 {
 			local.wantCode((leader+1)%3, protocol.Success, protocol.CodeUpdateAndCreateTopic, topic("orders"), nil)
 		}
-		local.wantCode(leader, protocol.Success, protocol.CodeUpdateAndCreateTopic, topic("bills"), nil)
+		local.wantCode(leader, protocol.Success, protocol.CodeUpdateAndCreateTopic, topic("bills").Set(FieldFor, "10.0.0.5"), nil)
 		local.wantCode(leader, protocol.Success, protocol.CodeGetTopicStatsInfo, fields("topic", "orders"), nil)
 		local.createUser(leader, protocol.UserInfo{Username: "root", Password: "hunter2", UserType: "Super"}, protocol.Success)
 		local.allow(leader, "root", "Nonsense", "Pub", "Allow", protocol.InvalidParameter)
@@ -41,7 +41,7 @@ func TestChangesAreKept(t *testing.T) {
 		root.wantCode(leader, protocol.Success, protocol.CodeDeleteTopicInBroker, fields("topic", "bills"), nil)
 		want := []string{
 			"|127.0.0.1|UPDATE_AND_CREATE_TOPIC|Topic:orders|perm=6 readQueueNums=4 writeQueueNums=4",
-			"|127.0.0.1|UPDATE_AND_CREATE_TOPIC|Topic:bills|perm=6 readQueueNums=4 writeQueueNums=4",
+			"|10.0.0.5 through 127.0.0.1|UPDATE_AND_CREATE_TOPIC|Topic:bills|perm=6 readQueueNums=4 writeQueueNums=4",
 			"|127.0.0.1|AUTH_CREATE_USER||username=root",
 			"root|127.0.0.1|AUTH_CREATE_ACL||subject=User:root allow Pub Topic:a\nb",
 			"root|127.0.0.1|UPDATE_AND_CREATE_ACL_CONFIG||accessKey=shop",

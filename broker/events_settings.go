@@ -13,7 +13,7 @@ func (e *events) settings(changed map[string]string, r *request) {
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
 		all = append(all, name+"="+changed[name])
 	}
-	e.note(EventSettings, "changed", strings.Join(all, " "), "by", r.by(), "from", r.client.Addr().Unmap().String())
+	e.note(EventSettings, "changed", strings.Join(all, " "), "by", r.by(), "from", r.from())
 }
 
 // reloadable are the options that Broker.Reload takes over, by their keys in the configuration file.

@@ -31,6 +31,9 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 		g.oneway(leader, protocol.CodeUpdateConsumerOffset, fields("consumerGroup", "all", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
 		g.pass(10 * time.Second)
 
+		if m, err := g.members[follower].broker.Inspector().ByID(t.Context(), "none"); m != nil || err != nil {
+			t.Errorf("an id that no message has: %v, %v", m, err)
+		}
 		inspector := func() *Inspector { return g.members[follower].broker.Inspector() }
 		find := func(id string) *message.Message {
 			t.Helper()
@@ -38,6 +41,9 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 			err := inspector().ByKey("T", id, 9, func(m *message.Message) { found = append(found, m) })
 			if err != nil || len(found) != 1 || string(found[0].Body) != "body "+id {
 				t.Fatalf("message %s: %v, %v", id, found, err)
+			}
+			if m, err := inspector().ByID(t.Context(), id); err != nil || m == nil || m.PhysicalOffset != found[0].PhysicalOffset {
+				t.Errorf("message %s by its id alone: %v, %v", id, m, err)
 			}
 			return found[0]
 		}
@@ -91,5 +97,77 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 		if none := inspector().Consumer("none"); none != nil || inspector().Topic("none") != nil {
 			t.Errorf("what is not there: %+v", none)
 		}
+	})
+}
+
+// A dead letter that was sent again stands as its newest copy does, and a message after it with the same id stands by itself.
+func TestWhatBecameOfADeadLetterSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newTestGroup(t, 3, nil)
+		leader := g.leader()
+		properties := message.EncodeProperties(message.KeyValue{Name: message.PropertyUniqueKey, Value: "A"})
+		retry := message.RetryTopic("G")
+		resend := func() {
+			g.send(leader, retry, 0, message.SetProperties(properties, message.KeyValue{Name: message.PropertyRetryTopic, Value: "T"}), "body", protocol.Success)
+		}
+		commit := func(topic string, next int) {
+			g.oneway(leader, protocol.CodeUpdateConsumerOffset, fields("consumerGroup", "G", "topic", topic, "queueId", 0, "commitOffset", next), nil)
+			g.pass(10 * time.Second)
+		}
+		d := protocol.ConsumerData{GroupName: "G", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING", ConsumeFromWhere: "CONSUME_FROM_FIRST_OFFSET",
+			SubscriptionDataSet: []protocol.SubscriptionData{{Topic: "T", SubString: "*", SubVersion: 1, ExpressionType: "TAG"}}}
+		inspector := g.members[leader].broker.Inspector()
+		newest := func() (m *message.Message) {
+			if err := inspector.ByKey("T", "A", 1, func(found *message.Message) { m = found }); err != nil || m == nil {
+				t.Fatalf("the newest with the id: %v, %v", m, err)
+			}
+			return m
+		}
+		check := func(when string, m *message.Message, fate string, deliveries int) {
+			t.Helper()
+			g.pass(100 * time.Millisecond)
+			if all := inspector.Fates(m); len(all) != 1 || all[0].Fate != fate || all[0].Deliveries != deliveries {
+				t.Errorf("%s: %+v, want %s, %d deliveries", when, all, fate, deliveries)
+			}
+		}
+		sendBack := func(m *message.Message, level int32) {
+			t.Helper()
+			h := protocol.SendBackHeader{Group: "G", Offset: int64(m.PhysicalOffset), DelayLevel: level, OriginTopic: "T", MaxReconsumeTimes: 16}
+			if resp := g.call(leader, protocol.CodeConsumerSendMsgBack, h.AppendFields(nil), nil); resp.Code != protocol.Success {
+				t.Fatalf("send back = %d %q", resp.Code, resp.Remark)
+			}
+		}
+		pop := func() popped {
+			t.Helper()
+			all := g.pop(leader, popFields("G", "T"))
+			if len(all) != 1 {
+				t.Fatalf("popped %v", all)
+			}
+			return all[0]
+		}
+
+		g.send(leader, "T", 0, properties, "body", protocol.Success)
+		g.call(leader, protocol.CodeHeartBeat, nil, protocol.HeartbeatData{ClientID: "client", ConsumerDataSet: []protocol.ConsumerData{d}}.Encode())
+		first := newest()
+		sendBack(first, 1)
+		g.pass(5 * time.Second)
+		check("after it failed", first, FateRetry, 1)
+		sendBack(first, -1)
+		commit("T", 1)
+		check("after it died", first, FateDead, 1)
+
+		resend()
+		check("sent to the group again", first, FateRetry, 1)
+		commit(retry, 2)
+		check("consumed then", first, FatePassed, 2)
+
+		resend()
+		one := pop()
+		check("taken then", first, FateTaken, 2)
+		g.ack(leader, "G", "%RETRY%G_T", one, protocol.Success) // as Java names it
+		check("acknowledged then", first, FatePassed, 2)
+
+		g.send(leader, "T", 0, properties, "body", protocol.Success)
+		check("sent to the topic again", newest(), FateWaits, 0)
 	})
 }

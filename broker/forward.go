@@ -44,6 +44,9 @@ type forwarder struct {
 	keep   time.Duration // how long a stream to a former leader stays for answers under way
 	wall   func() time.Time
 
+	state *state.State
+	own   func(sends []unheardSend) // hears what another leader is told
+
 	mu      sync.Mutex
 	lanes   map[raftlog.ServerID]*lane // nil when run has ended
 	wake    wait.Bell                  // something waits in a lane that may have room
@@ -97,7 +100,7 @@ func (f *forwarder) forward(r *request, leader raftlog.ServerID) {
 
 func (f *forwarder) signal() { f.wake.Ring() }
 
-// run opens streams and sends what waits until ctx ends; then it closes them and answers what waits.
+// run opens streams and sends what waits until ctx ends; then it answers what waits, and closes them when all that they have was written.
 func (f *forwarder) run(ctx context.Context) {
 	sweep := wait.NewTicker(f.keep)
 	defer sweep.Stop()
@@ -140,12 +143,11 @@ func (f *forwarder) connect(ctx context.Context, id raftlog.ServerID, l *lane) {
 	if open {
 		return
 	}
-	dial, cancel := context.WithTimeout(ctx, forwardDialMax)
-	defer cancel()
-	nc, err := f.open(dial, id)
+	nc, err := f.dial(ctx, id)
 	if err == nil {
 		stream := remoting.NewConn(nc, remoting.ClientOptions{Language: protocol.Go, Version: protocol.Version, Limits: f.limits, Logger: f.logger})
 		f.mu.Lock()
+		f.unheard.noted(f.state.Sends())
 		tell(stream, f.unheard.sends)
 		l.stream = stream
 		f.mu.Unlock()
@@ -159,6 +161,24 @@ func (f *forwarder) connect(ctx context.Context, id raftlog.ServerID, l *lane) {
 	for _, r := range waiting {
 		f.gate.park(r, errNoLeader)
 	}
+}
+
+// dial opens a stream while id leads: a host that is silent holds up nobody whom another leader could serve.
+func (f *forwarder) dial(ctx context.Context, id raftlog.ServerID) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, forwardDialMax)
+	defer cancel()
+	now, changed := f.roles.watch()
+	if now.leader != id {
+		return nil, errNoLeader
+	}
+	go func() {
+		select {
+		case <-changed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return f.open(ctx, id)
 }
 
 // sendWaiting sends what waits in l while there is room.
@@ -202,7 +222,7 @@ func (f *forwarder) listen(l *lane, stream *remoting.Conn, sent time.Time, err e
 	f.mu.Lock()
 	if err == nil {
 		l.heard = time.Now()
-		if l == f.lanes[f.roles.load().leader] {
+		if l == f.lanes[f.roles.load().leader] && f.state.FeatureLevel() < state.LevelSends {
 			f.unheard.heard(sent)
 		}
 	}
@@ -217,6 +237,9 @@ func (f *forwarder) listen(l *lane, stream *remoting.Conn, sent time.Time, err e
 func (f *forwarder) send(l *lane, stream *remoting.Conn, r *request) {
 	defer r.Recover()
 	left := time.Until(r.deadline)
+	if r.IsOneway() {
+		left = min(left, f.keep) // the rest is for another attempt
+	}
 	if left <= 0 {
 		f.ended(l)
 		r.fail(errNotTaken)
@@ -230,14 +253,23 @@ func (f *forwarder) send(l *lane, stream *remoting.Conn, r *request) {
 		req.Serialize = remoting.JSON
 	}
 	if left < f.keep-f.keep/leftShare || r.patient() {
-		req.Ext = append(req.Ext, protocol.Field{Key: leftKey, Value: strconv.FormatInt(left.Milliseconds(), 10)})
+		req.Ext = req.Ext.Set(leftKey, strconv.FormatInt(left.Milliseconds(), 10))
 	}
 	if r.Code == protocol.CodeGetConsumerListByGroup {
 		req.Ext = req.Ext.Set(clientIDKey, f.nameOf(r.Conn.ID()))
 	}
-	if !r.IsOneway() {
-		if id := idOf(r); id != 0 {
-			connectionOf(r.Conn).sent(id, f.wall().UnixMilli())
+	if ids := idsOf(r); len(ids) > 0 || !r.IsOneway() {
+		switch {
+		case len(ids) == 0:
+		case r.once:
+			req.Ext = append(req.Ext, protocol.Field{Key: onceKey, Value: "true"})
+		case !r.IsOneway():
+			if delay := r.overdue(bornOf(r.Request)); delay > 0 {
+				req.Ext = append(req.Ext, protocol.Field{Key: delayKey, Value: formatInt(delay.Milliseconds())})
+			}
+			for _, id := range ids {
+				connectionOf(r.Conn).sent(id, f.wall().UnixMilli())
+			}
 			if r.abandoned() { // after that: either this or the end of the connection sees it
 				f.ended(l)
 				return
@@ -248,7 +280,7 @@ func (f *forwarder) send(l *lane, stream *remoting.Conn, r *request) {
 			defer r.Recover()
 			f.ended(l)
 			f.listen(l, stream, sent, err)
-			f.relay(stream, r, resp, err)
+			f.relay(stream, r, sent, resp, err)
 		})
 		return
 	}
@@ -292,15 +324,20 @@ func (f *forwarder) commits(commits []state.OffsetCommit, leader raftlog.ServerI
 	return true
 }
 
-// relay hands the leader's answer to the client.
-func (f *forwarder) relay(stream *remoting.Conn, r *request, resp *remoting.Command, err error) {
+// relay hands the leader's answer to the client of r, which was sent at sent.
+func (f *forwarder) relay(stream *remoting.Conn, r *request, sent time.Time, resp *remoting.Command, err error) {
 	switch {
 	case errors.Is(err, remoting.ErrNotSent):
 		f.notSent(stream, r, err)
 	case err != nil && r.patient():
 		f.gate.park(r, errNoLeader)
-	case err != nil:
-		f.gaveUp(r)
+	case err != nil || r.once && resp.Code == protocol.SystemError:
+		f.gaveUp(r, sent)
+		if r.once { // nobody else sends it again
+			r.once = false
+			f.gate.park(r, errNoLeader)
+			return
+		}
 		r.fail(refuse(errOutcomeUnknown, "forwarded to the leader, which did not answer: %v", err))
 	default:
 		if _, notHere := resp.Ext.Get(notHereKey); notHere {
@@ -365,12 +402,18 @@ func (f *forwarder) closeAll() {
 	lanes := f.lanes
 	f.lanes = nil
 	f.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), f.keep)
+	defer cancel()
+	var streams sync.WaitGroup
 	for _, l := range lanes {
-		l.close()
 		for _, r := range l.waiting {
 			r.fail(errStopping)
 		}
+		if l.stream != nil {
+			streams.Go(func() { l.stream.Drain(ctx) }) // nobody sends again what wants no answer
+		}
 	}
+	streams.Wait()
 }
 
 // withClient returns ext with the client's address for the leader. ext itself is left as it is: the request may go elsewhere yet.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/netsim"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
@@ -155,6 +156,7 @@ func forwarded(t *testing.T, room, requests int, left func(n int) time.Duration,
 		return network.Host("follower").Dial(ctx, "leader:1")
 	}
 	f = newForwarder(open, gate, roles, remoting.Limits{Pending: room}, 2*time.Second, time.Now, testLogger(t))
+	f.state = state.New(state.Options{})
 	loops.Go(func() { f.run(ctx) })
 	loops.Go(func() { gate.run(ctx) })
 
@@ -187,4 +189,113 @@ func forwarded(t *testing.T, room, requests int, left func(n int) time.Duration,
 	stop()
 	loops.Wait()
 	return codes
+}
+
+// TestASilentLeaderHoldsNobodyUp: what waits for the way to a leader that does not answer goes to the next one as soon as that is known.
+func TestASilentLeaderHoldsNobodyUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, ctx, roles := netsim.New(), t.Context(), newRoles()
+		roles.set(role{term: 1, leader: "silent"})
+		open := func(ctx context.Context, to raftlog.ServerID) (net.Conn, error) {
+			if to == "silent" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return network.Host("follower").Dial(ctx, "next:1")
+		}
+		var f *forwarder
+		gate := newGate(roles, func(r *request) { f.forward(r, roles.load().leader) })
+		f = newForwarder(open, gate, roles, remoting.Limits{Pending: 10}, 2*time.Second, time.Now, testLogger(t))
+		f.state = state.New(state.Options{})
+		ctx, stop := context.WithCancel(ctx)
+		var loops sync.WaitGroup
+		serve := func(host, port string, handle remoting.HandlerFunc) {
+			ln, err := network.Host(host).Listen(port)
+			if err != nil {
+				t.Fatal(err)
+			}
+			loops.Go(func() { _ = remoting.NewServer(remoting.ServerOptions{Handler: handle}).Serve(ctx, ln) })
+		}
+		serve("next", ":1", func(r *remoting.Request) { r.Reply(&remoting.Command{}) })
+		serve("follower", ":2", func(r *remoting.Request) {
+			f.forward(&request{Request: r, deadline: r.Received.Add(2 * time.Second)}, roles.load().leader)
+		})
+		loops.Go(func() { f.run(ctx) })
+		loops.Go(func() { gate.run(ctx) })
+		const known = 100 * time.Millisecond
+		time.AfterFunc(known, func() { roles.set(role{term: 2, leader: "next"}) })
+		client, began := remoting.NewClient(remoting.ClientOptions{Dial: network.Host("client").Dial}), time.Now()
+		resp, err := client.Invoke(ctx, "follower:2", &remoting.Command{Code: 10})
+		if took := time.Since(began); err != nil || resp.Code != protocol.Success || took > known+gateRetry+time.Millisecond {
+			t.Errorf("answered after %v: %+v %v", took, resp, err)
+		}
+		_ = client.Close()
+		stop()
+		loops.Wait()
+	})
+}
+
+// TestAFollowerThatStopsHandsOnAllItTook: what wants no answer is still on its way to the leader when everything else is done.
+func TestAFollowerThatStopsHandsOnAllItTook(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		const sends = 500
+		follower := (leader + 1) % 3
+		g.send(follower, "T", 0, "", "streams are open", protocol.Success)
+		g.call(leader, 34, nil, consumerHeartbeat("c", "g", "T"))
+		before := g.stored(leader)
+		g.net.SetRate(g.members[follower].name, g.members[leader].name, 8<<20)
+		for n := range sends {
+			properties := ""
+			if n%2 > 0 {
+				properties = unique(fmt.Sprint(n))
+			}
+			g.oneway(follower, protocol.CodeSendMessageV2, sendFields("T", 0, properties), make([]byte, 4<<10))
+		}
+		g.oneway(follower, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
+		g.stop(follower)
+		g.pass(time.Second)
+		if n := g.stored(leader) - before; n != sends {
+			t.Errorf("%d messages of %d", n, sends)
+		}
+		if at, _, _ := g.members[leader].broker.State().ConsumerOffset("g", "T", 0); at != 1 {
+			t.Errorf("offset %d", at)
+		}
+	})
+}
+
+// TestWhatWantsNoAnswerFollowsTheLeader: it is on its way to the leader while another member takes over.
+func TestWhatWantsNoAnswerFollowsTheLeader(t *testing.T) {
+	for name, ends := range map[string]func(g *testGroup, leader int){
+		"the leader goes on as a follower": func(g *testGroup, leader int) { g.handOver(leader, (leader+1)%3) },
+		"the leader stops":                 (*testGroup).stop,
+	} {
+		for beyond := range 2 {
+			t.Run(fmt.Sprint(name, ", through member ", beyond+1, " beyond it"), func(t *testing.T) {
+				three(t, func(t *testing.T, g *testGroup, leader int) {
+					const sends = 200
+					for i := range 3 {
+						g.send(i, "T", 0, "", "streams are open", protocol.Success)
+						g.net.SetLatency(g.members[i].name, g.members[(i+1)%3].name, 5*time.Millisecond)
+					}
+					g.call(leader, 34, nil, consumerHeartbeat("c", "g", "T"))
+					g.pass(time.Second)
+					before := g.stored(leader)
+					time.AfterFunc(20*time.Millisecond, func() { ends(g, leader) })
+					for n := range sends {
+						g.oneway((leader+1+beyond)%3, protocol.CodeSendMessageV2, sendFields("T", 0, ""), []byte("x"))
+						g.oneway((leader+1+beyond)%3, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", n+1), nil)
+						g.pass(time.Millisecond)
+					}
+					g.pass(time.Second)
+					next := g.leader()
+					if n := g.stored(next) - before; n != sends {
+						t.Errorf("%d messages of %d", n, sends)
+					}
+					if at, _, _ := g.members[next].broker.State().ConsumerOffset("g", "T", 0); at != sends {
+						t.Errorf("offset %d", at)
+					}
+				})
+			})
+		}
+	}
 }

@@ -76,12 +76,15 @@ func TestDelayedMessagesLeaveAFullDisk(t *testing.T) {
 }
 
 // TestRetentionFreesAFullDisk: somebody else fills the disk to its last byte, and the broker makes room by what it may remove.
-func TestRetentionFreesAFullDisk(t *testing.T) { freesAFullDisk(t, 24<<20) }
+func TestRetentionFreesAFullDisk(t *testing.T) { freesAFullDisk(t, 24<<20, false) }
+
+// TestRetentionFreesAFullDiskThatRemovesNothing: some file systems have no room to remove a file that has content.
+func TestRetentionFreesAFullDiskThatRemovesNothing(t *testing.T) { freesAFullDisk(t, 24<<20, true) }
 
 // TestAMinimumOutOfReachTakesNoMessages: the disk is smaller than what is to be free of it. Messages go all the same once it fills up.
-func TestAMinimumOutOfReachTakesNoMessages(t *testing.T) { freesAFullDisk(t, 1<<50) }
+func TestAMinimumOutOfReachTakesNoMessages(t *testing.T) { freesAFullDisk(t, 1<<50, false) }
 
-func freesAFullDisk(t *testing.T, freeMin int64) {
+func freesAFullDisk(t *testing.T, freeMin int64, removesNothing bool) {
 	one(t, func(o *Options) {
 		o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes = freeMin, 1<<20, 16<<20, 1<<20
 	}, func(t *testing.T, g *testGroup) {
@@ -100,6 +103,9 @@ func freesAFullDisk(t *testing.T, freeMin int64) {
 			t.Fatal(err)
 		}
 		g.members[0].fs.SetCapacity(total - free)
+		if removesNothing {
+			g.members[0].fs.RefuseRemovals()
+		}
 		g.eventually("sends to be refused", func() bool { return g.members[0].broker.Status().Raft.DiskFull != "" })
 		g.eventually("sends to be taken again", func() bool { return g.members[0].broker.Status().Raft.DiskFull == "" })
 		g.send(0, "T", 0, "", "x", protocol.Success)

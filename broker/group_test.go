@@ -78,7 +78,7 @@ func newTestGroup(t *testing.T, n int, change func(*Options)) *testGroup {
 	g.names = newTestNameServer(t, g.net.Host("ns"))
 	g.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("client").Dial})
 	for i := range n {
-		g.members = append(g.members, &testMember{name: fmt.Sprint("n", i), dir: t.TempDir(), fs: vfs.NewMem()})
+		g.members = append(g.members, &testMember{name: fmt.Sprint("n", i), dir: vfs.MemDir(t), fs: vfs.NewMem()})
 	}
 	for i := range n {
 		g.start(i)
@@ -105,6 +105,7 @@ func (g *testGroup) start(i int) {
 	if m.done != nil {
 		<-m.done // of a killed process, so that its files are free
 	}
+	g.client.CloseAddr(m.addr()) // what it has open leads to the process before, and it may not have heard of the end
 	m.host = g.net.Host(m.name)
 	listen := func(port int) net.Listener {
 		ln, err := m.host.Listen(fmt.Sprint(":", port))
@@ -327,6 +328,7 @@ type testNameServer struct {
 	all  map[string]int32  // topics of the last registration, with their permissions
 	last map[int32]int     // requests by code
 	ends int64             // ms without a word after which the last registration was to end
+	came []time.Time       // heartbeats
 	stop func()
 }
 
@@ -364,6 +366,9 @@ func (n *testNameServer) serve(r *remoting.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.last[r.Code]++
+	if r.Code == protocol.CodeBrokerHeartbeat {
+		n.came = append(n.came, time.Now())
+	}
 	if ms, ok := r.Ext.Get("heartbeatTimeoutMillis"); ok {
 		n.ends, _ = strconv.ParseInt(ms, 10, 64)
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/access"
@@ -45,12 +46,17 @@ func onCluster(may access.Action) needs {
 	return func(_ *request, need need) { need(access.Resource{Kind: access.Cluster, Name: "*"}, may) }
 }
 
-// onTopic needs the topic that the first of some fields names.
+// onSent needs the topic of a send, whose header is read under the names of both of its versions.
+var onSent = onTopic(access.Pub, "topic", "b")
+
+// onTopic needs the topic that some fields name.
 func onTopic(may access.Action, fields ...string) needs {
 	if len(fields) == 0 {
 		fields = []string{"topic"}
 	}
-	return func(r *request, need need) { onTopicOf(firstField(r, fields), may, need) }
+	return func(r *request, need need) {
+		eachField(r, fields, func(name string) { onTopicOf(name, may, need) })
+	}
 }
 
 var groupFields = []string{"consumerGroup", "group", "groupName"}
@@ -58,7 +64,7 @@ var groupFields = []string{"consumerGroup", "group", "groupName"}
 // onGroup needs the consumer group that a request names.
 func onGroup(may access.Action) needs {
 	return func(r *request, need need) {
-		need(access.Resource{Kind: access.Group, Name: firstField(r, groupFields)}, may)
+		eachField(r, groupFields, func(name string) { need(access.Resource{Kind: access.Group, Name: name}, may) })
 	}
 }
 
@@ -83,6 +89,20 @@ func onEither(may access.Action) needs {
 		default:
 			cluster(r, need)
 		}
+	}
+}
+
+// eachField calls do with each text that a request has under some names, or once with none: its handler may read any of them.
+func eachField(r *request, names []string, do func(text string)) {
+	found := false
+	for i := range r.Ext {
+		if f := &r.Ext[i]; f.Value != "" && slices.Contains(names, f.Key) {
+			do(f.Value)
+			found = true
+		}
+	}
+	if !found {
+		do("")
 	}
 }
 

@@ -157,7 +157,7 @@ func TestUsersAndRulesAreAdministered(t *testing.T) {
 		g.allow(0, "bob", "Topic:A", "Pub", "Deny", protocol.Success) // takes the place of the one before
 		g.allow(0, "bob", "Group:*", "All", "Allow", protocol.Success)
 		resp := g.wantCode(0, protocol.Success, protocol.CodeAuthGetACL, fields("subject", "User:bob"), nil)
-		want := `{"policies":[{"entries":[{"actions":["Pub"],"decision":"Deny","resource":"Topic:A"},{"actions":["All"],"decision":"Allow","resource":"Group:*"}],"policyType":"Custom"}],"subject":"User:bob"}`
+		want := `{"policies":[{"entries":[{"actions":["Pub"],"decision":"Deny","resource":"Topic:A","sourceIps":[]},{"actions":["All"],"decision":"Allow","resource":"Group:*","sourceIps":[]}],"policyType":"Custom"}],"subject":"User:bob"}`
 		if string(resp.Body) != want {
 			t.Errorf("rules %s, want %s", resp.Body, want)
 		}
@@ -302,4 +302,18 @@ func TestEveryRequestNeedsSomething(t *testing.T) {
 			t.Errorf("the row of code %d says nothing of what its client must be allowed to do", code)
 		}
 	}
+}
+
+// A request that names a topic or a group under two names needs both: its handler reads one of them.
+func TestRequestsWithTwoNames(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		_, producer, consumer := g.checked(0)
+		for _, of := range [][2]string{{"A", "B"}, {"B", "A"}} {
+			for _, code := range []int32{protocol.CodeSendMessage, protocol.CodeSendMessageV2} {
+				producer.wantCode(0, protocol.NoPermission, code, append(sendFields(of[0], 0, ""), protocol.Field{Key: "topic", Value: of[1]}), []byte("x"))
+			}
+			consumer.wantCode(0, protocol.NoPermission, protocol.CodeConsumerSendMsgBack, fields("offset", 0, "group", "of "+of[0], "consumerGroup", "g"), nil)
+		}
+		producer.wantCode(0, protocol.Success, protocol.CodeSendMessageV2, sendFields("A", 0, ""), []byte("x"))
+	})
 }

@@ -362,8 +362,17 @@ func (a *accessAdmin) deleteRules(r *request) error {
 	return a.change(r, texts.Version, map[string]string{rulesPrefix + u.name: textOf(u.rules)})
 }
 
+// acl is what the account may do. RocketMQ's dashboard shows no rule at all if one of them lacks its list of addresses.
 func (u *account) acl() protocol.ACLInfo {
-	return protocol.ACLInfo{Subject: userPrefix + u.name, Policies: policiesOf(u.rules)}
+	policies := policiesOf(u.rules)
+	for _, p := range policies {
+		for i := range p.Entries {
+			if p.Entries[i].SourceIPs == nil {
+				p.Entries[i].SourceIPs = []string{}
+			}
+		}
+	}
+	return protocol.ACLInfo{Subject: userPrefix + u.name, Policies: policies}
 }
 
 func (a *accessAdmin) rulesOf(r *request) error {

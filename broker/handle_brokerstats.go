@@ -17,12 +17,13 @@ import (
 type brokerStats struct {
 	*consumerStats
 	address string
+	walks   *walks // tools put the queues under all broker names of a route together
 }
 
 func init() { serves(newBrokerStats) }
 
 func newBrokerStats(m *member) *brokerStats {
-	return &brokerStats{consumerStats: newConsumerStats(m), address: m.options.Advertise}
+	return &brokerStats{consumerStats: newConsumerStats(m), address: m.options.Advertise, walks: m.walks}
 }
 
 func (a *brokerStats) rules() []rule {
@@ -69,11 +70,14 @@ func (a *brokerStats) timeSpan(r *request) error {
 	if t == nil {
 		return refuse(errNoTopic, "topic[%s] not exist", h.Topic)
 	}
-	var body protocol.ConsumeTimeSpan
-	for queue := range t.ReadQueues {
-		body.ConsumeTimeSpanSet = append(body.ConsumeTimeSpanSet, a.spanOf(h.Group, t, queue))
-	}
-	return r.body(body)
+	a.walks.once(r, h, func() {
+		var body protocol.ConsumeTimeSpan
+		for queue := range t.ReadQueues {
+			body.ConsumeTimeSpanSet = append(body.ConsumeTimeSpanSet, a.spanOf(h.Group, t, queue))
+		}
+		r.succeed(nil, body.Encode())
+	}, func() { r.succeed(nil, protocol.ConsumeTimeSpan{}.Encode()) })
+	return nil
 }
 
 func (a *brokerStats) spanOf(group string, t *state.Topic, queue int32) protocol.QueueTimeSpan {

@@ -72,6 +72,9 @@ func (a *groupAdmin) put(r *request, configs []protocol.SubscriptionGroupConfig)
 			return err
 		}
 		g := groupOf(c)
+		if old := a.state.Group(g.Name); old != nil {
+			g.Attributes = old.Attributes // notes of the broker, which are not in the request
+		}
 		subs = state.AppendPutGroup(subs, g, false)
 		count++
 		if t, differs := a.retryTopicOf(&g); differs {

@@ -27,6 +27,8 @@ const (
 	subscriptionsPerClient = 4096
 	// partialListTime is how long after the start the list of a group may lack clients whose heartbeat is still to come (every 30 s).
 	partialListTime = 120 * time.Second
+	// heartbeatSpread is how far apart the heartbeats to all brokers arrive that a client sends one after the other.
+	heartbeatSpread = 300 * time.Millisecond
 )
 
 // heartbeats serves what clients say about themselves.
@@ -223,12 +225,22 @@ func (h *heartbeats) consumerList(r *request) error {
 	}
 	ids, has := h.clients.consumerIDs(q.ConsumerGroup, h.asker(r))
 	if len(ids) == 0 {
-		return refuse(errSystem, "%s", protocol.RemarkNoConsumers(q.ConsumerGroup))
+		h.awaitHeartbeat(r, refuse(errSystem, "%s", protocol.RemarkNoConsumers(q.ConsumerGroup)))
+		return nil
 	}
 	if !has && time.Since(h.started) < partialListTime {
-		return refuse(errSystem, "no consumer for this group, %s: the broker has just started and waits for heartbeats", q.ConsumerGroup)
+		h.awaitHeartbeat(r, refuse(errSystem, "no consumer for this group, %s: the broker has just started and waits for heartbeats", q.ConsumerGroup))
+		return nil
 	}
 	return r.body(protocol.ConsumerList{ConsumerIDList: ids})
+}
+
+// awaitHeartbeat answers r with why unless the heartbeat of its client comes soon: a client is told of its group when the first broker has heard it, and asks any.
+func (h *heartbeats) awaitHeartbeat(r *request, why error) {
+	if soon := r.Received.Add(heartbeatSpread); soon.Before(r.deadline) {
+		r.deadline = soon
+	}
+	h.topics.gate.park(r, why)
 }
 
 // asker tells which channel is that of the client who sent r. Its heartbeats come over the connection of r, unless that is one to the VIP port or r was

@@ -46,8 +46,7 @@ type pops struct {
 	wake    wait.Bell    // woken has lines
 
 	mu     sync.Mutex
-	reign  uint64 // of this member, counted; 0 while it has none
-	reigns uint64 // so far
+	leads  bool
 	lines  map[popName]*popLine
 	readBy map[string][]*popLine // by the name of a topic in which they look
 	woken  []*popLine

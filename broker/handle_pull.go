@@ -149,8 +149,12 @@ func (p *puller) first(r *request, q *pull) {
 		if home && q.stays { // else what is there would have it answered, and its client ask again, at once
 			q.checked.Store(int64(max(q.from, p.state.Range(q.key).Max)))
 		}
-		if r.Park() && p.hold.park(&parked{r: r, pull: q, key: q.key, deadline: time.Now().Add(wait)}) {
-			return
+		if r.Park() {
+			w := &parked{r: r, pull: q, key: q.key, deadline: time.Now().Add(wait)}
+			if w.pack(); p.hold.park(w) {
+				return
+			}
+			r.Unpack()
 		}
 		if p.hold.closed.Load() {
 			p.answer(r, q, homeResult(q))
@@ -221,6 +225,12 @@ func (p *puller) waitsOn(r *request, q *pull) bool {
 func (p *puller) look(w *parked, why wakeup) (answered bool) {
 	answered = true // what Recover does if this panics
 	defer w.r.Recover()
+	w.r.Unpack()
+	defer func() {
+		if !answered {
+			w.r.Pack()
+		}
+	}()
 	q := w.pull
 	if q.leads = p.leads(); why != wakeRelease && p.redirect(w.r, q) {
 		return true

@@ -3,12 +3,10 @@ package broker
 import (
 	"encoding/base64"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -56,11 +54,10 @@ func (h *recalls) recall(r *request) error {
 		return refuse(errIllegal, "recall failed, the handle is for topic %s of broker %s", clip(parts[1]), clip(parts[2]))
 	}
 	unique := parts[4]
-	k, ok := h.queue()
-	if !ok {
+	if _, ok := h.queue(); !ok {
 		return refuse(errIllegal, "recall failed, there are no timed messages")
 	}
-	at, found, err := h.find(k, q.Topic, unique)
+	at, found, err := h.find(q.Topic, unique)
 	if err != nil {
 		return err
 	}
@@ -70,28 +67,15 @@ func (h *recalls) recall(r *request) error {
 	return h.propose([]successor{at}, &recalled{ending{r, h.gate}, unique})
 }
 
-// find looks a message up by its unique key. One that was moved has several places, and waits at one.
-func (h *recalls) find(k consumequeue.Key, topic, unique string) (s successor, found bool, err error) {
-	places, err := h.state.FindByKey(keyHash(message.TimerTopic, unique), 0, math.MaxInt64, copiesMax)
-	if err != nil {
-		return s, false, err
-	}
-	for _, p := range places {
-		stored, err := h.state.MessageAt(p)
-		if err != nil {
-			continue
-		}
-		m, _, err := message.DecodeStored(stored)
-		if err != nil {
-			return s, false, err
-		}
-		id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
+// find looks a message up by its unique key. One that was moved waits at one of its places.
+func (h *recalls) find(topic, unique string) (s successor, found bool, err error) {
+	found, err = h.copies(unique, func(m *message.Message) bool {
+		s.at = m.QueueOffset
 		real, _ := message.Property(m.Properties, message.PropertyRealTopic)
-		if _, open := h.state.Waits(h.of, m.QueueOffset); open && m.Topic == message.TimerTopic && id == unique && real == topic {
-			return successor{at: m.QueueOffset}, true, nil
-		}
-	}
-	return s, false, nil
+		_, open := h.state.Waits(h.of, s.at)
+		return open && real == topic
+	})
+	return s, found, err
 }
 
 // recalled answers with the unique key of the message. If it waits elsewhere by now it is looked for again.

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -16,27 +15,31 @@ import (
 // Request and reply: 324 SEND_REPLY_MESSAGE, 325 SEND_REPLY_MESSAGE_V2, 326 PUSH_REPLY_MESSAGE_TO_CLIENT.
 //
 // Source: ReplyMessageProcessor. A request is an ordinary message that names the client who waits. Who consumed it sends the reply, and the leader hands that to
-// the client, through whichever member has its connection. Differences: the leader waits for a client that it does not know, since it may be on its way from a
-// leader that died, or have just started; a reply is stored once it is delivered.
+// the client, through whichever member has its connection. Differences: the leader waits for a client that has asked and is not connected, since it may be on its way
+// from a leader that died, or have just started; a reply is stored once it is delivered.
 
 // replier serves replies.
 type replier struct {
 	sender  *sender
 	clients *clients
 	gate    *gate
+	group   *groupClock
 }
+
+// askedBefore is how long a new leader waits for clients that may have asked through the one before.
+const askedBefore = 10 * time.Second
 
 func init() { serves(newReplier) }
 
 func newReplier(m *member) *replier {
-	return &replier{sender: newSender(m), clients: m.clients, gate: m.gate}
+	return &replier{sender: newSender(m), clients: m.clients, gate: m.gate, group: m.group}
 }
 
 func (h *replier) rules() []rule {
-	const note = "waits for up to 2 s for a client that is not connected; stored in the reply topic once it is delivered"
+	const note = "waits for up to 2 s for a client that has asked here and is not connected; stored in the reply topic once it is delivered"
 	return []rule{
-		{code: protocol.CodeSendReplyMessage, class: protocol.Produce, needs: onTopic(access.Pub), follower: followerForwards, handle: h.serve, hosts: hosts.inIDs, errorFields: sendErrorFields, note: note},
-		{code: protocol.CodeSendReplyMessageV2, class: protocol.Produce, needs: onTopic(access.Pub, "b"), follower: followerForwards, handle: h.serve, hosts: hosts.inIDs, errorFields: sendErrorFields, note: note},
+		{code: protocol.CodeSendReplyMessage, class: protocol.Produce, needs: onSent, follower: followerForwards, handle: h.serve, hosts: hosts.inIDs, errorFields: sendErrorFields, note: note},
+		{code: protocol.CodeSendReplyMessageV2, class: protocol.Produce, needs: onSent, follower: followerForwards, handle: h.serve, hosts: hosts.inIDs, errorFields: sendErrorFields, note: note},
 	}
 }
 
@@ -55,7 +58,11 @@ func (h *replier) serve(r *request) error {
 	}
 	to, ok := h.clients.caller(clientID)
 	if !ok {
-		h.gate.park(r, refuse(errSystem, "push reply message fail, channel of <%s> not found.", clientID))
+		unknown := refuse(errSystem, "push reply message fail, channel of <%s> not found.", clientID)
+		if !h.expects(clientID) {
+			return unknown
+		}
+		h.gate.park(r, unknown)
 		return nil
 	}
 	to.conn.Go(pushOf(d), relayTimeout, func(resp *remoting.Command, err error) {
@@ -71,6 +78,11 @@ func (h *replier) serve(r *request) error {
 		}
 	})
 	return nil
+}
+
+// expects reports whether the client may yet come. One that has not asked here is connected to another broker group: who replies tries that next.
+func (h *replier) expects(clientID string) bool {
+	return h.clients.askers.has(clientID) || h.group.now()-h.group.began() < askedBefore.Milliseconds()
 }
 
 // pushOf is what the client gets that waits.

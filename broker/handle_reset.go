@@ -42,7 +42,7 @@ func (h *resets) reset(r *request) error {
 	if err := q.Decode(r.Ext); err != nil {
 		return err
 	}
-	of, first := h.walks.join(r, q)
+	of, first := h.walks.join(r, q, 0)
 	if done := h.walks.answerOf(of); !first && done != nil {
 		r.succeed(nil, done)
 		return nil

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"errors"
-	"math"
 	"sync"
 	"time"
 
@@ -24,7 +23,7 @@ import (
 type resumes struct {
 	waits
 	after time.Duration // the half message came its producer is asked first
-	taken sync.Map      // positions of given-up messages that this leader has resumed: the index of keys may not have them yet
+	under sync.Map      // positions of given-up messages that are being resumed: the index of keys does not have them yet
 }
 
 func init() { serves(newResumes) }
@@ -70,41 +69,28 @@ func (h *resumes) resume(r *request) error {
 	case m.Topic != message.CheckMaxTimeTopic:
 		return refuse(errIllegal, "message %s of topic %s is not half of a transaction", clip(q.MsgID), m.Topic)
 	}
+	if _, under := h.under.LoadOrStore(position, true); under {
+		return errResumed
+	}
 	resumed, err := h.resumed(&m)
+	if err == nil && resumed {
+		err = errResumed
+	}
+	if err == nil {
+		err = h.store(r, half, m)
+	}
 	if err != nil {
-		return err
+		h.under.Delete(position)
 	}
-	if _, taken := h.taken.LoadOrStore(position, true); taken || resumed {
-		return refuse(errIllegal, "the transaction was resumed already")
-	}
-	if err := h.store(r, half, m); err != nil {
-		h.taken.Delete(position)
-		return err
-	}
-	return nil
+	return err
 }
+
+var errResumed = refuse(errIllegal, "the transaction was resumed already")
 
 // resumed reports whether a message that was given up became a half message again since.
 func (h *resumes) resumed(given *message.Message) (bool, error) {
 	unique, _ := message.Property(given.Properties, message.PropertyUniqueKey)
-	places, err := h.state.FindByKey(keyHash(message.HalfTopic, unique), 0, math.MaxInt64, copiesMax)
-	if err != nil {
-		return false, err
-	}
-	for _, p := range places {
-		if p <= given.PhysicalOffset {
-			continue
-		}
-		stored, err := h.state.MessageAt(p)
-		if err != nil {
-			continue
-		}
-		m, _, err := message.DecodeStored(stored)
-		if id, _ := message.Property(m.Properties, message.PropertyUniqueKey); err == nil && m.Topic == message.HalfTopic && id == unique {
-			return true, nil
-		}
-	}
-	return false, nil
+	return h.copies(unique, func(m *message.Message) bool { return m.PhysicalOffset > given.PhysicalOffset })
 }
 
 // store makes m a half message. Its properties still say where it belongs.
@@ -129,8 +115,6 @@ type resumeAnswer struct {
 }
 
 func (a *resumeAnswer) Done(o raftlog.Outcome) {
-	if notAppended(o.Err) {
-		a.of.taken.Delete(a.given) // it is tried again
-	}
+	a.of.under.Delete(a.given) // the index of keys knows whether it was stored, be it unknown here
 	a.answer.Done(o)
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -38,6 +37,7 @@ type sender struct {
 	metrics  *metrics
 	firsts   *firsts
 	events   *events
+	askers   askers
 
 	ids    message.UniqueIDs
 	spread atomic.Uint32 // picks queues for producers that leave it to us
@@ -51,16 +51,16 @@ func newSender(m *member) *sender {
 	return &sender{
 		replicated: m.replicated, messages: m.messages, topics: m.topics, host: m.host, added: newAddedProperties(m.options.Cluster),
 		orderly: func(group string) bool { return m.state.HasLocks(group, m.group.now()) },
-		hiding:  m.hiding, name: m.options.Name, settings: m.settings, metrics: m.metrics, firsts: m.firsts, events: m.events,
+		hiding:  m.hiding, name: m.options.Name, settings: m.settings, metrics: m.metrics, firsts: m.firsts, events: m.events, askers: m.clients.askers,
 	}
 }
 
 func (s *sender) rules() []rule {
 	return []rule{
-		{code: protocol.CodeSendMessage, class: protocol.Produce, needs: onTopic(access.Pub), follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields},
-		{code: protocol.CodeSendMessageV2, class: protocol.Produce, needs: onTopic(access.Pub, "b"), follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields,
+		{code: protocol.CodeSendMessage, class: protocol.Produce, needs: onSent, follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields},
+		{code: protocol.CodeSendMessageV2, class: protocol.Produce, needs: onSent, follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields,
 			note: "10, 11 and 12 are never answered; why a send is refused is listed below"},
-		{code: protocol.CodeSendBatchMessage, class: protocol.Produce, needs: onTopic(access.Pub, "b"), follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields},
+		{code: protocol.CodeSendBatchMessage, class: protocol.Produce, needs: onSent, follower: followerForwards, stores: true, handle: s.serve, hosts: hosts.inIDs, errorFields: sendErrorFields},
 	}
 }
 
@@ -103,12 +103,22 @@ func (s *sender) serve(r *request) error {
 	if waits, err := s.prepare(d); err != nil || waits {
 		return err
 	}
-	if s.firsts.open.some.Load() || r.retryOf != 0 {
+	if d.sent.asker != "" {
+		s.askers.note(d.sent.asker)
+	}
+	if s.overtaken(d) {
+		s.gate.park(r, errNoLeader)
+		return nil
+	}
+	if r.delay == 0 {
+		r.delay = r.overdue(d.header.BornTimestamp)
+	}
+	if s.firsts.open.some.Load() || r.retryOf != 0 || r.delay > 0 {
 		if done, err := s.retried(d); done || err != nil {
 			return err
 		}
 	}
-	if !r.IsOneway() {
+	if !r.once {
 		d.from = connectionOf(r.Conn)
 	}
 	done := &r.receipt
@@ -159,7 +169,7 @@ func (p *receipt) Done(o raftlog.Outcome) {
 	p.sender.metrics.sent(p.tally, p.count, len(p.r.Body), took)
 	p.reply(o.Results)
 	p.sender.events.first.answered(p.sender.events.wall)
-	if p.r.late(took) {
+	if p.r.late(took + p.r.delay) {
 		p.unanswered()
 	}
 	p.r.Recycle() // its body has been copied into the log, and a send that was proposed waits nowhere else
@@ -167,7 +177,7 @@ func (p *receipt) Done(o raftlog.Outcome) {
 
 // unanswered notes that the client has no answer that says where its message is.
 func (p *receipt) unanswered() {
-	if !p.r.IsOneway() {
+	if !p.r.once {
 		p.sender.firsts.open.add(p.id, p.at)
 	}
 }

@@ -95,23 +95,25 @@ func (v *views) byKey(r *request) error {
 	if v.behindDoor(r) && v.forward(r) {
 		return nil
 	}
-	// What comes directly is always answered in full: of two tools that ask for the same at once, each has one such request.
-	if _, first := v.walks.join(r, q); !first && r.forwarded {
-		return refuse(errNotFound, "the messages are in the answer under another broker name of the group")
-	}
+	v.walks.once(r, q, func() { v.lookUp(r, &q) }, func() {
+		r.fail(refuse(errNotFound, "the messages are in the answer under another broker name of the group"))
+	})
+	return nil
+}
+
+func (v *views) lookUp(r *request, q *protocol.QueryMessageHeader) {
 	limit := int(min(max(q.MaxNum, 1), foundMax))
 	if q.UniqueKey {
 		limit = uniqueMax
 	}
 	look := func() {
-		if err := v.find(r, &q, limit); err != nil {
+		if err := v.find(r, q, limit); err != nil {
 			r.fail(err)
 		}
 	}
 	if !v.workers.take(r, look) { // it reads files
 		look()
 	}
-	return nil
 }
 
 func (v *views) find(r *request, q *protocol.QueryMessageHeader, limit int) error {

@@ -148,6 +148,28 @@ func TestAGroupThatCannotExistTakesNoOtherAway(t *testing.T) {
 	})
 }
 
+// A consumer sends its heartbeats one after the other, and may ask for the list of its group before the leader has one.
+func TestAConsumerAsksBetweenItsHeartbeats(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		g.send(leader, "T", 0, "", "x", protocol.Success)
+		for _, first := range []string{"a member of the group", "another group"} {
+			c := attach(g, first)
+			if first != "another group" {
+				c.beat((leader + 1) % 3)
+			}
+			go func() {
+				g.pass(100 * time.Millisecond)
+				c.beat(leader)
+			}()
+			if got := c.consumers(leader); got != c.id {
+				t.Errorf("%s has heard it: it is told %q", first, got)
+			}
+			_ = c.conn.Close()
+			g.pass(time.Second)
+		}
+	})
+}
+
 // Who is not in the list of its group's consumers drops all its queues. After a rolling restart the leader is a member that has just started: it knows the clients of
 // the others from these, but not those of a member of an older release, which only names who asks. All consumers are behind one address.
 func TestNobodyIsToldAListWithoutHim(t *testing.T) {

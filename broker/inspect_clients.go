@@ -28,7 +28,7 @@ func (c *clients) list(group string) []Client {
 	defer c.mu.Unlock()
 	byID := map[string]*Client{}
 	for conn, of := range c.groups {
-		if group != "" && !of.consumers[group] {
+		if group != "" && !of.consumers.has(group) {
 			continue
 		}
 		ch := c.channelLocked(conn)
@@ -51,8 +51,8 @@ func (c *clients) list(group string) []Client {
 	return all
 }
 
-func union(names []string, more map[string]bool) []string {
-	for name := range more {
+func union(names, more nameSet) nameSet {
+	for _, name := range more {
 		if at, known := slices.BinarySearch(names, name); !known {
 			names = slices.Insert(names, at, name)
 		}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"slices"
@@ -48,6 +49,52 @@ func (i *Inspector) ByKey(topic, key string, most int, show func(*message.Messag
 		}
 	}
 	return nil
+}
+
+// ByID returns the message with the id that its producer gave it, whatever its topic, or nil. Copies in topics of the system, such as those of retries, count
+// where there is no other.
+func (i *Inspector) ByID(ctx context.Context, id string) (found *message.Message, err error) {
+	err = i.withID(ctx, id, func(m *message.Message) {
+		if found == nil || !isCopy(m) || isCopy(found) {
+			found = m
+		}
+	})
+	return found, err
+}
+
+// withID calls look with the messages that have an id, whatever their topic.
+func (i *Inspector) withID(ctx context.Context, id string, look func(*message.Message)) error {
+	topics, _ := i.state.Topics()
+	hashes := make([]uint32, len(topics))
+	for n, t := range topics {
+		hashes[n] = keyHash(t.Name, id)
+	}
+	slices.Sort(hashes)
+	positions, err := i.state.FindByKeys(hashes, 0, math.MaxInt64, lookedMax)
+	if err != nil {
+		return err
+	}
+	for _, at := range positions {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		m, err := i.Message(at)
+		if errors.Is(err, commitlog.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if unique, _ := message.Property(m.Properties, message.PropertyUniqueKey); unique == id {
+			look(m)
+		}
+	}
+	return nil
+}
+
+// isCopy reports whether m is in a topic that the system fills.
+func isCopy(m *message.Message) bool {
+	return message.IsSystemTopic(m.Topic) || message.IsRetryTopic(m.Topic) || message.IsDLQTopic(m.Topic)
 }
 
 // Before shows the newest messages of a topic that were stored until a time, the newest first, as ByKey does; of one queue, or of all for -1.
@@ -147,7 +194,7 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 		f := Fate{Group: g.Name}
 		f.Clients, _ = i.clients.present(g.Name)
 		i.judge(&f, g, sub, t, m)
-		if f.Fate == FateWaits && sub.known && sub.subscription == nil {
+		if f.Fate == FateWaits && i.clients.hasLeft(g.Name, m.Topic) {
 			continue // its clients have left the topic, and nothing of it waits for them
 		}
 		all = append(all, f)
@@ -198,45 +245,59 @@ func (s *subscription) gets(m *message.Message) bool {
 	return s.filter.passes(message.TagsCode(tag))
 }
 
-// again looks for what the group sent back: the newest copy says how it stands. It reports whether there is one.
+// again looks for what the group sent back, and for dead letters that were sent again: the newest copy says how it stands. It reports whether there is one.
 func (i *Inspector) again(f *Fate, m *message.Message) bool {
 	id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
 	if id == "" {
 		return false
 	}
 	retry := message.RetryTopic(f.Group)
-	if dead := i.newest(message.DLQTopic(f.Group), id, ""); dead != nil {
-		f.Fate, f.Deliveries = FateDead, int(dead.ReconsumeTimes)
-		return true
+	dead, delayed, back := i.newest(message.DLQTopic(f.Group), id, "", m), i.newest(message.ScheduleTopic, id, retry, m), i.newest(retry, id, "", m)
+	if dead != nil {
+		f.Deliveries = int(dead.ReconsumeTimes)
 	}
-	delayed, back := i.newest(message.ScheduleTopic, id, retry), i.newest(retry, id, "")
-	switch {
-	case delayed != nil && (back == nil || delayed.ReconsumeTimes > back.ReconsumeTimes):
-		f.Fate, f.Deliveries = FateRetry, int(delayed.ReconsumeTimes)
-		f.Due = time.UnixMilli(delayed.StoreTimestamp + i.delays.Delay(delayed.QueueID+1))
-	case back != nil:
-		f.Deliveries = int(back.ReconsumeTimes)
-		if next, _ := i.starts.of(f.Group, retry, back.QueueID); back.QueueOffset < next {
+	switch newest := max(placeOf(dead), placeOf(delayed), placeOf(back)); newest {
+	case placeOf(nil):
+		return false
+	case placeOf(dead):
+		f.Fate = FateDead
+	case placeOf(delayed):
+		f.Fate, f.Due = FateRetry, time.UnixMilli(delayed.StoreTimestamp+i.delays.Delay(delayed.QueueID+1))
+		f.Deliveries += int(delayed.ReconsumeTimes)
+	default:
+		f.Deliveries += int(back.ReconsumeTimes)
+		switch standing, lease := i.state.Standing(state.GroupQueue{Group: f.Group, Topic: retry, Queue: back.QueueID}, back.QueueOffset); standing {
+		case state.Done:
 			f.Fate = FatePassed
 			f.Deliveries++
-		} else {
+		case state.Taken:
+			f.Fate, f.Due = FateTaken, time.UnixMilli(lease.Until)
+			f.Deliveries += lease.Deliveries
+		default:
 			f.Fate, f.Due = FateRetry, time.UnixMilli(back.StoreTimestamp)
 		}
-	default:
-		return false
 	}
 	return true
 }
 
-// newest is the last message of a topic with an id; with real, only one that waits there for that topic.
-func (i *Inspector) newest(topic, id, real string) *message.Message {
+// placeOf is where a message lies in the log, -1 for none.
+func placeOf(m *message.Message) offset.Physical {
+	if m == nil {
+		return -1
+	}
+	return m.PhysicalOffset
+}
+
+// newest is the last message of a topic with an id, unless it is older than since: that has the id of an earlier one, which was sent again. With real, only one
+// that waits there for that topic.
+func (i *Inspector) newest(topic, id, real string, since *message.Message) *message.Message {
 	var last *message.Message
 	err := i.ByKey(topic, id, foundMax, func(m *message.Message) {
 		if is, _ := message.Property(m.Properties, message.PropertyRealTopic); last == nil && (real == "" || is == real) {
 			last = m
 		}
 	})
-	if err != nil {
+	if err != nil || placeOf(last) < since.PhysicalOffset {
 		return nil
 	}
 	return last

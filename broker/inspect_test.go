@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -326,6 +328,72 @@ func TestGivenUpTransactionsAreResumedOnce(t *testing.T) {
 			if resp := resume(leader, id); resp.Code != want {
 				t.Errorf("%q: %d %q, want %d", id, resp.Code, resp.Remark, want)
 			}
+		}
+	})
+}
+
+// TestAResumptionThatWasLostCanBeRepeated: the leader is cut off before any other member has it, and leads again later.
+func TestAResumptionThatWasLostCanBeRepeated(t *testing.T) {
+	threeKnown(t, func(t *testing.T, g *testGroup, leader int) {
+		const way = 20 * time.Millisecond
+		g.waitTransactions()
+		producer := newTransactional(g, leader)
+		g.half(leader, "T", "x")
+		g.pass(20 * time.Second) // nobody ends it
+		given := g.drain(leader, message.CheckMaxTimeTopic, 0)
+		if len(given) != 1 {
+			t.Fatalf("%d given up, want 1", len(given))
+		}
+		id := message.OffsetID(given[0].StoreHost, given[0].PhysicalOffset)
+		resume := func() *remoting.Command { return g.administer(leader, 323, fields("msgId", id)) }
+		others := []int{(leader + 1) % 3, (leader + 2) % 3}
+		for _, i := range others {
+			g.net.SetLatency(g.members[leader].name, g.members[i].name, way)
+		}
+		g.pass(time.Second)
+		last := func() offset.Index { return g.members[leader].broker.Status().Raft.LastIndex }
+		before, answered := last(), make(chan *remoting.Command)
+		go func() { answered <- resume() }()
+		for last() == before {
+			time.Sleep(way / 20)
+		}
+		for _, i := range others {
+			g.net.Cut(g.members[leader].name, g.members[i].name)
+		}
+		if resp := <-answered; resp.Code == protocol.Success {
+			t.Fatal("a leader without a majority resumed a transaction")
+		}
+		next := g.leader(leader)
+		g.net.HealAll()
+		g.alike()
+		if err := g.members[next].broker.Node().TransferLeadership(t.Context(), g.members[leader].name); err != nil {
+			t.Fatal(err)
+		}
+		g.leader(others...)
+		producer.beat(leader)
+		producer.decide("x", message.FlagCommit)
+		if resp := resume(); resp.Code != protocol.Success {
+			t.Errorf("again: %d %q", resp.Code, resp.Remark)
+		}
+		g.eventually("the commit", func() bool { return len(g.drain(leader, "T", 2)) == 1 })
+		if resp := resume(); resp.Code != protocol.IllegalOperation {
+			t.Errorf("once more: %d %q", resp.Code, resp.Remark)
+		}
+	})
+}
+
+// TestNothingIsSaidOfMessagesWhoseKeysLack: while the index of keys is made again nobody knows whether a given-up transaction was resumed, or a timed message waits.
+func TestNothingIsSaidOfMessagesWhoseKeysLack(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		m := g.members[0].broker.member.Load()
+		recalls, resumes := newRecalls(m), newResumes(m)
+		newest := func(uint32, int) ([]offset.Physical, bool, error) { return nil, false, nil }
+		recalls.keyed, resumes.keyed = newest, newest
+		if _, found, err := recalls.find("T", "x"); found || !errors.Is(err, errUnavailable) {
+			t.Errorf("a recall: %t, %v", found, err)
+		}
+		if resumed, err := resumes.resumed(&message.Message{}); resumed || !errors.Is(err, errUnavailable) {
+			t.Errorf("a transaction to resume: %t, %v", resumed, err)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -45,6 +46,17 @@ type hidden struct {
 	checks int
 }
 
+// waiting counts the messages of a topic of the broker's own whose wait has not ended, while this member leads.
+func (m *member) waiting(topic string, of state.Waiting) (count int64, leads bool) {
+	if !m.reigns() {
+		return 0, false
+	}
+	if t := m.state.Topic(topic); t != nil {
+		count = m.state.WaitCount(of, m.state.Range(consumequeue.Key{Topic: t.ID}).Max)
+	}
+	return count, true
+}
+
 // Waiting shows at most so many messages of each kind.
 func (i *Inspector) Waiting(most int) (*WaitingMessages, error) {
 	shown := &WaitingMessages{Counts: map[string]int64{}, First: []Waiting{}}
@@ -68,6 +80,66 @@ func (i *Inspector) Waiting(most int) (*WaitingMessages, error) {
 		return a.Due.Compare(b.Due)
 	})
 	return shown, nil
+}
+
+// Held says what a message waits for that no consumer gets yet; nil if it waits for nothing.
+func (i *Inspector) Held(m *message.Message) (*Waiting, error) {
+	h, open := hidden{}, false
+	switch m.Topic {
+	case message.ScheduleTopic:
+		h.kind, open = WaitsForLevel, m.QueueOffset >= i.state.DelayCursor(m.QueueID+1)
+	case message.TimerTopic:
+		h.kind = WaitsForTime
+		_, open = i.state.Waits(state.TimedMessages, m.QueueOffset)
+	case message.HalfTopic:
+		h.kind = WaitsForTransaction
+		h.checks, open = i.state.Waits(state.HalfMessages, m.QueueOffset)
+	}
+	t := i.state.Topic(m.Topic)
+	if !open || t == nil {
+		return nil, nil
+	}
+	units, err := i.state.Units(nil, consumequeue.Key{Topic: t.ID, Queue: m.QueueID}, m.QueueOffset, 1)
+	if err != nil || len(units) == 0 {
+		return nil, err
+	}
+	h.unit = units[0]
+	w := h.view(m)
+	return &w, nil
+}
+
+// Ended is what came of a message that has waited.
+type Ended struct {
+	Kind     string `json:"kind"`               // what it waited for
+	Topic    string `json:"topic,omitempty"`    // of the message that took its place; none did if its transaction was rolled back, or it was recalled
+	Position int64  `json:"position,omitempty"` // of that message
+}
+
+// Ended says what came of a message after Held has nothing to say of it. It is nil for one that did not wait, and while that cannot be told: the topic that it was for is
+// gone, or older keys are being indexed again.
+func (i *Inspector) Ended(ctx context.Context, m *message.Message) (*Ended, error) {
+	kind := map[string]string{message.ScheduleTopic: WaitsForLevel, message.TimerTopic: WaitsForTime, message.HalfTopic: WaitsForTransaction}[m.Topic]
+	id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
+	topic, _ := message.Property(m.Properties, message.PropertyRealTopic)
+	if kind == "" || id == "" || i.state.Topic(topic) == nil {
+		return nil, nil
+	}
+	var next *message.Message
+	err := i.withID(ctx, id, func(other *message.Message) {
+		if other.PhysicalOffset > m.PhysicalOffset && (next == nil || !isCopy(other) || isCopy(next)) {
+			next = other
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if next != nil {
+		return &Ended{Kind: kind, Topic: next.Topic, Position: int64(next.PhysicalOffset)}, nil
+	}
+	if _, whole, err := i.state.FindEver(keyHash(topic, id), 1); !whole {
+		return nil, err
+	}
+	return &Ended{Kind: kind}, nil
 }
 
 // rank is 1 for what has no time, which comes last.

@@ -89,7 +89,7 @@ func (m *mates) run(ctx context.Context) {
 		case <-again.C:
 		}
 		if m.follow() {
-			again.Reset(matesInterval)
+			again.Reset(wait.UntilTick(time.Now(), matesInterval))
 		} else {
 			again.Reset(gateRetry)
 		}
@@ -226,7 +226,7 @@ func (m *mate) keepTelling(ctx context.Context) error {
 	m.collect(map[uint64]bool{}) // before the look at the connections, so that no change is missed
 	defer m.collect(nil)
 	m.note(m.of.clients.connections()...)
-	beat := time.NewTicker(mateBeat)
+	beat := wait.NewTicker(mateBeat)
 	defer beat.Stop()
 	for {
 		conns := m.take()

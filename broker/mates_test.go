@@ -384,26 +384,63 @@ func TestTheLastConsumerIsBelieved(t *testing.T) {
 	})
 }
 
+// TestTheLastThatSubscribedHasLeft: the others of its group pull from queues of their own choice. What it was subscribed to hides no progress anywhere.
+func TestTheLastThatSubscribedHasLeft(t *testing.T) {
+	threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
+		beat := func(c *attached, member int, topics ...string) {
+			data := subscribed("g", 1, topics...)
+			data.ClientID = c.id
+			c.ask(member, 34, nil, data.Encode())
+			g.pass(time.Second)
+		}
+		hides := func(want bool) {
+			t.Helper()
+			for i := range g.members {
+				if left := g.members[i].broker.member.Load().clients.hasLeft("g", "U"); left != want {
+					t.Errorf("member %d: the group has left U: %v, want %v", i, left, want)
+				}
+			}
+		}
+		subscribes, all := attach(g, "subscribes"), []*attached{attach(g, "a"), attach(g, "b"), attach(g, "c")}
+		beat(subscribes, leader, "T")
+		for i, c := range all {
+			beat(c, i)
+		}
+		hides(true)
+		_ = subscribes.conn.Close()
+		g.pass(time.Second)
+		for i, c := range all {
+			beat(c, i)
+		}
+		hides(false)
+	})
+}
+
 // TestAGoodByeThatComesLate frees nothing: its client has started again meanwhile, under the same name as containers do, and has locked its queue.
 func TestAGoodByeThatComesLate(t *testing.T) {
-	for _, cutFor := range []time.Duration{2 * time.Second, 15 * time.Second} {
-		threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
-			g.send(leader, "T", 0, "", "x", protocol.Success)
-			cut, other := (leader+1)%3, (leader+2)%3
-			before, after, b := attach(g, "before"), newOrderly(g, "a"), newOrderly(g, "b")
-			before.id = "a"
-			before.beat(cut)
-			g.pass(time.Second)
-			g.net.CutOneWay(g.members[cut].name, g.members[leader].name)
-			before.ask(cut, 35, fields("clientID", "a", "consumerGroup", "g"), nil)
-			after.want(other, "[0]", 0)
-			g.pass(cutFor)
-			after.want(other, "[0]", 0)
-			g.net.HealAll()
-			g.pass(time.Second)
-			if got := b.lock(leader, 0); got != "[]" {
-				t.Errorf("after %v another client gets %s, too", cutFor, got)
-			}
-		})
+	secret := secretly(t)
+	for name, change := range map[string]func(*Options){"in plain text": behindOne, "by TLS": func(o *Options) { behindOne(o); secret(o) }} {
+		for _, cutFor := range []time.Duration{2 * time.Second, 15 * time.Second} {
+			t.Run(fmt.Sprint(name, ", after ", cutFor), func(t *testing.T) {
+				threeWith(t, change, func(t *testing.T, g *testGroup, leader int) {
+					g.send(leader, "T", 0, "", "x", protocol.Success)
+					cut, other := (leader+1)%3, (leader+2)%3
+					before, after, b := attach(g, "before"), newOrderly(g, "a"), newOrderly(g, "b")
+					before.id = "a"
+					before.beat(cut)
+					g.pass(time.Second)
+					g.net.CutOneWay(g.members[cut].name, g.members[leader].name)
+					before.ask(cut, 35, fields("clientID", "a", "consumerGroup", "g"), nil)
+					after.want(other, "[0]", 0)
+					g.pass(cutFor)
+					after.want(other, "[0]", 0)
+					g.net.HealAll()
+					g.pass(time.Second)
+					if got := b.lock(leader, 0); got != "[]" {
+						t.Errorf("another client gets %s, too", got)
+					}
+				})
+			})
+		}
 	}
 }

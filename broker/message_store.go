@@ -87,6 +87,7 @@ func (r *record) append(dst []byte, room *[]uint32) []byte {
 type messageStore struct {
 	proposer proposer
 	clock    *storeClock
+	births   births // of what clients sent
 
 	// Guarded by clock.
 	records  []record // that are being proposed
@@ -121,6 +122,7 @@ func (s *messageStore) put(records []record, done raftlog.Completion, stamped fu
 			return err
 		}
 		for i := range records {
+			s.births.note(records[i].id(), records[i].m.BornTimestamp)
 			records[i].from.sent(records[i].id(), s.clock.now)
 		}
 		return nil

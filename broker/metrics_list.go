@@ -50,6 +50,8 @@ var (
 	metricDead         = counter("rocketmq_send_to_dlq_messages_total", "Messages that the group failed at too often: its dead letters.", "consumer_group")
 	metricBehind       = gauge("rocketmq_consumer_lag_messages", "Messages of the topic that the group has yet to consume, with those that its filter leaves out. The leader tells it.", "consumer_group", "topic")
 	metricBehindTime   = gauge("raftmq_consumer_lag_seconds", "Age of the oldest of these messages, 0 if there is none.", "consumer_group", "topic")
+	metricHalf         = gauge("rocketmq_half_messages", "Messages whose transactions are open. The leader tells it.")
+	metricTimed        = gauge("rocketmq_timing_messages", "Messages with a time of their own that no consumer gets yet. The leader tells it.")
 	metricLeased       = gauge("rocketmq_consumer_inflight_messages", "Messages of the topic that consumers of the group have taken one by one and that are not done. The leader tells it.", "consumer_group", "topic")
 )
 

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -143,6 +145,44 @@ func TestOnlyTheLeaderTellsBacklogs(t *testing.T) {
 		check(first)
 		g.kill(first)
 		check(g.leader(first))
+	})
+}
+
+// Transactions that nobody ends, and messages for later, are seen before somebody misses them; also by the next leader.
+func TestTheLeaderTellsWhatWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		registries := map[string]*prometheus.Registry{"n0": prometheus.NewRegistry(), "n1": prometheus.NewRegistry(), "n2": prometheus.NewRegistry()}
+		g := newTestGroup(t, 3, func(o *Options) { o.Metrics = registries[o.Node] })
+		check := func(leader int, half, timed float64) {
+			t.Helper()
+			for i, m := range g.members {
+				if m.cancel == nil { // it is dead
+					continue
+				}
+				now := scrape(t, registries[m.name])
+				for name, want := range map[string]float64{"rocketmq_half_messages": half, "rocketmq_timing_messages": timed} {
+					if got, told := now[name]; told != (i == leader) || told && got != want {
+						t.Errorf("%s tells %s %v (%v), want %v of %s", m.name, name, got, told, want, g.members[leader].name)
+					}
+				}
+			}
+		}
+		first := g.leader()
+		g.waitTransactions()
+		check(first, 0, 0)
+		g.send(first, "T", 0, "", "makes the topic", protocol.Success)
+		ended := g.half(first, "T", "a")
+		g.half(first, "T", "b")
+		for i := range 3 {
+			g.send(first, "T", 0, fmt.Sprint("TIMER_DELAY_SEC\x01600\x02UNIQ_KEY\x01", i, "\x02"), "timed", protocol.Success)
+		}
+		check(first, 2, 3)
+		g.end(first, ended, message.FlagCommit)
+		check(first, 1, 3)
+		g.kill(first)
+		next := g.leader(first)
+		g.eventually("the next leader", func() bool { return g.members[next].broker.Status().Serving })
+		check(next, 1, 3)
 	})
 }
 

@@ -44,6 +44,7 @@ type offsetGather struct {
 	awaited  map[offsetKey]state.OffsetCommit // the same of those that are answered
 	ways     map[offsetKey]way                // of the last of each that came through another member
 	deleted  map[string]int                   // groups whose offsets are being deleted
+	some     wait.Bell                        // something is pending
 	full     wait.Bell
 }
 
@@ -62,7 +63,7 @@ type way struct {
 
 func newOffsetGather(s *state.State, p proposer, interval time.Duration, reign func() offset.Term, relay func([]state.OffsetCommit) bool) *offsetGather {
 	return &offsetGather{state: s, proposer: p, interval: interval, reign: reign, relay: relay, pending: map[offsetKey]gatheredCommit{},
-		proposed: map[offsetKey]state.OffsetCommit{}, awaited: map[offsetKey]state.OffsetCommit{}, deleted: map[string]int{}, ways: map[offsetKey]way{}, full: wait.NewBell()}
+		proposed: map[offsetKey]state.OffsetCommit{}, awaited: map[offsetKey]state.OffsetCommit{}, deleted: map[string]int{}, ways: map[offsetKey]way{}, some: wait.NewBell(), full: wait.NewBell()}
 }
 
 func keyOf(c state.OffsetCommit) offsetKey { return offsetKey{c.Group, c.Topic, c.Queue} }
@@ -94,6 +95,7 @@ func (g *offsetGather) add(c state.OffsetCommit, r *request) {
 	late := r.forwarded && (!r.client.IsValid() || g.ways[k] != came) || g.oneByOne(c)
 	if g.countsLocked(&c) && !(late && g.lowersLocked(c)) {
 		g.pending[k] = gatheredCommit{c, reign}
+		g.some.Ring()
 		if r.forwarded {
 			g.ways[k] = came
 		} else {
@@ -186,20 +188,34 @@ func (g *offsetGather) gathered(k offsetKey) (state.OffsetCommit, bool) {
 	return c, ok
 }
 
-// run flushes until ctx ends, and once more then.
+// run flushes what has been pending for an interval until ctx ends, and once more then.
 func (g *offsetGather) run(ctx context.Context) {
-	tick := wait.NewTicker(g.interval)
-	defer tick.Stop()
+	defer g.flush()
+	timer := time.NewTimer(g.interval)
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			g.flush()
 			return
-		case <-tick.C:
+		case <-g.some:
+		}
+		timer.Reset(g.interval)
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
 		case <-g.full:
 		}
 		g.flush()
 	}
+}
+
+// settle flushes, and reports whether nothing is gathered.
+func (g *offsetGather) settle() bool {
+	g.flush()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.pending) == 0
 }
 
 // flush proposes what is gathered, or sends it to the leader.
@@ -260,6 +276,7 @@ func (g *offsetGather) keepLocked(commits []state.OffsetCommit) {
 	for _, c := range commits {
 		if _, newer := g.pending[keyOf(c)]; !newer {
 			g.pending[keyOf(c)] = gatheredCommit{OffsetCommit: c}
+			g.some.Ring()
 		}
 	}
 }

@@ -108,3 +108,24 @@ func TestCommitsWhileTheirGroupIsDeleted(t *testing.T) {
 		}
 	})
 }
+
+// TestALeaderThatStopsHandsOnWhatItGathered: a consumer says one way how far it is while leadership is handed over.
+func TestALeaderThatStopsHandsOnWhatItGathered(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		g.send(leader, "T", 0, "", "x", protocol.Success)
+		g.call(leader, 34, nil, consumerHeartbeat("c", "g", "T"))
+		g.pass(time.Second)
+		for i := range 3 {
+			g.net.SetLatency(g.members[i].name, g.members[(i+1)%3].name, 10*time.Millisecond)
+		}
+		time.AfterFunc(20*time.Millisecond, func() {
+			g.oneway(leader, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
+		})
+		g.stop(leader)
+		next := g.leader(leader)
+		g.pass(time.Second)
+		if at, _, _ := g.members[next].broker.State().ConsumerOffset("g", "T", 0); at != 1 {
+			t.Errorf("offset %d", at)
+		}
+	})
+}

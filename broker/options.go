@@ -43,7 +43,7 @@ type Options struct {
 	FS      vfs.FS
 	Dir     string
 	RealDir string          // for bbolt; default Dir
-	Raft    raftlog.Options // Applier, OnStream, GroupTime, FS, Dir and Logger are set by New
+	Raft    raftlog.Options // Applier, OnStream, GroupTime, FS, Dir and Logger are set by New; Level is that of the release at most
 
 	AutoCreateTopic bool
 	AutoCreateGroup bool

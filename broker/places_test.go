@@ -21,8 +21,14 @@ func behindOne(o *Options) {
 // threeBehindOne is three for a group with one address.
 func threeBehindOne(t *testing.T, test func(t *testing.T, g *testGroup, leader int)) {
 	t.Helper()
+	threeWith(t, behindOne, test)
+}
+
+// threeWith is three for a group with other options.
+func threeWith(t *testing.T, change func(*Options), test func(t *testing.T, g *testGroup, leader int)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		g := newTestGroup(t, 3, behindOne)
+		g := newTestGroup(t, 3, change)
 		leader := g.leader()
 		g.eventually("followers", func() bool {
 			return g.members[(leader+1)%3].broker.Status().Serving && g.members[(leader+2)%3].broker.Status().Serving

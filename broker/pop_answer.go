@@ -70,7 +70,7 @@ func (t *popTaken) Done(o raftlog.Outcome) {
 		p.gate.park(c.r, errMoved)
 		return
 	}
-	if !c.r.forwarded && c.r.Conn.Closed() {
+	if c.r.Conn.Closed() {
 		p.giveBack(taken)
 		c.r.Discard()
 		return

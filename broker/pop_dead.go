@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -52,7 +53,7 @@ func (p *pops) buryWorn(ctx context.Context) time.Duration {
 			}
 		}
 	}
-	return wornCheck
+	return wait.UntilTick(time.Now(), wornCheck)
 }
 
 // bury makes dead letters of some messages of a queue, and returns when that is done. What fails is tried again at the next check.
@@ -118,7 +119,7 @@ func (p *pops) deadLetter(target *state.Topic, one popDead, done raftlog.Complet
 	})
 }
 
-// die makes m a dead letter.
+// die makes m a dead letter. What the broker says of it gives way where the properties leave no room.
 func (p *pops) die(m *message.Message, target *state.Topic, deliveries int) {
 	origin, ok := message.Property(m.Properties, message.PropertyRetryTopic)
 	if !ok {
@@ -128,12 +129,12 @@ func (p *pops) die(m *message.Message, target *state.Topic, deliveries int) {
 	if !ok {
 		id = message.OffsetID(m.StoreHost, m.PhysicalOffset)
 	}
+	given := m.Properties
 	(&retries{host: p.host}).retried(m, target)
 	m.ReconsumeTimes += int32(max(deliveries, 1)) - 1
 	with := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin}, message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
-	if len(with) <= message.PropertiesMax {
-		m.Properties = with
-	}
+	all := []string{with, m.Properties, given}
+	m.Properties = all[slices.IndexFunc(all, func(p string) bool { return len(p) <= message.PropertiesMax })]
 }
 
 // read1 reads one message of a queue.

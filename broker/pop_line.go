@@ -17,9 +17,8 @@ import (
 // wakes one of them.
 type popLine struct {
 	popName
-	reign uint64        // in which it was made
-	news  atomic.Uint64 // grows with all that may have made a message available
-	turn  atomic.Uint32 // where the next receive begins to look
+	news atomic.Uint64 // grows with all that may have made a message available
+	turn atomic.Uint32 // where the next receive begins to look
 
 	beginning atomic.Bool // offsets with which the group begins are proposed
 
@@ -48,8 +47,8 @@ func (p *pops) lineOf(name popName) *popLine {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := p.lines[name]
-	if l == nil && p.reign > 0 {
-		l = &popLine{popName: name, reign: p.reign, waiting: map[popWant][]*receive{}}
+	if l == nil && p.leads {
+		l = &popLine{popName: name, waiting: map[popWant][]*receive{}}
 		p.lines[name] = l
 		for _, topic := range []string{name.topic, message.RetryTopic(name.group)} {
 			p.readBy[topic] = append(p.readBy[topic], l)
@@ -70,11 +69,11 @@ func (p *pops) forget() {
 func (p *pops) lead(ctx context.Context) {
 	p.mu.Lock()
 	p.forget()
-	p.reigns++
-	p.reign = p.reigns
+	p.leads = true
 	p.mu.Unlock()
 	var looks sync.WaitGroup
 	looks.Go(func() { wait.Repeat(ctx, nil, p.buryWorn) })
+	looks.Go(func() { wait.Repeat(ctx, nil, p.sweep) })
 	for {
 		select {
 		case <-p.wake:
@@ -99,7 +98,7 @@ func (p *pops) takeWoken() []*popLine {
 
 func (p *pops) release() {
 	p.mu.Lock()
-	p.reign = 0
+	p.leads = false
 	lines := p.lines
 	p.forget()
 	p.mu.Unlock()
@@ -181,15 +180,13 @@ func (p *pops) wait(q *receive, seen uint64) {
 		q.nothing(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 		return
 	}
-	if !q.r.Park() || p.waiting.Add(1) > int64(p.settings.options.Load().PullsParkedMax) {
+	if p.waiting.Add(1) > int64(p.settings.options.Load().PullsParkedMax) || !q.r.Park() {
 		p.waiting.Add(-1)
 		q.nothing(protocol.PollingFull, "[OVERLOAD]too many requests wait for messages here")
 		return
 	}
 	l := q.line
-	q.timer = time.AfterFunc(left, func() { p.expire(q) })
-	if !p.join(l, q) {
-		q.timer.Stop()
+	if !p.join(l, q, left) {
 		p.waiting.Add(-1)
 		p.gate.park(q.r, errNoLeader)
 		return
@@ -200,16 +197,17 @@ func (p *pops) wait(q *receive, seen uint64) {
 	p.armLeaseEnd(l)
 }
 
-// join puts q into l; false: the reign of l is over.
-func (p *pops) join(l *popLine, q *receive) bool {
+// join puts q into l, where it may wait for left; false: l is gone, with its reign or its group.
+func (p *pops) join(l *popLine, q *receive, left time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if l.reign != p.reign {
+	if p.lines[l.popName] != l {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiting[q.want()] = append(l.waiting[q.want()], q)
+	q.timer = time.AfterFunc(left, func() { p.expire(q) }) // which finds it here, however short its time is
 	return true
 }
 
@@ -289,7 +287,7 @@ func (p *pops) lookFor(q *receive) (served bool) {
 	}
 	q.timer.Stop()
 	p.waiting.Add(-1)
-	if !q.r.forwarded && q.r.Conn.Closed() {
+	if q.r.Conn.Closed() {
 		q.r.Discard()
 		return true
 	}

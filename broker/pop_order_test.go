@@ -102,3 +102,31 @@ func TestALongMessageGroupBlocksNoOther(t *testing.T) {
 		}
 	})
 }
+
+// TestAGroupThatIsDeletedWhileItWaits: its consumers make it anew, and are woken as before.
+func TestAGroupThatIsDeletedWhileItWaits(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		ordered := popFields("g", "T", "order", true, "maxMsgNums", 1)
+		g.send(0, "T", 0, "", "first", protocol.Success)
+		g.ack(0, "g", "T", g.pop(0, ordered)[0], protocol.Success)
+		polls := make(chan bool)
+		go func() {
+			defer close(polls)
+			_, _ = g.try(0, protocol.CodePopMessage, ordered.Set("pollTime", fmt.Sprint(pollMax.Milliseconds())), nil)
+		}()
+		g.pass(time.Second)
+		g.administer(0, protocol.CodeDeleteSubscriptionGroup, fields("groupName", "g", "cleanOffset", false))
+		g.pass(popSweep)
+		<-polls
+		for range 2 {
+			g.send(0, "T", 0, "__SHARDINGKEY\x01k\x02", "m", protocol.Success)
+		}
+		one := g.pop(0, ordered)
+		next := g.popLater(0, ordered)
+		g.ack(0, "g", "T", one[0], protocol.Success)
+		began := time.Now()
+		if got := <-next; len(got) != 1 || time.Since(began) > time.Second {
+			t.Errorf("%d messages came after %v", len(got), time.Since(began))
+		}
+	})
+}

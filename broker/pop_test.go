@@ -274,6 +274,35 @@ func TestExhaustedMessagesBecomeDeadLetters(t *testing.T) {
 	})
 }
 
+// TestWornMessagesWithAllPropertiesThatFit: there is no room for what the broker says of a dead letter, which gives way.
+func TestWornMessagesWithAllPropertiesThatFit(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		config := protocol.DefaultSubscriptionGroupConfig("g")
+		config.RetryMaxTimes = 0
+		if resp := g.administer(0, 200, nil, config.Encode()...); resp.Code != protocol.Success {
+			t.Fatalf("%d %q", resp.Code, resp.Remark)
+		}
+		var all []string
+		for n := 32_400; n <= message.PropertiesMax; n += min(40, max(message.PropertiesMax-n, 1)) {
+			all = append(all, "k\x01"+strings.Repeat("v", n-3)+"\x02")
+			g.send(0, "T", 0, all[len(all)-1], "x", protocol.Success)
+		}
+		for range all {
+			g.pop(0, popFields("g", "T"))
+		}
+		g.pass(time.Minute)
+		dead := g.drain(0, "%DLQ%g", 0)
+		if len(dead) != len(all) {
+			t.Fatalf("%d dead letters, want %d", len(dead), len(all))
+		}
+		for i := range dead {
+			if want, _ := message.Property(all[i], "k"); !strings.Contains(dead[i].Properties, "k\x01"+want+"\x02") {
+				t.Errorf("a dead letter lacks properties of its message, which had %d bytes", len(all[i]))
+			}
+		}
+	})
+}
+
 // TestWornMessagesNeedNoConsumer: the last leases end while nobody asks for messages, and the leader is another one then.
 func TestWornMessagesNeedNoConsumer(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {

@@ -140,7 +140,7 @@ func (s *sender) withUniqueKey(properties string) (all, unique string) {
 // hide puts a message that is not for consumers yet where it waits.
 func (s *sender) hide(d *draft) (err error) {
 	hide := s.hiding.hide
-	if d.sent.half(d.header.ReconsumeTimes > 0) {
+	if d.sent.half(d.header.Topic) {
 		hide = s.hiding.half
 	}
 	topic, delay, err := hide(&d.m, &d.sent)

@@ -10,8 +10,9 @@ import (
 // message would cost as much as applying it.
 type sentProperties struct {
 	unique, tags, keys, delay string
-	transaction               bool // TRAN_MSG=true
-	timer                     bool // an arbitrary delay
+	asker                     string // the client that waits for a reply
+	transaction               bool   // TRAN_MSG=true
+	timer                     bool   // an arbitrary delay
 	popCheckpoint             bool
 	ours                      bool // CLUSTER, MSG_REGION or TRACE_ON, which we set, is there already
 }
@@ -28,6 +29,8 @@ func lookAt(properties string) (p sentProperties) {
 			p.keys = value
 		case message.PropertyDelay:
 			p.delay = value
+		case message.PropertyReplyToClient:
+			p.asker = value
 		case message.PropertyTransaction:
 			p.transaction = strings.EqualFold(value, "true")
 		case message.PropertyTimerDelaySec, message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis:
@@ -47,13 +50,15 @@ func lookAt(properties string) (p sentProperties) {
 // delayed reports whether the message asks for a delay level.
 func (p *sentProperties) delayed() bool { return p.delay != "" && p.delay != "0" }
 
-// half reports whether it is a half message, and not one that a consumer sends back.
-func (p *sentProperties) half(consumed bool) bool { return p.transaction && !(consumed && p.delayed()) }
+// half reports whether what was sent to topic is a half message. Old consumers leave the mark on what they send back, which was committed.
+func (p *sentProperties) half(topic string) bool {
+	return p.transaction && !message.IsRetryTopic(topic)
+}
 
 // hiddenIn is the topic where a message for topic waits, or topic.
-func (p *sentProperties) hiddenIn(topic string, consumed bool) string {
+func (p *sentProperties) hiddenIn(topic string) string {
 	switch {
-	case p.half(consumed):
+	case p.half(topic):
 		return message.HalfTopic
 	case p.delayed():
 		return message.ScheduleTopic

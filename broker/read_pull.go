@@ -16,6 +16,7 @@ import (
 // looked at, and what memory still has goes out in full.
 const (
 	pullMessages = 1024 // the most that the Java client can be told to ask for
+	pullUnasked  = 32   // if the client does not say how many
 	pullBytes    = 256 << 10
 	slowMessages = 8
 	slowRead     = 2 * time.Millisecond

@@ -155,7 +155,7 @@ func (g *registrar) keep(ctx context.Context, i int) {
 		var ended <-chan struct{} // of the connection
 		switch {
 		case err == nil:
-			beat.Reset(g.options.HeartbeatInterval)
+			beat.Reset(wait.UntilTick(time.Now(), g.options.HeartbeatInterval))
 			pause, ended = failedPause, g.connection(ctx, addr)
 		case errors.Is(err, errWithdrawn):
 			beat.Reset(g.options.HeartbeatInterval)

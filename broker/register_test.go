@@ -24,6 +24,27 @@ func TestRegistrationOutlivesItsHeartbeats(t *testing.T) {
 	}
 }
 
+// TestNameServersAreToldWhenTheProcessIsAwake: at the moments of tickers and of the leader's heartbeats.
+func TestNameServersAreToldWhenTheProcessIsAwake(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, _ int) {
+		g.pass(3 * time.Second)
+		g.names.mu.Lock()
+		g.names.came = nil
+		g.names.mu.Unlock()
+		g.pass(10 * time.Second)
+		g.names.mu.Lock()
+		defer g.names.mu.Unlock()
+		if n := len(g.names.came); n < 3*9 || n > 3*11 {
+			t.Errorf("%d heartbeats of three members in ten seconds", n)
+		}
+		for _, at := range g.names.came {
+			if late := at.Sub(at.Truncate(time.Second)); late > 10*time.Millisecond {
+				t.Errorf("a heartbeat %v after a whole second", late)
+			}
+		}
+	})
+}
+
 // mutedConn loses what is written once muted is set, as a network does that drops packets without a word.
 type mutedConn struct {
 	net.Conn

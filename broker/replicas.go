@@ -1,18 +1,17 @@
 package broker
 
 import (
-	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
 const (
-	viewInterval = 100 * time.Millisecond
+	viewFor = 100 * time.Millisecond
 	// followerSilence is how long ago a follower may have been heard from to be suggested to consumers.
 	followerSilence = 2 * time.Second
 	// followerLag is how many entries such a follower may lack.
@@ -21,19 +20,21 @@ const (
 	leaderSilence = 5 * time.Second
 )
 
-// groupView is a recent look at the group, refreshed every viewInterval, for decisions on the path of a request that need not be exact.
+// groupView is a look at the group that serves for viewFor, for decisions on the path of a request that need not be exact.
 type groupView struct {
+	at    time.Time
 	end   offset.Physical // of the log: the leader's as far as known; see replicas.end
 	stale bool            // we follow, and have not heard from a leader for too long, or know our log to be damaged
 	// readable are the broker ids of followers that consumers may be sent to. Known to the leader only.
 	readable []int64
 }
 
-// replicas keeps the groupView.
+// replicas keeps the groupView, and looks again when somebody wants to know.
 type replicas struct {
 	status func() raftlog.Status
 	ours   func() offset.Physical // where this member's log ends
 	now    atomic.Pointer[groupView]
+	mu     sync.Mutex // held while somebody looks
 }
 
 func newReplicas(status func() raftlog.Status, ours func() offset.Physical) *replicas {
@@ -42,27 +43,26 @@ func newReplicas(status func() raftlog.Status, ours func() offset.Physical) *rep
 	return r
 }
 
-func (r *replicas) view() *groupView { return r.now.Load() }
+func (r *replicas) view() *groupView {
+	if v := r.now.Load(); time.Since(v.at) < viewFor {
+		return v
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if v := r.now.Load(); time.Since(v.at) < viewFor {
+		return v
+	}
+	v := viewOf(r.status(), time.Now())
+	r.now.Store(v)
+	return v
+}
 
-// end is where the log ends. Our own part of it is looked up each time: within viewInterval a burst fills many times the hot window, and a consumer
+// end is where the log ends. Our own part of it is looked up each time: within viewFor a burst fills many times the hot window, and a consumer
 // reads as much as it wants to hold before it asks again.
 func (r *replicas) end() offset.Physical { return max(r.view().end, r.ours()) }
 
-func (r *replicas) run(ctx context.Context) {
-	tick := wait.NewTicker(viewInterval)
-	defer tick.Stop()
-	for {
-		r.now.Store(viewOf(r.status(), time.Now()))
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
-}
-
 func viewOf(s raftlog.Status, now time.Time) *groupView {
-	v := &groupView{end: max(s.NextPosition, s.LeaderNextPosition)}
+	v := &groupView{at: now, end: max(s.NextPosition, s.LeaderNextPosition)}
 	leads := s.State == "leader"
 	v.stale = !leads && (now.Sub(s.LeaderContact) > leaderSilence || s.Damage != "")
 	if !leads {

@@ -57,11 +57,11 @@ func TestReadableFollowersAreNearAndHeardFrom(t *testing.T) {
 func TestTheEndOfTheLogIsNeverOld(t *testing.T) {
 	ours := offset.Physical(100)
 	r := newReplicas(nil, func() offset.Physical { return ours })
-	r.now.Store(&groupView{end: 100})
+	r.now.Store(&groupView{at: time.Now(), end: 100})
 	if ours = 5000; r.end() != 5000 {
 		t.Errorf("after a burst the log ends at %d, want 5000", r.end())
 	}
-	if r.now.Store(&groupView{end: 9000}); r.end() != 9000 {
+	if r.now.Store(&groupView{at: time.Now(), end: 9000}); r.end() != 9000 {
 		t.Errorf("a follower's log ends at %d, want 9000, as its leader says", r.end())
 	}
 }

@@ -26,6 +26,10 @@ const (
 // leftKey is the extField in which a member that forwards a request says how long it goes on waiting (ms), if that is less than the whole budget.
 const leftKey = "raftmq.left"
 
+// onceKey is the extField in which a member that forwards a send asks for an answer although its client wants none. Nobody sends such a message again but that
+// member, and then without this mark.
+const onceKey = "raftmq.once"
+
 // clientIDKey is the extField in which a member that forwards GET_CONSUMER_LIST_BY_GROUP names the consumer that asks for it: the leader knows that one
 // by a connection of its own.
 const clientIDKey = "raftmq.clientId"
@@ -43,11 +47,14 @@ type request struct {
 	client    netip.AddrPort                    // who asked, also when another member forwarded it
 	account   *account                          // who the client proved to be; nil if nobody checks
 	admitted  bool                              // the client may send it
-	forwarded bool                              // it came from another member and is not forwarded again (invariant 3)
+	forwarded bool                              // it came from another member (invariant 3)
 	deadline  time.Time                         // how long it may wait for a leader
 	receipt   receipt                           // of a send that was proposed
 	heard     *protocol.HeartbeatResponseHeader // what a heartbeat is answered, once it is recorded
 	retryOf   int64                             // of a send that may be a retry: the first was stored then (ms) or later, and what was under way is applied
+	served    uint64                            // how many had been let through when that was proposed
+	delay     time.Duration                     // of a send that is overdue: for how long it was on its way
+	once      bool                              // nobody has sent it before, nor will again: its client wants no answer
 	hosts     hosts                             // that the client's network has for the members; nil: those that are stored
 	news      bool                              // it says what the other members do not know
 	relayed   func(*remoting.Command) bool      // looks at what the leader answers to it; true: it goes on waiting here
@@ -87,7 +94,7 @@ func (r *request) fail(err error) {
 
 // abandoned drops a send whose connection has closed while it waited: its client tries again elsewhere, and must not find it stored later.
 func (r *request) abandoned() bool {
-	if !r.rule.stores || r.IsOneway() || !r.Conn.Closed() {
+	if !r.rule.stores || r.IsOneway() || r.once || !r.Conn.Closed() {
 		return false
 	}
 	r.Discard()

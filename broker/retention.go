@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -39,6 +40,9 @@ type retentionLimits struct {
 	between int64           // bytes from one boundary to the next
 	at      []time.Duration // times of day when what is too old goes, each for an hour; none: at once
 }
+
+// notRead stands for the time of a boundary whose entry could not be read.
+const notRead = -1
 
 // logView is what the decisions are made from.
 type logView struct {
@@ -150,7 +154,7 @@ type retention struct {
 
 	cut  time.Time              // when the log was cut last
 	told int64                  // the minimum of free space of which the log has said that it is out of reach
-	made map[offset.Index]int64 // group time of boundaries
+	made map[offset.Index]int64 // group time of boundaries, or notRead
 	took map[raftlog.ServerID]taken
 }
 
@@ -298,25 +302,31 @@ func (t *retention) view() (logView, error) {
 		free:       free,
 	}
 	if end, ok := v.oldestInterval(); ok {
-		v.oldest = t.age(end)
+		v.oldest = t.age(slices.All(v.boundaries[slices.Index(v.boundaries, end):]))
 	}
-	if n := len(v.boundaries); n > 0 {
-		v.newest = t.age(v.boundaries[n-1])
+	if len(v.boundaries) > 0 {
+		v.newest = t.age(slices.Backward(v.boundaries))
 		maps.DeleteFunc(t.made, func(i offset.Index, _ int64) bool { return i < v.boundaries[0].Index })
 	}
 	return v, err
 }
 
-// age is how long ago a boundary was made. One whose entry cannot be read is new: it goes by the other limits only.
-func (t *retention) age(b state.Boundary) time.Duration {
-	made, known := t.made[b.Index]
-	if !known {
-		var err error
-		if made, err = t.state.GroupTimeAt(b.Position); err != nil {
-			t.logger.Warn("age of the log not known", "boundary", b.Index, "error", err)
-			return 0
+// age is how long ago the first of some boundaries was made whose entry can be read. Without one the log goes by the other limits only.
+func (t *retention) age(of iter.Seq2[int, state.Boundary]) time.Duration {
+	for _, b := range of {
+		made, known := t.made[b.Index]
+		if !known || made == notRead {
+			var err error
+			if made, err = t.state.GroupTimeAt(b.Position); err != nil {
+				if !known {
+					t.logger.Warn("age of a part of the log not known", "boundary", b.Index, "error", err)
+				}
+				t.made[b.Index] = notRead
+				continue
+			}
+			t.made[b.Index] = made
 		}
-		t.made[b.Index] = made
+		return time.Duration(t.group()-made) * time.Millisecond
 	}
-	return time.Duration(t.group()-made) * time.Millisecond
+	return 0
 }

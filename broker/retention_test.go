@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -133,6 +134,31 @@ func TestTheLogIsNotKeptForAVoterThatTakesNothing(t *testing.T) {
 			t.Errorf("step %d: needed %d, want %d", i, got, step.want)
 		}
 	}
+}
+
+// TestRetentionByAgePassesOverDamage: a member without others has a boundary that nobody can read any more, after a start.
+func TestRetentionByAgePassesOverDamage(t *testing.T) {
+	const size = 1 << 16
+	one(t, func(o *Options) {
+		o.BoundaryBytes, o.Raft.SegmentBytes, o.Raft.TailCacheBytes, o.Retention = size, size, 1, 4*time.Minute
+	}, func(t *testing.T, g *testGroup) {
+		for range 20 {
+			g.send(0, "T", 0, "", strings.Repeat("x", size/4), protocol.Success)
+			g.pass(5 * time.Second)
+		}
+		m := g.members[0]
+		all := m.broker.State().Boundaries()
+		for _, b := range []state.Boundary{all[0], all[1], all[len(all)-1]} {
+			g.rotAt(0, b.Position+commitlog.RecordHeaderSize+commitlog.BatchHeaderSize)
+		}
+		g.stop(0)
+		g.start(0)
+		g.leader()
+		g.pass(6 * time.Minute)
+		if first := m.broker.Status().Raft.FirstPosition; first < all[len(all)-2].Position {
+			t.Errorf("the log begins at %d, and the boundaries are %v", first, all)
+		}
+	})
 }
 
 // TestRetentionGoesOnWithoutAnImage loses the image of one boundary, with which a log of one member can then never begin.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -17,16 +19,57 @@ import (
 // givenUp is set in what codeUnanswered says of a send whose client certainly has no answer.
 const givenUp = 1 << 31
 
+// hopMax is how much longer one thing that a member sends may take to the leader than another, for both to count as one attempt.
+const hopMax = 50 * time.Millisecond
+
 // broke is called when a connection has closed.
 func (m *member) broke(c *connection) {
-	if c == nil {
-		return
+	if c != nil {
+		m.missed(c, m.silence(c.from))
 	}
+}
+
+// missed puts in doubt what was answered over a connection whose other end was there so long ago.
+func (m *member) missed(c *connection, ago time.Duration) {
 	if s := c.sends.Load(); s != nil {
 		now := m.wall.now().UnixMilli()
-		m.open.broke(s, now)
-		m.forward.broke(s, now)
+		m.open.broke(s, now, now-ago.Milliseconds())
+		m.forward.broke(s, now, ago)
 	}
+}
+
+// silence is for how long this member, which leads, has not heard from another one: what it answered meanwhile may not have arrived there.
+func (m *member) silence(of raftlog.ServerID) time.Duration {
+	if of == "" || !m.reigns() {
+		return 0
+	}
+	for _, other := range m.node.Status().Members {
+		if other.ID == of && !other.LastContact.IsZero() {
+			return min(time.Since(other.LastContact), unansweredFor)
+		}
+	}
+	return 0
+}
+
+// missSilent puts in doubt what was answered through members that are silent. A host without power resets no connection, and its clients go elsewhere. silent are
+// the streams whose sends are in doubt already.
+func (m *member) missSilent(silent map[*connection]bool) {
+	for c := range silent {
+		if _, open := m.broker.through.Load(c); !open {
+			delete(silent, c)
+		}
+	}
+	m.broker.through.Range(func(key, _ any) bool {
+		c := key.(*connection)
+		if c.sends.Load() == nil {
+			return true
+		}
+		was := silent[c]
+		if silent[c] = m.silence(c.from) > onTheWay; silent[c] && !was {
+			m.broke(c)
+		}
+		return true
+	})
 }
 
 // told notes which sends another member has left without an answer.
@@ -43,6 +86,7 @@ type unheardSend struct {
 	given bool // see givenUp
 	came  time.Time
 	told  time.Time // when it was written to a stream last; zero if it never was
+	known uint64    // the newest note of the log when it was added
 }
 
 // add notes sends and forgets those that do not come again.
@@ -51,10 +95,21 @@ func (u *unheard) add(sends ...unheardSend) {
 	for old < len(u.sends) && (time.Since(u.sends[old].came) > unansweredFor || len(u.sends)-old+len(sends) > unansweredMax) {
 		old++
 	}
-	u.sends = append(slices.Delete(u.sends, 0, old), sends...)
+	u.sends = append(u.sends[old:], sends...) // thousands of clients may come, send once and go: the others are not moved for each
 }
 
-// heard forgets what was told before a request was sent that the leader has answered.
+// noted forgets what stands in the log: the leader that was told has noted it, or has answered the send when it came again.
+func (u *unheard) noted(notes []*state.SendsNote) {
+	newest := map[uint32]uint64{}
+	for _, n := range notes {
+		for _, s := range n.Sends {
+			newest[s.ID] = n.Number
+		}
+	}
+	u.sends = slices.DeleteFunc(u.sends, func(s unheardSend) bool { return newest[s.id] > s.known })
+}
+
+// heard forgets what was told before a request was sent that the leader has answered: below the feature level at which the log has notes.
 func (u *unheard) heard(sent time.Time) {
 	n := 0
 	for n < len(u.sends) && !u.sends[n].told.IsZero() && u.sends[n].told.Before(sent) {
@@ -98,9 +153,22 @@ func inWords(sends []unheardSend) (body []byte) {
 // recallUnheard has this member, which begins to lead, know what it would have told another leader.
 func (m *member) recallUnheard() {
 	m.forward.mu.Lock()
+	m.forward.unheard.noted(m.state.Sends())
 	body := inWords(m.forward.unheard.sends)
 	m.forward.mu.Unlock()
 	m.told(body)
+}
+
+// tellItself has this member, if it leads by now, know what it would have told another leader: of what it forwarded before its reign.
+func (m *member) tellItself(sends []unheardSend) {
+	reign := m.group.reign.Load()
+	if reign == nil {
+		return // recallUnheard does it when one begins
+	}
+	before := slices.DeleteFunc(slices.Clone(sends), func(s unheardSend) bool { return s.came.After(reign.begin) })
+	if len(before) > 0 {
+		m.told(inWords(before))
+	}
 }
 
 // tell notes sends whose clients have no answer, and tells whoever leads, or led just now: this member may have lost sight of the leader.
@@ -108,8 +176,13 @@ func (f *forwarder) tell(sends ...unheardSend) {
 	if len(sends) == 0 {
 		return
 	}
+	defer f.own(sends) // without f.mu
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	known := f.state.LastSendsNote()
+	for i := range sends {
+		sends[i].known = known
+	}
 	for _, l := range f.lanes {
 		if l.open() {
 			tell(l.stream, sends)
@@ -118,21 +191,23 @@ func (f *forwarder) tell(sends ...unheardSend) {
 	f.unheard.add(sends...)
 }
 
-// broke tells the leader, if it is another member, of sends whose client has gone at now (ms).
-func (f *forwarder) broke(s *newestSends, now int64) {
+// broke tells the leader, if it is another member, of sends whose client has gone at now (ms), and was there silent before.
+func (f *forwarder) broke(s *newestSends, now int64, silent time.Duration) {
 	var sends []unheardSend
-	s.each(now-(f.keep+onTheWay).Milliseconds(), func(id uint32, at int64) { // the others were answered before
+	s.each(now-(f.keep+onTheWay+silent).Milliseconds(), func(id uint32, at int64) { // the others were answered before
 		ago := max(0, time.Duration(now-at)*time.Millisecond)
-		sends = append(sends, unheardSend{id: id, given: ago <= onTheWay, came: time.Now().Add(-ago)})
+		sends = append(sends, unheardSend{id: id, given: ago <= onTheWay+silent, came: time.Now().Add(-ago)})
 	})
 	f.tell(sends...)
 }
 
-// gaveUp tells the leader that r is answered without knowing what became of it.
-func (f *forwarder) gaveUp(r *request) {
-	if id := idOf(r); id != 0 {
-		f.tell(unheardSend{id: id, given: true, came: r.Received})
+// gaveUp tells the leader that r, which it was sent at sent, is answered without knowing what became of it.
+func (f *forwarder) gaveUp(r *request, sent time.Time) {
+	var sends []unheardSend
+	for _, id := range idsOf(r) {
+		sends = append(sends, unheardSend{id: id, given: true, came: sent})
 	}
+	f.tell(sends...)
 }
 
 // told notes what another member tells at now (ms).
@@ -141,20 +216,20 @@ func (u *unanswered) told(body []byte, now int64) {
 	for ; len(body) >= 8; body = body[8:] {
 		id, ago := binary.BigEndian.Uint32(body), binary.BigEndian.Uint32(body[4:])
 		at := now - int64(ago&^givenUp)
-		if ago&givenUp != 0 || at >= doubtful {
+		if (ago&givenUp != 0 || at >= doubtful) && !u.settled(id, at) {
 			u.add(id, at-onTheWay.Milliseconds()) // this may have taken longer than the send
 		}
 	}
 }
 
-// idOf is the hash of a send's unique id, as the leader makes it; 0 if there is none.
-func idOf(r *request) uint32 {
+// idsOf are the hashes of a send's unique id, one for each topic in which the leader may store it; nil if there is no such id.
+func idsOf(r *request) (ids []uint32) {
 	var topic, properties string
-	batch, consumed := false, false
+	batch := false
 	switch r.Code {
 	case protocol.CodeSendMessage, protocol.CodeSendMessageV2, protocol.CodeSendBatchMessage:
 	default:
-		return 0
+		return nil
 	}
 	for _, f := range r.Ext {
 		switch f.Key {
@@ -164,8 +239,6 @@ func idOf(r *request) uint32 {
 			properties = f.Value
 		case "m", "batch":
 			batch = strings.EqualFold(f.Value, "true")
-		case "j", "reconsumeTimes":
-			consumed = f.Value != "" && f.Value != "0"
 		}
 	}
 	if batch {
@@ -173,10 +246,13 @@ func idOf(r *request) uint32 {
 	}
 	sent := lookAt(properties)
 	if sent.unique == "" {
-		return 0
+		return nil
+	}
+	if group, back := strings.CutPrefix(topic, message.RetryPrefix); back { // the leader knows whether it is a dead letter
+		ids = append(ids, keyHash(message.DLQPrefix+group, sent.unique))
 	}
 	if !batch {
-		topic = sent.hiddenIn(topic, consumed)
+		topic = sent.hiddenIn(topic)
 	}
-	return keyHash(topic, sent.unique)
+	return append(ids, keyHash(topic, sent.unique))
 }

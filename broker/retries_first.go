@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"errors"
+	"hash/crc32"
 	"maps"
 	"math"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -31,40 +33,66 @@ const (
 type firsts struct {
 	replicated
 	open    *unanswered
+	wall    func() time.Time
 	answers func(id uint32) // see member.answers
 	workers *workers
 	logger  hclog.Logger
+	byID    [64]wait.Lock // held while a send that came again looks for the first and is proposed: another attempt may have come with it
+}
+
+func newFirsts(m *member) *firsts {
+	f := &firsts{replicated: m.replicated, open: m.open, wall: m.wall.now, answers: m.answers, workers: m.workers, logger: m.logger}
+	for i := range f.byID {
+		f.byID[i] = wait.NewLock()
+	}
+	return f
 }
 
 // doubt reports whether r, which would store a message with this id, may be a retry: of a message that was stored at since (ms) or later. It reports waits
 // while that cannot be told yet; then serve is called again.
 func (f *firsts) doubt(r *request, id uint32, serve func(*request) error) (since int64, doubt, waits bool, err error) {
-	if !f.open.some.Load() && r.retryOf == 0 || r.IsOneway() {
+	if !f.open.some.Load() && r.retryOf == 0 && r.delay == 0 || r.once {
 		return 0, false, false, nil
 	}
+	now := f.wall()
 	if since = r.retryOf; since != 0 {
 		r.retryOf = 0
-		f.open.remove(id) // what becomes of r has an answer, or is noted again
+		came := now.Add(-time.Since(r.Received)).UnixMilli()
+		if r.delay > 0 {
+			came = 0
+		}
+		if !f.open.answers(id, since, came, r.content(id), r.served) { // unless it is noted again
+			return 0, false, true, f.settle(r, id, since, serve)
+		}
 		f.answers(id)
+		connectionOf(r.Conn).sent(id, now.UnixMilli())
 		return since, true, false, nil
+	}
+	if r.delay > 0 { // its client has sent it again, or will
+		f.open.add(id, now.Add(-time.Since(r.Received)-r.delay).UnixMilli())
 	}
 	if since, doubt = f.open.since(id); !doubt {
 		return 0, false, false, nil
 	}
-	return 0, false, true, f.settle(r, since, serve)
+	return 0, false, true, f.settle(r, id, since, serve)
 }
 
 // settle has r served again when everything that was proposed before is applied: the first may still be under way. serve runs among the workers, as the
-// first has to be read.
-func (f *firsts) settle(r *request, since int64, serve func(*request) error) error {
-	nothing := state.AppendCommitOffsets(nil, nil)
-	return f.proposer.ProposeReserved(nothing, 1, settled{f, r, since, serve})
+// first has to be read. The next leader learns from the same entry that r was answered.
+func (f *firsts) settle(r *request, id uint32, since int64, serve func(*request) error) error {
+	note := state.AppendCommitOffsets(nil, nil) // changes nothing
+	if f.state.FeatureLevel() >= state.LevelSends {
+		note = state.AppendNoteSends(nil, r.delay == 0, state.NotedSend{ID: id, Since: since})
+	}
+	r.served = f.open.forgets(id)
+	return f.proposer.ProposeReserved(note, 1, settled{f, r, id, since, serve})
 }
 
-// settled is the completion of an entry that changes nothing.
+// settled is the completion of that entry.
 type settled struct {
 	firsts *firsts
 	r      *request
+	id     uint32
 	since  int64 // see request.retryOf
 	serve  func(*request) error
 }
@@ -77,8 +105,14 @@ func (s settled) Done(o raftlog.Outcome) {
 		return
 	}
 	again := func() {
+		one := s.firsts.byID[s.id%uint32(len(s.firsts.byID))]
+		one.Lock()
+		defer one.Unlock()
 		s.r.retryOf = s.since
-		if err := s.serve(s.r); err != nil {
+		content := s.r.content(s.id)
+		err := s.serve(s.r)
+		s.firsts.open.looked(s.id, content)
+		if err != nil {
 			gate.settle(s.r, err)
 		}
 	}
@@ -86,6 +120,9 @@ func (s settled) Done(o raftlog.Outcome) {
 		gate.retry(s.r)
 	}
 }
+
+// content is a hash of what attempts to send one message with this id have in common.
+func (r *request) content(id uint32) uint32 { return id ^ crc32.ChecksumIEEE(r.Body) }
 
 // find returns the message that m was stored as at since (ms) or later. If there are several, the application means each of them, and m as well.
 func (f *firsts) find(id uint32, m *message.Message, since int64) (first message.Message, found bool) {
@@ -114,6 +151,7 @@ func (f *firsts) find(id uint32, m *message.Message, since int64) (first message
 			continue
 		}
 		if found {
+			f.open.found(id)
 			return first, false
 		}
 		first, found = is, true
@@ -203,9 +241,12 @@ func (s *sender) retried(d *draft) (done bool, err error) {
 		due, _ := message.Property(first.Properties, message.PropertyTimerOutMillis)
 		answer.handle = recallHandle(d.header.Topic, s.name, due, d.sent.unique)
 	}
+	s.firsts.open.found(id)
 	answer.reply(places)
 	if r.late(time.Since(r.Received)) {
 		answer.unanswered()
+	} else if r.delay > 0 { // the other attempt was answered, as far as anybody knows
+		s.firsts.open.answers(id, since, s.firsts.wall().UnixMilli(), 0, math.MaxUint64)
 	}
 	return true, nil
 }

@@ -20,15 +20,17 @@ const (
 	// silent leader takes to be noticed.
 	tailPause   = 500 * time.Millisecond
 	tailSamples = 5
-	// tailFlush is how long an answer may take from the leader's memory to its client.
+	// tailFlush is how long an answer may take from the leader's memory to its client. It may take up to onTheWay, and the log is read that far back unless that
+	// would be more than tailSends sends: nobody is served meanwhile.
 	tailFlush = 50 * time.Millisecond
+	tailSends = 4096
 	// tailAge is how long ago the newest sends may have come if this member knew no leader since it started.
 	tailAge = 5 * time.Minute
 )
 
 // tail knows which messages a former leader may have left without an answer: the newest of its log. A leader has so many entries under way and closes the next one
-// only when the oldest of them was applied and answered, so no more than the last entries of a term are in doubt. Every member looks for them whenever a
-// reign begins, as it may lead the next one before all clients have tried again.
+// only when the oldest of them was applied and answered, so no more than the last entries of a term are in doubt. Below the feature level at which the log
+// knows of them every member looks for them whenever a reign begins, as it may lead the next one before all clients have tried again.
 type tail struct {
 	state    *state.State
 	roles    *roles
@@ -68,7 +70,7 @@ func (t *tail) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case b := <-t.begun:
-			if !t.roles.load().self {
+			if !t.roles.load().self && t.state.FeatureLevel() < state.LevelSends { // else the log has what the leader recalls
 				t.recall(b.term, b.at)
 			}
 		case <-tick.C:
@@ -92,8 +94,8 @@ func (t *tail) sample() {
 func (t *tail) recall(term offset.Term, at offset.Index) {
 	var (
 		of       offset.Term // whose entries are counted
-		newest   int64       // ms, the wall time of the newest of them
-		entries  int
+		closed   []int64     // ms, the wall times of them, the newest first
+		sends    int         // in them
 		oldest   = int64(math.MinInt64)
 		answered = offset.Index(t.applied[tailSamples-1].Load())
 	)
@@ -113,13 +115,27 @@ func (t *tail) recall(term offset.Term, at offset.Index) {
 			continue
 		}
 		if sent.Term != of {
-			of, newest, entries = sent.Term, sent.WallTime, 0
+			of, closed, sends = sent.Term, closed[:0], 0
 		}
-		if entries++; entries > t.inFlight+1 && sent.WallTime < newest-tailFlush.Milliseconds() || sent.WallTime < oldest {
+		if closed = append(closed, sent.WallTime); t.arrived(closed, sends) || sent.WallTime < oldest {
 			return
 		}
+		sends += len(sent.IDs)
 		for _, id := range sent.IDs {
 			t.open.add(id, sent.Oldest)
 		}
+		for _, again := range sent.Again {
+			t.open.add(again.ID, again.Since)
+		}
 	}
+}
+
+// arrived reports whether the answers to the last entry of closed have reached their clients. They were written before the entry was closed that came inFlight+1 later.
+func (t *tail) arrived(closed []int64, sends int) bool {
+	answered := len(closed) - 2 - t.inFlight
+	if answered < 0 {
+		return false
+	}
+	ago := time.Duration(closed[0]-closed[answered]) * time.Millisecond
+	return ago > onTheWay || ago > tailFlush && sends > tailSends
 }

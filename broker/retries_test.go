@@ -568,8 +568,8 @@ func TestIDsOfSendsThroughAFollower(t *testing.T) {
 		for i, properties := range []string{"", "DELAY\x013\x02", "TIMER_DELAY_SEC\x0130\x02", "TRAN_MSG\x01true\x02", "TRAN_MSG\x01true\x02DELAY\x013\x02", "TIMER_DELAY_SEC\x0130\x02TIMER_OUT_MS\x011\x02"} {
 			properties += unique(fmt.Sprint("id", i))
 			g.send(0, "T", 1, properties, "x", protocol.Success)
-			id := idOf(&request{Request: &remoting.Request{Command: remoting.Command{Code: protocol.CodeSendMessageV2, Ext: sendFields("T", 1, properties)}}})
-			if places, err := g.members[0].broker.State().FindByKey(id, 0, math.MaxInt64, 2); err != nil || len(places) != 1 {
+			ids := idsOf(&request{Request: &remoting.Request{Command: remoting.Command{Code: protocol.CodeSendMessageV2, Ext: sendFields("T", 1, properties)}}})
+			if places, err := g.members[0].broker.State().FindByKey(ids[0], 0, math.MaxInt64, 2); err != nil || len(places) != 1 || len(ids) != 1 {
 				t.Errorf("%q is at %v %v", properties, places, err)
 			}
 		}

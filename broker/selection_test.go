@@ -240,6 +240,9 @@ func TestGoConsumersOfAnExpressionWaitForTheirHeartbeat(t *testing.T) {
 		if resp := pull("g"); bodiesOf(t, resp) != "3" {
 			t.Errorf("with its heartbeat: %d %q: %s", resp.Code, resp.Remark, bodiesOf(t, resp))
 		}
+		if resp := g.administer(0, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"g","retryMaxTimes":3}`)...); resp.Code != protocol.Success {
+			t.Errorf("its settings are changed: %d %q", resp.Code, resp.Remark)
+		}
 		g.stop(0)
 		g.start(0)
 		g.leader()

@@ -160,7 +160,7 @@ func TestPullAnswers(t *testing.T) {
 			{"an unknown topic", []any{"topic", "nowhere"}, protocol.TopicNotExist},
 			{"a queue beyond", []any{"queueId", 99}, protocol.InvalidParameter},
 			{"a negative offset", []any{"queueOffset", -1}, protocol.InvalidParameter},
-			{"no messages wanted", []any{"maxMsgNums", 0}, protocol.InvalidParameter},
+			{"less than no messages", []any{"maxMsgNums", -1}, protocol.InvalidParameter},
 			{"a wrong expression", []any{"expressionType", "SQL92", "subscription", "a >"}, protocol.SubscriptionParseFailed},
 			{"a missing field", []any{"queueId", ""}, protocol.SystemError},
 		}

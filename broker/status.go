@@ -26,13 +26,16 @@ func (b *Broker) Status() Status {
 	}
 	m := b.member.Load()
 	if m == nil {
+		s.NameServers = map[string]string{}
+		for _, address := range b.options.NameServers {
+			s.NameServers[address] = notRegisteredYet
+		}
 		return s
 	}
 	s.Recovered, s.Serving = true, m.serving()
 	s.BrokerID = brokerID(s.Raft.Members, b.roles.load().leader, s.Raft.Self)
 	s.NameServers, s.Withdrawn = m.registrar.nameServers(), m.registrar.withdrawn.Load()
-	groups, _ := m.state.Groups()
-	s.Topics, s.Groups = m.state.TopicCount(), len(groups)
+	s.Topics, s.Groups = m.state.TopicCount(), m.state.GroupCount()
 	s.Level = m.state.FeatureLevel()
 	s.ParkedPulls, s.Connections = m.hold.parked(), m.clients.count()
 	return s

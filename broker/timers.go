@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -27,16 +29,18 @@ type timers struct {
 	wall     func() time.Time
 	group    func() int64 // group time, ms
 	timeline *timeline
+	alone    func() bool
 	wake     wait.Bell // messages were added to the timer topic
 
 	known timedHeap
 	held  timedHeap    // whose times by the wall clock are wrong; with times of timeline
+	prune [2]int       // lengths of known and held beyond which they are looked through
 	seen  offset.Queue // all before are in held if they are to be
 	next  offset.Queue // of the timer topic; all before are known
 }
 
 func newTimers(m *member) *timers {
-	return &timers{waits: newWaits(m, state.TimedMessages, message.TimerTopic), host: m.host, wall: m.wall.now, group: m.group.now, timeline: m.timeline, wake: wait.NewBell()}
+	return &timers{waits: newWaits(m, state.TimedMessages, message.TimerTopic), host: m.host, wall: m.wall.now, group: m.group.now, timeline: m.timeline, alone: m.alone, wake: wait.NewBell()}
 }
 
 // So much is read and proposed at once, in several entries: many messages may be due together, and each entry waits for the disks of a majority.
@@ -76,10 +80,19 @@ func (h *timedHeap) ripe(all []timed, now int64) (_ []timed, next time.Duration)
 	return all, min(time.Duration((*h)[0].due-now)*time.Millisecond, time.Minute)
 }
 
+// keep removes messages that do not wait any more, since they were recalled or delivered by another clock, and repeats.
+func (h *timedHeap) keep(open func(at offset.Queue) bool) {
+	all := slices.DeleteFunc(*h, func(e timed) bool { return !open(e.at) })
+	slices.SortFunc(all, func(a, b timed) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.due, b.due)) })
+	*h = slices.Clone(slices.CompactFunc(all, func(a, b timed) bool { return a.at == b.at }))
+	heap.Init(h)
+}
+
 // run delivers until ctx ends.
 func (t *timers) run(ctx context.Context) {
 	t.known, t.next = nil, 0
 	t.held, t.seen = nil, 0
+	t.prune = [2]int{timedMessages, timedMessages}
 	t.timeline.lead()
 	wait.Repeat(ctx, t.wake, func(ctx context.Context) time.Duration {
 		pause, err := t.deliver(ctx)
@@ -104,6 +117,12 @@ func (t *timers) deliver(ctx context.Context) (pause time.Duration, err error) {
 	}
 	if err := t.correct(k); err != nil {
 		return 0, err
+	}
+	for i, h := range []*timedHeap{&t.known, &t.held} {
+		if len(*h) > t.prune[i] {
+			h.keep(func(at offset.Queue) bool { _, open := t.state.Waits(t.of, at); return open })
+			t.prune[i] = 2*len(*h) + timedMessages
+		}
 	}
 	ripe, next := t.held.ripe(nil, t.timeline.now())
 	for i := range ripe {
@@ -146,8 +165,8 @@ func (t *timers) release(ctx context.Context, k consumequeue.Key, all []timed) (
 			continue
 		}
 		m, err := t.read(k, all[done].at)
-		if errors.Is(err, commitlog.ErrCorrupt) { // it waits for a leader that has a whole copy
-			t.logger.Error("timed message set aside, it cannot be read", "error", err)
+		if errors.Is(err, commitlog.ErrCorrupt) {
+			next = append(next, t.damaged(all[done].at, err)...)
 			continue
 		}
 		if err != nil {
@@ -176,6 +195,17 @@ func (t *timers) release(ctx context.Context, k consumequeue.Key, all []timed) (
 		heap.Push(&t.held, e)
 	}
 	return done, nil
+}
+
+// damaged returns what takes the place of a message that cannot be read. It waits for a leader that has a whole copy. If there is none its wait ends, else
+// the log would be kept for it.
+func (t *timers) damaged(at offset.Queue, err error) []successor {
+	if !t.alone() {
+		t.logger.Error("timed message set aside, it cannot be read", "error", err)
+		return nil
+	}
+	t.logger.Error("timed message lost: it cannot be read, and no other member has a copy", "queueOffset", uint64(at), "error", err)
+	return []successor{{at: at}}
 }
 
 // delivered is what consumers get. A message whose topic was deleted goes with it.
@@ -215,6 +245,7 @@ func (t *timers) move(ctx context.Context, before offset.Physical) error {
 		for _, s := range some {
 			m, err := t.read(k, s.at)
 			if errors.Is(err, commitlog.ErrCorrupt) {
+				again = append(again, t.damaged(s.at, err)...)
 				continue
 			}
 			if err != nil {

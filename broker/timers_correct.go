@@ -51,7 +51,8 @@ func (t *timers) correct(k consumequeue.Key) error {
 		if err != nil {
 			return err
 		}
-		if left := max(came+delay-t.group(), 0); now+left < l.due {
+		// Two clocks count whole ms from here on, so that each may be ahead by almost one.
+		if left := max(came+delay-t.group(), 0) + 2; now+left < l.due {
 			heap.Push(&t.held, timed{t.timeline.now() + left, l.at})
 		}
 	}

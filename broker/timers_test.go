@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -270,6 +272,36 @@ func TestADamagedTimedMessageIsSetAside(t *testing.T) {
 	})
 }
 
+// The log is not kept for a timed message that cannot be read and of which there is no other copy, whether it is due or waits on.
+func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
+	const size = 1 << 20
+	for name, c := range map[string]struct{ delay, waits, came int }{"due": {20, 0, 49}, "waits": {36000, 49, 0}} {
+		t.Run(name, func(t *testing.T) {
+			one(t, func(o *Options) {
+				o.Raft.TailCacheBytes, o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = 1, size, size, size
+			}, func(t *testing.T, g *testGroup) {
+				g.waitTransactions()
+				for range 50 {
+					g.send(0, "T", 1, fmt.Sprintf("TIMER_DELAY_SEC\x01%d\x02", c.delay), strings.Repeat("x", 1000), protocol.Success)
+				}
+				g.rot(0, message.TimerTopic, 7)
+				for range 40 {
+					g.send(0, "other", 0, "", strings.Repeat("x", size/4), protocol.Success)
+					g.pass(time.Second)
+				}
+				s := g.members[0].broker.State()
+				if s.Range(consumequeue.Key{Topic: s.Topic("other").ID}).Min == 0 {
+					t.Error("the log is kept for a message that nobody can read")
+				}
+				k := consumequeue.Key{Topic: s.Topic(message.TimerTopic).ID}
+				if waits, came := s.WaitCount(state.TimedMessages, s.Range(k).Max), s.Range(consumequeue.Key{Topic: s.Topic("T").ID, Queue: 1}).Max; int(waits) != c.waits || int(came) != c.came {
+					t.Errorf("%d messages wait and %d came, want %d and %d", waits, came, c.waits, c.came)
+				}
+			})
+		})
+	}
+}
+
 // A wall clock that is an hour ahead delivers nothing an hour early: whether it jumps while its member leads, or was wrong before that one had to lead.
 func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
 	const delay, ahead, within = 30 * time.Minute, time.Hour, 2 * timelineSlack
@@ -406,4 +438,45 @@ func TestMessagesThatWaitAfterAClockThatWasAhead(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestTimesOfWhatHasEndedAreForgotten: a recalled message leaves its time behind, and one whose clock was wrong has several. The earliest of those counts.
+func TestTimesOfWhatHasEndedAreForgotten(t *testing.T) {
+	h := &timedHeap{}
+	for at := range offset.Queue(1000) {
+		for _, late := range []int64{7, 3, 5} {
+			heap.Push(h, timed{int64(1000-at) * late, at})
+		}
+	}
+	h.keep(func(at offset.Queue) bool { return at%4 == 0 })
+	all, _ := h.ripe(nil, 1<<40)
+	for i, e := range all {
+		if want := (timed{int64(i+1) * 12, offset.Queue(1000 - 4*(i+1))}); e != want {
+			t.Fatalf("entry %d is %+v, want %+v", i, e, want)
+		}
+	}
+	if len(all) != 250 {
+		t.Errorf("%d are kept, want 250", len(all))
+	}
+}
+
+func TestTimesOfRecalledMessagesAreForgotten(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		g.waitTransactions()
+		synctest.Wait()
+		timers := g.members[0].broker.member.Load().timers
+		timers.prune = [2]int{10, 10}
+		for range 30 {
+			resp := g.send(0, "T", 1, unique("A", message.PropertyTimerDelaySec, "3600"), "x", protocol.Success)
+			handle, _ := resp.Ext.Get("recallHandle")
+			if resp := g.call(0, protocol.CodeRecallMessage, fields("topic", "T", "recallHandle", handle), nil); resp.Code != protocol.Success {
+				t.Fatalf("recall = %d %q", resp.Code, resp.Remark)
+			}
+			g.pass(time.Second)
+		}
+		synctest.Wait()
+		if n := len(timers.known); n > 20 {
+			t.Errorf("the times of %d recalled messages are kept", n)
+		}
+	})
 }

@@ -129,6 +129,23 @@ func (g *testGroup) waitTransactions() {
 	})
 }
 
+// TestWhatConsumersSendBackIsNoHalfMessage: Java consumers before 4.6.1 leave the mark of the half message on what was committed.
+func TestWhatConsumersSendBackIsNoHalfMessage(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		g.waitTransactions()
+		g.call(0, 34, nil, consumerHeartbeat("a", "g", "T"))
+		for _, back := range []struct {
+			times int
+			topic string
+		}{{0, "%RETRY%g"}, {17, "%DLQ%g"}} {
+			g.call(0, 310, sendFields("%RETRY%g", 0, halfProperties(back.topic)).Set("j", fmt.Sprint(back.times)), []byte("x"))
+			if all := g.drain(0, back.topic, 0); len(all) != 1 {
+				t.Errorf("after %d deliveries %s has %d messages", back.times, back.topic, len(all))
+			}
+		}
+	})
+}
+
 func TestTransactionsEndOnce(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.waitTransactions()

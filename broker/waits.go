@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,11 +23,12 @@ type waits struct {
 	traffic  *traffic
 	of       state.Waiting
 	topic    string
+	keyed    func(hash uint32, max int) (found []offset.Physical, whole bool, err error) // state.FindEver
 	logger   hclog.Logger
 }
 
 func newWaits(m *member, of state.Waiting, topic string) waits {
-	return waits{replicated: m.replicated, messages: m.messages, traffic: &m.metrics.traffic, of: of, topic: topic, logger: m.logger}
+	return waits{replicated: m.replicated, messages: m.messages, traffic: &m.metrics.traffic, of: of, topic: topic, keyed: m.state.FindEver, logger: m.logger}
 }
 
 // successor takes the place of a message that waits.
@@ -61,6 +63,36 @@ func (w *waits) read(k consumequeue.Key, at offset.Queue) (m message.Message, er
 		err = fmt.Errorf("message at offset %d: %w: %w", at, commitlog.ErrCorrupt, err)
 	}
 	return m, err
+}
+
+var errKeysLack = refuse(errUnavailable, "the keys of older messages are being indexed again, try again later")
+
+// copies looks through the messages of the topic with a unique key, the newest first, for one that is meant. What was moved has several places.
+func (w *waits) copies(unique string, meant func(m *message.Message) bool) (found bool, err error) {
+	places, whole, err := w.keyed(keyHash(w.topic, unique), copiesMax)
+	if err != nil {
+		return false, err
+	}
+	for _, p := range places {
+		stored, err := w.state.MessageAt(p)
+		if errors.Is(err, commitlog.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return false, err
+		}
+		m, _, err := message.DecodeStored(stored)
+		if err != nil {
+			return false, err
+		}
+		if id, _ := message.Property(m.Properties, message.PropertyUniqueKey); m.Topic == w.topic && id == unique && meant(&m) {
+			return true, nil
+		}
+	}
+	if !whole {
+		return false, errKeysLack
+	}
+	return false, nil
 }
 
 // each calls do with the messages from from to below end that wait, until it returns false. next is where to go on: at end if all were seen.

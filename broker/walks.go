@@ -10,8 +10,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// walkTime is how long a tool may take to ask all broker names of a route for the same.
-const walkTime = 5 * time.Second
+const (
+	// walkTime is how long a tool may take to ask all broker names of a route for the same.
+	walkTime = 5 * time.Second
+	// walkSpread is how far apart the requests arrive of a tool that sends all at once.
+	walkSpread = 200 * time.Millisecond
+)
 
 // walks tells the leader which requests are one: some tools ask each broker name of a topic's route for the same, and gather the answers or want each to act.
 // The names of a group lead to different members, so the request comes once directly and once through each of the others. What comes again the same way
@@ -28,8 +32,21 @@ const walksMax = 1024
 
 type walk struct {
 	began  time.Time
-	ways   []uint64 // by which it came: the stream of another member, 0 directly
-	answer []byte   // set by whoever needs it
+	whole  bool // no other requests belong to it
+	ways   []arrival
+	answer []byte // set by whoever needs it
+}
+
+// arrival is the way by which one of its requests came.
+type arrival struct {
+	stream uint64         // of another member, 0 directly
+	client netip.AddrPort // the connection of the tool
+}
+
+// takes reports whether a request belongs to the walk that comes so long after it began. One that comes the same way does within again, over the same connection:
+// the doors of members that are away lead to the lowest follower, too.
+func (w *walk) takes(r arrival, after, again time.Duration) bool {
+	return after < walkTime && !slices.ContainsFunc(w.ways, func(was arrival) bool { return was.stream == r.stream && (after >= again || was.client != r.client) })
 }
 
 // asked is a request as the tool means it.
@@ -39,20 +56,21 @@ type asked struct {
 	what   string
 }
 
-// join returns the walk to which r belongs; what is its decoded header. first is true if r is to be served in full.
-func (w *walks) join(r *request, what any) (of *walk, first bool) {
-	now := &walk{began: time.Now(), ways: []uint64{0}}
+// join returns the walk to which r belongs; what is its decoded header, and again how long its tool may come the same way again. first is true if r is to be
+// served in full.
+func (w *walks) join(r *request, what any, again time.Duration) (of *walk, first bool) {
+	now := &walk{began: time.Now(), ways: []arrival{{client: r.client}}}
 	if r.forwarded {
-		now.ways[0] = r.Conn.ID()
+		now.ways[0].stream = r.Conn.ID()
 	}
-	if !w.doors() || r.Language == protocol.Go {
+	if now.whole = !w.doors() || r.Language == protocol.Go; now.whole {
 		return now, true
 	}
 	key := asked{r.Code, r.client.Addr().Unmap(), fmt.Sprintf("%+v", what)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	of = w.recent[key]
-	if of != nil && now.began.Sub(of.began) < walkTime && !slices.Contains(of.ways, now.ways[0]) {
+	if of != nil && of.takes(now.ways[0], now.began.Sub(of.began), again) {
 		of.ways = append(of.ways, now.ways[0])
 		return of, false
 	}
@@ -61,6 +79,34 @@ func (w *walks) join(r *request, what any) (of *walk, first bool) {
 	}
 	w.recent[key] = now
 	return now, true
+}
+
+// once has a question answered by serve to one of the requests with which a tool asks it; leave is called for the others. What comes directly is always served: of
+// two tools that ask for the same at once, each has one such request. If none comes, a forwarded one is served.
+func (w *walks) once(r *request, what any, serve, leave func()) {
+	of, first := w.join(r, what, walkSpread)
+	switch {
+	case !r.forwarded || of.whole:
+		serve()
+	case !first:
+		leave()
+	default:
+		time.AfterFunc(walkSpread, func() {
+			defer r.Recover()
+			if w.direct(of) {
+				leave()
+			} else {
+				serve()
+			}
+		})
+	}
+}
+
+// direct reports whether one of the requests came directly.
+func (w *walks) direct(of *walk) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(of.ways, func(a arrival) bool { return a.stream == 0 })
 }
 
 // answered keeps the answer for the rest of the walk.

@@ -108,7 +108,10 @@ func TestNumbersCompareAsNumbers(t *testing.T) {
 }
 
 func FuzzExpression(f *testing.F) {
-	for _, s := range []string{"a > 5 AND (b IN ('x','y') OR NOT c)", "a BETWEEN .5 AND 1e3 -- x", "a NOT CONTAINS 'it''s' = TRUE", "((((", "a IS NOT NULL /* */", "-- \n -+-5 <> a"} {
+	for _, s := range []string{
+		"a > 5 AND (b IN ('x','y') OR NOT c)", "a BETWEEN .5 AND 1e3 -- x", "a NOT CONTAINS 'it''s' = TRUE", "((((", "a IS NOT NULL /* */", "-- \n -+-5 <> a",
+		"0'" + strings.Repeat("\x85", 50) + "'", // no text in any encoding that is known here
+	} {
 		f.Add(s, "5")
 	}
 	f.Fuzz(func(t *testing.T, expression, property string) {

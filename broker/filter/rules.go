@@ -3,7 +3,6 @@ package filter
 import (
 	"fmt"
 	"strings"
-	"unicode/utf8"
 )
 
 // condition returns n where something true or false is wanted. A property becomes a cast.
@@ -102,9 +101,5 @@ func clip(s string) string {
 	if len(s) <= most {
 		return s
 	}
-	cut := most
-	for !utf8.RuneStart(s[cut]) {
-		cut--
-	}
-	return s[:cut] + "…"
+	return strings.ToValidUTF8(s[:most], "") + "…"
 }

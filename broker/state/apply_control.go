@@ -73,6 +73,7 @@ func (m *machine) applyBoundary(e entry, payload []byte, r *raftlog.Result) {
 		m.removeExpiredLocksLocked(group)
 	}
 	m.removeOldFloorsLocked(e.wallTime)
+	m.removeOldSendsLocked()
 	m.mu.Unlock()
 	m.put(tableBoundaries, boundaryKey(b.Index), appendBoundary(nil, b))
 }

@@ -77,7 +77,8 @@ func (c *checkpointer) close() {
 
 // run ends with close or the first failure.
 func (c *checkpointer) run() {
-	tick := time.NewTicker(c.state.opts.CheckpointInterval)
+	interval := c.state.opts.CheckpointInterval
+	tick := time.NewTimer(interval - time.Duration(c.state.opts.Turn*float64(interval)))
 	defer tick.Stop()
 	for {
 		due := false
@@ -85,6 +86,7 @@ func (c *checkpointer) run() {
 		case <-c.stop:
 			return
 		case <-tick.C:
+			tick.Reset(interval)
 			due = true
 		case <-c.wake:
 		}

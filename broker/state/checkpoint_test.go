@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -28,7 +29,7 @@ func (m *member) saved() offset.Index {
 }
 
 func TestCheckpointByTime(t *testing.T) {
-	dir := quickDir(t)
+	dir := vfs.MemDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := emptyMember(t, dir, func(o *Options) { o.CheckpointInterval = 5 * time.Second })
 		m.start()
@@ -51,8 +52,30 @@ func TestCheckpointByTime(t *testing.T) {
 	})
 }
 
+// TestCheckpointsInTurn: a member that has another turn writes between the checkpoints of the others, the first time and ever after.
+func TestCheckpointsInTurn(t *testing.T) {
+	dir := vfs.MemDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		m := emptyMember(t, dir, func(o *Options) { o.CheckpointInterval, o.Turn = 5*time.Second, 0.6 })
+		m.start()
+		defer m.kill()
+		m.createTopic("T", 1)
+		for i, pause := range []time.Duration{2 * time.Second, 5*time.Second - time.Millisecond, 5*time.Second - time.Millisecond} {
+			time.Sleep(pause - time.Millisecond)
+			synctest.Wait()
+			before := m.saved()
+			time.Sleep(2 * time.Millisecond)
+			synctest.Wait()
+			if before == m.saved() {
+				t.Errorf("checkpoint %d is not there", i)
+			}
+			m.createTopic(fmt.Sprint("T", i), 1)
+		}
+	})
+}
+
 func TestCheckpointByBytes(t *testing.T) {
-	dir := quickDir(t)
+	dir := vfs.MemDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := emptyMember(t, dir, func(o *Options) { o.CheckpointBytes = 10_000 })
 		m.start()
@@ -74,7 +97,7 @@ func TestCheckpointByBytes(t *testing.T) {
 // TestFullDiskPostponesCheckpoints: a member whose disk is full writes no checkpoint, which would end it, and goes on with them when there is
 // room again; also an orderly stop without room loses nothing.
 func TestFullDiskPostponesCheckpoints(t *testing.T) {
-	dir := quickDir(t)
+	dir := vfs.MemDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := emptyMember(t, dir, func(o *Options) { o.CheckpointInterval = 5 * time.Second })
 		m.start()
@@ -102,7 +125,7 @@ func TestFullDiskPostponesCheckpoints(t *testing.T) {
 
 // TestACheckpointHasItsSpace: somebody else may fill the disk just when state.db is being written.
 func TestACheckpointHasItsSpace(t *testing.T) {
-	dir := quickDir(t)
+	dir := vfs.MemDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := emptyMember(t, dir, func(o *Options) { o.CheckpointInterval = 5 * time.Second })
 		m.start()
@@ -147,7 +170,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 		if step++; testing.Short() && step%2 != 0 {
 			return nil
 		}
-		c := crash{name: fmt.Sprintf("%d: %v %s", step, op.Kind, op.Path), fs: m.fs.CrashClone(rng), realDir: quickDir(t), images: maps.Clone(m.host.images), last: m.host.log.LastIndex()}
+		c := crash{name: fmt.Sprintf("%d: %v %s", step, op.Kind, op.Path), fs: m.fs.CrashClone(rng), realDir: vfs.MemDir(t), images: maps.Clone(m.host.images), last: m.host.log.LastIndex()}
 		copyDatabase(t, m.realDir, c.realDir)
 		crashes = append(crashes, c)
 		return nil

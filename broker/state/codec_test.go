@@ -58,6 +58,7 @@ func commands() []struct {
 		{"putAccess", AppendPutAccess(nil, 7, map[string]string{"User:bob": "{}", "User:eve": ""})},
 		{"noteGroup", AppendNoteGroup(nil, "billing", map[string]string{"a": "1", "b": ""})},
 		{"noteEvent", AppendNoteEvent(nil, &Event{ID: "n0.7", Time: 1_700_000_000_123, Node: "n0", Kind: "started", Fields: map[string]string{"after": "crash", "build": "v1"}})},
+		{"noteSends", AppendNoteSends(nil, true, NotedSend{0xFFFFFFFE, 1_700_000_000_123}, NotedSend{7, -1})},
 	}
 }
 
@@ -211,6 +212,11 @@ func decoded(kind Kind, b []byte) (again []byte, ok bool) {
 		e, is := decodeEvent(b)
 		if ok = is; ok {
 			again = AppendNoteEvent(nil, e)
+		}
+	case KindNoteSends:
+		n, is := decodeSends(reader{src: b})
+		if ok = is; ok {
+			again = AppendNoteSends(nil, n.Answered, n.Sends...)
 		}
 	case KindSettleMessages:
 		p, is := decodeSettleMessages(b)

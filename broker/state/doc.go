@@ -17,7 +17,7 @@
 //	database.go    state.db (bbolt): a transaction is a checkpoint with the applied index inside
 //	image.go       an image, and the digest that ends it; make_image.go: at a boundary
 //	start.go       the start rule; damage.go, rebuild.go: damaged files are made again; install.go: an image takes the place of the state
-//	keys.go        the key index, which follows what was applied
+//	keys.go        the key index, which follows what was applied; keys_newest.go: what it finds while it is far behind
 //	query*.go      what handlers ask; verify.go: the offline proof
 //
 // A message costs Apply its dispatch prefix, a look at its topic and a unit in the consume queue; it never parses the message. Everything on

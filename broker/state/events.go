@@ -80,7 +80,7 @@ var eventsOf = keeps(
 	content{table: tableEvents, name: "events", key: "u64 number", value: "event"},
 	func() *eventTable { return &eventTable{ids: map[string]bool{}, ofKind: map[string]int{}} })
 
-func eventKey(number uint64) string { return string(binary.BigEndian.AppendUint64(nil, number)) }
+func numberKey(number uint64) string { return string(binary.BigEndian.AppendUint64(nil, number)) }
 
 func (t *eventTable) restore(k, v reader) bool {
 	number, size := k.uint64(), len(v.src)
@@ -95,7 +95,7 @@ func (t *eventTable) restore(k, v reader) bool {
 
 func (t *eventTable) records(add func(key string, value []byte)) {
 	for _, e := range t.all {
-		add(eventKey(e.Number), appendEvent(nil, e.Event))
+		add(numberKey(e.Number), appendEvent(nil, e.Event))
 	}
 }
 
@@ -150,12 +150,12 @@ func (m *machine) applyNoteEvent(_ entry, payload []byte, r *raftlog.Result) {
 	}
 	r.Code = OK
 	e.Number = t.last() + 1
-	m.put(tableEvents, eventKey(e.Number), slices.Clone(payload))
+	m.put(tableEvents, numberKey(e.Number), slices.Clone(payload))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.add(e, len(payload))
 	for at := t.surplus(); at >= 0; at = t.surplus() {
-		m.remove(tableEvents, eventKey(t.remove(at)))
+		m.remove(tableEvents, numberKey(t.remove(at)))
 	}
 }
 

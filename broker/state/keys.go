@@ -3,9 +3,10 @@ package state
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
+	"math"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/consumequeue/keyindex"
@@ -16,11 +17,16 @@ import (
 
 const (
 	keysDir = "keyindex"
-	// keysInterval is how often the key index takes what was applied meanwhile, keysPause how long it waits after a failure.
+	// keysInterval is how often the key index takes what was applied meanwhile, keysIdle the same while nothing is applied, and keysPause how long it
+	// waits after a failure.
 	keysInterval = 200 * time.Millisecond
+	keysIdle     = time.Second
 	keysPause    = 10 * time.Second
-	// keysBehindMax is how many entries a look-up may have to index first.
-	keysBehindMax = 10_000
+	// keysNear is how many entries a look-up may have to index first: twice a run of the index, which is what a start may leave to do. The newest so many are found
+	// always: who looks whether a message was stored before takes one that is not found for a new one.
+	keysNear = 1 << 19
+	// keysNearBytes is the same in bytes of log: entries may be large. A leader that writes 200 MB a second needs 20 s for so many.
+	keysNearBytes = 4 << 30
 )
 
 // keyIndexer keeps the key index behind what was applied, on its own goroutine: Apply has no time for it. It reads the log, since
@@ -31,9 +37,17 @@ type keyIndexer struct {
 	once  sync.Once
 	done  sync.WaitGroup
 
-	indexing wait.Lock // held by whoever indexes
+	indexing wait.Lock // held by whoever indexes, and by look-ups while there is newest
 	store    *keyindex.Store
-	failed   time.Time        // when it failed last
+	newest   *newestKeys      // while store is further behind than near or bytes, or cannot be written; else nil
+	near     int64            // keysNear
+	bytes    int64            // keysNearBytes
+	options  keyindex.Options // of store; newest has a directory of its own
+	resets   atomic.Int64     // who looks up while the index is forgotten has to look again
+	failed   time.Time        // when it failed last to index what was applied just now
+	stuck    time.Time        // and what lies before newest
+	damaged  time.Time        // when it met a damaged entry first
+	told     bool             // that damaged entries are passed over
 	entries  []keyindex.Entry // of one log entry, kept for the next
 }
 
@@ -41,21 +55,24 @@ func (x *keyIndexer) init(s *State) {
 	x.state = s
 	x.stop = make(chan struct{})
 	x.indexing = wait.NewLock()
+	x.near, x.bytes = keysNear, keysNearBytes
+	x.options = keyindex.Options{FS: s.opts.FS, Dir: path.Join(s.opts.Dir, keysDir), RunEntries: keysNear / 2, Turn: s.opts.Turn}
 }
 
-// open opens the runs that are there. Without them, if one is damaged, or if they know entries that the log has lost since, it is indexed again.
-func (x *keyIndexer) open() error {
+// open opens the runs that are there, but for those that know entries which the log has lost since. What they lack is indexed again, and all if one is damaged.
+func (x *keyIndexer) open() {
 	o := x.state.opts
-	store, err := keyindex.Open(keyindex.Options{FS: o.FS, Dir: path.Join(o.Dir, keysDir)})
+	if err := o.FS.RemoveAll(x.newestDir()); err != nil {
+		o.Logger.Warn("index of the newest keys not removed", "error", err)
+	}
+	store, err := keyindex.Open(x.options)
 	x.store = store
 	if next := x.state.host.Log().NextIndex(); err == nil && store.Next() > next {
-		err = fmt.Errorf("it goes up to entry %d, the log ends before %d", store.Next()-1, next)
+		err = store.Cut(next)
 	}
 	if err != nil {
-		o.Logger.Error("key index not usable, it is made again", "error", err)
-		return store.Reset()
+		o.Logger.Error("key index not usable, it is made again", "error", errors.Join(err, store.Reset()))
 	}
-	return nil
 }
 
 func (x *keyIndexer) start() { x.done.Go(x.run) }
@@ -65,18 +82,34 @@ func (x *keyIndexer) close() {
 	x.done.Wait()
 }
 
+// last writes at an orderly stop what is in memory only. The next start would read the log again for it, which takes long where messages are large.
+func (x *keyIndexer) last() {
+	x.indexing.Lock()
+	defer x.indexing.Unlock()
+	if x.store == nil {
+		return
+	}
+	if err := x.store.Flush(); err != nil {
+		x.state.opts.Logger.Warn("the next start indexes the newest keys again", "error", err)
+	}
+}
+
 // run ends with close.
 func (x *keyIndexer) run() {
-	tick := wait.NewTicker(keysInterval)
-	defer tick.Stop()
+	pulse := wait.NewPulse(keysInterval, keysIdle)
+	defer pulse.Stop()
 	for {
 		select {
 		case <-x.stop:
 			return
-		case <-tick.C:
-			if err := x.catchUp(x.state.Applied()); err != nil {
+		case <-pulse.C:
+			if x.behind() > 0 {
+				pulse.Touch()
+			}
+			if err := x.follow(); err != nil {
 				x.state.opts.Logger.Error("key index stands still", "error", err, "behind", x.behind())
 			}
+			pulse.Next()
 		}
 	}
 }
@@ -90,26 +123,66 @@ func (x *keyIndexer) behind() int64 {
 	return max(int64(x.state.Applied())+1-int64(next), 0)
 }
 
-// catchUp indexes the log up to index. After a failure it does nothing for a while.
+// follow indexes all that was applied. Look-ups come in between. While old log is read it rests most of the time, since sends need the disk, and the newest entries
+// come first each time. A fixed rate might never catch up with what comes.
+func (x *keyIndexer) follow() error {
+	for {
+		if err := x.catchUp(x.state.Applied()); err != nil {
+			return err
+		}
+		began := time.Now()
+		if more, err := x.fill(); !more || err != nil {
+			return err
+		}
+		rest := time.NewTimer(min(keysRest*time.Since(began), keysIdle))
+		select {
+		case <-rest.C:
+		case <-x.stop:
+			rest.Stop()
+			return nil
+		}
+	}
+}
+
+// catchUp has look-ups find the messages up to index, at least the newest. After a failure it does nothing for a while.
 func (x *keyIndexer) catchUp(index offset.Index) error {
 	x.indexing.Lock()
 	defer x.indexing.Unlock()
-	if time.Since(x.failed) < keysPause {
+	return guard(&x.failed, func() error { return x.catchUpLocked(index) })
+}
+
+// catchUpLocked is what a look-up calls itself: it tries each time, since without the new messages its answer would be wrong.
+func (x *keyIndexer) catchUpLocked(index offset.Index) error {
+	if x.newest == nil {
+		if first, far := x.begin(); far || x.store.Refused() {
+			x.openNewest(first)
+		}
+	}
+	if x.newest != nil {
+		return x.add(x.newest.store, x.newest.first, index, math.MaxInt64)
+	}
+	return x.add(x.store, 0, index, math.MaxInt64)
+}
+
+// guard calls do, unless that failed lately.
+func guard(failed *time.Time, do func() error) error {
+	if time.Since(*failed) < keysPause {
 		return nil
 	}
-	err := x.catchUpLocked(index)
+	err := do()
 	if err != nil {
-		x.failed = time.Now()
+		*failed = time.Now()
 	}
 	return err
 }
 
-func (x *keyIndexer) catchUpLocked(index offset.Index) error {
+// add adds the entries from first up to last that store lacks, until they have so many bytes. It needs x.indexing.
+func (x *keyIndexer) add(store *keyindex.Store, first, last offset.Index, bytes int64) error {
 	log := x.state.host.Log()
-	if err := x.store.Trim(log.FirstPosition()); err != nil {
-		return err
+	if err := store.Trim(log.FirstPosition()); err != nil {
+		x.state.opts.Logger.Warn("old keys not removed, the next start does it", "error", err)
 	}
-	for next := max(x.store.Next(), log.FirstIndex()); next <= index; next++ {
+	for next := max(store.Next(), first, log.FirstIndex()); next <= last && bytes > 0; next = max(next+1, log.FirstIndex()) {
 		select {
 		case <-x.stop:
 			return nil
@@ -117,20 +190,44 @@ func (x *keyIndexer) catchUpLocked(index offset.Index) error {
 		}
 		c, ok, err := committedAt(x.state.host, next)
 		if errors.Is(err, commitlog.ErrNotFound) {
-			return nil // retention or an image took it: the next round begins where the log does
+			continue // retention or an image took it
+		}
+		if errors.Is(err, commitlog.ErrCorrupt) && x.lost(next) {
+			err = nil
 		}
 		if err != nil {
 			return err
 		}
+		bytes -= int64(len(c.Data))
 		x.entries = x.entries[:0]
 		if ok {
 			x.entries = appendKeys(x.entries, c.Data, c.Position)
 		}
-		if err := x.store.Add(next, x.entries); err != nil {
-			return err
+		if err := store.Add(next, x.entries); err != nil {
+			x.state.opts.Logger.Error("key index not written, it stays in memory", "error", err)
 		}
 	}
 	return nil
+}
+
+// lost reports whether an entry that is damaged here is to be passed over. A group that can do without this member has it leave sooner; else nobody could read the
+// entry, and the keys of all later ones would wait for it. It needs x.indexing.
+func (x *keyIndexer) lost(index offset.Index) bool {
+	if x.damaged.IsZero() {
+		x.damaged = time.Now()
+	}
+	if time.Since(x.damaged) < keysPause {
+		return false
+	}
+	_, err := x.state.host.Log().Entry(index) // a disk may fail once
+	if !errors.Is(err, commitlog.ErrCorrupt) {
+		return false
+	}
+	if !x.told {
+		x.state.opts.Logger.Error("messages in damaged entries are not found by key", "index", index, "error", err)
+	}
+	x.told = true
+	return true
 }
 
 // appendKeys appends the keys of the messages in the data of an entry that begins at position.
@@ -160,22 +257,33 @@ func appendKeys(dst []keyindex.Entry, data []byte, position offset.Physical) []k
 // FindByKey returns the physical offsets of at most max messages with a key of this hash that were stored within [begin, end] (ms), newest first. Others
 // may have the same hash: MessageAt shows what lies there, or that it is gone. It may read files, and indexes first what was applied just now.
 func (s *State) FindByKey(hash uint32, begin, end int64, max int) ([]offset.Physical, error) {
-	if !s.ready.Load() {
-		return nil, nil
-	}
-	if s.keys.behind() <= keysBehindMax {
-		if err := s.keys.catchUp(s.Applied()); err != nil {
-			return nil, err
-		}
-	}
-	found, err := s.keys.store.Find(hash, begin, end, max)
-	if errors.Is(err, keyindex.ErrDamaged) {
-		s.opts.Logger.Error("key index damaged, it is made again", "error", err)
-		s.keys.indexing.Lock()
-		defer s.keys.indexing.Unlock()
-		return nil, errors.Join(err, s.keys.store.Reset())
-	}
+	return s.FindByKeys([]uint32{hash}, begin, end, max)
+}
+
+// FindByKeys is FindByKey for messages with a key of any of several hashes, which ascend. However many there are, it reads the index once at most.
+func (s *State) FindByKeys(hashes []uint32, begin, end int64, max int) ([]offset.Physical, error) {
+	found, _, err := s.findKeys(hashes, begin, end, max)
 	return found, err
+}
+
+// FindEver is FindByKey for who has to know that there is no message, however old. whole is false while the index is made again: then only the newest are found for sure.
+func (s *State) FindEver(hash uint32, max int) (found []offset.Physical, whole bool, err error) {
+	return s.findKeys([]uint32{hash}, 0, math.MaxInt64, max)
+}
+
+func (s *State) findKeys(hashes []uint32, begin, end int64, max int) (found []offset.Physical, whole bool, err error) {
+	if !s.ready.Load() {
+		return nil, false, nil
+	}
+	found, whole, err = s.keys.find(hashes, begin, end, max)
+	if !errors.Is(err, keyindex.ErrDamaged) {
+		return found, whole, err
+	}
+	s.opts.Logger.Error("key index damaged, it is made again", "error", err)
+	if err := s.keys.reset(); err != nil {
+		s.opts.Logger.Error("damaged key index not removed", "error", err)
+	}
+	return s.keys.find(hashes, begin, end, max)
 }
 
 // KeysBehind is how many applied entries the key index lacks.

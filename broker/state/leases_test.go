@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // leasesModel is one queue of a group beside a plain table of what became of each message.
@@ -271,7 +272,7 @@ func (l *leasesModel) check(t *rapid.T) {
 }
 
 func TestLeasesAgainstModel(t *testing.T) {
-	base := quickDir(t)
+	base := vfs.MemDir(t)
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++

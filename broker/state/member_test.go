@@ -116,6 +116,9 @@ type member struct {
 	opts    Options
 	host    *testHost
 	state   *State
+	near    int64 // see keyIndexer; 0 leaves it as it is
+	bytes   int64 // the same
+	run     int   // so many keys are a run of the key index; the same
 
 	groupTime, wallTime int64
 }
@@ -127,7 +130,7 @@ func logOptions(fs vfs.FS) commitlog.Options {
 // newMember returns a started member with an empty log. Checkpoints happen when the test says so, unless change sets otherwise.
 func newMember(t testing.TB, change ...func(*Options)) *member {
 	t.Helper()
-	m := emptyMember(t, quickDir(t), change...)
+	m := emptyMember(t, vfs.MemDir(t), change...)
 	m.start()
 	t.Cleanup(m.kill)
 	return m
@@ -163,6 +166,15 @@ func (m *member) tryStart() error {
 	m.host.log = log
 	m.opts.FS = m.fs
 	m.state = New(m.opts)
+	if m.near > 0 {
+		m.state.keys.near = m.near
+	}
+	if m.bytes > 0 {
+		m.state.keys.bytes = m.bytes
+	}
+	if m.run > 0 {
+		m.state.keys.options.RunEntries = m.run
+	}
 	return m.state.Start(m.host)
 }
 
@@ -177,6 +189,15 @@ func (m *member) kill() {
 	_ = closeAll(nil, m.state.store, m.state.db)
 	_ = m.host.log.Close()
 	m.state = nil
+}
+
+// killWithoutKeys is kill, and the files of the key index are lost.
+func (m *member) killWithoutKeys() {
+	m.t.Helper()
+	m.kill()
+	if err := m.fs.RemoveAll("m/keyindex"); err != nil {
+		m.t.Fatal(err)
+	}
 }
 
 // restart kills and starts.
@@ -280,13 +301,3 @@ func copyDatabase(t tester, from, to string) {
 type entryOfLog = commitlog.Entry
 
 func newReader(b []byte) io.Reader { return bytes.NewReader(b) }
-
-// quickDir is a directory for state.db, in memory where the system has one: bbolt syncs each commit.
-func quickDir(t testing.TB) string {
-	dir, err := os.MkdirTemp("/dev/shm", "raftmq-state-*")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -491,7 +492,7 @@ func (r *run) sameElsewhere(t *rapid.T) {
 }
 
 func TestStateAgainstModel(t *testing.T) {
-	base := quickDir(t)
+	base := vfs.MemDir(t)
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++

@@ -27,7 +27,7 @@ func (s *State) Topics() ([]*Topic, DataVersion) {
 	return all, version
 }
 
-// TopicsVersion is the version of the table of topics, and TopicCount their number.
+// TopicsVersion is the version of the table of topics; TopicCount and GroupCount say how many there are.
 func (s *State) TopicsVersion() DataVersion {
 	m := s.live.Load()
 	m.mu.RLock()
@@ -36,6 +36,8 @@ func (s *State) TopicsVersion() DataVersion {
 }
 
 func (s *State) TopicCount() int { return s.live.Load().topics.len() }
+
+func (s *State) GroupCount() int { return s.live.Load().groups.len() }
 
 // Groups returns all groups sorted by name, with the version of the table.
 func (s *State) Groups() ([]*Group, DataVersion) {

@@ -21,9 +21,10 @@ import (
 //	A beyond the log                    ErrQuarantined: the log lost what the state was made of
 func (s *State) Start(h raftlog.Host) error {
 	s.host = h
-	if err := errors.Join(s.open(), s.keys.open()); err != nil {
+	if err := s.open(); err != nil {
 		return closeAll(err, s.store, s.db)
 	}
+	s.keys.open()
 	s.ready.Store(true)
 	s.catchUpLocked()
 	s.checkpointer.start()

@@ -23,6 +23,9 @@ type Options struct {
 	// After a crash what lies behind the last one is applied again.
 	CheckpointInterval time.Duration
 	CheckpointBytes    int64
+	// Turn, below 1, is by which part of their pauses the first checkpoint and the first run of the key index come earlier. Members whose turns differ write them at
+	// different moments: what a majority has to fsync meanwhile does not wait.
+	Turn float64
 	// Queues are passed on to the consume queues; FS, Dir and Logger are set here.
 	Queues consumequeue.Options
 	// OnAppend is called on the Apply goroutine after each call of Apply that appended messages. It must not block, nor
@@ -189,6 +192,7 @@ func (s *State) failLocked(err error) {
 // Stop checkpoints and closes the state; nothing is applied afterwards.
 func (s *State) Stop() error {
 	s.keys.close()
+	s.keys.last()
 	s.checkpointer.close()
 	err := s.checkpointer.last()
 	s.ready.Store(false)

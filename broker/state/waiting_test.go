@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // halves is how many half messages the model ends and checks: some blocks.
@@ -75,7 +76,7 @@ func (r *run) sameTransactions(t *rapid.T) {
 
 // What is kept of messages that wait goes when they have ended, so that it does not grow with their number.
 func TestEndedWaitsTakeNoRoom(t *testing.T) {
-	m := emptyMember(t, quickDir(t)+"/ended")
+	m := emptyMember(t, vfs.MemDir(t)+"/ended")
 	m.start()
 	defer m.kill()
 	const count = 100 * blockSize

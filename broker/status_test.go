@@ -1,0 +1,21 @@
+package broker
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+// TestStatusBeforeTheRecovery: a member that has not recovered knows which NameServers there are.
+func TestStatusBeforeTheRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o Options
+		newTestGroup(t, 1, func(member *Options) { o = *member })
+		b, err := New(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s := b.Status(); s.Recovered || len(s.NameServers) != 1 || s.NameServers["ns:9876"] != notRegisteredYet {
+			t.Errorf("%+v", s)
+		}
+	})
+}
