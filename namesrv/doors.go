@@ -3,7 +3,9 @@ package namesrv
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -14,6 +16,18 @@ import (
 // The names follow from the group's name and size alone, so that every NameServer shows the same ones at any time, whoever leads, is dead or has not come
 // yet: a selector by key keeps its queue. Two doors are enough for the three attempts that clients make by default, however many members there are.
 
+// aTool marks a connection that has asked for all brokers or all topics, as producers never do. RocketMQ's dashboard looks each broker name of a route up among the
+// brokers, where no doors are, and shows neither the settings of a topic nor sends to it if one is missing.
+type aTool struct{}
+
+// doorsFor is how many doors of each group the asker is shown in the route of the topic: none if it is a tool, unless it asks for a door itself.
+func (s *Server) doorsFor(r *remoting.Request, topic string) int {
+	if _, _, named := protocol.ParseDoor(topic); !named && r.Conn.Value() == (aTool{}) {
+		return 0
+	}
+	return s.opts.Doors
+}
+
 // doors is how many doors a group has: never more than followers. A group that does not tell its size, or is not replicated by Raft, has none.
 func (g *group) doors(most int) int { return max(0, min(most, g.size-1)) }
 
@@ -21,6 +35,9 @@ func (g *group) doors(most int) int { return max(0, min(most, g.size-1)) }
 func addDoors(data *protocol.TopicRouteData, topic string, groups []routed, most int) {
 	if !sentTo(topic, groups) {
 		return
+	}
+	if strings.HasSuffix(topic, message.ReplyTopicPostfix) { // only the group that has the asker's connection can deliver: three attempts are to meet three groups
+		most = min(most, 1)
 	}
 	for i, r := range groups {
 		for id := 1; id <= r.group.doors(most); id++ {

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -27,7 +28,7 @@ func routedTo(data protocol.TopicRouteData) string {
 
 func TestDoorsOfARoute(t *testing.T) {
 	whole := []*registration{
-		reg("l:1", 0, 5, "T", "%RETRY%billing", "%DLQ%billing", "g", "c", "TBW102").with(ofSize(3)).with(func(r *registration) {
+		reg("l:1", 0, 5, "T", "%RETRY%billing", "%DLQ%billing", "g", "c", "TBW102", "c_REPLY_TOPIC").with(ofSize(3)).with(func(r *registration) {
 			r.topics["TBW102"] = queues{8, 8, 7, 0}
 			r.topics["closed"] = queues{4, 4, 4, 0}
 		}),
@@ -45,6 +46,7 @@ func TestDoorsOfARoute(t *testing.T) {
 		"more than followers":  {whole, "T", 8, "g=l:1 w4 r4 p6; ~g~1=f:1 w4 r0 p2; ~g~2=h:1 w4 r0 p2"},
 		"the template":         {whole, "TBW102", 2, "g=l:1 w8 r8 p7; ~g~1=f:1 w8 r8 p2; ~g~2=h:1 w8 r8 p2"},
 		"a topic to read only": {whole, "closed", 2, "g=l:1 w4 r4 p4; ~g~1=f:1 w4 r0 p0; ~g~2=h:1 w4 r0 p0"},
+		"replies":              {whole, "c_REPLY_TOPIC", 2, "g=l:1 w4 r4 p6; ~g~1=f:1 w4 r0 p2"},
 		"a retry topic":        {whole, "%RETRY%billing", 2, "g=l:1 w4 r4 p6"},
 		"a dead letter topic":  {whole, "%DLQ%billing", 2, "g=l:1 w4 r4 p6"},
 		"the group's topic":    {whole, "g", 2, "g=l:1 w4 r4 p6"},
@@ -218,4 +220,36 @@ func TestRequestsThatNameADoor(t *testing.T) {
 			"haServerAddr", "x:2", "brokerId", "0"), 1, "names a member of a broker group")
 		want(t, "no number", b.registerAs(c, "l:10911", 0, 1, registerBody(1, "T"), "raftmqMembers", "many"), 1, `raftmqMembers "many" is no number of members`)
 	})
+}
+
+// RocketMQ's dashboard asks for all brokers, and then for the route of a topic whose settings it shows.
+func TestToolsSeeNoDoors(t *testing.T) {
+	for _, code := range []int32{106, 206} {
+		bubble(t, Options{ReadyAfter: -1}, func(b *bench) {
+			tool, producer := b.client("l"), b.client("l")
+			defer tool.Close()
+			defer producer.Close()
+			b.registerAs(producer, "l:10911", 0, 1, registerBody(1, "T", "g"), "raftmqTopics", "full", "raftmqMembers", "3")
+			want(t, "all", b.ask(tool, code, nil), 0, "")
+			route := func(c *remoting.Client, topic string) (names []string) {
+				var data protocol.TopicRouteData
+				if err := data.Decode(b.ask(c, 105, nil, "topic", topic).Body); err != nil {
+					t.Fatal(err)
+				}
+				for _, broker := range data.BrokerDatas {
+					names = append(names, broker.BrokerName)
+				}
+				return names
+			}
+			if got := route(tool, "T"); !slices.Equal(got, []string{"g"}) {
+				t.Errorf("a tool that asked %d sees %q", code, got)
+			}
+			if got := route(tool, "~g~1"); !slices.Equal(got, []string{"~g~1"}) {
+				t.Errorf("a tool that asks for a door sees %q", got)
+			}
+			if got := route(producer, "T"); !slices.Equal(got, []string{"g", "~g~1", "~g~2"}) {
+				t.Errorf("a producer sees %q", got)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@ package namesrv
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -28,6 +29,7 @@ func init() {
 }
 
 func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
+	r.Conn.SetValue(aTool{})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	info := protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{}, ClusterAddrTable: map[string][]string{}}
@@ -35,7 +37,22 @@ func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 		info.BrokerAddrTable[g.name] = brokerData(g, askerOf(r))
 		info.ClusterAddrTable[g.cluster] = append(info.ClusterAddrTable[g.cluster], g.name)
 	}
-	return &remoting.Command{Body: info.Encode()}, nil
+	resp := &remoting.Command{Body: info.Encode()}
+	if absent := s.absent(info.BrokerAddrTable); absent != "" {
+		resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
+	}
+	return resp, nil
+}
+
+// absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them.
+func (s *Server) absent(live map[string]protocol.BrokerData) string {
+	var absent []string
+	for _, name := range s.opts.Groups {
+		if _, ok := live[name]; !ok {
+			absent = append(absent, s.opts.Cluster+"/"+name)
+		}
+	}
+	return strings.Join(absent, ";")
 }
 
 // memberGroup answers 0 with no addresses for an unknown broker, as upstream does.
@@ -53,7 +70,8 @@ func (s *Server) memberGroup(r *remoting.Request) (*remoting.Command, error) {
 	return &remoting.Command{Body: group.Encode()}, nil
 }
 
-func (s *Server) allTopics(*remoting.Request) (*remoting.Command, error) {
+func (s *Server) allTopics(r *remoting.Request) (*remoting.Command, error) {
+	r.Conn.SetValue(aTool{})
 	return s.topicList("", nil), nil
 }
 

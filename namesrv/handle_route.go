@@ -33,7 +33,7 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 	case len(groups) == 0 || !s.wholeLocked(now):
 		return nil, errNotReady
 	}
-	data := routeData(h.Topic, groups, askerOf(r), s.opts.Doors)
+	data := routeData(h.Topic, groups, askerOf(r), s.doorsFor(r, h.Topic))
 	if len(data.BrokerDatas) == 0 {
 		return nil, noRoute(h.Topic)
 	}

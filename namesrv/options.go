@@ -22,8 +22,10 @@ type Options struct {
 	BrokerTimeout time.Duration
 	ScanInterval  time.Duration // how often expiry is looked for [1 s]
 	// ReadyAfter is how long after an empty start unknown topics are answered "not ready" [30 s]; negative: not at all. Groups
-	// names the broker groups whose registration ends that state early when all leaders have come; may be empty.
+	// names the broker groups whose registration ends that state early when all leaders have come; may be empty. They are of Cluster, and tools are told which of
+	// them are absent.
 	ReadyAfter time.Duration
+	Cluster    string
 	Groups     []string
 	// AdminAllow are the CIDRs (or addresses) besides loopback from which admin requests are served. RegisterAllow are those from
 	// which brokers may register; empty: from anywhere, as RocketMQ does.

@@ -348,6 +348,28 @@ func TestDataVersion(t *testing.T) {
 	})
 }
 
+// Tools that change something in all broker groups learn which ones they do not reach.
+func TestAbsentGroupsAreNamed(t *testing.T) {
+	bubble(t, Options{ReadyAfter: -1, Cluster: "C", Groups: []string{"g", "h"}}, func(b *bench) {
+		c, broker := b.client("c"), b.client("l")
+		defer c.Close()
+		absent := func() string { v, _ := b.ask(c, 106, nil).Ext.Get(protocol.AbsentGroupsField); return v }
+		if got := absent(); got != "C/g;C/h" {
+			t.Errorf("before any has come: %q", got)
+		}
+		b.register(broker, "l:10911", 0, 5, "T")
+		if got := absent(); got != "C/h" {
+			t.Errorf("one has come: %q", got)
+		}
+		broker.Close()
+		time.Sleep(time.Millisecond) // the way to the NameServer
+		synctest.Wait()
+		if got := absent(); got != "C/g;C/h" {
+			t.Errorf("it has gone: %q", got)
+		}
+	})
+}
+
 func TestAdminRequests(t *testing.T) {
 	bubble(t, Options{ReadyAfter: -1}, func(b *bench) {
 		c := b.client("c")
