@@ -41,27 +41,81 @@ func (a *Admin) Cluster(ctx context.Context, cluster string) ([]ClusterBroker, e
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	return slices.DeleteFunc(all, func(b ClusterBroker) bool { return cluster != "" && b.Cluster != cluster }), nil
+	for i := range all {
+		a.client.noteLeader(all[i].Name, all[i].Leader())
+	}
+	return slices.DeleteFunc(all, func(b ClusterBroker) bool { return !a.means(cluster, b.Cluster, b.Name) }), nil
 }
 
-// onLeaders calls do with the leader of every broker group of the cluster.
+// means reports whether a request about a cluster, about all for "", concerns the broker group name of the cluster in.
+func (a *Admin) means(cluster, in, name string) bool {
+	return (cluster == "" || cluster == in) && (a.client.opts.Broker == "" || a.client.opts.Broker == name)
+}
+
+// ErrLeftOut says that a change could not reach all broker groups of a cluster.
+var ErrLeftOut = errors.New("left out, since it had no leader")
+
+// Everywhere has do change something in every broker group of a cluster, of all for "". NameServers say which groups they expect. ErrLeftOut names those that were not
+// registered before do or after it: it may not have reached them, also if they are back by now.
+func (a *Admin) Everywhere(ctx context.Context, cluster string, do func() error) error {
+	before, err := a.Absent(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	after, err := a.Absent(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	all := append(before, after...)
+	if slices.Sort(all); len(all) == 0 {
+		return nil
+	}
+	var failures []error
+	for _, name := range slices.Compact(all) {
+		failures = append(failures, fmt.Errorf("broker group %s: %w", name, ErrLeftOut))
+	}
+	return errors.Join(append(failures, errors.New("all others are done; give the same command again when raftmq cluster status shows a leader"))...)
+}
+
+// Absent are the broker groups of a cluster, of all for "", that NameServers expect and that are not registered.
+func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err error) {
+	resp, err := a.client.InvokeNameServer(ctx, protocol.CodeGetBrokerClusterInfo, nil, nil)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	text, _ := resp.Ext.Get(protocol.AbsentGroupsField)
+	for absent := range strings.SplitSeq(text, ";") {
+		if of, name, ok := strings.Cut(absent, "/"); ok && a.means(cluster, of, name) {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// onLeaders calls do with the leader of every broker group of the cluster. The error names all groups where that failed.
 func (a *Admin) onLeaders(ctx context.Context, cluster string, do func(addr string) error) error {
 	brokers, err := a.Cluster(ctx, cluster)
 	if err != nil {
 		return err
 	}
+	if name := a.client.opts.Broker; len(brokers) == 0 && name != "" {
+		return fmt.Errorf("%w: no broker group %s is registered", ErrNoRoute, name)
+	}
 	if len(brokers) == 0 {
 		return fmt.Errorf("%w: no broker of cluster %q is registered", ErrNoRoute, cluster)
 	}
+	var failures []error
 	for _, b := range brokers {
 		if b.Leader() == "" {
-			return fmt.Errorf("%w: broker %s has no leader", ErrNoRoute, b.Name)
-		}
-		if err := do(b.Leader()); err != nil {
-			return fmt.Errorf("broker %s: %w", b.Name, err)
+			failures = append(failures, fmt.Errorf("%w: broker %s has no leader", ErrNoRoute, b.Name))
+		} else if err := do(b.Leader()); err != nil {
+			failures = append(failures, fmt.Errorf("broker %s: %w", b.Name, err))
 		}
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 // TopicSpec describes a topic to create or change. Zero fields take the defaults in brackets.

@@ -2,10 +2,12 @@ package client
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func TestTopicsAreManagedOnAllLeaders(t *testing.T) {
@@ -42,6 +44,56 @@ func TestTopicsAreManagedOnAllLeaders(t *testing.T) {
 		brokers, err := a.Cluster(ctx, "")
 		if err != nil || len(brokers) != 2 || brokers[0].Name != "b0" || brokers[0].Leader() != "b0:10911" || brokers[0].Cluster != "C" {
 			t.Errorf("%+v, %v", brokers, err)
+		}
+	})
+}
+
+// A change reaches all groups that take it, and the error names all others.
+func TestAChangeGoesOnAfterAGroupThatRefuses(t *testing.T) {
+	bubble(t, []string{"b0", "b1", "b2"}, func(t *testing.T, f *fakeCluster) {
+		c := f.client("c")
+		defer c.Close()
+		f.on("b0:10911", 17, refuse(16, "not for you"))
+		f.on("b2:10911", 17, refuse(16, "nor here"))
+		err := c.Admin().CreateTopic(t.Context(), "C", TopicSpec{Name: "T"})
+		if !IsCode(err, 16) || !strings.Contains(err.Error(), "b0") || !strings.Contains(err.Error(), "b2") || f.topics["T"] == 0 {
+			t.Errorf("%d queues: %v", f.topics["T"], err)
+		}
+	})
+}
+
+// A broker group that has lost its majority is in no route. What goes to all groups does not reach it, and that is said.
+func TestAGroupThatIsAbsentIsNamed(t *testing.T) {
+	bubble(t, []string{"b0"}, func(t *testing.T, f *fakeCluster) {
+		c := f.client("c")
+		defer c.Close()
+		a, ctx := c.Admin(), t.Context()
+		change := func() error { return nil }
+		if err := a.Everywhere(ctx, "", change); err != nil {
+			t.Errorf("a NameServer that names none: %v", err)
+		}
+		absent := "C/b1;D/b2"
+		f.on("ns:9876", 106, func(r *remoting.Request) bool {
+			r.Reply(&remoting.Command{Body: []byte(f.clusterInfo()), Ext: protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}})
+			return true
+		})
+		for cluster, absent := range map[string]string{"": "b1 b2", "C": "b1", "D": "b2", "E": ""} {
+			err := a.Everywhere(ctx, cluster, change)
+			if errors.Is(err, ErrLeftOut) != (absent != "") {
+				t.Errorf("cluster %q: %v", cluster, err)
+			}
+			for _, name := range []string{"b1", "b2"} {
+				if told := err != nil && strings.Contains(err.Error(), "broker group "+name); told != strings.Contains(absent, name) {
+					t.Errorf("cluster %q: %v, want %s", cluster, err, absent)
+				}
+			}
+		}
+		for _, then := range []string{"", "C/b1"} { // it comes back, or leaves, while the others are changed
+			err := a.Everywhere(ctx, "", func() error { absent = then; return nil })
+			if !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), "broker group b1") {
+				t.Errorf("then %q is absent: %v", then, err)
+			}
+			absent = ""
 		}
 	})
 }

@@ -36,8 +36,32 @@ type TopicChanged struct {
 }
 
 // ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is read first. Nothing is changed
-// anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same time are not kept apart.
+// anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same time are not kept apart. Where the change fails the others get it all the same:
+// they are returned beside the error.
 func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
+	all, err := a.PlanTopic(ctx, addrs, c)
+	if err != nil {
+		return nil, err
+	}
+	var done []TopicChanged
+	var failures []error
+	for _, t := range all {
+		if t.Was == nil || len(t.differences()) > 0 || c.Attributes != "" {
+			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, c.Header(&t), nil); err != nil {
+				failures = append(failures, fmt.Errorf("topic %s at %s: %w", c.Name, a.client.LeaderNow(t.Addr), err))
+				continue
+			}
+			t.Is.Attributes = altered(t.Is.Attributes, c.Attributes)
+		}
+		t.Addr = a.client.LeaderNow(t.Addr)
+		done = append(done, t)
+	}
+	a.client.ForgetRoute(c.Name)
+	return done, errors.Join(failures...)
+}
+
+// PlanTopic is what ChangeTopic would do at each address, or why it would not.
+func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
 	queues := int32(8)
 	for _, named := range []*int32{c.WriteQueues, c.ReadQueues} {
 		if named != nil {
@@ -64,15 +88,6 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 			return nil, fmt.Errorf("topic %s at %s: %w", c.Name, all[i].Addr, err)
 		}
 	}
-	for _, t := range all {
-		if t.Was != nil && len(t.differences()) == 0 && c.Attributes == "" {
-			continue
-		}
-		if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, c.header(&t), nil); err != nil {
-			return nil, fmt.Errorf("topic %s at %s: %w", c.Name, t.Addr, err)
-		}
-	}
-	a.client.ForgetRoute(c.Name)
 	return all, nil
 }
 
@@ -92,7 +107,25 @@ func (c *TopicChange) apply(t protocol.TopicConfig) protocol.TopicConfig {
 	return t
 }
 
-func (c *TopicChange) header(t *TopicChanged) *protocol.CreateTopicHeader {
+// altered returns attributes after a change that a broker has accepted.
+func altered(attributes map[string]string, change string) map[string]string {
+	is := maps.Clone(attributes)
+	for part := range strings.SplitSeq(change, ",") {
+		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
+		if added, ok := strings.CutPrefix(name, "+"); ok {
+			if is == nil {
+				is = map[string]string{}
+			}
+			is[added] = value
+		} else {
+			delete(is, strings.TrimPrefix(name, "-"))
+		}
+	}
+	return is
+}
+
+// Header is the request for a part of the plan.
+func (c *TopicChange) Header(t *TopicChanged) *protocol.CreateTopicHeader {
 	h := &protocol.CreateTopicHeader{Topic: c.Name, DefaultTopic: templateTopic, ReadQueueNums: t.Is.ReadQueueNums, WriteQueueNums: t.Is.WriteQueueNums, Perm: t.Is.Perm,
 		TopicFilterType: cmp.Or(t.Is.TopicFilterType, "SINGLE_TAG"), TopicSysFlag: t.Is.TopicSysFlag, Order: t.Is.Order, Attributes: c.Attributes}
 	if t.Was == nil { // else brokers keep the attributes that are not named
@@ -123,6 +156,16 @@ func (t *TopicChanged) differences() (all []string) {
 	} {
 		if f.was != f.is {
 			all = append(all, fmt.Sprintf("%s %v -> %v", f.name, f.was, f.is))
+		}
+	}
+	names := maps.Clone(t.Was.Attributes)
+	if names == nil {
+		names = map[string]string{}
+	}
+	maps.Copy(names, t.Is.Attributes)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if was, is := t.Was.Attributes[name], t.Is.Attributes[name]; was != is {
+			all = append(all, fmt.Sprintf("%s %s -> %s", name, cmp.Or(was, "none"), cmp.Or(is, "none")))
 		}
 	}
 	return all

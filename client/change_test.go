@@ -122,3 +122,21 @@ func TestConfigurationsOfOldBrokers(t *testing.T) {
 
 // encode is the body of a table of RocketMQ's.
 func encode(table interface{ Encode() []byte }) []byte { return table.Encode() }
+
+// Attributes are part of what a change tells.
+func TestAChangeOfAttributesIsTold(t *testing.T) {
+	for change, want := range map[string]string{
+		"":                         "as it was",
+		"+message.type=FIFO":       "as it was",
+		"+message.type=DELAY":      "message.type FIFO -> DELAY",
+		"-message.type, +new=1":    "message.type FIFO -> none, new none -> 1",
+		"-message.type,-not.there": "message.type FIFO -> none",
+	} {
+		was := protocol.TopicConfig{Attributes: map[string]string{"message.type": "FIFO"}}
+		is := was
+		is.Attributes = altered(was.Attributes, change)
+		if got := (&TopicChanged{Was: &was, Is: is}).String(); got != want {
+			t.Errorf("%q: %s, want %s", change, got, want)
+		}
+	}
+}

@@ -26,7 +26,9 @@ type Options struct {
 	// Dial opens connections to NameServers and brokers [TCP within 3 s].
 	Dial      func(ctx context.Context, addr string) (net.Conn, error)
 	RoutePoll time.Duration // age at which a route is asked for again [30 s]
+	Broker    string        // name of the only broker group that the client sees and uses [all]
 	Timeout   time.Duration // of one request whose context has no nearer deadline [3 s]
+	Insist    time.Duration // how long a request that may be done twice is tried at the leaders of a broker group, one after the other [once]
 	ClientID  string        // names this client in groups [random]
 	Limits    remoting.Limits
 	AccessKey string            // the user who sends the requests [none]
@@ -67,6 +69,7 @@ type Client struct {
 	remoting *remoting.Client
 	ids      message.UniqueIDs
 	routes   routeCache
+	leaders  leaders
 
 	mu struct {
 		sync.Mutex
@@ -116,13 +119,19 @@ func (c *Client) ID() string { return c.opts.ClientID }
 // Invoke sends a request to addr and waits for the answer, at most Options.Timeout if ctx has no nearer deadline. header may be
 // nil. An answer with a code other than success or one of ok is a *ResponseError. See OutcomeOf for what an error means.
 func (c *Client) Invoke(ctx context.Context, addr string, code int32, header protocol.Header, body []byte, ok ...int32) (*remoting.Command, error) {
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	resp, err := c.remoting.Invoke(ctx, addr, command(code, header, body))
-	if err != nil {
-		return nil, fmt.Errorf("code %d to %s: %w", code, addr, err)
+	ask := func(ctx context.Context, addr string) (*remoting.Command, error) {
+		ctx, cancel := c.bounded(ctx)
+		defer cancel()
+		resp, err := c.remoting.Invoke(ctx, addr, command(code, header, body))
+		if err != nil {
+			return nil, fmt.Errorf("code %d to %s: %w", code, addr, err)
+		}
+		return resp, answer(addr, resp, ok...)
 	}
-	return resp, answer(addr, resp, ok...)
+	if repeatable[code] {
+		return c.follow(ctx, addr, ask)
+	}
+	return ask(ctx, addr)
 }
 
 // Oneway sends a request that is not answered.

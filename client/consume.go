@@ -88,6 +88,7 @@ func (l *queueLoop) insist(ctx context.Context, failed string, do func() error) 
 		}
 		if ctx.Err() == nil {
 			l.warn(failed, err)
+			l.consumer.opts.Failed(err)
 		}
 		if !pause(ctx, l.consumer.opts.RetryPause) {
 			return false
@@ -136,6 +137,7 @@ func (l *queueLoop) pull(ctx context.Context, at offset.Queue, answers chan<- pu
 		if err != nil {
 			if ctx.Err() == nil {
 				l.consumer.client.logger.Debug("pull failed", "group", o.Group, "topic", l.queue.Topic, "queueId", l.queue.ID, "error", err)
+				o.Failed(err)
 			}
 			if !pause(ctx, o.RetryPause) {
 				return
@@ -274,7 +276,7 @@ func (c *Client) SendBack(ctx context.Context, group string, q Queue, m *message
 	if maxTimes > 0 {
 		h.MaxReconsumeTimes = maxTimes
 	}
-	_, err = c.Invoke(ctx, addr, protocol.CodeConsumerSendMsgBack, h, nil)
+	_, err = c.invokeFor(ctx, q.Topic, addr, protocol.CodeConsumerSendMsgBack, h)
 	return err
 }
 

@@ -43,6 +43,8 @@ type ConsumerOptions struct {
 	Group         string
 	Subscriptions []Subscription
 	Handle        Handler
+	// Failed, if set, gets what keeps queues from being read or assigned, each time. It is tried again after RetryPause, an assignment after RebalanceInterval.
+	Failed func(error)
 	// Broadcasting gives every consumer all messages. Its offsets live in memory, as long as the PushConsumer.
 	Broadcasting bool
 	From         From
@@ -64,6 +66,9 @@ type ConsumerOptions struct {
 }
 
 func (o *ConsumerOptions) ensureDefaults() {
+	if o.Failed == nil {
+		o.Failed = func(error) {}
+	}
 	setDefault(&o.BatchMax, 1)
 	setDefault(&o.Concurrency, 1)
 	setDefault(&o.PullMax, 32)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -364,6 +365,28 @@ func TestAConsumerLeavesWhereverItMayBeKnown(t *testing.T) {
 		stop()
 		if n := f.count("b0:10911", protocol.CodeUnregisterClient); n != 1 {
 			t.Errorf("unregistered %d times", n)
+		}
+	})
+}
+
+// Without an answer about its group a consumer has no queue that could fail.
+func TestAConsumerWithoutQueuesSaysWhy(t *testing.T) {
+	bubble(t, []string{"b0"}, func(t *testing.T, f *fakeCluster) {
+		f.topics["T"] = 1
+		f.on("b0:10911", 38, refuse(1, "no leader"))
+		c := f.client("c")
+		defer c.Close()
+		failed := make(chan error, 8)
+		_, stop := consume(t, c, ConsumerOptions{Subscriptions: []Subscription{{Topic: "T"}}, Handle: (&inbox{}).handle, Failed: func(err error) { failed <- err }})
+		elapse(time.Second)
+		stop()
+		select {
+		case err := <-failed:
+			if !strings.Contains(err.Error(), "no leader") {
+				t.Error(err)
+			}
+		default:
+			t.Error("it was silent")
 		}
 	})
 }

@@ -12,6 +12,8 @@ import (
 var (
 	// ErrNoRoute: no NameServer knows the topic, or none of its brokers can take the request. Create the topic, or ask again later.
 	ErrNoRoute = errors.New("no route")
+	// ErrNoTopic: no NameServer knows the topic. It comes with ErrNoRoute.
+	ErrNoTopic = errors.New("there is no such topic")
 	// ErrNoNameServer: none of the NameServers answered. The last error is wrapped beside it.
 	ErrNoNameServer = errors.New("no NameServer answered")
 	// ErrClosed: the client, producer or consumer was closed.
@@ -33,6 +35,19 @@ func (e *ResponseError) Error() string {
 	remark, _, _ := strings.Cut(e.Remark, "\n")
 	return fmt.Sprintf("%s answered code %d: %s", e.Addr, e.Code, remark)
 }
+
+// absentError is a topic, or a consumer group whose topic of retries is asked for, that no NameServer knows.
+type absentError struct {
+	kind   error // ErrNoTopic or ErrNoGroup
+	name   string
+	answer error // of the NameServer
+}
+
+func (e *absentError) Error() string   { return e.kind.Error() + ": " + e.name }
+func (e *absentError) Unwrap() []error { return []error{e.kind, ErrNoRoute, e.answer} }
+
+// IsNotSupported reports whether who answered does not know the request, as a broker that is asked what only a NameServer can say.
+func (e *ResponseError) IsNotSupported() bool { return e.Code == protocol.RequestCodeNotSupported }
 
 // IsCode reports whether err is a ResponseError with one of the codes.
 func IsCode(err error, codes ...int32) bool {

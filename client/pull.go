@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -91,11 +92,21 @@ func (p *PullConsumer) Pull(ctx context.Context, r PullRequest) (PullResult, err
 		p.client.ForgetRoute(r.Queue.Topic)
 		return PullResult{}, fmt.Errorf("%w: broker %s is not in the route of topic %s", ErrNoRoute, r.Queue.Broker, r.Queue.Topic)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.client.opts.Timeout+r.Wait)
-	defer cancel()
-	resp, err := p.client.remoting.Invoke(ctx, addr, p.command(&r, id))
-	if err == nil {
-		err = answer(addr, resp, protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)
+	ask := func(ctx context.Context, at string) (*remoting.Command, error) {
+		addr = at
+		ctx, cancel := context.WithTimeout(ctx, p.client.opts.Timeout+r.Wait)
+		defer cancel()
+		resp, err := p.client.remoting.Invoke(ctx, addr, p.command(&r, id))
+		if err == nil {
+			err = answer(addr, resp, protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)
+		}
+		return resp, err
+	}
+	var resp *remoting.Command
+	if r.Wait > 0 { // silence says nothing
+		resp, err = ask(ctx, addr)
+	} else {
+		resp, err = p.client.follow(ctx, addr, ask)
 	}
 	if err != nil {
 		p.suggest(r.Queue, leaderID)
@@ -205,7 +216,7 @@ func (c *Client) queueRequest(ctx context.Context, q Queue, code int32, header p
 	if err != nil {
 		return 0, err
 	}
-	resp, err := c.Invoke(ctx, addr, code, header, nil)
+	resp, err := c.invokeFor(ctx, q.Topic, addr, code, header)
 	if err != nil {
 		return 0, err
 	}
@@ -215,6 +226,16 @@ func (c *Client) queueRequest(ctx context.Context, q Queue, code int32, header p
 		return 0, fmt.Errorf("answer of %s to code %d: %s = %q", addr, code, field, text)
 	}
 	return n, nil
+}
+
+// invokeFor is Invoke at a broker of the topic's route. Without an answer the route is asked for again beside: its leader may be gone.
+func (c *Client) invokeFor(ctx context.Context, topic, addr string, code int32, header protocol.Header) (*remoting.Command, error) {
+	resp, err := c.Invoke(ctx, addr, code, header, nil)
+	var refused *ResponseError
+	if err != nil && !errors.As(err, &refused) {
+		c.fetchRoute(topic, func(*Route, error) {})
+	}
+	return resp, err
 }
 
 // leader returns the address of a broker's id 0 from the topic's route, asking again if the route has none.
@@ -274,7 +295,7 @@ func (c *Client) CommitOffset(ctx context.Context, group string, q Queue, at off
 	if !ok {
 		return fmt.Errorf("%w: broker %s is not in the route of topic %s", ErrNoRoute, q.Broker, q.Topic)
 	}
-	_, err = c.Invoke(ctx, addr, protocol.CodeUpdateConsumerOffset, commitHeader(group, q, at), nil)
+	_, err = c.invokeFor(ctx, q.Topic, addr, protocol.CodeUpdateConsumerOffset, commitHeader(group, q, at))
 	return err
 }
 

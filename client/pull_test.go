@@ -1,10 +1,13 @@
 package client
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 func TestPull(t *testing.T) {
@@ -133,4 +136,50 @@ func TestOffsets(t *testing.T) {
 			t.Errorf("committed %d, %v, %v", at, found, err)
 		}
 	})
+}
+
+// Who asks again after a leader has died gets to the next one, whatever it is about.
+func TestWhoAsksAboutAQueueFollowsTheLeader(t *testing.T) {
+	q := Queue{"T", "b0", 0}
+	for name, ask := range map[string]func(ctx context.Context, c *Client) error{
+		"max offset":       func(ctx context.Context, c *Client) error { _, err := c.MaxOffset(ctx, q); return err },
+		"min offset":       func(ctx context.Context, c *Client) error { _, err := c.MinOffset(ctx, q); return err },
+		"offset at a time": func(ctx context.Context, c *Client) error { _, err := c.OffsetAt(ctx, q, time.Now()); return err },
+		"committed offset": func(ctx context.Context, c *Client) error { _, _, err := c.CommittedOffset(ctx, "G", q); return err },
+		"commit":           func(ctx context.Context, c *Client) error { return c.CommitOffset(ctx, "G", q, 0) },
+		"send back": func(ctx context.Context, c *Client) error {
+			return c.SendBack(ctx, "G", q, &message.Message{Topic: "T"}, 0, 0)
+		},
+		"move a group": func(ctx context.Context, c *Client) error { return c.Admin().MoveGroupTo(ctx, "G", q, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, []string{"b0"}, func(t *testing.T, f *fakeCluster) {
+				f.topics["T"] = 1
+				f.put(q, "1")
+				f.start("b0r:10911")
+				moved := func(r *remoting.Request) bool {
+					r.Reply(&remoting.Command{Body: []byte(`{"offsetTable":{{"brokerName":"b0","queueId":0,"topic":"T"}:0}}`)})
+					return true
+				}
+				f.on("b0:10911", 222, moved)
+				f.on("b0r:10911", 222, moved)
+				c := f.client("c")
+				defer c.Close()
+				if err := ask(t.Context(), c); err != nil {
+					t.Fatal(err)
+				}
+				f.net.Host("b0").Kill()
+				time.AfterFunc(time.Second, func() {
+					f.mu.Lock()
+					defer f.mu.Unlock()
+					f.leaders["b0"] = "b0r:10911"
+				})
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				if err := Insist(ctx, func() error { return ask(ctx, c) }); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
 }

@@ -25,6 +25,7 @@ func (p *PushConsumer) rebalance(ctx context.Context) {
 		if err != nil {
 			if ctx.Err() == nil && !(errors.Is(err, ErrNoRoute) && strings.HasPrefix(f.topic, message.RetryPrefix)) {
 				p.client.logger.Warn("assignment unchanged", "group", p.opts.Group, "topic", f.topic, "error", err)
+				p.opts.Failed(err)
 			}
 			continue
 		}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -18,7 +19,7 @@ func (a *Admin) ResetOffsets(ctx context.Context, group, topic string, t time.Ti
 	return err
 }
 
-// MoveGroup is ResetOffsets, and returns where the group goes on in each queue.
+// MoveGroup is ResetOffsets, and returns where the group goes on in each queue. Brokers that fail do not keep the others from it.
 func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time, force bool) (map[Queue]offset.Queue, error) {
 	route, err := a.client.RefreshRoute(ctx, topic)
 	if err != nil {
@@ -29,6 +30,7 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 		h.Timestamp = t.UnixMilli()
 	}
 	all := map[Queue]offset.Queue{}
+	var failures []error
 	for _, b := range route.Brokers {
 		addr, _ := route.Replica(b.Name, leaderID)
 		part, err := a.reset(ctx, addr, h)
@@ -36,11 +38,11 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 			part, err = a.resetByCommit(ctx, group, topic, b, t, force)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reset offsets of group %s, broker %s: %w", group, b.Name, err)
+			failures = append(failures, fmt.Errorf("reset offsets of group %s, broker %s: %w", group, b.Name, err))
 		}
 		maps.Copy(all, part)
 	}
-	return all, nil
+	return all, errors.Join(failures...)
 }
 
 // MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves the group back to the first message: what
@@ -62,7 +64,7 @@ func (a *Admin) MoveGroupTo(ctx context.Context, group string, q Queue, to offse
 }
 
 func (a *Admin) reset(ctx context.Context, addr string, h *protocol.ResetOffsetHeader) (map[Queue]offset.Queue, error) {
-	resp, err := a.client.Invoke(ctx, addr, protocol.CodeInvokeBrokerToResetOffset, h, nil)
+	resp, err := a.client.invokeFor(ctx, h.Topic, addr, protocol.CodeInvokeBrokerToResetOffset, h)
 	if err != nil {
 		return nil, err
 	}

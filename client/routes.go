@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -184,6 +185,9 @@ func (c *Client) askRoute(topic string, e *routeEntry, at, left int, last error)
 			return
 		}
 		r, err := decodeRoute(topic, resp.Body)
+		if err == nil && c.opts.Broker != "" {
+			r, err = r.at(c.opts.Broker, addr)
+		}
 		c.endFetch(topic, e, r, err)
 	})
 }
@@ -207,6 +211,9 @@ func (c *Client) endFetch(topic string, e *routeEntry, r *Route, err error) {
 	if err != nil {
 		err = &unrouted{err}
 	} else {
+		for i := range r.Brokers {
+			c.noteLeader(r.Brokers[i].Name, r.Brokers[i].Addrs[leaderID])
+		}
 		c.routes.uses++
 		e.route, e.renew, e.used = r, r.Fetched.Add(c.opts.RoutePoll), c.routes.uses
 	}
@@ -217,12 +224,26 @@ func (c *Client) endFetch(topic string, e *routeEntry, r *Route, err error) {
 	}
 }
 
-// noRoute makes the answer 17 an ErrNoRoute.
+// noRoute makes the answer 17 an ErrNoRoute that says what is not there.
 func noRoute(topic string, err error) error {
-	if IsCode(err, protocol.TopicNotExist) {
-		return fmt.Errorf("%w of topic %s: %w", ErrNoRoute, topic, err)
+	group, ofGroup := strings.CutPrefix(topic, message.RetryPrefix)
+	switch {
+	case !IsCode(err, protocol.TopicNotExist):
+		return fmt.Errorf("route of topic %s: %w", topic, err)
+	case ofGroup:
+		return &absentError{ErrNoGroup, group, err}
+	default:
+		return &absentError{ErrNoTopic, topic, err}
 	}
-	return fmt.Errorf("route of topic %s: %w", topic, err)
+}
+
+// at is the part of the route that a client sees which uses one broker group. Without the topic there that is what a NameServer, which is at addr, would answer.
+func (r *Route) at(broker, addr string) (*Route, error) {
+	b := r.broker(broker)
+	if b == nil {
+		return nil, fmt.Errorf("broker group %s: %w", broker, noRoute(r.Topic, &ResponseError{Code: protocol.TopicNotExist, Addr: addr}))
+	}
+	return (&Route{Topic: r.Topic, Brokers: []RouteBroker{*b}, Fetched: r.Fetched}).publish(), nil
 }
 
 // asTemplate makes the route of the template topic that of a topic that does not exist yet: a broker that gets a message for it

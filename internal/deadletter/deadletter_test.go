@@ -1,6 +1,8 @@
 package deadletter
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func TestFilters(t *testing.T) {
@@ -51,5 +54,34 @@ func TestWhatIsSentAgain(t *testing.T) {
 	m.SysFlag |= message.FlagCompressed
 	if _, err := s.message(&Found{View(client.Queue{}, m), m}); err != errCompressed {
 		t.Errorf("compressed: %v", err)
+	}
+}
+
+// The topic of some letters is deleted, and one is too long by now: the others are sent. A broker that does not answer ends the run.
+func TestALetterThatCannotBeSentHoldsUpNoOther(t *testing.T) {
+	down := errors.New("no answer")
+	fails := map[string]error{"deleted": fmt.Errorf("%w: no such topic", client.ErrNoRoute), "long": &client.ResponseError{Code: protocol.MessageIllegal}, "nowhere": errNoOrigin, "down": down}
+	for _, tt := range []struct {
+		keys  string
+		sent  string
+		unfit int
+		err   error
+	}{
+		{"deleted a long b nowhere c", "a b c", 3, nil},
+		{"a down b deleted", "a b", 1, down},
+	} {
+		s := Resender{ToTopic: true}
+		var all []Found
+		for _, key := range strings.Fields(tt.keys) {
+			all = append(all, Found{Letter: Letter{Keys: key}})
+		}
+		var shown []string
+		err := s.together(all, func(f *Found) (bool, error) { return fails[f.Keys] == nil, fails[f.Keys] }, func(l *Letter) error {
+			shown = append(shown, l.Keys)
+			return nil
+		})
+		if !errors.Is(err, tt.err) || s.unfit.count != tt.unfit || strings.Join(shown, " ") != tt.sent {
+			t.Errorf("%s: %v, sent %v, and %d that cannot be", tt.keys, err, shown, s.unfit.count)
+		}
 	}
 }

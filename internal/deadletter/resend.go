@@ -44,6 +44,8 @@ type Resender struct {
 
 	producer *client.Producer
 	started  string // when this run began
+	unfit    unfit
+	gone     sync.Map // topics that letters came from and no NameServer knows, with the error that says so
 
 	looked       sync.Once
 	diverted     error // see arrived
@@ -55,35 +57,71 @@ var (
 	errCompressed = errors.New("its body is compressed in a way that is not known here")
 )
 
-// Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark.
+// Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter that cannot be sent holds up no other; the error
+// at the end names the first of them. A dry run leaves them out.
 func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
 	s.started = time.Now().Format(time.RFC3339Nano)
 	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: producerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
-	return s.Reader.Read(ctx, func(all []Found) error {
-		all = slices.DeleteFunc(all, cameBack)
-		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(resendAtOnce)
-		left := make([]bool, len(all))
-		for i := range all {
-			g.Go(func() (err error) {
-				if left[i], err = s.one(ctx, &all[i]); err != nil {
-					err = fmt.Errorf("dead letter %s: %w", s.mark(&all[i].Letter), err)
-				}
-				return err
-			})
-		}
-		if err := g.Wait(); err != nil {
+	err := s.Reader.Read(ctx, func(all []Found) error {
+		return s.together(slices.DeleteFunc(all, cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
+	})
+	if err == nil && s.unfit.count > 0 && !s.Dry {
+		err = fmt.Errorf("%d cannot be sent, the first: %w", s.unfit.count, s.unfit.first)
+	}
+	return err
+}
+
+// together sends some letters at the same time, and shows those that were sent.
+func (s *Resender) together(all []Found, one func(*Found) (sent bool, err error), show func(*Letter) error) error {
+	var g errgroup.Group // one that fails ends no other: what became of each is known
+	g.SetLimit(resendAtOnce)
+	left := make([]bool, len(all))
+	for i := range all {
+		g.Go(func() (err error) {
+			if left[i], err = one(&all[i]); err != nil {
+				err = fmt.Errorf("dead letter %s: %w", s.mark(&all[i].Letter), err)
+			}
+			if s.isUnfit(err) {
+				s.unfit.add(err)
+				return nil
+			}
 			return err
-		}
-		for i := range all {
-			if left[i] {
-				if err := show(&all[i].Letter); err != nil {
-					return err
-				}
+		})
+	}
+	err := g.Wait()
+	for i := range all {
+		if left[i] {
+			if failed := show(&all[i].Letter); failed != nil {
+				return errors.Join(err, failed)
 			}
 		}
-		return nil
-	})
+	}
+	return err
+}
+
+// unfit are the letters that cannot be sent.
+type unfit struct {
+	mu    sync.Mutex
+	count int
+	first error
+}
+
+func (u *unfit) add(err error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.count++; u.first == nil {
+		u.first = err
+	}
+}
+
+// isUnfit reports whether err concerns one letter, or the topic that it came from: that may be deleted.
+func (s *Resender) isUnfit(err error) bool {
+	for _, target := range []error{errNoOrigin, errCompressed, client.ErrMessage} {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return client.IsCode(err, protocol.MessageIllegal) || s.ToTopic && errors.Is(err, client.ErrNoRoute)
 }
 
 // Sent is how many messages were sent or, in a dry run, would be; before are those that an earlier run had sent.
@@ -105,7 +143,13 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 		}
 	}
 	if !s.Dry {
+		if why, gone := s.gone.Load(m.Topic); gone {
+			return false, why.(error)
+		}
 		r, err := s.producer.Send(ctx, m)
+		if errors.Is(err, client.ErrNoRoute) {
+			s.gone.Store(m.Topic, err)
+		}
 		if err == nil {
 			err = s.arrived(ctx, r)
 		}
