@@ -34,7 +34,7 @@ func (p *Proxy) complete(ctx context.Context, s *session, settings *pb.Settings)
 		return settings
 	}
 	subscription := settings.GetSubscription()
-	group := p.groups.of(ctx, subscription.GetGroup().GetName())
+	group := p.groups.sure(ctx, subscription.GetGroup().GetName())
 	subscription.Fifo = proto.Bool(group.ConsumeMessageOrderly)
 	subscription.ReceiveBatchSize = proto.Int32(receiveBatch)
 	subscription.LongPollingTimeout = durationpb.New(pollTimeout)

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc/metadata"
@@ -84,6 +85,24 @@ func TestUsersOfGRPC(t *testing.T) {
 					t.Errorf("case %d, member %d: %v, %v, want allowed %v", i, member, resp, err, one.allowed)
 				}
 			}
+		}
+	})
+}
+
+// TestAReceiveMayComeFirst: a proxy that was started again knows nothing of a consumer that goes on asking it for messages.
+func TestAReceiveMayComeFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t)
+		ctx := s.clientWith(t.Context(), "x-mq-date-time", "20261223T201500Z", "authorization", "MQv2-HMAC-SHA1 Credential=p, SignedHeaders=x-mq-date-time, Signature=00FF")
+		done := make(chan error, 1)
+		go func() { done <- s.proxy.ReceiveMessage(receiveRequest(""), &answerStream{ctx: ctx}) }()
+		r := <-s.pops
+		if user, _ := r.Ext.Get(protocol.FieldAccessKey); user != "p" {
+			t.Errorf("the broker is asked as user %q", user)
+		}
+		s.give(r, 10)
+		if err := <-done; err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -24,17 +24,18 @@ const (
 // invoke sends a request to the leader of a broker group and waits for the answer. While the group has no leader it tries again until ctx ends. An answer with a
 // code other than success or one of ok is a *client.ResponseError. The request has no effect if that says so; after another error it may have been executed.
 func (s *session) invoke(ctx context.Context, broker string, req *remoting.Command, ok ...int32) (*remoting.Command, error) {
-	return s.attempts(ctx, broker, req, 0, ok)
+	return s.attempts(ctx, broker, 0, func() *remoting.Command { return req }, ok)
 }
 
 // insist is invoke for a request that may be executed twice: it is also sent again when nobody knows what became of it.
 func (s *session) insist(ctx context.Context, broker string, req *remoting.Command, ok ...int32) (*remoting.Command, error) {
-	return s.attempts(ctx, broker, req, doubtsMax, ok)
+	return s.attempts(ctx, broker, doubtsMax, func() *remoting.Command { return req }, ok)
 }
 
-func (s *session) attempts(ctx context.Context, broker string, req *remoting.Command, doubts int, ok []int32) (*remoting.Command, error) {
+// attempts asks for the request before each attempt.
+func (s *session) attempts(ctx context.Context, broker string, doubts int, request func() *remoting.Command, ok []int32) (*remoting.Command, error) {
 	for attempt := 0; ; attempt++ {
-		resp, err := s.attempt(ctx, broker, attempt, req, ok)
+		resp, err := s.attempt(ctx, broker, attempt, request(), ok)
 		if err == nil {
 			return resp, nil
 		}

@@ -22,8 +22,10 @@ type Options struct {
 	MessageBytesMax int           // of a body; default 4 MiB
 	DelayMax        time.Duration // of a message with a delivery time; default 40 days
 	SessionsMax     int           // clients at a time; default 10,000
-	Logger          hclog.Logger
-	Metrics         prometheus.Registerer // nil: none
+	// UnansweredBytesMax bounds the sends of all clients that have no answer yet; more are refused. Default 256 MiB.
+	UnansweredBytesMax int64
+	Logger             hclog.Logger
+	Metrics            prometheus.Registerer // nil: none
 }
 
 // EnsureDefaults fills zero values.
@@ -36,6 +38,9 @@ func (o *Options) EnsureDefaults() {
 	}
 	if o.SessionsMax == 0 {
 		o.SessionsMax = 10_000
+	}
+	if o.UnansweredBytesMax == 0 {
+		o.UnansweredBytesMax = 256 << 20
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()

@@ -10,6 +10,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -130,6 +131,10 @@ func (s *session) heartbeat() (data protocol.HeartbeatData, topics []string) {
 		for i := range consumer.SubscriptionDataSet {
 			topics = append(topics, consumer.SubscriptionDataSet[i].Topic)
 		}
+		if len(consumer.SubscriptionDataSet) == 0 { // it has not said what it wants: the group has a topic where its clients are known
+			data.WithoutSub = true
+			topics = append(topics, message.RetryTopic(consumer.GroupName))
+		}
 	}
 	return data, topics
 }
@@ -179,6 +184,12 @@ func (s *session) withdraw() {
 	defer cancel()
 	for _, topic := range topics {
 		s.unregister(ctx, []string{topic}, &protocol.UnregisterClientHeader{ClientID: s.id, ProducerGroup: topic})
+	}
+	s.mu.Lock()
+	back := len(s.lines) > 0
+	s.mu.Unlock()
+	if back { // and has told the brokers so, perhaps before they heard this
+		s.present(context.Background())
 	}
 }
 

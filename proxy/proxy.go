@@ -29,6 +29,7 @@ type Proxy struct {
 	types     *settings[[]pb.MessageType]
 	groups    *settings[protocol.SubscriptionGroupConfig]
 	spread    spread
+	sends     unanswered
 	server    *grpc.Server
 	dial      func(ctx context.Context, addr string) (net.Conn, error)
 	serving   sync.WaitGroup // connections to members in this process
@@ -43,6 +44,8 @@ const (
 	requestRoom = 1 << 20
 	// dialTimeout is that of RocketMQ's clients.
 	dialTimeout = 3 * time.Second
+	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4: more wait in the client. A consumer has one for each of its queues.
+	streamsMax = 4096
 	// stopMax bounds how long the stop waits for what is under way.
 	stopMax = 5 * time.Second
 )
@@ -60,6 +63,7 @@ func New(o Options) (*Proxy, error) {
 	}
 	p := &Proxy{options: o, logger: logger, client: c, directory: newDirectory(c, o.Members)}
 	p.sessions, p.stopping = newSessions(p), make(chan struct{})
+	p.sends.most = o.UnansweredBytesMax
 	p.own = newSession(p, "raftmq-grpc", protocol.Go)
 	p.types, p.groups = newSettings(everyType, p.askTypes), newSettings(protocol.DefaultSubscriptionGroupConfig(""), p.askGroup)
 	if err := p.register(o.Metrics); err != nil {
@@ -71,6 +75,7 @@ func New(o Options) (*Proxy, error) {
 	}
 	p.server = grpc.NewServer(
 		grpc.MaxRecvMsgSize(max(requestMin, o.MessageBytesMax+requestRoom)),
+		grpc.MaxConcurrentStreams(streamsMax),
 		// C++ clients ping once a minute and Java's every five, also without a call.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute, Timeout: 20 * time.Second}),

@@ -87,8 +87,8 @@ func (s *session) runningInfo(r *remoting.Request) {
 		return
 	}
 	info := map[string]any{
-		"properties": map[string]string{"PROP_CLIENT_VERSION": s.version, "PROP_CONSUME_TYPE": "CONSUME_POP"},
-		"mqTable":    struct{}{}, "mqPopTable": struct{}{}, "statusTable": struct{}{}, "subscriptionSet": s.subscriptions(), "userConsumerInfo": struct{}{},
+		"properties": s.properties(), "subscriptionSet": s.subscriptions(),
+		"mqTable": struct{}{}, "mqPopTable": struct{}{}, "statusTable": struct{}{}, "userConsumerInfo": struct{}{},
 	}
 	reply := func(c *pb.TelemetryCommand) {
 		if trace := c.GetThreadStackTrace(); trace != nil {
@@ -105,6 +105,17 @@ func (s *session) runningInfo(r *remoting.Request) {
 		PrintThreadStackTraceCommand: &pb.PrintThreadStackTraceCommand{Nonce: nonce}}}) {
 		s.questions.answer(nonce, nil)
 	}
+}
+
+// properties are those that RocketMQ's tools read. They end with an error where the start is missing, and hand messages only to consumers that are called passive.
+func (s *session) properties() map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]string{"PROP_CLIENT_VERSION": s.version, "PROP_CONSUMER_START_TIMESTAMP": strconv.FormatInt(s.came.UnixMilli(), 10)}
+	if s.presence.consumer != nil {
+		all["PROP_CONSUME_TYPE"] = s.presence.consumer.ConsumeType
+	}
+	return all
 }
 
 func (s *session) subscriptions() []protocol.SubscriptionData {

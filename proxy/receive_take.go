@@ -33,14 +33,17 @@ func (r *receive) take(ctx context.Context) ([]received, error) {
 		err      error
 	}
 	came := make(chan answer)
-	r.session.proxy.serving.Go(func() {
-		messages, err := r.pop()
+	err := r.session.poll(func() {
+		messages, err := r.pop(context.WithoutCancel(ctx))
 		select {
 		case came <- answer{messages, err}:
 		case <-ctx.Done():
 			r.session.giveBack(leasesOf(messages))
 		}
 	})
+	if err != nil {
+		return nil, err
+	}
 	select {
 	case a := <-came:
 		return a.messages, a.err
@@ -49,16 +52,22 @@ func (r *receive) take(ctx context.Context) ([]received, error) {
 	}
 }
 
-// pop is not bound to the client's request, so that no answer of a broker gets lost.
-func (r *receive) pop() ([]received, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Until(r.answerBy)+requestTimeout)
+// pop does not end with the client's request, so that no answer of a broker gets lost.
+func (r *receive) pop(ctx context.Context) ([]received, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Until(r.answerBy)+requestTimeout)
 	defer cancel()
-	resp, err := r.session.insist(ctx, r.broker, command(protocol.CodePopMessage, &r.header, nil),
-		protocol.PullNotFound, protocol.PollingTimeout)
+	resp, err := r.session.attempts(ctx, r.broker, doubtsMax, r.request, []int32{protocol.PullNotFound, protocol.PollingTimeout})
 	if err != nil || resp.Code != protocol.Success {
 		return nil, err
 	}
 	return r.decode(resp)
+}
+
+// request asks a broker to wait for what is left of the time: after that it would take messages for nobody.
+func (r *receive) request() *remoting.Command {
+	h := r.header
+	h.PollTime = max(min(h.PollTime, time.Until(r.answerBy).Milliseconds()), 0)
+	return command(protocol.CodePopMessage, &h, nil)
 }
 
 func (r *receive) decode(resp *remoting.Command) ([]received, error) {

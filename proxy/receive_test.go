@@ -29,6 +29,8 @@ type script struct {
 	server *remoting.Server
 	pops   chan *remoting.Request // those that wait for their answer
 
+	clients func(*remoting.Request) // serves what is said of clients; nil: it is refused
+
 	mu      sync.Mutex
 	changes []protocol.ChangeInvisibleTimeHeader
 	acks    []protocol.AckMessageHeader
@@ -63,14 +65,26 @@ func newScript(t *testing.T) *script {
 }
 
 func (s *script) serve(r *remoting.Request) {
+	if s.clients != nil && (r.Code == protocol.CodeHeartBeat || r.Code == protocol.CodeUnregisterClient) {
+		s.clients(r)
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch r.Code {
 	case protocol.CodeGetRouteInfoByTopic:
-		r.Reply(&remoting.Command{Body: protocol.TopicRouteData{
-			BrokerDatas: []protocol.BrokerData{{BrokerName: "b", BrokerAddrs: map[int64]string{0: "b:1"}}},
-			QueueDatas:  []protocol.QueueData{{BrokerName: "b", ReadQueueNums: 4, WriteQueueNums: 4, Perm: 6}},
+		var route protocol.TopicRouteData
+		for name := range s.proxy.options.Members {
+			route.BrokerDatas = append(route.BrokerDatas, protocol.BrokerData{BrokerName: name, BrokerAddrs: map[int64]string{0: name + ":1"}})
+			route.QueueDatas = append(route.QueueDatas, protocol.QueueData{BrokerName: name, ReadQueueNums: 4, WriteQueueNums: 4, Perm: 6})
+		}
+		r.Reply(&remoting.Command{Body: route.Encode()})
+	case protocol.CodeGetBrokerClusterInfo:
+		r.Reply(&remoting.Command{Body: protocol.ClusterInfo{
+			BrokerAddrTable: map[string]protocol.BrokerData{"b": {BrokerName: "b", BrokerAddrs: map[int64]string{0: "b:1"}}},
 		}.Encode()})
+	case protocol.CodeSendMessageV2:
+		r.Reply(&remoting.Command{Ext: (&protocol.SendMessageResponseHeader{MsgID: "id"}).AppendFields(nil)})
 	case protocol.CodePopMessage:
 		s.pops <- r
 	case protocol.CodeChangeMessageInvisibleTime:
@@ -135,8 +149,11 @@ func (s *script) changed() []protocol.ChangeInvisibleTimeHeader {
 }
 
 // client returns the context of the requests of one client.
-func (s *script) client(ctx context.Context) context.Context {
-	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs("x-mq-client-id", "c"))
+func (s *script) client(ctx context.Context) context.Context { return s.clientWith(ctx) }
+
+// clientWith is client with further headers.
+func (s *script) clientWith(ctx context.Context, headers ...string) context.Context {
+	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(append(headers, "x-mq-client-id", "c")...))
 	session, err := s.proxy.sessions.of(ctx)
 	if err != nil {
 		s.t.Fatal(err)
@@ -245,6 +262,30 @@ func TestWhatDoesNotArriveIsGivenBack(t *testing.T) {
 		s.give(<-s.pops, 13)
 		<-done
 		isBack(t, s.changed(), 13)
+	})
+}
+
+// A broker that is asked after another one has died waits for the rest of the time only: later it would take messages for nobody.
+func TestNoBrokerWaitsLongerThanTheClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t)
+		ctx, cancel := context.WithTimeout(t.Context(), 23*time.Second)
+		defer cancel()
+		_, done := s.receive(ctx, 0)
+		first := <-s.pops
+		time.Sleep(15 * time.Second)
+		_ = first.Conn.Close()
+		first.Discard()
+		var h protocol.PopMessageHeader
+		second := <-s.pops
+		s.decode(&h, second)
+		if left := 8 * time.Second; h.PollTime < 5000 || h.PollTime > left.Milliseconds() {
+			t.Errorf("the second waits for %d ms", h.PollTime)
+		}
+		second.ReplyCode(protocol.PollingTimeout, "")
+		if err := <-done; codeOf(err) != pb.Code_MESSAGE_NOT_FOUND {
+			t.Error(err)
+		}
 	})
 }
 

@@ -122,7 +122,7 @@ func (s *session) renew() {
 			return
 		case <-tick.C:
 		}
-		if time.Since(time.Unix(0, s.seen.Load())) > silenceMax {
+		if s.silence() > silenceMax {
 			s.giveBack(s.renewals.which(func(*renewal) bool { return true }))
 			continue
 		}

@@ -17,6 +17,11 @@ import (
 //
 // Source: SendMessageActivity.
 func (p *Proxy) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
+	leave, err := p.sends.enter(req)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	if err := p.checkSend(ctx, req.GetMessages()); err != nil {
 		return nil, err
 	}
@@ -102,10 +107,13 @@ func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message,
 		share, cancel := shareOf(ctx, len(targets)-i)
 		resp, err = s.insist(share, t.broker, &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: h.AppendFields(nil), Body: m.Body}, storedCodes...)
 		cancel()
-		if err == nil || effectOf(err) != none {
+		if err == nil || effectOf(err) == refused {
 			return t.broker, resp, err
 		}
 		s.proxy.spread.failed(t.broker)
+		if effectOf(err) == doubtful { // the client decides whether to send it again
+			return t.broker, nil, err
+		}
 	}
 	return "", nil, err
 }

@@ -2,11 +2,15 @@ package proxy
 
 import (
 	"context"
+	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/raftmq/raftmq/remoting"
 )
 
 func topicNamed(name string) *pb.Resource { return &pb.Resource{Name: name} }
@@ -45,6 +49,30 @@ func TestSend(t *testing.T) {
 		app := c.dial(0)
 		for i := range 3 {
 			send(t, app, newMessage("T", string(rune('a'+i))), pb.Code_OK)
+		}
+	})
+}
+
+// TestAGroupThatDoesNotAnswerComesLast: it has no quorum, say, and keeps messages waiting for longer than clients do. Their next attempts go elsewhere.
+func TestAGroupThatDoesNotAnswerComesLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t)
+		silent := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) { r.Discard() })})
+		s.proxy.options.Members["silent"] = silent.ServeConn
+		var failed int
+		for i := range 6 {
+			ctx, cancel := context.WithTimeout(s.client(t.Context()), 3*time.Second)
+			resp, err := s.proxy.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{newMessage("T", fmt.Sprint(i))}})
+			cancel()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if resp.Status.Code != pb.Code_OK {
+				failed++
+			}
+		}
+		if failed != 1 {
+			t.Errorf("%d of 6 messages went to a group that had just not answered", failed)
 		}
 	})
 }

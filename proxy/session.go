@@ -32,15 +32,17 @@ type session struct {
 	proxy     *Proxy
 	id        string
 	from      net.Addr // of its first request
-	version   string   // as the client says it
+	came      time.Time
+	version   string // as the client says it
 	language  protocol.Language
 	brokers   *remoting.Client // its connections to brokers
 	sends     *remoting.Client // those for messages that it sends, see invoke.go
-	seen      atomic.Int64     // ns since 1970: its last request
+	seen      atomic.Int64     // its last request, ns since came: a wall clock may be set
 	proved    atomic.Pointer[credentials]
 	questions questions
-	renewals  renewals      // of its messages
-	left      chan struct{} // closed when it has ended
+	renewals  renewals       // of its messages
+	left      chan struct{}  // closed when it has ended
+	polls     sync.WaitGroup // requests for messages that brokers have; none begins after hasLeft
 
 	mu       sync.Mutex
 	presence presence
@@ -50,12 +52,17 @@ type session struct {
 }
 
 func newSession(p *Proxy, id string, language protocol.Language) *session {
-	s := &session{proxy: p, id: id, language: language, left: make(chan struct{}), presence: presence{publishes: map[string]bool{}}}
+	s := &session{proxy: p, id: id, came: time.Now(), language: language, left: make(chan struct{}), presence: presence{publishes: map[string]bool{}}}
 	o := remoting.ClientOptions{Dial: s.dial, Handler: remoting.HandlerFunc(s.serve), Language: language, Version: protocol.Version, Logger: p.logger}
 	s.brokers, s.sends = remoting.NewClient(o), remoting.NewClient(o)
-	s.seen.Store(time.Now().UnixNano())
 	return s
 }
+
+// heard notes a request.
+func (s *session) heard() { s.seen.Store(int64(time.Since(s.came))) }
+
+// silence is how long ago the last request was.
+func (s *session) silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }
 
 // whenLeaving has do called when the client has said good-bye or is silent, while its brokers can still be asked. It is called at once if that has been.
 func (s *session) whenLeaving(do func(ctx context.Context)) {
@@ -72,6 +79,19 @@ func (s *session) whenLeaving(do func(ctx context.Context)) {
 	}
 }
 
+// poll runs a request for messages. It may outlast the client's, and the client.
+func (s *session) poll(ask func()) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hasLeft {
+		return errLeft
+	}
+	s.polls.Go(ask)
+	return nil
+}
+
+var errLeft = refuse(pb.Code_PROXY_TIMEOUT, "the client has said good-bye, or was silent for long")
+
 // leave ends the session: what others wanted done is done, then its connections close.
 func (s *session) leave(ctx context.Context) {
 	s.mu.Lock()
@@ -85,8 +105,23 @@ func (s *session) leave(ctx context.Context) {
 	}
 	s.sayGoodbye(ctx)
 	close(s.left)
+	s.proxy.serving.Go(s.close)
+}
+
+// close closes the connections when no broker has a request for messages any more: what is sent for one has to be given back.
+func (s *session) close() {
+	polled := make(chan struct{})
+	go func() {
+		s.polls.Wait()
+		close(polled)
+	}()
+	select {
+	case <-polled:
+	case <-s.proxy.stopping:
+	}
 	_ = s.brokers.Close()
 	_ = s.sends.Close()
+	<-polled
 }
 
 // sessions has the clients by id.
@@ -125,7 +160,7 @@ func (t *sessions) of(ctx context.Context) (*session, error) {
 			return nil, err
 		}
 	}
-	s.seen.Store(time.Now().UnixNano())
+	s.heard()
 	return s, nil
 }
 
@@ -180,7 +215,7 @@ func (t *sessions) expire(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			t.endAll(ctx, func(s *session) bool { return time.Since(time.Unix(0, s.seen.Load())) > sessionExpiry })
+			t.endAll(ctx, func(s *session) bool { return s.silence() > sessionExpiry })
 		}
 	}
 }

@@ -19,6 +19,8 @@ const (
 	settingsAge = 10 * time.Second
 	// settingsTime bounds how long a request waits for them.
 	settingsTime = time.Second
+	// startTime bounds how long a client that starts waits for them. Those for Java wait for 3 s.
+	startTime = 2500 * time.Millisecond
 )
 
 // settings remembers what brokers say of topics, or of groups. It never fails: while nobody answers, the last answer counts, or the default.
@@ -34,6 +36,7 @@ type settings[V any] struct {
 type setting[V any] struct {
 	value V
 	asked time.Time
+	told  bool // by a broker
 }
 
 func newSettings[V any](unknown V, ask func(ctx context.Context, name string) (V, error)) *settings[V] {
@@ -50,6 +53,34 @@ func (s *settings[V]) of(ctx context.Context, name string) V {
 	if ok && time.Since(last.asked) < settingsAge {
 		return last.value
 	}
+	value, _ := s.renew(ctx, name, last)
+	return value
+}
+
+// sure is of for a client that starts: what it is told then counts until it ends. It waits for an election.
+func (s *settings[V]) sure(ctx context.Context, name string) V {
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	s.of(ctx, name)
+	for {
+		last, _ := s.last(name)
+		if last.told {
+			return last.value
+		}
+		value, err := s.renew(ctx, name, last)
+		if err == nil || client.IsCode(err, protocol.NoPermission) {
+			return value
+		}
+		select {
+		case <-ctx.Done():
+			return value
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+// renew asks a broker. With an error comes the last answer.
+func (s *settings[V]) renew(ctx context.Context, name string, last setting[V]) (V, error) {
 	user := credentialsOf(ctx).user()
 	asked := s.asking.DoChan(user+"\x00"+name, func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settingsTime) // for all who wait
@@ -59,15 +90,15 @@ func (s *settings[V]) of(ctx context.Context, name string) V {
 			value = last.value
 		}
 		if !client.IsCode(err, protocol.NoPermission) { // who may not ask has nothing to say to the others
-			s.remember(name, value)
+			s.remember(name, value, err == nil || last.told)
 		}
-		return value, nil
+		return value, err
 	})
 	select {
 	case r := <-asked:
-		return r.Val.(V)
+		return r.Val.(V), r.Err
 	case <-ctx.Done():
-		return last.value
+		return last.value, ctx.Err()
 	}
 }
 
@@ -80,8 +111,8 @@ func (s *settings[V]) last(name string) (last setting[V], ok bool) {
 	return setting[V]{value: s.unknown}, false
 }
 
-func (s *settings[V]) remember(name string, value V) {
+func (s *settings[V]) remember(name string, value V, told bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known.Add(name, setting[V]{value, time.Now()})
+	s.known.Add(name, setting[V]{value, time.Now(), told})
 }

@@ -1,0 +1,113 @@
+package proxy
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// TestAConsumerIsKnownByItsHeartbeats: its settings went to a proxy that was started again, or to another one. The lists of its group have it all the same, until it
+// leaves, and what the others of the group want stays known.
+func TestAConsumerIsKnownByItsHeartbeats(t *testing.T) {
+	for away := range 2 {
+		t.Run(fmt.Sprint("members from the leader: ", away), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				app := c.dial((c.leader() + away) % 3)
+				send(t, app, newMessage("T", "so that T is there"), pb.Code_OK)
+				ids := func() (ids []string, of *protocol.ConsumerConnection) {
+					of, err := c.admin.Admin().Consumers(t.Context(), groupG.Name)
+					if err != nil || of == nil {
+						return nil, &protocol.ConsumerConnection{}
+					}
+					for _, one := range of.ConnectionSet {
+						ids = append(ids, one.ClientID)
+					}
+					return ids, of
+				}
+				beat := func() {
+					t.Helper()
+					resp, err := app.Heartbeat(as(t.Context(), "c"), &pb.HeartbeatRequest{ClientType: pb.ClientType_PUSH_CONSUMER, Group: groupG})
+					if err != nil || resp.Status.GetCode() != pb.Code_OK {
+						t.Fatalf("%v %v", resp, err)
+					}
+				}
+				beat()
+				if is, _ := ids(); fmt.Sprint(is) != "[c]" {
+					t.Errorf("the group has %v", is)
+				}
+				other, err := app.Telemetry(as(t.Context(), "other"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := other.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: &pb.Settings{ClientType: pb.ClientType_PUSH_CONSUMER.Enum(),
+					PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: groupG, Subscriptions: []*pb.SubscriptionEntry{{Topic: topicNamed("T")}}}}}}}); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := other.Recv(); err != nil {
+					t.Fatal(err)
+				}
+				pass(10 * time.Second)
+				beat()
+				if is, of := ids(); fmt.Sprint(is) != "[c other]" || len(of.SubscriptionTable) != 1 {
+					t.Errorf("the group has %v, which want %v", is, of.SubscriptionTable)
+				}
+				if _, err := app.NotifyClientTermination(as(t.Context(), "c"), &pb.NotifyClientTerminationRequest{Group: groupG}); err != nil {
+					t.Fatal(err)
+				}
+				if is, _ := ids(); fmt.Sprint(is) != "[other]" {
+					t.Errorf("when it has left, the group has %v", is)
+				}
+			})
+		})
+	}
+}
+
+// TestAProducerThatComesBackCanBeAsked: its stream breaks, and the next one is open before the brokers have heard of the end of the first.
+func TestAProducerThatComesBackCanBeAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t)
+		var mu sync.Mutex
+		asks := map[string]bool{} // by topic: the broker can ask the client
+		s.clients = func(r *remoting.Request) {
+			time.Sleep(100 * time.Millisecond) // an election, say
+			mu.Lock()
+			defer mu.Unlock()
+			var beat protocol.HeartbeatData
+			var leaves protocol.UnregisterClientHeader
+			if r.Code == protocol.CodeUnregisterClient {
+				s.decode(&leaves, r)
+				asks[leaves.ProducerGroup] = false
+			} else if err := beat.Decode(r.Body); err != nil {
+				t.Error(err)
+			}
+			for _, p := range beat.ProducerDataSet {
+				asks[p.GroupName] = true
+			}
+			r.ReplyCode(protocol.Success, "")
+		}
+		ctx := s.client(t.Context())
+		session, first, next := sessionOf(ctx), &line{}, &line{}
+		session.open(first)
+		session.publishes(ctx, "A")
+		session.publishes(ctx, "B")
+		session.hangUp(first)
+		var withdrawn sync.WaitGroup
+		withdrawn.Go(session.withdraw)
+		time.Sleep(50 * time.Millisecond)
+		session.open(next)
+		session.present(ctx)
+		withdrawn.Wait()
+		mu.Lock()
+		defer mu.Unlock()
+		if !asks["A"] || !asks["B"] {
+			t.Errorf("the broker can ask about transactions in %v", asks)
+		}
+	})
+}
