@@ -49,10 +49,13 @@ func (t *tally) reset() {
 	t.latency.Reset()
 }
 
-// NewRecorder returns a recorder with shards shards.
+// shardsMax bounds the shards of a recorder: each needs half a megabyte, and Tick reads all of it.
+const shardsMax = 32
+
+// NewRecorder returns a recorder with shards shards, or shardsMax.
 func NewRecorder(name string, s *Settings, shards int) *Recorder {
 	r := &Recorder{name: name, warmup: s.Warmup.Duration, step: s.Step.Duration, stage: NewHistogram()}
-	for range shards {
+	for range min(shards, shardsMax) {
 		r.shards = append(r.shards, &Shard{warmup: r.warmup, now: newTally(), total: newTally(), late: NewHistogram(), kinds: map[string]int64{}})
 	}
 	return r

@@ -47,7 +47,11 @@ type slot struct {
 // slotBits are the bits of an opaque that name the slot; the others count its messages, so that a late answer finds nothing.
 const slotBits = 16
 
-const streamBuffer = 64 << 10
+// streamBuffer is for the frames of a connection with many slots, slotBuffer for those of each.
+const (
+	streamBuffer = 64 << 10
+	slotBuffer   = 4 << 10
+)
 
 func newStream(addr string, conn net.Conn, slots int, timeout time.Duration, answered func(int, ack, error)) *stream {
 	s := &stream{addr: addr, conn: conn, timeout: timeout, answered: answered, wake: wait.NewBell(), slots: make([]slot, slots)}
@@ -56,6 +60,9 @@ func newStream(addr string, conn net.Conn, slots int, timeout time.Duration, ans
 	}
 	return s
 }
+
+// buffer is how much is read or written at once before more was needed.
+func (s *stream) buffer() int { return min(streamBuffer, max(len(s.slots), 1)*slotBuffer) }
 
 // send queues the slot's next request; f.opaque is filled in. An error means that the stream is closed: the message was not sent, and
 // answered is not called for it.
@@ -117,7 +124,7 @@ func (s *stream) close(err error) {
 
 // write hands what has gathered to the socket, again and again.
 func (s *stream) write(ended <-chan struct{}) {
-	spare := make([]byte, 0, streamBuffer)
+	spare := make([]byte, 0, s.buffer())
 	for {
 		select {
 		case <-ended:
@@ -143,7 +150,7 @@ func (s *stream) write(ended <-chan struct{}) {
 
 // read takes answers until the connection fails.
 func (s *stream) read() error {
-	buf := make([]byte, streamBuffer)
+	buf := make([]byte, s.buffer())
 	have := 0
 	for {
 		n, err := s.conn.Read(buf[have:])
