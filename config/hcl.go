@@ -26,8 +26,14 @@ func syntaxError(diags hcl.Diagnostics) Problems {
 	if strings.HasPrefix(first[0].Message, "Invalid multi-line string") {
 		first[0].Message, first[0].Hint = "a string does not end on its line", "is a closing quote missing?"
 	}
+	if strings.HasPrefix(first[0].Message, "Missing newline after argument") { // 48h and 10.0.0.10:9876 begin as numbers
+		first[0].Hint = quotesHint
+	}
 	return first
 }
+
+// quotesHint is for those who write HCL as YAML.
+const quotesHint = "only numbers, true and false stand without quotes"
 
 type hclParser struct{ problems Problems }
 
@@ -70,7 +76,11 @@ func (p *hclParser) expression(e hclsyntax.Expression) *tree {
 	at := hclSpan(e.Range())
 	v, diags := e.Value(nil)
 	if diags.HasErrors() {
-		p.problems = append(p.problems, diagnosed(diags)...)
+		found := diagnosed(diags)
+		if _, word := e.(*hclsyntax.ScopeTraversalExpr); word {
+			found[0].Hint = quotesHint
+		}
+		p.problems = append(p.problems, found...)
 		return &tree{at: at, kind: invalid}
 	}
 	return fromCty(v, at)

@@ -47,6 +47,9 @@ func (k fieldKind) what() string {
 // meantWithin is how many times more or less than usual a value may be that is proposed.
 const meantWithin = 30
 
+// bytesFrom is the least number that stands for bytes, as in files of RocketMQ's, whatever is usual for the key.
+const bytesFrom = 1 << 20
+
 // meantBy proposes the units that bring number near to what is usual for the key, the nearest first: 72 is 72h for a retention of 3d.
 func (f *field) meantBy(number string) string {
 	type proposal struct {
@@ -56,6 +59,9 @@ func (f *field) meantBy(number string) string {
 	units := []string{"ms", "s", "m", "h", "d"}
 	if f.kind == size {
 		units = []string{"B", "KiB", "MiB", "GiB", "TiB"}
+		if v, err := f.parse(number+"B", true); err == nil && amount(v) >= bytesFrom {
+			return fmt.Sprintf("write %q", show(v))
+		}
 	}
 	var near []proposal
 	for _, unit := range units {

@@ -18,6 +18,7 @@ func TestNumbersWithoutUnitProposeWhatWasMeant(t *testing.T) {
 		{"broker.store.retention", "0", `write "0s"`},
 		{"broker.store.retention", "259200000", `write "259200000ms"`},
 		{"broker.store.retention_size", "500", `write "500GiB"`},
+		{"broker.store.retention_size", "1073741824", `write "1GiB"`},
 		{"broker.store.disk_free_min", "50", `write "50GiB"`},
 		{"broker.store.commitlog_file_size", "1073741824", `write "1GiB"`},
 		{"broker.limits.message_size", "4", `write "4MiB"`},

@@ -80,7 +80,7 @@ func (k *rocketmqKey) hint() string {
 	if strings.Contains(k.written, "\n") {
 		between = "\n"
 	}
-	return "RocketMQ's " + k.name() + " is " + k.ours + " here:" + between + k.written
+	return "RocketMQ's " + k.theirs + " is " + k.ours + " here:" + between + k.written
 }
 
 // writeRocketMQKeys writes the keys as a section of the reference.

@@ -140,3 +140,42 @@ func TestAMemberMoreThanBefore(t *testing.T) {
 		}
 	}
 }
+
+// TestAMarkBeforeASecretIsNamed: the secret stays what it is, since members of a group whose files all have the mark understand each other.
+func TestAMarkBeforeASecretIsNamed(t *testing.T) {
+	const secret = "0123456789abcdef"
+	for mark, warns := range map[string]bool{"": false, "\xef\xbb\xbf": true, "\xff\xfe": true, "\xfe\xff": true} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(mark+secret+"\r\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(dir, "cluster.hcl")
+		text := `namesrv {
+  secret_file = "secret"
+}
+admin {
+  token_file = "secret"
+}
+broker "G" {
+  raft {
+    secret_file = "secret"
+  }
+  peer "n0" {
+    raft = "127.0.0.1:1001"
+    client = "127.0.0.1:1011"
+  }
+}
+`
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l := load(t, Source{File: file})
+		named := strings.Count(l.Warnings.Error(), filepath.Join(dir, "secret")+" begins with a byte-order mark")
+		if want := map[bool]int{true: 3}[warns]; named != want {
+			t.Errorf("%q: %d warnings, want %d: %v", mark, named, want, l.Warnings)
+		}
+		if got, err := l.Brokers[0].Raft.LoadSecret(); err != nil || string(got) != mark+secret {
+			t.Errorf("%q: the secret is %q, %v", mark, got, err)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,19 @@ var clusters = map[string][]File{
 		broker("broker-b.properties", "broker-b", "0", "10.0.0.11", "listenPort=10921\nmapedFileSizeCommitLog=536870912\nautocreatetopicenable=true\nmessageDelayLevel=1s 5s 10s\ntransactionTimeOut=10000\ntransactionCheckInterval=60000\ntransactionCheckMax=5\ntransactionOpMsgMaxSize=4096\ntraceTopicEnable=true\n"),
 		broker("broker-b-s.properties", "broker-b", "1", "10.0.0.10", "listenPort=10921\nbrokerRole=SLAVE\nwhatever=1\n"),
 	},
+}
+
+// What the reference says to have a place here is taken over, or the remark says why not.
+func TestNoKnownKeyIsCalledUnknown(t *testing.T) {
+	taken := map[string]bool{}
+	for _, s := range settings {
+		taken[s.theirs] = true
+	}
+	for _, key := range config.RocketMQKeys() {
+		if why := whyGone(key); !taken[key] && !slices.Contains(used, key) && why == "left out: it has no counterpart" {
+			t.Errorf("%s: %s", key, why)
+		}
+	}
 }
 
 // TestConvert holds the result against files, and loads it as a user would.

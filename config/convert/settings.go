@@ -29,6 +29,7 @@ var settings = []setting{
 	{"deleteWhen", true, "store.delete_at", hours},
 	{"maxMessageSize", true, "limits.message_size", unit("B")},
 	{"messageDelayLevel", true, "delay.levels", nil},
+	{"timerMaxDelaySec", true, "delay.max", unit("s")},
 	{"autoCreateTopicEnable", true, "topic.auto_create", nil},
 	{"defaultTopicQueueNums", true, "topic.default_queues", nil},
 	{"autoCreateSubscriptionGroup", true, "group.auto_create", nil},
@@ -107,9 +108,9 @@ var used = []string{"brokerName", "brokerId", "brokerIP1", "brokerIP2", "listenP
 
 // gone says why a key has no place here, by the beginning of its name. config.GoneKey knows more of them.
 var gone = []struct{ prefix, why string }{
-	{"aclEnable", "there are no access lists: whoever reaches the ports may send and read"},
-	{"authenticationEnabled", "there are no access lists: whoever reaches the ports may send and read"},
-	{"authorizationEnabled", "there are no access lists: whoever reaches the ports may send and read"},
+	{"aclEnable", "raftmq acl import plain_acl.yml makes its accounts users, and raftmq acl on has them checked"},
+	{"authenticationEnabled", "raftmq mqadmin copyUser takes the users over, and raftmq acl on has them checked"},
+	{"authorizationEnabled", "raftmq mqadmin copyAcl takes the rules over, and raftmq acl on has them checked"},
 	{"flushDiskType", "a majority has each message on disk before it is acknowledged; store flush = \"async\" gives that up"},
 	{"flushIntervalCommitLog", "a majority has each message on disk before it is acknowledged"},
 	{"flushConsumerOffsetInterval", "offsets are replicated at once"},
@@ -117,6 +118,10 @@ var gone = []struct{ prefix, why string }{
 	{"accessMessageInMemoryMaxRatio", "read hot_window says in bytes how far behind a consumer reads from a follower"},
 	{"haMasterAddress", "the members find their leader"},
 	{"transactionOp", "there is no queue of ends of transactions"},
+	{"enablePropertyFilter", "SQL92 filters need no setting"},
+	{"timerWheelEnable", "messages with a time of their own need no setting"},
+	{"recallMessageEnable", "timed messages can always be taken back"},
+	{"metrics", "the admin port has /metrics for Prometheus"},
 	{"traceTopicEnable", "RMQ_SYS_TRACE_TOPIC is always there"},
 	{"storePath", "all of a member is below data_dir/NODE/GROUP"},
 	{"transientStorePool", "it tunes the JVM"},

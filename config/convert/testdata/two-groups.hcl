@@ -5,7 +5,7 @@
 # broker-a.properties:7: brokerRole = ASYNC_MASTER: left out: the group elects its leader
 # broker-a.properties:8, broker-a-s.properties:8: flushDiskType = ASYNC_FLUSH: left out: a majority has each message on disk before it is acknowledged; store flush = "async" gives that up
 # broker-a.properties:9: maxMessageSize = 16777216: not taken over to limits.message_size, which keeps its default: 16MiB is out of range; allowed: 1KiB to 8MiB
-# broker-a.properties:10: aclEnable = true: left out: there are no access lists: whoever reaches the ports may send and read
+# broker-a.properties:10: aclEnable = true: left out: raftmq acl import plain_acl.yml makes its accounts users, and raftmq acl on has them checked
 # broker-a-s.properties:7, broker-b-s.properties:6: brokerRole = SLAVE: left out: the group elects its leader
 # broker-b.properties: brokerName = broker-b: with 2 members no more than 0 may fail: add a peer on a further machine
 # broker-b.properties:6: mapedFileSizeCommitLog = 536870912: the old spelling of mappedFileSizeCommitLog

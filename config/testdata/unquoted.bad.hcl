@@ -1,0 +1,2 @@
+data_dir = raftmq
+linger   = "35s"
