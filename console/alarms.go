@@ -4,56 +4,83 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
 
 // Unhealthy says what an operator should look at.
-func (c *Nodes) Unhealthy() []string {
-	var wrong []string
+func (c *Nodes) Unhealthy() []string { return texts(c.faults()) }
+
+func texts(all []*Sentence) []string {
+	out := make([]string, 0, len(all))
+	for _, s := range all {
+		out = append(out, s.Text)
+	}
+	return out
+}
+
+func (c *Nodes) faults() (wrong []*Sentence) {
 	for _, g := range c.Groups() {
 		switch l := c.Leader(g); {
 		case l == nil && c.HiddenLeader(g) != "": // it has a row
 		case l == nil || !l.Serving:
-			wrong = append(wrong, "broker group "+g+" has no serving leader")
+			wrong = append(wrong, say("no_leader", "broker group {group} has no serving leader", "group", g))
 		case len(l.NameServers) > 0 && Registrations(*l) == 0:
-			wrong = append(wrong, fmt.Sprintf("%s leads %s and is registered at no NameServer, so that clients do not find it: %v", l.Node, g, l.NameServers))
+			wrong = append(wrong, say("unregistered", "{node} leads {group} and is registered at no NameServer, so that clients do not find it: {why}", "node", l.Node, "group", g, "why", fmt.Sprint(l.NameServers)))
 		}
 	}
-	for _, m := range c.Members {
-		if m.Disk != "" {
-			wrong = append(wrong, fmt.Sprintf("%s of %s refuses sends: %s", m.Node, m.Group, m.Disk))
-		}
-		if m.Damage != "" {
-			wrong = append(wrong, fmt.Sprintf("%s of %s is %s; it leaves as soon as the others suffice, then: raftmq raft rejoin %s", m.Node, m.Group, m.Damage, m.Node))
-		}
-		if m.Role == "leader" && !c.InGroup(m.Group, m.ID) {
-			wrong = append(wrong, fmt.Sprintf("%s leads another %s, which was founded or recovered apart from that of %s; stop the nodes that are not in the group, then on each: raftmq raft rejoin", m.Node, m.Group, c.Leader(m.Group).Node))
-		}
+	for i := range c.Members {
+		wrong = append(wrong, c.faultsOf(&c.Members[i])...)
 	}
 	for _, g := range c.Groups() {
 		if voters, meant := c.voters(g); voters > 0 && voters < min(meant, 3) {
-			wrong = append(wrong, fmt.Sprintf("broker group %s is without fault tolerance: %d of %d members vote; bring them back with raftmq raft rejoin, or add-peer", g, voters, meant))
+			wrong = append(wrong, say("few_voters", "broker group {group} is without fault tolerance: {voters} of {meant} members vote; bring them back with raftmq raft rejoin, or add-peer",
+				"group", g, "voters", strconv.Itoa(voters), "meant", strconv.Itoa(meant)))
 		}
 		for _, p := range c.Raft[g].Members {
-			if c.lostDirectory(g, p) {
-				wrong = append(wrong, fmt.Sprintf("%s of %s runs with an empty directory and is not the member %s any more; bring it back with: raftmq raft rejoin %s", p.Node, g, p.ID, p.Node))
-				continue
-			}
-			if p.StuckMS > 0 {
-				wrong = append(wrong, fmt.Sprintf("%s of %s answers the leader and has taken no entry for %v: see its log and its disk", p.Node, g, time.Duration(p.StuckMS)*time.Millisecond))
-			}
-			if p.Refused != "" {
-				wrong = append(wrong, fmt.Sprintf("%s of %s is refused by the others: %s; bring it back with: raftmq raft rejoin %s", p.Node, g, p.Refused, p.Node))
-			}
+			wrong = append(wrong, c.faultsOfPeer(g, &p)...)
 		}
 	}
 	for _, m := range c.Absent() {
 		if m.Role == "unreachable" && m.Admin == "" { // else c.Silent has its port
-			wrong = append(wrong, fmt.Sprintf("%s of %s does not answer its leader", m.Node, m.Group))
+			wrong = append(wrong, say("member_silent", "{node} of {group} does not answer its leader", "node", m.Node, "group", m.Group))
 		}
 	}
-	return append(wrong, c.Silent...)
+	for _, why := range c.Silent {
+		wrong = append(wrong, say("port_silent", "{why}", "why", why))
+	}
+	return wrong
+}
+
+// faultsOf is what is wrong with a member, as it says.
+func (c *Nodes) faultsOf(m *NodeMember) (wrong []*Sentence) {
+	if m.Disk != "" {
+		wrong = append(wrong, say("disk_refuses", "{node} of {group} refuses sends: {why}", "node", m.Node, "group", m.Group, "why", m.Disk))
+	}
+	if m.Damage != "" {
+		wrong = append(wrong, say("damaged", "{node} of {group} is {why}; it leaves as soon as the others suffice, then: raftmq raft rejoin {node}", "node", m.Node, "group", m.Group, "why", m.Damage))
+	}
+	if m.Role == "leader" && !c.InGroup(m.Group, m.ID) {
+		wrong = append(wrong, say("two_groups", "{node} leads another {group}, which was founded or recovered apart from that of {leader}; stop the nodes that are not in the group, then on each: raftmq raft rejoin",
+			"node", m.Node, "group", m.Group, "leader", c.Leader(m.Group).Node))
+	}
+	return wrong
+}
+
+// faultsOfPeer is what is wrong with a member, as its leader says.
+func (c *Nodes) faultsOfPeer(group string, p *RaftPeer) (wrong []*Sentence) {
+	if c.lostDirectory(group, *p) {
+		return append(wrong, say("lost_directory", "{node} of {group} runs with an empty directory and is not the member {member} any more; bring it back with: raftmq raft rejoin {node}", "node", p.Node, "group", group, "member", p.ID))
+	}
+	if p.StuckMS > 0 {
+		wrong = append(wrong, say("stuck", "{node} of {group} answers the leader and has taken no entry for {time}: see its log and its disk",
+			"node", p.Node, "group", group, "time", (time.Duration(p.StuckMS)*time.Millisecond).String()))
+	}
+	if p.Refused != "" {
+		wrong = append(wrong, say("peer_refused", "{node} of {group} is refused by the others: {why}; bring it back with: raftmq raft rejoin {node}", "node", p.Node, "group", group, "why", p.Refused))
+	}
+	return wrong
 }
 
 // voters counts the members of a group that vote, and those that it was meant to have: in its configuration, or in the cluster file of a node.
@@ -91,7 +118,7 @@ func (c *Nodes) InGroup(group, id string) bool {
 }
 
 // unregistered names the NameServers that some leaders are not registered at. Clients that know the others find them, so that the cluster is not unhealthy.
-func (c *Nodes) unregistered() (wrong []string) {
+func (c *Nodes) unregistered() (wrong []*Sentence) {
 	groups, why := map[string][]string{}, map[string]string{}
 	for _, g := range c.Groups() {
 		l := c.Leader(g)
@@ -105,7 +132,7 @@ func (c *Nodes) unregistered() (wrong []string) {
 		}
 	}
 	for _, address := range slices.Sorted(maps.Keys(groups)) {
-		wrong = append(wrong, fmt.Sprintf("NameServer %s does not know the leader of %s; clients that ask only this one do not find it: %s", address, strings.Join(groups[address], ", "), why[address]))
+		wrong = append(wrong, say("half_registered", "NameServer {address} does not know the leader of {groups}; clients that ask only this one do not find it: {why}", "address", address, "groups", strings.Join(groups[address], ", "), "why", why[address]))
 	}
 	return wrong
 }

@@ -18,6 +18,9 @@ const (
 	requestDrain        = "DRAIN"
 	requestUndrain      = "UNDRAIN"
 	requestReload       = "RELOAD"
+	requestImage        = "MAKE_IMAGE"
+	requestSend         = "SEND_MESSAGE"
+	requestResend       = "RESEND_DEAD_LETTERS"
 )
 
 // changeKinds are the kinds of events that say what people changed.
@@ -28,8 +31,12 @@ var changeKinds = []string{
 
 // note has the group remember a change that did not go through the port for clients.
 func (s *Server) note(r *http.Request, m Member, request, with string) {
+	s.keep(m, broker.Change{Request: request, With: with, From: clientOf(r)})
+}
+
+func (s *Server) keep(m Member, c broker.Change) {
 	if keeps, ok := m.(interface{ NoteChange(c broker.Change) }); ok {
-		keeps.NoteChange(broker.Change{Request: request, With: with, From: clientOf(r)})
+		keeps.NoteChange(c)
 	}
 }
 
@@ -47,6 +54,19 @@ func (s *Server) noted(r *http.Request, request, member string, err error) error
 func (s *Server) noteAll(r *http.Request, request string) {
 	for _, m := range s.opts.Brokers {
 		s.note(r, m, request, "node="+m.Status().Node)
+	}
+}
+
+// noteMessages has the group remember messages that somebody sent here. A user counts as proved where requests are checked.
+func (s *Server) noteMessages(r *http.Request, i *broker.Inspector, request, on, with string) {
+	c := broker.Change{Request: request, On: on, With: with, From: clientOf(r)}
+	if i.Checks() {
+		c.By = r.Header.Get(headerAccessKey)
+	}
+	for _, m := range s.opts.Brokers {
+		if m.Status().Name == r.PathValue("group") {
+			s.keep(m, c)
+		}
 	}
 }
 
@@ -89,6 +109,9 @@ var deeds = map[string]string{
 	requestDrain:                               "had a node drained",
 	requestUndrain:                             "had a node take part again",
 	requestReload:                              "had a node read its configuration again",
+	requestImage:                               "had an image of the state made",
+	requestSend:                                "sent a message:",
+	requestResend:                              "sent dead letters again:",
 }
 
 // changed says who changed what.
@@ -112,10 +135,14 @@ func changed(f map[string]string) string {
 
 // only keeps events of some kinds; without one all but those behind a minus.
 func only(kinds []string, all []state.Event) []state.Event {
-	return slices.DeleteFunc(all, func(e state.Event) bool { return !wants(kinds, e.Kind) })
+	return slices.DeleteFunc(all, func(e state.Event) bool { return !wants(kinds, e.Kind, e.Fields) })
 }
 
-func wants(kinds []string, kind string) bool {
+// wants reports whether an event is of the wanted kinds. An election that somebody asked for stands for that, too.
+func wants(kinds []string, kind string, fields map[string]string) bool {
+	if kind == broker.EventElection && fields["cause"] == broker.CauseTransferred && slices.Contains(kinds, broker.EventTransferred) {
+		return true
+	}
 	some := slices.ContainsFunc(kinds, func(kind string) bool { return !strings.HasPrefix(kind, "-") })
 	return (!some || slices.Contains(kinds, kind)) && !slices.Contains(kinds, "-"+kind)
 }

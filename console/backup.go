@@ -42,7 +42,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	}
 	through, err := strconv.ParseUint(r.URL.Query().Get("through"), 10, 64)
 	if err != nil {
-		reply(w, http.StatusBadRequest, Failure{Error: "through must be the index of an entry: GET /v1/groups/GROUP/acknowledged on the leader"})
+		reply(w, http.StatusBadRequest, failure(say("no_entry", "through must be the index of an entry: GET /v1/groups/GROUP/acknowledged on the leader")))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), backupStall)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -49,6 +50,7 @@ func (s *Server) boundary(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, m, err)
 		return
 	}
+	s.note(r, m, requestImage, "index="+strconv.FormatUint(uint64(index), 10))
 	s.opts.Logger.Info("boundary made", "brokerName", m.Status().Name, "index", index)
 	reply(w, http.StatusOK, Boundary{Index: uint64(index)})
 }
@@ -74,7 +76,7 @@ func (s *Server) node(w http.ResponseWriter, r *http.Request) (Member, *raftlog.
 	}
 	node := m.Node()
 	if node == nil {
-		reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering; try again"})
+		reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 	}
 	return m, node, node != nil
 }
@@ -89,13 +91,13 @@ func (s *Server) onNode(w http.ResponseWriter, r *http.Request, body any, do fun
 		d := json.NewDecoder(r.Body)
 		d.DisallowUnknownFields()
 		if err := d.Decode(body); err != nil {
-			reply(w, http.StatusBadRequest, Failure{Error: "the body is not what is expected: " + err.Error()})
+			reply(w, http.StatusBadRequest, failure(badBody(err)))
 			return
 		}
 	}
 	node := m.Node()
 	if node == nil {
-		reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering; try again"})
+		reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 		return
 	}
 	if err := do(r.Context(), node); err != nil {
@@ -108,21 +110,25 @@ func (s *Server) onNode(w http.ResponseWriter, r *http.Request, body any, do fun
 
 // fail answers with an error of a member: who leads if that is what is missing, and whether the change may still come.
 func (s *Server) fail(w http.ResponseWriter, m Member, err error) {
-	f, status := Failure{Error: err.Error(), Unknown: errors.Is(err, raftlog.ErrUnknown)}, http.StatusInternalServerError
+	why := err.Error()
+	says, status := say("failed", "{why}", "why", why), http.StatusInternalServerError
+	var leader, admin string
 	switch {
 	case errors.Is(err, raftlog.ErrNotLeader), errors.Is(err, raftlog.ErrUnknown), errors.Is(err, raftlog.ErrStopped):
 		st := m.Status()
-		status = http.StatusConflict
-		f.Leader = nodeOf(string(st.Raft.Leader))
-		f.LeaderAdmin = s.adminOf(st.Name, f.Leader)
+		says, status = say("not_leader", "{why}", "why", why), http.StatusConflict
+		leader = nodeOf(string(st.Raft.Leader))
+		admin = s.adminOfLeader(st)
 	case errors.Is(err, raftlog.ErrNoMajority):
-		status = http.StatusPreconditionFailed
+		says, status = say("no_majority", "{why}", "why", why), http.StatusPreconditionFailed
 	case errors.Is(err, raftlog.ErrNoMember):
-		status = http.StatusNotFound
+		says, status = say("no_member", "{why}", "why", why), http.StatusNotFound
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		status = http.StatusGatewayTimeout
+		says, status = say("timed_out", "{why}", "why", why), http.StatusGatewayTimeout
 	case errors.Is(err, raftlog.ErrBusy):
-		status = http.StatusServiceUnavailable
+		says, status = say("busy", "{why}", "why", why), http.StatusServiceUnavailable
 	}
+	f := failure(says)
+	f.Leader, f.LeaderAdmin, f.Unknown = leader, admin, errors.Is(err, raftlog.ErrUnknown)
 	reply(w, status, f)
 }

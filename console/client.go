@@ -17,7 +17,7 @@ import (
 // answerBytesMax bounds what a Client reads of one answer.
 const answerBytesMax = 16 << 20
 
-// Client calls the admin port of one process. Requests last as long as their context; changes follow to the leader and wait for an election.
+// Client calls the admin port of one process. Requests last as long as their context; changes follow to the leader and wait for an election, except HandOver.
 type Client struct {
 	Address string // host:port
 	Token   string // for changes from elsewhere than loopback
@@ -61,6 +61,11 @@ func (c Client) Transfer(ctx context.Context, group, node string) error {
 	return c.change(ctx, http.MethodPost, groupPath(group, "raft", "transfer"), Transfer{To: node}, nil)
 }
 
+// HandOver has this member hand leadership of a group to the most advanced other one. Unlike Transfer it asks no other member: the next leader might hand it back.
+func (c Client) HandOver(ctx context.Context, group string) error {
+	return c.call(ctx, http.MethodPost, groupPath(group, "raft", "transfer"), Transfer{}, nil)
+}
+
 // Boundary makes an image of the state on every member and returns its index.
 func (c Client) Boundary(ctx context.Context, group string) (uint64, error) {
 	var b Boundary
@@ -101,14 +106,19 @@ const (
 	electionPoll = 100 * time.Millisecond
 )
 
-// change is call, repeated at the leader's admin port when the member is not the leader and says where that is, and while there is no leader.
-// What a member refuses for that had no effect, or may be asked for again; the last refusal says Unknown if one before it did.
+// change is call, where the leader is.
 func (c Client) change(ctx context.Context, method, path string, body, out any) error {
+	return c.follow(ctx, func(c Client) error { return c.call(ctx, method, path, body, out) })
+}
+
+// follow repeats do at the leader's admin port when the member is not the leader and says where that is, and while there is no leader. What a member refuses for
+// that had no effect, or may be asked for again; the last refusal says Unknown if one before it did.
+func (c Client) follow(ctx context.Context, do func(c Client) error) error {
 	unknown := false
 	for end := time.Now().Add(electionMax); ; {
-		err := c.call(ctx, method, path, body, out)
+		err := do(c)
 		var refused *RefusedError
-		if errors.As(err, &refused) && refused.Status == http.StatusConflict {
+		if errors.As(err, &refused) {
 			unknown = unknown || refused.Unknown
 			refused.Unknown = unknown
 		}

@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"sync"
 
@@ -45,11 +44,11 @@ type Reloaded struct {
 }
 
 // ErrNoReload is the answer of a process that reads its configuration once.
-var ErrNoReload = errors.New("this process reads its configuration when it starts; restart it")
+var ErrNoReload error = say("no_reload", "this process reads its configuration when it starts; restart it")
 
 func (s *Server) getConfiguration(w http.ResponseWriter, _ *http.Request) {
 	if s.opts.Settings == nil {
-		reply(w, http.StatusNotFound, Failure{Error: "this process has no broker"})
+		reply(w, http.StatusNotFound, failure(errNoBroker))
 		return
 	}
 	reply(w, http.StatusOK, s.configuration())
@@ -114,12 +113,12 @@ func (c Client) Configuration(ctx context.Context) (all Configuration, err error
 
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 	if s.opts.Reload == nil {
-		reply(w, http.StatusNotFound, Failure{Error: ErrNoReload.Error()})
+		reply(w, http.StatusNotFound, failure(ErrNoReload))
 		return
 	}
 	what, err := s.opts.Reload()
 	if err != nil {
-		reply(w, http.StatusConflict, Failure{Error: err.Error()})
+		reply(w, http.StatusConflict, failure(err))
 		return
 	}
 	s.noteAll(r, requestReload)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/deadletter"
@@ -39,9 +40,9 @@ func (s *Server) resendDead() http.HandlerFunc {
 		case err != nil:
 			return nil, badQuery{"since", err}
 		case asked.To != "group" && asked.To != "topic":
-			return nil, badQuery{"to", errors.New("write group or topic")}
+			return nil, badQuery{"to", say("bad_target", "write group or topic")}
 		case i.Consumer(group) == nil:
-			return nil, badQuery{"consumer", errors.New("there is no such consumer group")}
+			return nil, badQuery{"consumer", errNoConsumer}
 		}
 		reader := deadletter.Reader{Client: o.client, Group: group, Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since}, Timeout: readTimeout}
 		again := deadletter.Resender{Reader: reader, ToTopic: asked.To == "topic", Again: asked.Again, Dry: asked.DryRun}
@@ -57,17 +58,29 @@ func (s *Server) resendDead() http.HandlerFunc {
 		})
 		done.Sent, done.Before = again.Sent()
 		o.changed = !asked.DryRun && (done.Sent > 0 || o.did(err) != nil && o.changed)
-		if err != nil && done.Sent > 0 && !asked.DryRun {
-			err = fmt.Errorf("%d were sent; do it again for the rest, these are left out then: %w", done.Sent, err)
+		if done.Sent > 0 && !asked.DryRun {
+			s.noteMessages(r, i, requestResend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
+			if err != nil {
+				err = &partial{partlySent(done.Sent, asked.Again, err), err}
+			}
 		}
 		return done, explained(err)
 	})
 }
 
+// partlySent says how many letters were sent before one failed, and how to go on.
+func partlySent(sent int64, again bool, err error) *Sentence {
+	n, why := strconv.FormatInt(sent, 10), plain(err)
+	if again {
+		return say("partly_sent_again", "{n} were sent, and would be sent twice if you do the same again; send the others by their keys: {why}", "n", n, "why", why)
+	}
+	return say("partly_sent", "{n} were sent; do it again for the rest, these are left out then: {why}", "n", n, "why", why)
+}
+
 // explained says what to do about a group that would get nothing.
 func explained(err error) error {
 	if errors.Is(err, deadletter.ErrOrderly) {
-		return badQuery{"to", fmt.Errorf("%w; send them to the topic", err)}
+		return badQuery{"to", &partial{say("orderly", "{why}; send them to the topic", "why", err.Error()), err}}
 	}
 	return err
 }

@@ -15,8 +15,9 @@
 // server.go bounds connections, header, bodies and time and starts the mux; guard.go says who may change anything; health.go answers
 // probes; read.go, inspect.go and messages.go the GET requests, and watch.go repeats those for open pages; backup.go streams a copy of a group, drain.go lets the
 // clients of the process go. change.go has what concerns the members; operate.go sends the other changes to a member, as any client would.
-// access.go has users and rules that way, and refused.go what they refuse. nameservers.go and configuration.go ask others, to put side by side what they say. relay.go
-// brings what a page asks for to the leader, and audit.go has the group remember who changed what.
+// access.go has users and rules that way, access_everywhere.go those of all broker groups, and refused.go what they refuse. history.go joins what the members saw of
+// lag. nameservers.go and configuration.go ask others, to put side by side what they say. relay.go brings what a page asks for to the leader, and audit.go has the
+// group remember who changed what. say.go makes what people are told, so that pages can say it in other languages.
 //
 // # Invariants
 //
@@ -25,6 +26,8 @@
 //  3. No answer contains a secret.
 //  4. A web page on the machine reads nothing here: who asks over loopback names an address, localhost or the machine, or carries the token.
 //  5. Where brokers have users, a change of topics, groups or messages needs one, also from loopback.
+//  6. This node shows its token to the ports of its own configuration and broker groups, and to no other that a node names.
+//  7. A change that may have been made is not said to have failed.
 //
 // # Concurrency
 //

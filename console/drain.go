@@ -46,7 +46,7 @@ func (s *Server) undrain(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) drainer(w http.ResponseWriter) Drainer {
 	if s.opts.Drainer == nil {
-		reply(w, http.StatusNotFound, Failure{Error: "no broker runs in this process"})
+		reply(w, http.StatusNotFound, failure(errNoBroker))
 	}
 	return s.opts.Drainer
 }

@@ -25,10 +25,10 @@ func (s *Server) passOn(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	if r.Method != http.MethodGet && hasPassword(r) {
-		reply(w, http.StatusMisdirectedRequest, Failure{Error: "broker group " + r.PathValue("group") + " is on other nodes, and passwords do not travel between nodes; do this at http://" + to})
+		reply(w, http.StatusMisdirectedRequest, failure(say("password_stays", "broker group {group} is on other nodes, and passwords do not travel between nodes; do this at http://{to}", "group", r.PathValue("group"), "to", to)))
 		return true
 	}
-	r, done := bounded(r)
+	r, done := bounded(r, to)
 	defer done()
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
@@ -36,7 +36,7 @@ func (s *Server) passOn(w http.ResponseWriter, r *http.Request) bool {
 			p.Out.Host, p.Out.Header = to, http.Header{} // without headerAnyNode: it goes no further
 			p.Out.Header.Set(headerFor, clientOf(p.In))
 			for _, name := range passed {
-				if value := p.In.Header.Get(name); value != "" {
+				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || s.trusts(to)) {
 					p.Out.Header.Set(name, value)
 				}
 			}
@@ -45,17 +45,25 @@ func (s *Server) passOn(w http.ResponseWriter, r *http.Request) bool {
 		FlushInterval: -1, // a backup is long
 		ErrorLog:      s.errorLog(),
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			reply(w, http.StatusBadGateway, Failure{Error: "broker group " + r.PathValue("group") + " is on other nodes, and " + to + " does not answer: " + err.Error()})
+			if r.Method != http.MethodGet && !notSent(err) {
+				reply(w, http.StatusBadGateway, unknown(to, err))
+				return
+			}
+			reply(w, http.StatusBadGateway, failure(say("others_silent", "broker group {group} is on other nodes, and {to} does not answer: {why}", "group", r.PathValue("group"), "to", to, "why", err.Error())))
 		},
 	}
 	proxy.ServeHTTP(w, r)
 	return true
 }
 
-// bounded limits how long a page waits for what another node shows: one that hangs has a successor soon, which is asked next. Changes and backups last as long as
-// they need.
-func bounded(r *http.Request) (*http.Request, context.CancelFunc) {
-	if r.Method != http.MethodGet || strings.HasSuffix(r.URL.Path, "/backup") {
+// bounded limits how long a page waits for what another node shows: one that hangs has a successor soon, which is asked next. A backup lasts as long as it needs,
+// and a change as long as that node answers at all.
+func bounded(r *http.Request, to string) (*http.Request, context.CancelFunc) {
+	if r.Method != http.MethodGet {
+		ctx, done := whileAnswering(r.Context(), func(ctx context.Context) error { return answers(ctx, to) })
+		return r.WithContext(ctx), done
+	}
+	if strings.HasSuffix(r.URL.Path, "/backup") {
 		return r, func() {}
 	}
 	ctx, done := context.WithTimeout(r.Context(), readTimeout)

@@ -13,16 +13,23 @@ import (
 // served runs an admin port on loopback until the test ends.
 func served(t *testing.T, o Options) (address string) {
 	t.Helper()
+	address, _ = runs(t, New(o))
+	return address
+}
+
+// runs runs a server on a port of its own until stop or the end of the test.
+func runs(t *testing.T, s *Server) (address string, stop func()) {
+	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Listener = ln
+	s.opts.Listener = ln
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { New(o).Run(ctx) })
+	running.Go(func() { s.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	return ln.Addr().String()
+	return ln.Addr().String(), stop
 }
 
 // A page about a broker group that is on other nodes works at any node; a command is told that nothing is here.
@@ -77,7 +84,7 @@ func TestPagesAboutGroupsOnOtherNodes(t *testing.T) {
 func TestPagesWaitForOtherNodesOnlySoLong(t *testing.T) {
 	for request, want := range map[string]bool{"GET /v1/groups/a/clients": true, "GET /v1/groups/a/backup": false, "POST /v1/groups/a/members": false} {
 		method, path, _ := strings.Cut(request, " ")
-		r, done := bounded(httptest.NewRequest(method, path, nil))
+		r, done := bounded(httptest.NewRequest(method, path, nil), "127.0.0.1:1")
 		if _, ends := r.Context().Deadline(); ends != want {
 			t.Errorf("%s has an end: %t", request, ends)
 		}

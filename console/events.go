@@ -46,12 +46,12 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	q, err := parseEventQuery(r.URL.Query())
 	if err != nil {
-		reply(w, http.StatusBadRequest, Failure{Error: err.Error()})
+		reply(w, http.StatusBadRequest, failure(err))
 		return
 	}
 	st := m.State()
 	if st == nil {
-		reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering"})
+		reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 		return
 	}
 	reply(w, http.StatusOK, q.pick(only(q.Kinds, broker.History(st.Events(0)))))
@@ -121,7 +121,7 @@ func (c Client) Events(ctx context.Context, group string, q EventQuery) ([]Event
 	var events []Event
 	err := c.call(ctx, http.MethodGet, groupPath(group, "events")+"?"+values.Encode(), nil, &events)
 	kinds := parseKinds(strings.Join(q.Kinds, ","))
-	return slices.DeleteFunc(events, func(e Event) bool { return !wants(kinds, e.Kind) }), err // members of older releases answer with all
+	return slices.DeleteFunc(events, func(e Event) bool { return !wants(kinds, e.Kind, e.Fields) }), err // members of older releases answer with all
 }
 
 // handOver hands leadership over and, where the member keeps that, notes who asked.

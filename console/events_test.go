@@ -74,9 +74,10 @@ func TestWhichEventsAreAskedFor(t *testing.T) {
 
 func TestEventsOfSomeKinds(t *testing.T) {
 	all := func() []state.Event {
-		return []state.Event{{Number: 1, Kind: broker.EventStopped}, {Number: 2, Kind: broker.EventChange}, {Number: 3, Kind: broker.EventSettings}, {Number: 4, Kind: broker.EventBackup}}
+		return []state.Event{{Number: 1, Kind: broker.EventStopped}, {Number: 2, Kind: broker.EventChange}, {Number: 3, Kind: broker.EventSettings}, {Number: 4, Kind: broker.EventBackup},
+			{Number: 5, Kind: broker.EventElection, Fields: map[string]string{"cause": broker.CauseTransferred}}, {Number: 6, Kind: broker.EventElection}}
 	}
-	for text, want := range map[string]string{"": "[1 2 3 4]", "kind=changes": "[2 3 4]", "kind=stopped,backup": "[1 4]", "kind=-change,-stopped": "[3 4]", "kind=of_a_later_release": "[]"} {
+	for text, want := range map[string]string{"": "[1 2 3 4 5 6]", "kind=changes": "[2 3 4 5]", "kind=stopped,backup": "[1 4]", "kind=-change,-stopped": "[3 4 5 6]", "kind=of_a_later_release": "[]"} {
 		values, err := url.ParseQuery(text)
 		if err != nil {
 			t.Fatal(err)

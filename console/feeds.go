@@ -18,10 +18,14 @@ type feeds struct {
 }
 
 // feedKey is all that an answer depends on. Other nodes are shown the token of who asks, and may let it do more than this one does.
-type feedKey struct{ path, refusal, token, user, secret, anyNode string }
+type feedKey struct {
+	path                         string
+	mayChange                    bool
+	token, user, secret, anyNode string
+}
 
 func (s *Server) keyOf(r *http.Request) feedKey {
-	return feedKey{r.URL.RequestURI(), s.refusal(r), r.Header.Get("Authorization"), r.Header.Get(headerAccessKey), r.Header.Get(headerSecretKey), r.Header.Get(headerAnyNode)}
+	return feedKey{r.URL.RequestURI(), s.refusal(r) == nil, r.Header.Get("Authorization"), r.Header.Get(headerAccessKey), r.Header.Get(headerSecretKey), r.Header.Get(headerAnyNode)}
 }
 
 // feed is the latest answer to a request while somebody reads it.
@@ -72,7 +76,7 @@ func (s *Server) renew(f *feed, r *http.Request) {
 		f.publish(s.answerOf(r))
 		pause := watchEvery
 		if !s.asksOthers(r.URL.Path) {
-			pause = max(pause, watchShare*time.Since(began))
+			pause = max(pause, min(watchPause, watchShare*time.Since(began)))
 		}
 		select {
 		case <-time.After(pause):
@@ -106,5 +110,5 @@ func (s *Server) asksOthers(path string) bool {
 			return true
 		}
 	}
-	return path == nodesPath || path == "/v1/nameservers" || path == "/v1/configurations" || strings.HasSuffix(path, "/checking")
+	return path == nodesPath || path == "/v1/nameservers" || path == usersPath || path == "/v1/configurations" || strings.HasSuffix(path, "/checking")
 }

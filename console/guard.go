@@ -14,7 +14,7 @@ import (
 func (s *Server) known(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isLoopback(r.RemoteAddr) && !s.hasToken(r) && !s.isOwnName(r.Host) {
-			reply(w, http.StatusForbidden, Failure{Error: "this machine is not known as " + r.Host + "; ask by address, as localhost, or with the admin token"})
+			reply(w, http.StatusForbidden, failure(say("not_this_host", "this machine is not known as {host}; ask by address, as localhost, or with the admin token", "host", r.Host)))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -37,8 +37,8 @@ func (s *Server) hasToken(r *http.Request) bool {
 // change wraps a handler of requests that change something with the check of invariant 1 and a longer time to answer.
 func (s *Server) change(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if refusal := s.refusal(r); refusal != "" {
-			reply(w, http.StatusForbidden, Failure{Error: refusal})
+		if refusal := s.refusal(r); refusal != nil {
+			reply(w, http.StatusForbidden, failure(refusal))
 			return
 		}
 		// An answer within the usual time is what every other request owes; these last as long as Raft needs.
@@ -47,26 +47,26 @@ func (s *Server) change(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// refusal says why r may not change anything, "" if it may.
-func (s *Server) refusal(r *http.Request) string {
+// refusal says why r may not change anything, nil if it may.
+func (s *Server) refusal(r *http.Request) *Sentence {
 	switch {
 	case s.hasToken(r):
-		return ""
+		return nil
 	case strings.HasPrefix(r.Header.Get("Authorization"), "Bearer "):
-		return "the token is not the one of admin token_file"
+		return say("wrong_token", "the token is not the one of admin token_file")
 	}
 	if !isLoopback(r.RemoteAddr) {
 		if s.opts.Token == "" {
-			return "changes are allowed from loopback only; run the command on this node, or configure admin token_file"
+			return say("only_loopback", "changes are allowed from loopback only; run the command on this node, or configure admin token_file")
 		}
-		return "changes from other machines need the admin token: raftmq … --token-file FILE, or -c CLUSTER-FILE"
+		return say("needs_token", "changes from other machines need the admin token: raftmq … --token-file FILE, or -c CLUSTER-FILE")
 	}
 	// The page of another site that is open on this machine could otherwise send its visitor's browser here: with an Origin, or under a name of its own
 	// that resolves to loopback.
 	if !sameOrigin(r) || !isLoopback(r.Host) {
-		return "changes from the page of another site need the admin token"
+		return say("other_site", "changes from the page of another site need the admin token")
 	}
-	return ""
+	return nil
 }
 
 // isLoopback reports whether the host of "host:port" (or a host alone) is loopback.

@@ -16,7 +16,7 @@ type inspected interface {
 }
 
 // look answers a question about the group that the path names from what its member here knows. No answer means that there is no such thing.
-func look[T any](s *Server, missing string, ask func(i *broker.Inspector, r *http.Request) (answer T, found bool, err error)) http.HandlerFunc {
+func look[T any](s *Server, missing error, ask func(i *broker.Inspector, r *http.Request) (answer T, found bool, err error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		i, _ := s.inspector(w, r)
 		if i == nil {
@@ -25,9 +25,9 @@ func look[T any](s *Server, missing string, ask func(i *broker.Inspector, r *htt
 		answer, found, err := ask(i, r)
 		switch {
 		case err != nil:
-			reply(w, statusOf(err), Failure{Error: err.Error()})
+			reply(w, statusOf(err), failure(err))
 		case !found:
-			reply(w, http.StatusNotFound, Failure{Error: missing + " of this name in broker group " + r.PathValue("group")})
+			reply(w, http.StatusNotFound, failure(missing))
 		default:
 			reply(w, http.StatusOK, answer)
 		}
@@ -45,18 +45,18 @@ func (s *Server) inspector(w http.ResponseWriter, r *http.Request) (*broker.Insp
 			return i, b
 		}
 	}
-	reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering"})
+	reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 	return nil, nil
 }
 
 func (s *Server) getConsumers() http.HandlerFunc {
-	return look(s, "", func(i *broker.Inspector, _ *http.Request) ([]broker.ConsumerGroup, bool, error) {
+	return look(s, nil, func(i *broker.Inspector, _ *http.Request) ([]broker.ConsumerGroup, bool, error) {
 		return i.ConsumerGroups(), true, nil
 	})
 }
 
 func (s *Server) getConsumer() http.HandlerFunc {
-	return look(s, "there is no consumer group", func(i *broker.Inspector, r *http.Request) (*broker.Consumer, bool, error) {
+	return look(s, errNoConsumer, func(i *broker.Inspector, r *http.Request) (*broker.Consumer, bool, error) {
 		c := i.Consumer(r.PathValue("consumer"))
 		if c != nil {
 			s.completeHolders(r, c)
@@ -71,7 +71,7 @@ func (s *Server) completeHolders(r *http.Request, c *broker.Consumer) {
 	leader := ""
 	for _, m := range s.opts.Brokers {
 		if st := m.Status(); st.Name == group && st.Raft.Leader != st.Raft.Self {
-			leader = s.adminOf(group, nodeOf(string(st.Raft.Leader)))
+			leader = s.adminOfLeader(st)
 		}
 	}
 	if leader == "" || len(c.Members) == 0 || r.Header.Get(headerFor) != "" { // another node asks, which may take this one for the leader
@@ -93,15 +93,8 @@ func (s *Server) completeHolders(r *http.Request, c *broker.Consumer) {
 // holdersTimeout is how long an answer waits for the leader's.
 const holdersTimeout = 500 * time.Millisecond
 
-// getLagHistory answers for a group that is not there as for one that never had anything before it.
-func (s *Server) getLagHistory() http.HandlerFunc {
-	return look(s, "", func(i *broker.Inspector, r *http.Request) ([]broker.LagPoint, bool, error) {
-		return i.LagHistory(r.PathValue("consumer")), true, nil
-	})
-}
-
 func (s *Server) getTopic() http.HandlerFunc {
-	return look(s, "there is no topic", func(i *broker.Inspector, r *http.Request) (*broker.Topic, bool, error) {
+	return look(s, errNoTopic, func(i *broker.Inspector, r *http.Request) (*broker.Topic, bool, error) {
 		t := i.Topic(r.PathValue("topic"))
 		return t, t != nil, nil
 	})
@@ -111,14 +104,14 @@ func (s *Server) getTopic() http.HandlerFunc {
 const waitingShown = 50
 
 func (s *Server) getWaiting() http.HandlerFunc {
-	return look(s, "", func(i *broker.Inspector, _ *http.Request) (*broker.WaitingMessages, bool, error) {
+	return look(s, nil, func(i *broker.Inspector, _ *http.Request) (*broker.WaitingMessages, bool, error) {
 		all, err := i.Waiting(waitingShown)
 		return all, true, err
 	})
 }
 
 func (s *Server) getClients() http.HandlerFunc {
-	return look(s, "", func(i *broker.Inspector, _ *http.Request) ([]broker.Client, bool, error) {
+	return look(s, nil, func(i *broker.Inspector, _ *http.Request) ([]broker.Client, bool, error) {
 		return i.Clients(), true, nil
 	})
 }

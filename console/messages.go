@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ func viewMessage(m *message.Message, most int) Message {
 // getMessages answers with the newest messages of a topic: with ?key= those that have it, with ?until= those stored before, with ?queue= those of one queue. With
 // ?tag= or ?text= it looks through the newest searchedMax.
 func (s *Server) getMessages() http.HandlerFunc {
-	return look(s, "there is no topic", func(i *broker.Inspector, r *http.Request) ([]Message, bool, error) {
+	return look(s, errNoTopic, func(i *broker.Inspector, r *http.Request) ([]Message, bool, error) {
 		topic, q := r.PathValue("topic"), r.URL.Query()
 		if i.Topic(topic) == nil {
 			return nil, false, nil
@@ -103,34 +104,44 @@ func (s *Server) getMessages() http.HandlerFunc {
 
 // Story is a message with what became of it in each consumer group.
 type Story struct {
-	Message Message       `json:"message"`
-	Groups  []broker.Fate `json:"groups"`
+	Message Message         `json:"message"`
+	Groups  []broker.Fate   `json:"groups"`
+	Held    *broker.Waiting `json:"held,omitempty"`  // what it waits for, if no group gets it yet
+	Ended   *broker.Ended   `json:"ended,omitempty"` // what came of it, if it has waited
 }
 
 func (s *Server) getMessage() http.HandlerFunc {
-	return look(s, "", func(i *broker.Inspector, r *http.Request) (*Story, bool, error) {
-		at, err := position(r.PathValue("message"))
-		if err != nil {
+	return look(s, errNoMessage, func(i *broker.Inspector, r *http.Request) (*Story, bool, error) {
+		m, err := find(r.Context(), i, r.PathValue("message"))
+		if m == nil || err != nil {
 			return nil, false, err
 		}
-		m, err := i.Message(at)
-		if err != nil {
-			return nil, false, err
+		story := &Story{Groups: i.Fates(m)}
+		if story.Held, err = i.Held(m); err == nil && story.Held == nil {
+			story.Ended, err = i.Ended(r.Context(), m)
 		}
-		return &Story{Groups: i.Fates(m), Message: viewMessage(m, bodyMax)}, true, nil
+		story.Message = viewMessage(m, bodyMax)
+		return story, true, err
 	})
 }
 
+// find returns the message at a place of the log, with the id that has its place, or with the one that its producer gave it; nil if there is none.
+func find(ctx context.Context, i *broker.Inspector, text string) (*message.Message, error) {
+	if at, ok := position(text); ok {
+		if m, err := i.Message(at); !errors.Is(err, commitlog.ErrNotFound) {
+			return m, err
+		}
+	}
+	return i.ByID(ctx, text)
+}
+
 // position reads the place of a message: a number, or an id that has it.
-func position(text string) (offset.Physical, error) {
+func position(text string) (offset.Physical, bool) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 && len(text) < 20 {
-		return offset.Physical(n), nil
+		return offset.Physical(n), true
 	}
 	_, at, err := message.ParseOffsetID(text)
-	if err != nil {
-		return 0, badQuery{"message", err}
-	}
-	return at, nil
+	return at, err == nil
 }
 
 // badQuery is a part of a request that cannot be read.
@@ -159,7 +170,7 @@ func number(text string, otherwise int) (int, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no number", text)
+		return 0, say("no_number", "{text} is no number", "text", strconv.Quote(text))
 	}
 	return int(n), nil
 }
@@ -174,7 +185,7 @@ func instant(text string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return t, fmt.Errorf("%q is no time; write it as 2026-01-31T14:00:00Z or in milliseconds since 1970", text)
+		return t, say("no_time", "{text} is no time; write it as 2026-01-31T14:00:00Z or in milliseconds since 1970", "text", strconv.Quote(text))
 	}
 	return t, nil
 }

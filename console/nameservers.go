@@ -55,7 +55,7 @@ func (s *Server) getNameServers(w http.ResponseWriter, r *http.Request) {
 	seen := NameServers{Servers: s.registrations(), Groups: []Routes{}}
 	c, err := client.New(client.Options{Dial: s.opts.Dial, Timeout: lookTimeout})
 	if err != nil {
-		reply(w, http.StatusInternalServerError, Failure{Error: err.Error()})
+		reply(w, http.StatusInternalServerError, failure(err))
 		return
 	}
 	defer c.Close()

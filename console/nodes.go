@@ -15,6 +15,8 @@ type Nodes struct {
 	Raft    map[string]Raft `json:"raft"`    // group → the view of its leader, or of who answered
 	Silent  []string        `json:"silent"`  // admin addresses that did not answer, with the reason
 	Alarms  []string        `json:"alarms"`  // what an operator should look at; only in answers of GET /v1/nodes
+	Faults  []*Sentence     `json:"faults"`  // the same, with its parts
+	Known   []string        `json:"-"`       // broker groups that a node knows, also without a member that answered
 }
 
 // NodeMember is one member with the admin port at which it was found.
@@ -85,6 +87,7 @@ func (c *Nodes) learn(a portAnswer) []string {
 		c.Silent = append(c.Silent, a.err.Error())
 		return nil
 	}
+	c.Known = append(c.Known, a.process.Groups...)
 	var others []string
 	for i, m := range a.process.Members {
 		known := func(k NodeMember) bool {
@@ -113,6 +116,14 @@ func (c *Nodes) Groups() []string {
 		}
 	}
 	return names
+}
+
+// Unseen are the groups of which no member answered, sorted.
+func (c *Nodes) Unseen() []string {
+	seen := c.Groups()
+	all := slices.DeleteFunc(slices.Clone(c.Known), func(group string) bool { return slices.Contains(seen, group) })
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Leader is the serving leader of a group with the highest term, nil if none was found.
@@ -163,7 +174,8 @@ func (s *Server) getNodes(w http.ResponseWriter, r *http.Request) {
 func (s *Server) look(ctx context.Context) *Nodes {
 	return s.nodes.get(func() *Nodes {
 		seen := LookAt(context.WithoutCancel(ctx), s.ports())
-		seen.Alarms = append(append([]string{}, seen.Unhealthy()...), seen.unregistered()...)
+		seen.Faults = append(append([]*Sentence{}, seen.faults()...), seen.unregistered()...)
+		seen.Alarms = texts(seen.Faults)
 		return seen
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -29,36 +29,66 @@ const (
 type operator struct {
 	client  *client.Client
 	broker  string // name of the broker group
+	person  string // host for which another node asks, "" if it asks for itself
 	changed bool   // something was changed, or may have been
 }
 
 // did notes what became of a request that changes something.
 func (o *operator) did(err error) error {
-	o.changed = o.changed || err == nil || client.OutcomeOf(err) == client.Unknown
+	o.changed = o.changed || err == nil || outcomeOf(err) == client.Unknown
 	return err
+}
+
+// outcomeOf is what is known about a change that ended with err. What is refused here was not asked for.
+func outcomeOf(err error) client.Outcome {
+	if errors.As(err, new(badQuery)) {
+		return client.NotSent
+	}
+	return client.OutcomeOf(err)
 }
 
 // isUnknown reports whether what failed with err may still come about: nothing does that was not asked for.
 func (o *operator) isUnknown(err error) bool {
-	return o.changed && client.OutcomeOf(err) == client.Unknown
+	return o.changed && outcomeOf(err) == client.Unknown
 }
 
 // memberAddress is the address of the only member that an operator knows.
 const memberAddress = "member"
 
-func newOperator(m inspected, r *http.Request) (*operator, error) {
+func newOperator(m inspected, r *http.Request, group string) (*operator, error) {
 	c, err := client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey), Timeout: readTimeout,
 		NameServers: []string{routesAddress},
 		Dial: func(_ context.Context, address string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
 			if address == routesAddress {
-				routes{r.PathValue("group"), m.Inspector()}.serve(theirs)
+				routes{group, m.Inspector()}.serve(theirs)
 				return ours, nil
 			}
 			go m.ServeConn(context.WithoutCancel(r.Context()), localConn{theirs, addressOf(r)}) // until the client closes it
 			return ours, nil
 		}})
-	return &operator{client: c, broker: r.PathValue("group")}, err
+	return &operator{client: c, broker: group, person: r.Header.Get(headerFor)}, err
+}
+
+// invoke sends a request to the member, with the person for whom another node asks: the group remembers who changed what.
+func (o *operator) invoke(ctx context.Context, code int32, h protocol.Header, body []byte) (*remoting.Command, error) {
+	if o.person != "" {
+		h = personal{h, o.person}
+	}
+	return o.client.Invoke(ctx, memberAddress, code, h, body)
+}
+
+// personal is a header, or none, with the host of a person.
+type personal struct {
+	protocol.Header
+	host string
+}
+
+func (p personal) AppendFields(dst protocol.Fields) protocol.Fields {
+	if p.Header != nil {
+		dst = p.Header.AppendFields(dst)
+	}
+	return append(dst, protocol.Field{Key: broker.FieldFor, Value: p.host})
 }
 
 // localConn is a connection in memory. Brokers take its client for one on their machine, whose requests they serve, and remember the address of who asks.
@@ -86,15 +116,13 @@ func operate[B, A any](s *Server, do func(ctx context.Context, o *operator, i *b
 			return
 		}
 		var body B
-		d := json.NewDecoder(r.Body)
-		d.DisallowUnknownFields()
-		if err := d.Decode(&body); err != nil && (r.Method != http.MethodDelete || !errors.Is(err, io.EOF)) {
-			reply(w, http.StatusBadRequest, Failure{Error: "the body is not what is expected: " + err.Error()})
+		if err := decode(r, &body); err != nil {
+			reply(w, http.StatusBadRequest, failure(err))
 			return
 		}
-		o, err := newOperator(m, r)
+		o, err := newOperator(m, r, r.PathValue("group"))
 		if err != nil {
-			reply(w, http.StatusInternalServerError, Failure{Error: err.Error()})
+			reply(w, http.StatusInternalServerError, failure(err))
 			return
 		}
 		defer o.client.Close()
@@ -103,11 +131,21 @@ func operate[B, A any](s *Server, do func(ctx context.Context, o *operator, i *b
 			s.opts.Logger.Info("changed in the console", "brokerName", r.PathValue("group"), "request", r.Method+" "+r.URL.Path, "client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey))
 		}
 		if err != nil {
-			reply(w, refusedStatus(err), Failure{Error: plain(err), Unknown: o.isUnknown(err)})
+			reply(w, refusedStatus(err), o.failure(err))
 			return
 		}
 		reply(w, http.StatusOK, answer)
 	})
+}
+
+// decode reads the body of a request; one that deletes something has none.
+func decode(r *http.Request, body any) error {
+	d := json.NewDecoder(r.Body)
+	d.DisallowUnknownFields()
+	if err := d.Decode(body); err != nil && (r.Method != http.MethodDelete || !errors.Is(err, io.EOF)) {
+		return badBody(err)
+	}
+	return nil
 }
 
 // refusedStatus is the HTTP status for an answer of a broker.
@@ -127,89 +165,22 @@ func refusedStatus(err error) int {
 	return http.StatusBadRequest
 }
 
-// plain is what a broker says, without the way to it.
+// failure is an error with what a broker says, without the way to it.
+func (o *operator) failure(err error) Failure {
+	f := failure(err)
+	if f.Sentence.Kind == "failed" {
+		f = failure(say("broker_refuses", "{why}", "why", plain(err)))
+	}
+	f.Unknown = o.isUnknown(err)
+	return f
+}
+
 func plain(err error) string {
 	var refused *client.ResponseError
 	if errors.As(err, &refused) && refused.Remark != "" {
 		return refused.Remark
 	}
 	return err.Error()
-}
-
-// Reset is the body of POST /v1/groups/{group}/consumers/{consumer}/reset.
-type Reset struct {
-	Topic  string `json:"topic,omitempty"`   // "": all that the group reads
-	To     string `json:"to"`                // first, last, a time (RFC 3339), or an offset of the topic
-	DryRun bool   `json:"dry_run,omitempty"` // only say what would happen
-}
-
-// Moved is the answer.
-type Moved struct {
-	Moves   []broker.Move `json:"moves"`
-	Again   int64         `json:"again"`    // messages that are delivered again
-	LeftOut int64         `json:"left_out"` // messages that are not delivered
-}
-
-func (s *Server) resetConsumer() http.HandlerFunc {
-	return operate(s, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, to Reset) (*Moved, error) {
-		group := r.PathValue("consumer")
-		place, err := parsePlace(&to, time.Now())
-		if err != nil {
-			return nil, badQuery{"to", err}
-		}
-		switch {
-		case i.Consumer(group) == nil:
-			return nil, badQuery{"consumer", errors.New("there is no such consumer group")}
-		case to.Topic != "" && i.Topic(to.Topic) == nil:
-			return nil, badQuery{"topic", errors.New("there is no such topic")}
-		}
-		moved := &Moved{}
-		if moved.Moves, err = i.Moves(group, to.Topic, place); err != nil {
-			return nil, err
-		}
-		for _, m := range moved.Moves {
-			moved.Again += max(0, m.Before-m.After)
-			moved.LeftOut += max(0, m.After-m.Before)
-			if !to.DryRun {
-				if err := o.move(ctx, group, m); err != nil {
-					return nil, err
-				}
-			}
-		}
-		return moved, nil
-	})
-}
-
-func (o *operator) move(ctx context.Context, group string, m broker.Move) error {
-	h := &protocol.ResetOffsetHeader{Topic: m.Topic, Group: group, QueueID: m.Queue, Offset: m.After, Timestamp: -1, Force: true}
-	_, err := o.client.Invoke(ctx, memberAddress, protocol.CodeInvokeBrokerToResetOffset, h, nil)
-	return o.did(err)
-}
-
-// beginning is before every message.
-var beginning = time.UnixMilli(0)
-
-func parsePlace(to *Reset, now time.Time) (broker.Place, error) {
-	switch to.To {
-	case "first":
-		return broker.Place{Offset: -1, Time: beginning}, nil
-	case "last":
-		return broker.Place{Offset: -1}, nil
-	}
-	if n, err := strconv.ParseInt(to.To, 10, 64); err == nil && n >= 0 {
-		if to.Topic == "" {
-			return broker.Place{}, errors.New("an offset belongs to one topic; name it")
-		}
-		return broker.Place{Offset: n}, nil
-	}
-	t, err := time.Parse(time.RFC3339, to.To)
-	switch {
-	case err != nil:
-		return broker.Place{}, errors.New("write first, last, an offset, or a time as 2026-01-31T14:00:00Z")
-	case t.After(now):
-		return broker.Place{}, errors.New("this time is still to come; write last for the end")
-	}
-	return broker.Place{Offset: -1, Time: t}, nil
 }
 
 // NewMessage is the body of POST /v1/groups/{group}/topics/{topic}/messages.
@@ -223,7 +194,7 @@ type NewMessage struct {
 func (m *NewMessage) check() error {
 	for name, value := range map[string]string{"tag": m.Tag, "keys": m.Keys} {
 		if strings.ContainsAny(value, "\x01\x02") {
-			return badQuery{name, fmt.Errorf("%q holds a separator (0x01, 0x02)", value)}
+			return badQuery{name, say("separator", "{text} holds a separator (0x01, 0x02)", "text", strconv.Quote(value))}
 		}
 	}
 	return nil
@@ -243,7 +214,7 @@ func (s *Server) sendMessage() http.HandlerFunc {
 	return operate(s, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, m NewMessage) (*Sent, error) {
 		topic := r.PathValue("topic")
 		if i.Topic(topic) == nil {
-			return nil, badQuery{"topic", errors.New("there is no such topic")}
+			return nil, badQuery{"topic", errNoTopic}
 		}
 		if err := m.check(); err != nil {
 			return nil, err
@@ -256,10 +227,11 @@ func (s *Server) sendMessage() http.HandlerFunc {
 			}
 		}
 		h := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: -1, BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
-		resp, err := o.client.Invoke(ctx, memberAddress, protocol.CodeSendMessageV2, h, []byte(m.Body))
+		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, h, []byte(m.Body))
 		if o.did(err) != nil {
 			return nil, err
 		}
+		s.noteMessages(r, i, requestSend, "Topic:"+topic, "id="+pairs[0].Value)
 		var stored protocol.SendMessageResponseHeader
 		if err := stored.Decode(resp.Ext); err != nil {
 			return nil, err

@@ -2,10 +2,12 @@ package console
 
 import (
 	"encoding/json"
+	"net"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/raftlog"
@@ -55,8 +57,35 @@ func (s *Server) viewPeer(group string, m raftlog.Member) RaftPeer {
 	if !m.LastContact.IsZero() {
 		p.LastContactMS = time.Since(m.LastContact).Milliseconds()
 	}
-	p.Admin = s.adminOf(group, p.Node)
+	p.Admin = s.adminOfMember(group, m)
 	return p
+}
+
+// adminOfMember is the admin port of a member, "" if it is not known.
+func (s *Server) adminOfMember(group string, m raftlog.Member) string {
+	return onHostOf(s.adminOf(group, nodeOf(string(m.ID))), m.Address)
+}
+
+// adminOfLeader is that of the leader that a member here follows.
+func (s *Server) adminOfLeader(of broker.Status) string {
+	for _, m := range of.Raft.Members {
+		if m.ID == of.Raft.Leader {
+			return s.adminOfMember(of.Name, m)
+		}
+	}
+	return ""
+}
+
+// onHostOf gives an admin port without a host that of the member: the cluster file of this node may not have it yet.
+func onHostOf(admin, member string) string {
+	host, port, err := net.SplitHostPort(admin)
+	if err != nil || host != "" {
+		return admin
+	}
+	if host, _, err = net.SplitHostPort(member); err != nil {
+		return admin
+	}
+	return net.JoinHostPort(host, port)
 }
 
 func (s *Server) adminOf(group, node string) string {
@@ -73,26 +102,36 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) {
 	}
 	st := m.State()
 	if st == nil {
-		reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering"})
+		reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 		return
 	}
 	topics, _ := st.Topics()
 	out := make([]Topic, 0, len(topics))
+	of := m.Status()
 	for _, t := range topics {
-		out = append(out, viewTopic(st, t))
+		out = append(out, viewTopic(st, t, of))
 	}
 	reply(w, http.StatusOK, out)
 }
 
-func viewTopic(st *state.State, t *state.Topic) Topic {
+func viewTopic(st *state.State, t *state.Topic, of broker.Status) Topic {
 	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes["message.type"],
-		System: message.IsSystemTopic(t.Name) || message.IsRetryTopic(t.Name) || message.IsDLQTopic(t.Name)}
+		System: isSystemTopic(t.Name, of)}
 	for q := range max(t.ReadQueues, t.WriteQueues) {
 		r := st.Range(consumequeue.Key{Topic: t.ID, Queue: q})
 		v.Messages += int64(r.Max - r.Min)
 		v.Stored += int64(r.Max)
 	}
 	return v
+}
+
+// isSystemTopic reports whether a topic is one that the members of a broker group make for themselves.
+func isSystemTopic(name string, of broker.Status) bool {
+	switch name {
+	case of.Name, of.Cluster, of.Cluster + message.ReplyTopicPostfix:
+		return true
+	}
+	return message.IsSystemTopic(name) || message.IsRetryTopic(name) || message.IsDLQTopic(name)
 }
 
 func permString(perm int32) string {
@@ -121,7 +160,7 @@ func (s *Server) member(w http.ResponseWriter, r *http.Request) (Member, bool) {
 	if s.passOn(w, r) {
 		return nil, false
 	}
-	reply(w, http.StatusNotFound, Failure{Error: "no member of broker group " + r.PathValue("group") + " here; this process has: " + strings.Join(here, ", ")})
+	reply(w, http.StatusNotFound, failure(say("not_here", "no member of broker group {group} here; this process has: {here}", "group", r.PathValue("group"), "here", strings.Join(here, ", "))))
 	return nil, false
 }
 

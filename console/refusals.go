@@ -24,7 +24,7 @@ func (s *Server) getRefusals(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	reply(w, http.StatusServiceUnavailable, Failure{Error: "the member is still recovering; try again"})
+	reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 }
 
 // Refusals asks a member which requests it did not allow, or would not have.

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net"
 	"net/http"
+	"slices"
+	"time"
 )
 
 // headerFor names in a request of a node who asks it for that.
@@ -22,7 +25,7 @@ func (s *Server) atLeader(h http.HandlerFunc) http.HandlerFunc {
 		}
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			reply(w, http.StatusBadRequest, Failure{Error: err.Error()})
+			reply(w, http.StatusBadRequest, failure(badBody(err)))
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
@@ -30,7 +33,7 @@ func (s *Server) atLeader(h http.HandlerFunc) http.HandlerFunc {
 		h(k, r)
 		var f Failure
 		if k.status == http.StatusConflict && json.Unmarshal(k.body.Bytes(), &f) == nil && f.LeaderAdmin != "" {
-			s.relay(w, r, f.LeaderAdmin, body)
+			s.relay(w, r, &f, body)
 			return
 		}
 		maps.Copy(w.Header(), k.header)
@@ -39,10 +42,16 @@ func (s *Server) atLeader(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// relay asks the leader, if it answers at all: a change may last until a new member has caught up, so that nobody could tell one that hangs.
-func (s *Server) relay(w http.ResponseWriter, r *http.Request, leader string, body []byte) {
+// relay asks the leader that a refusal names, if it answers at all, and the next one if that is another by then. What is refused there may have been made before
+// the first refusal, if that says so.
+func (s *Server) relay(w http.ResponseWriter, r *http.Request, first *Failure, body []byte) {
+	leader := first.LeaderAdmin
 	if err := answers(r.Context(), leader); err != nil {
-		reply(w, http.StatusGatewayTimeout, Failure{Error: "the leader does not answer, and nothing was changed; try again when another one leads: " + err.Error()})
+		if first.Unknown {
+			reply(w, http.StatusBadGateway, unknown(r.Host, err))
+		} else {
+			reply(w, http.StatusGatewayTimeout, leaderSilent(err))
+		}
 		return
 	}
 	var sent any
@@ -50,16 +59,73 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request, leader string, bo
 		sent = json.RawMessage(body)
 	}
 	var answer json.RawMessage
-	err := Client{Address: leader, Token: s.opts.Token, For: clientOf(r)}.change(r.Context(), r.Method, r.URL.EscapedPath(), sent, &answer)
+	perhaps := first.Unknown // it may be made already
+	err := Client{Address: leader, For: clientOf(r)}.follow(r.Context(), func(c Client) error {
+		leader, c.Token = c.Address, s.tokenFor(c.Address)
+		ctx, done := whileAnswering(r.Context(), func(ctx context.Context) error { return answers(ctx, c.Address) })
+		defer done()
+		err := c.call(ctx, r.Method, r.URL.EscapedPath(), sent, &answer)
+		if refused := (*RefusedError)(nil); errors.As(err, &refused) {
+			perhaps = perhaps || refused.Unknown
+		}
+		return err
+	})
 	var refused *RefusedError
 	switch {
+	case notSent(err) && !perhaps: // it has died since it was asked
+		reply(w, http.StatusGatewayTimeout, leaderSilent(err))
+	case errors.As(err, &refused) && perhaps:
+		reply(w, refused.Status, unknown(leader, err))
+	case errors.As(err, &refused) && refused.Status == http.StatusForbidden && s.opts.Token != "" && !s.trusts(leader):
+		reply(w, http.StatusMisdirectedRequest, failure(say("leader_unlisted", "the leader is at {to}, which the configuration of this node does not name, so that it was shown no token; do this at http://{to}", "to", leader)))
 	case errors.As(err, &refused):
 		reply(w, refused.Status, refused.Failure)
 	case err != nil:
-		reply(w, http.StatusBadGateway, Failure{Error: err.Error(), Unknown: true})
+		reply(w, http.StatusBadGateway, unknown(leader, err))
 	default:
 		reply(w, http.StatusOK, answer)
 	}
+}
+
+func leaderSilent(err error) Failure {
+	return failure(say("leader_silent", "the leader does not answer, and nothing was changed; try again when another one leads: {why}", "why", err.Error()))
+}
+
+// notSent reports whether a request failed before it left: nobody took the connection.
+func notSent(err error) bool {
+	var dial *net.OpError
+	return errors.As(err, &dial) && dial.Op == "dial"
+}
+
+// unknown says that a change was passed on, and that nobody has said what became of it.
+func unknown(to string, err error) Failure {
+	f := failure(say("outcome_unknown", "{to} was asked to change this and has not said what became of it: it may be done, or still come. Look before you try again. {why}", "to", to, "why", err.Error()))
+	f.Unknown = true
+	return f
+}
+
+// tokenFor is what this node shows an admin port: its token, if its own configuration names that port, and nothing to those that only others have named.
+func (s *Server) tokenFor(admin string) string {
+	if s.trusts(admin) {
+		return s.opts.Token
+	}
+	return ""
+}
+
+// trusts reports whether an admin port is of the cluster file, or of a member of a group that is here.
+func (s *Server) trusts(admin string) bool {
+	if s.opts.Listener != nil && slices.Contains(s.ports(), admin) {
+		return true
+	}
+	for _, m := range s.opts.Brokers {
+		st := m.Status()
+		for i := range st.Raft.Members {
+			if admin != "" && s.adminOf(st.Name, nodeOf(string(st.Raft.Members[i].ID))) == admin {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // answers returns nil if the process with an admin port says something.
@@ -68,4 +134,28 @@ func answers(ctx context.Context, admin string) error {
 	defer cancel()
 	_, err := Client{Address: admin}.Process(ctx)
 	return err
+}
+
+// silentMost is how many questions in a row a node that changes something may leave without an answer.
+const silentMost = 3
+
+// whileAnswering is a context that ends when a node says nothing any more. A change may last until a new member has caught up, so that a time alone says nothing.
+func whileAnswering(ctx context.Context, answers func(context.Context) error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer cancel()
+		for silent := 0; silent < silentMost; silent++ {
+			select {
+			case <-time.After(lookTimeout):
+			case <-ctx.Done():
+				return
+			}
+			if answers(ctx) == nil {
+				silent = -1
+			}
+		}
+	}()
+	return ctx, func() { cancel(); <-ended }
 }

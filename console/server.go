@@ -37,6 +37,7 @@ type Server struct {
 	streams  atomic.Int64  // open ones of /v1/watch
 	looking  chan struct{} // who asks the NameServers
 	feeds    feeds
+	pasts    pasts
 }
 
 // New returns a Server. It starts nothing.
@@ -46,7 +47,7 @@ func New(o Options) *Server {
 	}
 	hostname, _ := os.Hostname() // without one it has no name of its own
 	s := &Server{opts: o, pid: os.Getpid(), hostname: hostname, started: time.Now(), looking: make(chan struct{}, lookingMax)}
-	s.feeds.all = map[feedKey]*feed{}
+	s.feeds.all, s.pasts.all = map[feedKey]*feed{}, map[string]*past{}
 	s.reaches.answers, s.reaches.at = map[string][]Reach{}, map[string]time.Time{}
 	s.handler = s.routes()
 	return s
@@ -65,7 +66,7 @@ func (s *Server) Run(ctx context.Context) error {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytesMax,
 		ErrorLog:          s.errorLog(),
-		BaseContext:       func(net.Listener) context.Context { return ctx },
+		BaseContext:       func(net.Listener) context.Context { return context.WithValue(ctx, servingKey{}, ctx) },
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(limitConnections(s.opts.Listener, connectionsMax)) }()
@@ -83,6 +84,16 @@ func (s *Server) Run(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+type servingKey struct{}
+
+// whole is the context of a change in several steps. It ends with the server, and not with the page that asked: nobody would hear which steps are missing.
+func whole(r *http.Request) context.Context {
+	if serving, ok := r.Context().Value(servingKey{}).(context.Context); ok {
+		return serving
+	}
+	return r.Context()
 }
 
 // errorLog takes what net/http complains of.

@@ -12,7 +12,7 @@ import (
 // site adds the pages of the console. Who asks for / and for no page gets an overview.
 func site(mux *http.ServeMux) {
 	pages := web.Handler()
-	for _, room := range []string{"topics", "groups", "messages", "events", "nodes", "clients", "users", "nameservers", "configuration", "changes"} {
+	for _, room := range []string{"topics", "groups", "messages", "events", "nodes", "clients", "users", "nameservers", "configuration", "changes", "bench"} {
 		mux.Handle("GET /"+room, pages)
 		mux.Handle("GET /"+room+"/", pages)
 	}

@@ -3,17 +3,19 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // TopicChange is the body of PUT /v1/groups/{group}/topics/{topic}, which makes a topic or changes it.
 type TopicChange struct {
 	Queues int32  `json:"queues"`
-	Perm   int32  `json:"perm"`           // 6 read and write, 4 read, 2 write
+	Perm   int32  `json:"perm"`           // 6 read and write, 4 read, 2 write; 0 leaves it as it is
 	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION or MIXED; only for a new topic
 }
 
@@ -21,16 +23,26 @@ func (s *Server) putTopic() http.HandlerFunc {
 	return operate(s, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, t TopicChange) (*broker.Topic, error) {
 		name := r.PathValue("topic")
 		if t.Queues < 1 {
-			return nil, badQuery{"queues", errors.New("a topic has at least one")}
+			return nil, badQuery{"queues", say("no_queues", "a topic has at least one")}
 		}
-		spec := client.TopicSpec{Name: name, ReadQueues: t.Queues, WriteQueues: t.Queues, Perm: t.Perm}
-		if old := i.Topic(name); old != nil {
-			spec.Order = old.Ordered
+		change := client.TopicChange{Name: name}
+		if old := i.Topic(name); old == nil || old.WriteQueues != t.Queues { // else consumers may have more, which are being emptied
+			change.ReadQueues, change.WriteQueues = &t.Queues, &t.Queues
+		}
+		if t.Perm != 0 {
+			change.Perm = &t.Perm
 		}
 		if t.Type != "" {
-			spec.Attributes = "+message.type=" + t.Type
+			change.Attributes = "+message.type=" + t.Type
 		}
-		if err := o.did(o.client.Admin().CreateTopicAt(ctx, memberAddress, spec)); err != nil {
+		plan, err := o.client.Admin().PlanTopic(ctx, []string{memberAddress}, change)
+		if errors.Is(err, client.ErrUnread) {
+			return nil, badQuery{"queues", fmt.Errorf("%w; to hide them all the same: raftmq topic create %s --hide-unread", err, name)}
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, err := o.invoke(ctx, protocol.CodeUpdateAndCreateTopic, change.Header(&plan[0]), nil); o.did(err) != nil {
 			return nil, err
 		}
 		return t.applied(ctx, func() *broker.Topic { return i.Topic(name) })
@@ -52,7 +64,7 @@ func (t *TopicChange) applied(ctx context.Context, look func() *broker.Topic) (*
 		case <-late:
 		}
 		if seen == nil {
-			return nil, errors.New("the topic is made, and this node has not heard of it yet; look again later")
+			return nil, say("topic_late", "the topic is made, and this node has not heard of it yet; look again later")
 		}
 		return seen, nil
 	}

@@ -123,6 +123,8 @@ type Failure struct {
 	Unknown     bool   `json:"unknown,omitempty"`
 	Leader      string `json:"leader,omitempty"`
 	LeaderAdmin string `json:"leader_admin,omitempty"`
+	// Sentence has the parts of Error, for other languages.
+	Sentence *Sentence `json:"sentence,omitempty"`
 }
 
 // viewMember turns a member's status into its view.

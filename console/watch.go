@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -16,8 +17,9 @@ const (
 	watchMost  = 8 // answers in one stream
 	// streamsMax leaves connections for probes and commands: who restarts a process that does not answer /healthz would do so because of open pages.
 	streamsMax = connectionsMax - 56
-	// watchShare is the share of the time that making answers may take: one in so many.
-	watchShare = 20
+	// watchShare is the share of the time that making an answer may take, one in so many, unless the page would seem to stand still.
+	watchShare = 100
+	watchPause = 8 * time.Second
 )
 
 // watch sends the answers of other GET requests again each time they change, so that an open page asks for nothing. Each is what the same client would be
@@ -25,13 +27,13 @@ const (
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	paths := r.URL.Query()["path"]
 	if len(paths) == 0 || len(paths) > watchMost {
-		reply(w, http.StatusBadRequest, Failure{Error: fmt.Sprintf("name 1 to %d requests with path=", watchMost)})
+		reply(w, http.StatusBadRequest, failure(say("bad_watch", "name 1 to {most} requests with path=", "most", strconv.Itoa(watchMost))))
 		return
 	}
 	defer s.streams.Add(-1)
 	if s.streams.Add(1) > streamsMax {
 		w.Header().Set("Connection", "close")
-		reply(w, http.StatusServiceUnavailable, Failure{Error: fmt.Sprintf("%d pages are open at this node already; use another node", streamsMax)})
+		reply(w, http.StatusServiceUnavailable, failure(say("many_pages", "{n} pages are open at this node already; use another node", "n", strconv.Itoa(streamsMax))))
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -42,7 +44,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	for i, path := range paths {
 		one, err := http.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 		if err != nil || !strings.HasPrefix(path, "/v1/") || strings.HasPrefix(one.URL.Path, "/v1/watch") || strings.HasSuffix(one.URL.Path, "/backup") {
-			reply(w, http.StatusBadRequest, Failure{Error: path + " cannot be watched"})
+			reply(w, http.StatusBadRequest, failure(say("not_watched", "{path} cannot be watched", "path", path)))
 			return
 		}
 		one.Header, one.Host, one.RemoteAddr = r.Header, r.Host, r.RemoteAddr

@@ -1,11 +1,17 @@
 // Asks the API under /v1, and keeps what it answers up to date.
 import { useEffect, useState } from "preact/hooks";
+import { Sentence } from "./words/said";
 
-/** Failure is why something was not answered or done. */
+/** Failure is why something was not answered or done. The sentence has its parts, for other languages. */
 export class Failure extends Error {
-  constructor(readonly status: number, message: string) {
+  constructor(readonly status: number, message: string, readonly sentence?: Sentence) {
     super(message);
   }
+}
+
+/** failure is what a node says of an answer that is none. */
+function failure(status: number, answer: { error?: string; sentence?: Sentence } | null, otherwise: string): Failure {
+  return new Failure(status, answer?.error ?? otherwise, answer?.sentence);
 }
 
 /** Who asks: the token of the admin port, and the user for brokers that have users. They last as long as the tab. */
@@ -30,6 +36,9 @@ export function setLogin(who: Login) {
 /** signedIn is the event after which a page asks again, since more may be answered. */
 const signedIn = "signed-in";
 
+/** changed is the event after which what a page keeps up to date is asked for at once. */
+const changed = "changed";
+
 /** headers say who asks. Only changes need the user, so that the password goes with nothing else. */
 function headers(method: string): Record<string, string> {
   const who = login();
@@ -47,15 +56,33 @@ export function path(...parts: (string | number)[]): string {
   return "/v1/" + parts.map((p) => encodeURIComponent(p)).join("/");
 }
 
+/** ahead is by how many ms the clock of the node that serves the page is ahead of the browser's, which may be wrong. */
+let ahead = 0;
+
+/** now is the time at that node, in ms. */
+export function now(): number {
+  return Date.now() + ahead;
+}
+
+/** heard takes the time from an answer, which has whole seconds. */
+function heard(response: Response): Response {
+  const date = Date.parse(response.headers.get("Date") ?? "");
+  if (date) ahead = date + 500 - Date.now();
+  return response;
+}
+
 /** ask sends a request and returns its answer. */
 export async function ask<T>(method: string, where: string, body?: unknown): Promise<T> {
-  const response = await fetch(where, {
-    method,
-    headers: { ...headers(method), ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
-    body: body === undefined ? undefined : JSON.stringify(body),
-  });
+  const response = heard(
+    await fetch(where, {
+      method,
+      headers: { ...headers(method), ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
+      body: body === undefined ? undefined : JSON.stringify(body),
+    }),
+  );
   const answer = await response.json().catch(() => ({}));
-  if (!response.ok) throw new Failure(response.status, answer.error ?? response.statusText);
+  if (!response.ok) throw failure(response.status, answer, response.statusText);
+  if (method !== "GET") dispatchEvent(new Event(changed));
   return answer as T;
 }
 
@@ -109,6 +136,7 @@ export function useWatch<T extends unknown[]>(...paths: string[]): { [K in keyof
     document.addEventListener("visibilitychange", begin);
     addEventListener("pageshow", begin);
     addEventListener(signedIn, begin);
+    addEventListener(changed, begin);
     addEventListener("pagehide", end);
     return () => {
       end();
@@ -116,6 +144,7 @@ export function useWatch<T extends unknown[]>(...paths: string[]): { [K in keyof
       document.removeEventListener("visibilitychange", begin);
       removeEventListener("pageshow", begin);
       removeEventListener(signedIn, begin);
+      removeEventListener(changed, begin);
       removeEventListener("pagehide", end);
     };
   }, [all]);
@@ -131,11 +160,11 @@ async function follow(paths: string[], signal: AbortSignal, take: (i: number, s:
   const where = "/v1/watch?" + paths.map((p) => "path=" + encodeURIComponent(p)).join("&");
   while (!signal.aborted) {
     try {
-      const response = await fetch(where, { headers: headers("GET"), signal });
-      if (!response.ok || !response.body) throw new Failure(response.status, (await response.json()).error);
+      const response = heard(await fetch(where, { headers: headers("GET"), signal }));
+      if (!response.ok || !response.body) throw failure(response.status, await response.json(), response.statusText);
       for await (const [event, data] of events(response.body)) {
         const { status, body } = JSON.parse(data);
-        take(Number(event), status === 200 ? { value: body, failure: undefined, at: Date.now() } : { failure: new Failure(status, body?.error ?? String(status)), at: Date.now() });
+        take(Number(event), status === 200 ? { value: body, failure: undefined, at: Date.now() } : { failure: failure(status, body, String(status)), at: Date.now() });
       }
     } catch (e) {
       if (signal.aborted) return;

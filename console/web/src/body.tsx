@@ -4,8 +4,8 @@ import { Field } from "./parts";
 import { useText } from "./text";
 import { Message } from "./types";
 
-/** Form is how a body is shown: as JSON with indentation, as it is, or as bytes. "" is what suits it. */
-export type Form = "" | "json" | "text" | "hex";
+/** Form is how a body is shown: as JSON with indentation, as text in UTF-8 or GBK, or as bytes. "" is what suits it. */
+export type Form = "" | "json" | "text" | "gbk" | "hex";
 
 export function FormChoice(props: { form: Form; choose: (form: Form) => void }) {
   const t = useText();
@@ -15,6 +15,7 @@ export function FormChoice(props: { form: Form; choose: (form: Form) => void }) 
         <option value="">{t("suitable")}</option>
         <option value="json">JSON</option>
         <option value="text">{t("asText")}</option>
+        <option value="gbk">{t("asText")} (GBK)</option>
         <option value="hex">{t("asHex")}</option>
       </select>
     </Field>
@@ -29,7 +30,7 @@ export function Body(props: { of: Message }) {
     <>
       <FormChoice form={form} choose={choose} />
       {m.cut && <p class="quiet">{t("cut")}</p>}
-      {m.encoding === "base64" && form !== "text" && <p class="quiet">{t("binary")}</p>}
+      {m.encoding === "base64" && form !== "text" && form !== "gbk" && <p class="quiet">{t("binary")}</p>}
       <pre tabIndex={0}>{written(m, form)}</pre>
     </>
   );
@@ -39,6 +40,7 @@ export function Body(props: { of: Message }) {
 export function written(m: Message, form: Form): string {
   const bytes = () => (m.encoding === "text" ? new TextEncoder().encode(m.body) : Uint8Array.from(atob(m.body), (c) => c.charCodeAt(0)));
   if (form === "text") return m.encoding === "text" ? m.body : new TextDecoder().decode(bytes());
+  if (form === "gbk") return new TextDecoder("gbk").decode(bytes());
   return form === "hex" || m.encoding !== "text" ? hex(bytes()) : pretty(m.body);
 }
 

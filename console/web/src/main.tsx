@@ -6,6 +6,7 @@ import { Groups as Choice } from "./group";
 import { Dialog, Field, Wrong } from "./parts";
 import { go, links, parts, useAddress } from "./route";
 import { Chosen, Language, preferred, useText, Words } from "./text";
+import { Bench } from "./pages/bench";
 import { Clients } from "./pages/clients";
 import { Configuration } from "./pages/configuration";
 import { Events } from "./pages/events";
@@ -33,6 +34,7 @@ const pages: [string, keyof Words][] = [
   ["users", "users"],
   ["nameservers", "nameServers"],
   ["configuration", "configuration"],
+  ["bench", "bench"],
 ];
 
 /** behind are pages that others lead to. */
@@ -144,6 +146,8 @@ function Page(props: { room: string; name?: string }) {
       return <NameServers />;
     case "configuration":
       return <Configuration />;
+    case "bench":
+      return <Bench />;
     case "changes":
       return <Events changes />;
   }

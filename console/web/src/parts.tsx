@@ -2,7 +2,7 @@
 import { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Failure, State } from "./api";
-import { useFormat, useText } from "./text";
+import { useFormat, useSaid, useText } from "./text";
 
 export interface Column<T> {
   name: string;
@@ -78,7 +78,7 @@ export function Answer<T>(props: { of: State<T>; children: (value: T) => Compone
 
 export function Wrong(props: { failure: Failure; stale?: boolean }) {
   const t = useText();
-  const why = props.failure.message;
+  const why = useSaid()(props.failure.message, props.failure.sentence);
   return (
     <p class="wrong" role="alert">
       {props.stale ? t("stale", { why }) : why}
@@ -180,7 +180,7 @@ export function useDoing(): [(what: () => Promise<void>) => void, { busy: boolea
       set({ busy: true });
       what().then(
         () => set({ busy: false }),
-        (e) => set({ busy: false, failure: e instanceof Failure ? e : new Failure(0, String(e)) }),
+        (e) => set({ busy: false, failure: e instanceof Failure ? e : new Failure(0, e instanceof Error ? e.message : String(e)) }),
       );
     },
     state,

@@ -1,11 +1,13 @@
 // What the API answers; openapi.json describes it.
+import { Sentence } from "./words/said";
+
 export interface Member {
   cluster: string; group: string; node: string; id: string; address: string; broker_id: number; role: string; term: number; leader: string; serving: boolean;
   last_index: number; commit_index: number; applied_index: number; log_bytes: number; namesrv: Record<string, string>; topics: number; consumer_groups: number;
   connections: number; build: string; disk?: string; admin: string; started?: string; drained?: boolean;
 }
 export interface Peer { id: string; node: string; address: string; admin?: string; voter: boolean; leader: boolean; match_index: number; last_contact_ms: number }
-export interface Nodes { members: Member[]; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; alarms: string[] }
+export interface Nodes { members: Member[]; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[] }
 export interface Topic { name: string; read_queues: number; write_queues: number; perm: string; messages: number; stored: number; type?: string; system?: boolean }
 export interface TopicDetail {
   name: string; read_queues: number; write_queues: number; perm: number; ordered?: boolean; type: string; attributes?: Record<string, string>;
@@ -30,6 +32,7 @@ export interface Event { number: number; time: string; node: string; kind: strin
 export interface Rule { resource: string; actions: string[]; deny?: boolean; from?: string[]; default?: boolean }
 export interface User { name: string; super?: boolean; disabled?: boolean; rules: Rule[] }
 export interface Access { on: boolean; users: User[] }
+export interface GroupAccess extends Access { group: string; error?: string }
 export interface TopicUser { name: string; super?: boolean; disabled?: boolean; read: Rule[]; write: Rule[] }
 export interface TopicAccess { on: boolean; users: TopicUser[] }
 export interface Checking {
@@ -43,7 +46,6 @@ export interface NodeConfiguration {
 }
 export interface DeadLetter { topic?: string; keys?: string; tag?: string; died: string; attempts: number; queue: number; offset: number; encoding: string; body: string }
 export interface Resent { sent: number; before: number; letters: DeadLetter[] }
-export interface Waiting {
-  counts: Record<string, number>;
-  first: { kind: string; topic: string; position: number; keys?: string; stored: string; due?: string; producer?: string; checks?: number }[];
-}
+export interface Held { kind: string; topic: string; position: number; keys?: string; stored: string; due?: string; producer?: string; checks?: number }
+export interface Ended { kind: string; topic?: string; position?: number }
+export interface Waiting { counts: Record<string, number>; first: Held[] }

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ask, useWatch } from "../api";
 import { Answer, Command, Dialog, Table, useDoing, useFilter, Wrong } from "../parts";
-import { useText } from "../text";
+import { useSaid, useText } from "../text";
 import { NodeConfiguration, Setting } from "../types";
 import { Choice } from "./userforms";
 
@@ -27,6 +27,7 @@ export function Configuration() {
 
 function Settings(props: { nodes: NodeConfiguration[]; shown: (s: Setting) => boolean }) {
   const t = useText();
+  const said = useSaid();
   const [here, ...others] = props.nodes;
   const silent = others.filter((n) => n.error);
   const values = others.filter((n) => !n.error).map((n) => ({ node: n.node, of: new Map(n.settings?.map((s) => [s.key, s.value])) }));
@@ -36,7 +37,7 @@ function Settings(props: { nodes: NodeConfiguration[]; shown: (s: Setting) => bo
   return (
     <>
       {silent.map((n) => (
-        <p class="wrong">{n.error}</p>
+        <p class="wrong">{said(n.error ?? "")}</p>
       ))}
       <Table
         label={t("configuration")}
@@ -54,7 +55,7 @@ function Settings(props: { nodes: NodeConfiguration[]; shown: (s: Setting) => bo
               </>
             ),
           },
-          { name: t("origin"), show: (s) => s.origin },
+          { name: t("origin"), show: (s) => (s.origin === "default" ? t("isDefault") : s.origin) },
           { name: t("otherNodes"), show: (s) => differing(s).map((n) => <div class="deny">{n.node + ": " + (n.of.get(s.key) || "–")}</div>) },
         ]}
       />

@@ -60,7 +60,7 @@ export function Group(props: { name: string }) {
                 />
               </>
             )}
-            <h2>{t("queues")}</h2>
+            <h2>{t("itsQueues")}</h2>
             <Table
               label={t("queues")}
               rows={g.queues}
@@ -154,7 +154,7 @@ function Move(props: { group: Consumer; close: () => void }) {
       <button class="act" disabled={doing.busy || !plan || plan.done} onClick={() => move(false)}>
         {t("doIt")}
       </button>
-      <Command words={["group", "reset", "--to", where, ...(topic ? ["--topic", topic] : [])]} names={[props.group.name]} />
+      <Command words={["group", "reset", "--broker", broker, "--to", where, ...(topic ? ["--topic", topic] : [])]} names={[props.group.name]} />
     </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { now as nodeTime } from "../api";
 import { Chart } from "../chart";
 import { useFormat, useText, Words } from "../text";
 import { LagPoint } from "../types";
@@ -14,7 +15,7 @@ export function LagHistory(props: { of: LagPoint[] }) {
   const t = useText();
   const f = useFormat();
   const [chosen, choose] = useState<number>();
-  const now = Date.now();
+  const now = nodeTime();
   const first = Date.parse(props.of[0]?.at ?? "") || now;
   const range = chosen ?? ranges[now - first < ranges[0][1] ? 0 : 1][1];
   const chart = (label: string, value: (p: LagPoint) => number, show: (n: number) => string) => (

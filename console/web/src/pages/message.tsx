@@ -3,7 +3,8 @@ import { useAt, useGroup } from "../group";
 import { Facts, Table, Wrong } from "../parts";
 import { Body } from "../body";
 import { useFormat, useText } from "../text";
-import { Fate, Message as Shown } from "../types";
+import { Until } from "./waiting";
+import { Ended, Fate, Held, Message as Shown } from "../types";
 
 /** Message says what a message is, and for each consumer group why it was or was not consumed. */
 export function Message(props: { id: string }) {
@@ -11,7 +12,7 @@ export function Message(props: { id: string }) {
   const f = useFormat();
   const to = useAt();
   const group = useGroup();
-  const { value: story, failure } = useAnswer<{ message: Shown; groups: Fate[] }>(path("groups", group, "messages", props.id));
+  const { value: story, failure } = useAnswer<{ message: Shown; groups: Fate[]; held?: Held; ended?: Ended }>(path("groups", group, "messages", props.id));
   if (failure) return <Wrong failure={failure} />;
   if (!story) return <p class="quiet">{t("loading")}</p>;
   const m = story.message;
@@ -32,7 +33,21 @@ export function Message(props: { id: string }) {
         ]}
       />
       <h2>{t("fate")}</h2>
-      {story.groups.length === 0 ? (
+      {story.held ? (
+        <p>
+          <a href={to("topics", story.held.topic)}>{story.held.topic}</a>: {t("waitsUntil")} <Until of={story.held} />
+        </p>
+      ) : story.ended ? (
+        <p>
+          {story.ended.topic ? (
+            <>
+              {t("hasWaited")} <a href={to("messages", story.ended.position!)}>{story.ended.topic}</a>
+            </>
+          ) : (
+            t(story.ended.kind === "transaction" ? "rolledBack" : "recalled")
+          )}
+        </p>
+      ) : story.groups.length === 0 ? (
         <p class="quiet">{t("nobodyReads")}</p>
       ) : (
         <Table

@@ -1,9 +1,10 @@
 import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table } from "../parts";
-import { useFormat, useText } from "../text";
+import { useFormat, useSaid, useText } from "../text";
 import { ConsumerGroup, Event, Nodes, Topic } from "../types";
 import { EventTable } from "./events";
+import { Sentence } from "../words/said";
 import { Members } from "./nodes";
 import { useRates } from "./topics";
 
@@ -28,7 +29,7 @@ export function Overview() {
       <Answer of={nodes}>
         {(seen) => (
           <>
-            <Alarms of={seen.alarms} contradicting={(groups.value ?? []).filter((g) => g.contradicts)} />
+            <Alarms of={seen.faults} contradicting={(groups.value ?? []).filter((g) => g.contradicts)} />
             <Members nodes={seen} />
           </>
         )}
@@ -79,8 +80,9 @@ export function Overview() {
   );
 }
 
-function Alarms(props: { of: string[]; contradicting: ConsumerGroup[] }) {
+function Alarms(props: { of: Sentence[]; contradicting: ConsumerGroup[] }) {
   const t = useText();
+  const said = useSaid();
   const to = useAt();
   if (props.of.length + props.contradicting.length === 0) return <p class="well">{t("allWell")}</p>;
   return (
@@ -88,7 +90,7 @@ function Alarms(props: { of: string[]; contradicting: ConsumerGroup[] }) {
       <h2>{t("lookAt")}</h2>
       <ul>
         {props.of.map((what) => (
-          <li>{what}</li>
+          <li>{said(what.text ?? what.kind, what)}</li>
         ))}
         {props.contradicting.length > 0 && (
           <li>

@@ -1,17 +1,21 @@
 import { useState } from "preact/hooks";
 import { ask, path } from "../api";
 import { Command, Dialog, useDoing, Wrong } from "../parts";
-import { useText } from "../text";
+import { useSaid, useText } from "../text";
 import { Member, Peer } from "../types";
 
 /** TakeIn gives a node that waits with an empty directory the state of its group and a vote, in the place of the member that it was. */
 export function TakeIn(props: { member: Member; peers: Peer[] }) {
   const t = useText();
+  const said = useSaid();
   const { group, node, id } = props.member;
   const members = (...more: string[]) => path("groups", group, "members", ...more);
   const act = async () => {
     await ask("POST", members(), { node, voter: true });
-    for (const old of props.peers.filter((p) => p.node === node && p.id !== id)) await ask("DELETE", members(old.id));
+    for (const old of props.peers.filter((p) => p.node === node && p.id !== id))
+      await ask("DELETE", members(old.id)).catch((e) => {
+        throw new Error(t("takenInBut", { node, old: old.id, why: said(e.message, e.sentence) }));
+      });
   };
   return <Act name={t("takeIn")} node={node} why={t("takeInWhy", { node, group })} command={["raft", "rejoin", node, "--group", group]} act={act} />;
 }

@@ -23,7 +23,7 @@ export function Resend(props: { group: string; close: () => void }) {
       const resent = await ask<Resent>("POST", path("groups", broker, "consumers", props.group, "resend"), { ...asked, key: asked.key.trim(), since, dry_run });
       setPlan({ ...resent, done: !dry_run });
     });
-  const words = ["dlq", "resend", "--to", asked.to, ...(asked.key ? ["--key", asked.key.trim()] : []), ...(since ? ["--since", since] : []), ...(asked.again ? ["--again"] : [])];
+  const words = ["dlq", "resend", "--broker", broker, "--to", asked.to, ...(asked.key ? ["--key", asked.key.trim()] : []), ...(since ? ["--since", since] : []), ...(asked.again ? ["--again"] : [])];
   return (
     <Dialog title={t("resend")} close={props.close}>
       <p>{t("resendWhy")}</p>

@@ -46,7 +46,7 @@ export function Topic(props: { name: string }) {
           />
           <h2>{t("messages")}</h2>
           <Found topic={x.name} />
-          <h2>{t("queues")}</h2>
+          <h2>{t("itsQueues")}</h2>
           <Table
             label={t("queues")}
             rows={x.queues}
@@ -77,7 +77,7 @@ function Send(props: { topic: string; close: () => void }) {
     setSent(undefined);
     run(async () => setSent(await ask("POST", path("groups", group, "topics", props.topic, "messages"), message)));
   };
-  const words = ["topic", "produce", "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", listed(message.keys)] : [])];
+  const words = ["topic", "produce", "--broker", group, "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", listed(message.keys)] : [])];
   return (
     <Dialog title={t("send")} close={props.close}>
       <form onSubmit={submit}>

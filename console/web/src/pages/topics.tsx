@@ -79,7 +79,9 @@ export function TopicForm(props: { old?: TopicDetail; close: () => void }) {
       go(to("topics", name));
     });
   };
-  const words = ["mqadmin", "updateTopic", "-b", "BROKER", "-t", name, "-r", queues, "-w", queues, "-p", perm];
+  const words = ["topic", "create", "--broker", group];
+  if (queues !== props.old?.write_queues) words.push("--queues", String(queues));
+  words.push("--perm", { 6: "rw", 4: "r", 2: "w" }[perm]!, ...(props.old ? [] : ["--type", kind]));
   return (
     <Dialog title={props.old ? t("changeTopic") + " " + name : t("newTopic")} close={props.close}>
       <form onSubmit={submit}>
@@ -112,7 +114,7 @@ export function TopicForm(props: { old?: TopicDetail; close: () => void }) {
           {t("doIt")}
         </button>
       </form>
-      {name && <Command words={props.old ? words : ["topic", "create", "--queues", queues]} names={props.old ? [] : [name]} />}
+      {name && <Command words={words} names={[name]} />}
     </Dialog>
   );
 }

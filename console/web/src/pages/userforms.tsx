@@ -1,14 +1,12 @@
 import { useState } from "preact/hooks";
 import { ask, path } from "../api";
-import { useGroup } from "../group";
 import { Command, Dialog, Field, useDoing, Wrong } from "../parts";
 import { useText } from "../text";
 import { User } from "../types";
 
 /** UserForm makes a user, or changes one. The password goes with the form. */
-export function UserForm(props: { old?: User; done: (changed: boolean) => void }) {
+export function UserForm(props: { old?: User; done: () => void }) {
   const t = useText();
-  const group = useGroup();
   const { old } = props;
   const [run, doing] = useDoing();
   const [user, set] = useState({ name: old?.name ?? "", password: "", super: old?.super ?? false, disabled: old?.disabled ?? false });
@@ -16,8 +14,8 @@ export function UserForm(props: { old?: User; done: (changed: boolean) => void }
     e.preventDefault();
     const body = { super: user.super, disabled: user.disabled, ...(user.password && { password: user.password }) };
     run(async () => {
-      await ask("PUT", path("groups", group, "users", user.name), body);
-      props.done(true);
+      await ask("PUT", path("users", user.name), body);
+      props.done();
     });
   };
   const flags = old
@@ -26,7 +24,7 @@ export function UserForm(props: { old?: User; done: (changed: boolean) => void }
       ? ["--super"]
       : [];
   return (
-    <Dialog title={old ? t("changeUser") + " " + old.name : t("newUser")} close={() => props.done(false)}>
+    <Dialog title={old ? t("changeUser") + " " + old.name : t("newUser")} close={props.done}>
       <form onSubmit={submit}>
         {!old && (
           <Field label={t("name")}>
@@ -59,23 +57,22 @@ export function Choice(props: { label: string; on: boolean; set: (on: boolean) =
 const actions = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List"];
 
 /** RuleForm allows or denies a user something. */
-export function RuleForm(props: { user: string; done: (changed: boolean) => void }) {
+export function RuleForm(props: { user: string; done: () => void }) {
   const t = useText();
-  const group = useGroup();
   const [run, doing] = useDoing();
   const [rule, set] = useState({ resource: "Topic:", deny: false, actions: ["Pub", "Sub"], from: "" });
   const from = rule.from.split(/[\s,]+/).filter((a) => a);
   const submit = (e: Event) => {
     e.preventDefault();
     run(async () => {
-      await ask("PUT", path("groups", group, "users", props.user, "rules"), { ...rule, from });
-      props.done(true);
+      await ask("PUT", path("users", props.user, "rules"), { ...rule, from });
+      props.done();
     });
   };
   const choose = (action: string, on: boolean) => set({ ...rule, actions: actions.filter((a) => (a === action ? on : rule.actions.includes(a))) });
   const chosen = rule.actions.join(",").toLowerCase();
   return (
-    <Dialog title={t("newRule") + ": " + props.user} close={() => props.done(false)}>
+    <Dialog title={t("newRule") + ": " + props.user} close={props.done}>
       <form onSubmit={submit}>
         <Field label={t("decision")}>
           <select value={rule.deny ? "deny" : "allow"} onChange={(e) => set({ ...rule, deny: e.currentTarget.value === "deny" })}>

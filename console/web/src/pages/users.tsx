@@ -2,8 +2,8 @@ import { useState } from "preact/hooks";
 import { ask, path, useWatch } from "../api";
 import { useGroup } from "../group";
 import { Answer, Command, Dialog, Table, useDoing, Wrong } from "../parts";
-import { useFormat, useText } from "../text";
-import { Access, Checking, Nodes, Rule, User } from "../types";
+import { useFormat, useSaid, useText } from "../text";
+import { Checking, GroupAccess, Rule, User } from "../types";
 import { RuleForm, UserForm } from "./userforms";
 
 type Open = { what: "switch" | "user" | "rule" | "deleteUser" | "deleteRule"; user?: User; resource?: string };
@@ -11,40 +11,68 @@ type Open = { what: "switch" | "user" | "rule" | "deleteUser" | "deleteRule"; us
 /** Users says who may do what, changes that, and shows what is refused. */
 export function Users() {
   const t = useText();
-  const group = useGroup();
-  const [changes, count] = useState(0); // another address has the answers come at once
-  const [access, checking, nodes] = useWatch<[Access, Checking, Nodes]>(path("groups", group, "access") + "?changes=" + changes, path("groups", group, "checking"), "/v1/nodes");
+  const [groups, checking] = useWatch<[GroupAccess[], Checking]>("/v1/users", path("groups", useGroup(), "checking"));
   const [open, show] = useState<Open>();
-  const done = (changed: boolean) => {
-    if (changed) count(changes + 1);
-    show(undefined);
-  };
-  const groups = new Set(nodes.value?.members.map((m) => m.group));
+  const done = () => show(undefined);
   return (
-    <Answer of={access}>
-      {(all) => (
-        <>
-          <p class={all.on ? "well" : "quiet"}>{t(all.on ? "checked" : all.users.length ? "unchecked" : "noUsers")}</p>
-          {groups.size > 1 && <p class="quiet">{t("ofOneGroup", { group })}</p>}
-          <div class="tools">
-            <button onClick={() => show({ what: "user" })}>{t("newUser")}…</button>
-            {(all.on || all.users.length > 0) && <button onClick={() => show({ what: "switch" })}>{t(all.on ? "uncheckThem" : "checkThem")}…</button>}
-          </div>
-          {all.users.length > 0 && <UserTable users={all.users} show={show} />}
-          {all.users.length > 0 && <h2>{t(all.on ? "refusedLately" : "refusedThen")}</h2>}
-          {all.users.length > 0 && <Answer of={checking}>{(c) => <Refused of={c} />}</Answer>}
-          {open?.what === "user" && <UserForm old={open.user} done={done} />}
-          {open?.what === "rule" && <RuleForm user={open.user!.name} done={done} />}
-          {open?.what === "switch" && <Switch on={!all.on} checking={checking.value} done={done} />}
-          {open?.what === "deleteUser" && <Delete user={open.user!.name} done={done} />}
-          {open?.what === "deleteRule" && <Delete user={open.user!.name} resource={open.resource} done={done} />}
-        </>
-      )}
+    <Answer of={groups}>
+      {(all) => {
+        const known = all.filter((g) => !g.error);
+        const users = joined(known);
+        const on = known.length > 0 && known.every((g) => g.on);
+        return (
+          <>
+            <Checks groups={all} on={on} users={users.length} />
+            <div class="tools">
+              <button onClick={() => show({ what: "user" })}>{t("newUser")}…</button>
+              {(on || users.length > 0) && <button onClick={() => show({ what: "switch" })}>{t(on ? "uncheckThem" : "checkThem")}…</button>}
+            </div>
+            {users.length > 0 && <UserTable users={users} show={show} />}
+            {users.length > 0 && <h2>{t(on ? "refusedLately" : "refusedThen")}</h2>}
+            {users.length > 0 && <Answer of={checking}>{(c) => <Refused of={c} />}</Answer>}
+            {open?.what === "user" && <UserForm old={open.user} done={done} />}
+            {open?.what === "rule" && <RuleForm user={open.user!.name} done={done} />}
+            {open?.what === "switch" && <Switch on={!on} checking={checking.value} done={done} />}
+            {open?.what === "deleteUser" && <Delete user={open.user!.name} done={done} />}
+            {open?.what === "deleteRule" && <Delete user={open.user!.name} resource={open.resource} done={done} />}
+          </>
+        );
+      }}
     </Answer>
   );
 }
 
-function UserTable(props: { users: User[]; show: (open: Open) => void }) {
+/** Known is a user of all broker groups, as the first of them has it, with those that differ. */
+type Known = User & { not: string[] };
+
+function joined(groups: GroupAccess[]): Known[] {
+  const users = new Map<string, Known>();
+  for (const g of groups) for (const u of g.users) if (!users.has(u.name)) users.set(u.name, { ...u, not: [] });
+  for (const u of users.values()) {
+    const { not, ...first } = u;
+    u.not = groups.filter((g) => JSON.stringify(g.users.find((other) => other.name === u.name)) !== JSON.stringify(first)).map((g) => g.group);
+  }
+  return [...users.values()];
+}
+
+/** Checks says whether requests are checked, where not, and what is not known. */
+function Checks(props: { groups: GroupAccess[]; on: boolean; users: number }) {
+  const t = useText();
+  const said = useSaid();
+  const { groups, on } = props;
+  const off = groups.filter((g) => !g.error && !g.on).map((g) => g.group);
+  const some = !on && groups.some((g) => g.on);
+  const known = groups.some((g) => !g.error);
+  return (
+    <>
+      {some ? <p class="wrong">{t("uncheckedIn", { groups: off.join(", ") })}</p> : known && <p class={on ? "well" : "quiet"}>{t(on ? "checked" : props.users ? "unchecked" : "noUsers")}</p>}
+      {groups.filter((g) => g.error).map((g) => <p class="wrong">{t("notKnown", { group: g.group, why: said(g.error!) })}</p>)}
+      {groups.length > 1 && <p class="quiet">{t("ofAllGroups", { groups: groups.map((g) => g.group).join(", ") })}</p>}
+    </>
+  );
+}
+
+function UserTable(props: { users: Known[]; show: (open: Open) => void }) {
   const t = useText();
   const rules = (user: User) => (
     <ul class="plain">
@@ -64,7 +92,16 @@ function UserTable(props: { users: User[]; show: (open: Open) => void }) {
       rows={props.users}
       id={(u) => u.name}
       columns={[
-        { name: t("user"), show: (u) => u.name, value: (u) => u.name },
+        {
+          name: t("user"),
+          show: (u) => (
+            <>
+              {u.name}
+              {u.not.length > 0 && <div class="deny">{t("notSame", { groups: u.not.join(", ") })}</div>}
+            </>
+          ),
+          value: (u) => u.name,
+        },
         { name: t("rules"), show: (u) => (u.disabled ? <span class="quiet">{t("disabledUser")}</span> : u.super ? t("isSuper") : u.rules.length ? rules(u) : <span class="quiet">{t("noRules")}</span>) },
         {
           name: "",
@@ -94,10 +131,11 @@ export function RuleText(props: { of: Rule }) {
 
 function Refused(props: { of: Checking }) {
   const t = useText();
+  const said = useSaid();
   const f = useFormat();
   return (
     <>
-      {props.of.silent?.map((who) => <p class="wrong">{t("notAsked", { who })}</p>)}
+      {props.of.silent?.map((who) => <p class="wrong">{t("notAsked", { who: said(who) })}</p>)}
       {props.of.requests.length === 0 ? (
         <p class="quiet">{t("noRefusals")}</p>
       ) : (
@@ -111,7 +149,7 @@ function Refused(props: { of: Checking }) {
             { name: t("user"), show: (r) => r.user || "–", value: (r) => r.user },
             { name: t("client"), show: (r) => r.client, value: (r) => r.client },
             { name: t("request"), show: (r) => r.request, value: (r) => r.request },
-            { name: t("why"), show: (r) => r.why },
+            { name: t("why"), show: (r) => said(r.why) },
           ]}
         />
       )}
@@ -120,17 +158,16 @@ function Refused(props: { of: Checking }) {
 }
 
 /** Switch shows what would be refused before it has that refused. */
-function Switch(props: { on: boolean; checking?: Checking; done: (changed: boolean) => void }) {
+function Switch(props: { on: boolean; checking?: Checking; done: () => void }) {
   const t = useText();
-  const group = useGroup();
   const [run, doing] = useDoing();
   const act = () =>
     run(async () => {
-      await ask("PUT", path("groups", group, "access"), { on: props.on });
-      props.done(true);
+      await ask("PUT", "/v1/access", { on: props.on });
+      props.done();
     });
   return (
-    <Dialog title={t(props.on ? "checkThem" : "uncheckThem")} close={() => props.done(false)}>
+    <Dialog title={t(props.on ? "checkThem" : "uncheckThem")} close={props.done}>
       <p>{t(props.on ? "checkWhy" : "uncheckWhy")}</p>
       {props.on && props.checking && (
         <>
@@ -148,19 +185,18 @@ function Switch(props: { on: boolean; checking?: Checking; done: (changed: boole
 }
 
 /** Delete deletes a user, or its rules for a resource. */
-function Delete(props: { user: string; resource?: string; done: (changed: boolean) => void }) {
+function Delete(props: { user: string; resource?: string; done: () => void }) {
   const t = useText();
-  const group = useGroup();
   const [run, doing] = useDoing();
   const { user, resource } = props;
   const act = () =>
     run(async () => {
       await ask("DELETE", where);
-      props.done(true);
+      props.done();
     });
-  const where = resource === undefined ? path("groups", group, "users", user) : path("groups", group, "users", user, "rules", resource);
+  const where = resource === undefined ? path("users", user) : path("users", user, "rules", resource);
   return (
-    <Dialog title={resource === undefined ? t("deleteUser") + " " + user : t("deleteRule", { resource })} close={() => props.done(false)}>
+    <Dialog title={resource === undefined ? t("deleteUser") + " " + user : t("deleteRule", { resource })} close={props.done}>
       {resource === undefined && <p>{t("deleteUserWhy")}</p>}
       {doing.failure && <Wrong failure={doing.failure} />}
       <button class="act" disabled={doing.busy} onClick={act}>

@@ -2,7 +2,7 @@ import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table } from "../parts";
 import { useFormat, useText } from "../text";
-import { Waiting as Messages } from "../types";
+import { Held, Waiting as Messages } from "../types";
 
 /** Waiting lists messages that no consumer gets yet, with what they wait for. */
 export function Waiting() {
@@ -29,11 +29,7 @@ export function Waiting() {
                   { name: t("storedAt"), show: (m) => <a href={to("messages", m.position)}>{f.time(m.stored)}</a>, value: (m) => m.position },
                   { name: t("topic"), show: (m) => <a href={to("topics", m.topic)}>{m.topic}</a>, value: (m) => m.topic },
                   { name: t("keys"), show: (m) => m.keys },
-                  {
-                    name: t("waitsUntil"),
-                    show: (m) => (m.due ? <time title={f.away(m.due)}>{f.time(m.due)}</time> : t("waitsForProducer", { group: m.producer ?? "–", n: f.number(m.checks ?? 0) })),
-                    value: (m) => m.due ?? "~",
-                  },
+                  { name: t("waitsUntil"), show: (m) => <Until of={m} />, value: (m) => m.due ?? "~" },
                 ]}
               />
             </>
@@ -42,4 +38,12 @@ export function Waiting() {
       </Answer>
     </>
   );
+}
+
+/** Until says when consumers get a message that nobody gets yet. */
+export function Until(props: { of: Held }) {
+  const t = useText();
+  const f = useFormat();
+  const { due, producer, checks } = props.of;
+  return due ? <time title={f.away(due)}>{f.time(due)}</time> : <>{t("waitsForProducer", { group: producer ?? "–", n: f.number(checks ?? 0) })}</>;
 }

@@ -6,6 +6,7 @@ const deeds: Record<string, string> = {
   CONTROLLER_ELECT_MASTER: "更换了 Leader", AUTH_CREATE_USER: "创建了用户", AUTH_UPDATE_USER: "修改了用户", AUTH_DELETE_USER: "删除了用户",
   AUTH_CREATE_ACL: "创建了规则", AUTH_UPDATE_ACL: "修改了规则", AUTH_DELETE_ACL: "删除了规则", UPDATE_AND_CREATE_ACL_CONFIG: "创建或修改了账号", DELETE_ACL_CONFIG: "删除了账号",
   ADD_MEMBER: "添加了成员", REMOVE_MEMBER: "移除了成员", DEMOTE_MEMBER: "取消了成员的投票权", DRAIN: "对节点摘流", UNDRAIN: "恢复了节点", RELOAD: "让节点重新读取了配置",
+  MAKE_IMAGE: "生成了状态镜像", SEND_MESSAGE: "发送了消息：", RESEND_DEAD_LETTERS: "重新发送了死信：",
 };
 
 /** changeInChinese says who changed what. */

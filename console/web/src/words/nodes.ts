@@ -24,6 +24,7 @@ export const en = {
   leadWhy: "{node} becomes the leader of {group}. Requests wait for some ten milliseconds.",
   takeIn: "Take in",
   takeInWhy: "{node} receives what {group} has and gets its vote back. That takes as long as the copy.",
+  takenInBut: "{node} is taken in and votes. The member {old} that it was is still in the group, and has to be removed: {why}",
   removeMember: "Remove",
   removeMemberWhy: "{node} loses its vote in {group} for good. A node that comes back needs no removal.",
 };
@@ -53,6 +54,7 @@ export const zh: typeof en = {
   leadWhy: "{node} 将成为 {group} 的 Leader，请求会等待几十毫秒。",
   takeIn: "重新加入",
   takeInWhy: "{node} 会接收 {group} 的全部数据并重新获得投票权，耗时取决于数据量。",
+  takenInBut: "{node} 已重新加入并有投票权，但它原来的成员 {old} 仍在该组中，需要移除：{why}",
   removeMember: "移除",
   removeMemberWhy: "{node} 会永久失去在 {group} 中的投票权。会恢复的节点无需移除。",
 };

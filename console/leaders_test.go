@@ -1,0 +1,132 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// telling runs a port that answers as a NameServer that knows these leaders by broker group, and returns its address.
+func telling(t *testing.T, leaders map[string]string) string {
+	t.Helper()
+	info := protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{}}
+	for group, at := range leaders {
+		cluster, group, _ := strings.Cut(group, "/")
+		info.BrokerAddrTable[group] = protocol.BrokerData{Cluster: cluster, BrokerName: group, BrokerAddrs: map[int64]string{0: at}}
+	}
+	return answering(t, info.Encode)
+}
+
+// answering runs a port that answers every request, and returns its address.
+func answering(t *testing.T, body func() []byte) string {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) { r.Reply(&remoting.Command{Body: body()}) })})
+	ended := make(chan error, 1)
+	go func() { ended <- s.Serve(t.Context(), ln) }()
+	t.Cleanup(func() { <-ended })
+	return ln.Addr().String()
+}
+
+// A NameServer that has just started knows some groups only, and one may name a leader that is gone. Those of other clusters are nobody's business here.
+func TestAllNameServersAreAskedForTheGroups(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	gone := ln.Addr().String()
+	ln.Close()
+	young := telling(t, map[string]string{"A/one": "h1:1"})
+	old := telling(t, map[string]string{"A/one": "h2:1", "A/two": "h3:1", "A/led by nobody": "", "B/three": "h4:1"})
+	for name, tt := range map[string]struct {
+		servers []string
+		want    string
+	}{
+		"the first is young":          {[]string{young, old}, "led by nobody:0 one:2 two:1"},
+		"one does not answer":         {[]string{gone, young, old}, "led by nobody:0 one:2 two:1"},
+		"only the young one is there": {[]string{gone, young}, "one:1"},
+		"nobody answers":              {[]string{gone}, "connection refused"},
+	} {
+		c, err := client.New(client.Options{NameServers: tt.servers})
+		if err != nil {
+			t.Fatal(err)
+		}
+		known, err := leaders(t.Context(), c, "A")
+		c.Close()
+		got := fmt.Sprint(err)
+		if err == nil {
+			count := map[string]int{}
+			for group, at := range known {
+				count[group] = len(at)
+			}
+			got = strings.Trim(fmt.Sprint(count), "map[]")
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// A silent NameServer holds up each question, and a change asks several things of each group.
+func TestNameServersAreAskedOnceForAllGroups(t *testing.T) {
+	leader := answering(t, func() []byte { return nil })
+	var asked atomic.Int32
+	info := protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{}}
+	for _, group := range []string{"one", "two", "three"} {
+		info.BrokerAddrTable[group] = protocol.BrokerData{Cluster: "A", BrokerName: group, BrokerAddrs: map[int64]string{0: leader}}
+	}
+	server := answering(t, func() []byte {
+		asked.Add(1)
+		return info.Encode()
+	})
+	here := &member{status: broker.Status{Cluster: "A", Name: "one", NameServers: map[string]string{server: "ok"}}}
+	e, err := New(Options{Brokers: []Member{here}}).everywhere(httptest.NewRequest("PUT", "/v1/users/shop", nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.client.Close()
+	changes := 0
+	_, err = e.each(t.Context(), func(ctx context.Context, ask invoke) error {
+		changes++
+		_, err := ask(ctx, protocol.CodeAuthGetUser, nil, nil)
+		if err == nil {
+			_, err = ask(ctx, protocol.CodeAuthDeleteUser, nil, nil)
+		}
+		return err
+	})
+	if err != nil || changes != 3 || asked.Load() != 1 {
+		t.Errorf("%d changes with %d questions: %v", changes, asked.Load(), err)
+	}
+}
+
+// A leader that dies after it has answered the first question was not asked to change anything.
+func TestALeaderThatDiesBeforeItIsAsked(t *testing.T) {
+	for name, before := range map[string]bool{"nobody was asked": false, "a former leader may have made it": true} {
+		var leader *httptest.Server
+		leader = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			leader.Listener.Close()
+			reply(w, http.StatusOK, Process{})
+		}))
+		w := httptest.NewRecorder()
+		New(Options{}).relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil), &Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://"), Unknown: before}, nil)
+		leader.Close()
+		var f Failure
+		if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil || f.Unknown != before || strings.Contains(f.Error, "nothing was changed") == before {
+			t.Errorf("%s: %d %s", name, w.Code, w.Body)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+import { Table } from "../parts";
+import { pairs, Report, Run } from "../report";
+import { useFormat, useText } from "../text";
+
+/** worse is from how many percent on a change counts, as in raftmq bench compare. */
+const worse = 5;
+
+/** Comparison has the runs that two reports share, with what changed from the earlier to the later. */
+export function Comparison(props: { a: Report; b: Report }) {
+  const t = useText();
+  const f = useFormat();
+  const { a, b } = props;
+  const { both, alone } = pairs(a, b);
+  const names = [a, b].map((r) => r.label || r.file);
+  if (names[0] === names[1]) names.forEach((n, i) => (names[i] = n + " (" + f.time([a, b][i].started) + ")"));
+  const column = (name: string, value: (run: Run) => number | undefined, show: (n?: number) => string, more = false) => ({
+    name, number: true, show: ([x, y]: [Run, Run]) => <Change from={value(x)} to={value(y)} show={show} more={more} />,
+  });
+  return (
+    <>
+      <h2>{t("comparison", { a: names[0], b: names[1] })}</h2>
+      {both.length > 0 && (
+        <Table
+          label={t("comparison", { a: names[0], b: names[1] })}
+          rows={both}
+          id={([, run]) => String(both.findIndex(([, other]) => other === run))}
+          columns={[
+            { name: t("run"), show: ([run]) => run.name, value: ([run]) => run.name },
+            column(t("perSecond"), (r) => r.rate, (n) => f.number(n ?? 0), true),
+            column("p50", (r) => r.latency?.p50, f.micros),
+            column("p99", (r) => r.latency?.p99, f.micros),
+            column("max", (r) => r.latency?.max, f.micros),
+            column(t("errors"), (r) => r.errors, (n) => f.number(n ?? 0)),
+            column(t("longestGap"), (r) => r.gap, f.micros),
+            column(t("lost"), (r) => r.lost, (n) => f.number(n ?? 0)),
+          ]}
+        />
+      )}
+      {alone.length > 0 && <p class="quiet">{t("onlyOne", { runs: alone.join(", ") })}</p>}
+    </>
+  );
+}
+
+/** Change is a value with what it was. more is whether more is better. */
+function Change(props: { from?: number; to?: number; show: (n?: number) => string; more: boolean }) {
+  const t = useText();
+  const { from, to, show } = props;
+  if (from === undefined || to === undefined) return <>–</>;
+  if (from === to) return <>{show(to)}</>;
+  const percent = from ? ((to - from) / from) * 100 : Infinity;
+  const bad = props.more ? percent <= -worse : percent >= worse;
+  const good = props.more ? percent >= worse : percent <= -worse;
+  const change = Number.isFinite(percent) ? (percent > 0 ? "+" : "") + percent.toFixed(1) + " %" : "↑";
+  return (
+    <>
+      {show(to)}
+      <div class={bad ? "deny" : good ? "well" : "quiet"}>{t("comparedWith", { change, before: show(from) })}</div>
+    </>
+  );
+}
