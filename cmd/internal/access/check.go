@@ -152,6 +152,9 @@ func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error 
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: requests are %s\n", group, map[bool]string{true: "checked", false: "not checked"}[on])
 	}
+	for _, group := range f.Unseen() {
+		failures = append(failures, fmt.Errorf("broker group %s: nothing was changed there, since no admin port of its nodes answers here; name one with --admin, or give the command there", group))
+	}
 	return errors.Join(failures...)
 }
 

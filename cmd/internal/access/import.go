@@ -65,7 +65,7 @@ func (f *flags) read(cmd *cobra.Command, names []string) (all []protocol.PlainAc
 
 // take makes the accounts, or changes those that are there.
 func (l *leaders) take(ctx context.Context, cmd *cobra.Command, accounts []protocol.PlainAccountHeader) error {
-	err := l.each(ctx, func(_, addr string) error {
+	err := l.change(ctx, func(ctx context.Context, _, addr string) error {
 		for i := range accounts {
 			if _, err := l.client.Invoke(ctx, addr, protocol.CodeUpdateAndCreateACLConfig, &accounts[i], nil); err != nil {
 				return fmt.Errorf("user %s: %w", accounts[i].AccessKey, err)

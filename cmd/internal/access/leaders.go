@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,39 +36,75 @@ type leaders struct {
 func (f *flags) with(cmd *cobra.Command, do func(context.Context, *leaders) error) error {
 	return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 		l := &leaders{client: c, cluster: f.cluster}
-		brokers, err := c.Admin().Cluster(ctx, f.cluster)
-		if err != nil {
+		if err := l.look(ctx); err != nil {
 			return err
-		}
-		for _, b := range brokers {
-			l.groups = append(l.groups, b.Name)
-		}
-		if slices.Sort(l.groups); len(l.groups) == 0 {
-			return fmt.Errorf("no broker of cluster %q is registered", f.cluster)
 		}
 		return do(ctx, l)
 	})
 }
 
-// each calls do with every leader, again with the next one if it fails over. The error says which groups do not have the change.
-func (l *leaders) each(ctx context.Context, do func(group, addr string) error) error {
+// look finds the broker groups.
+func (l *leaders) look(ctx context.Context) error {
+	brokers, err := l.client.Admin().Cluster(ctx, l.cluster)
+	if err != nil {
+		return err
+	}
+	l.groups = nil
+	for _, b := range brokers {
+		l.groups = append(l.groups, b.Name)
+	}
+	if slices.Sort(l.groups); len(l.groups) == 0 {
+		return fmt.Errorf("no broker of cluster %q is registered", l.cluster)
+	}
+	return nil
+}
+
+// each calls do with every leader, again with the next one if it fails over. The error says where that failed.
+func (l *leaders) each(ctx context.Context, do func(ctx context.Context, group, addr string) error) error {
 	var failures []error
-	for _, group := range l.groups {
-		err := client.Insist(ctx, func() error {
-			addr, err := l.leader(ctx, group)
-			if err != nil {
-				return err
-			}
-			return do(group, addr)
-		})
-		if err != nil {
+	for i, group := range l.groups {
+		if err := l.at(ctx, group, i+1 == len(l.groups), do); err != nil {
 			failures = append(failures, fmt.Errorf("broker group %s: %w", group, err))
 		}
 	}
-	if done := len(l.groups) - len(failures); len(failures) > 0 && done > 0 {
-		failures = append(failures, fmt.Errorf("it is done in %d of %d broker groups; the same command does the rest", done, len(l.groups)))
-	}
 	return errors.Join(failures...)
+}
+
+// at is each for one group. Unless it is the last one it gets half of the time that is left: one without a leader keeps no other from a change.
+func (l *leaders) at(ctx context.Context, group string, last bool, do func(ctx context.Context, group, addr string) error) error {
+	if end, ok := ctx.Deadline(); ok && !last {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)
+		defer cancel()
+	}
+	return client.Insist(ctx, func() error {
+		addr, err := l.leader(ctx, group)
+		if err != nil {
+			return err
+		}
+		return do(ctx, group, addr)
+	})
+}
+
+// change is each for what changes something. A group that no NameServer knows does not have the change either.
+func (l *leaders) change(ctx context.Context, do func(ctx context.Context, group, addr string) error) error {
+	return l.client.Admin().Everywhere(ctx, l.cluster, func() error {
+		if err := l.look(ctx); err != nil {
+			return err
+		}
+		done := 0
+		err := l.each(ctx, func(ctx context.Context, group, addr string) error {
+			err := do(ctx, group, addr)
+			if err == nil {
+				done++
+			}
+			return err
+		})
+		if err != nil && done > 0 {
+			err = fmt.Errorf("%w\nit is done in %d of %d broker groups; the same command does the rest", err, done, len(l.groups))
+		}
+		return err
+	})
 }
 
 func (l *leaders) leader(ctx context.Context, group string) (string, error) {

@@ -73,7 +73,7 @@ func printRules(cmd *cobra.Command, rules []rule) {
 // rules are those of a user, or of all for "", in all groups.
 func (l *leaders) rules(ctx context.Context, user string) ([]rule, error) {
 	at, all := missing{}, []rule{}
-	err := l.each(ctx, func(group, addr string) error {
+	err := l.each(ctx, func(ctx context.Context, group, addr string) error {
 		var list protocol.ACLList
 		if err := l.ask(ctx, addr, protocol.CodeAuthListACL, &protocol.ACLListHeader{SubjectFilter: subjectPrefix + user}, &list); err != nil {
 			return err
@@ -127,7 +127,7 @@ and on their group. A rule takes the place of the user's old one for the same re
 				return command.Usagef("%w", err)
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.each(ctx, func(_, addr string) error {
+				err := l.change(ctx, func(ctx context.Context, _, addr string) error {
 					_, err := l.client.Invoke(ctx, addr, protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: subjectPrefix + args[0]}, info.Encode())
 					return err
 				})
@@ -201,7 +201,7 @@ func newDelete(env command.Environment) *cobra.Command {
 				resources = []string{""}
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.each(ctx, func(_, addr string) error {
+				err := l.change(ctx, func(ctx context.Context, _, addr string) error {
 					for _, on := range resources {
 						if _, err := l.client.Invoke(ctx, addr, protocol.CodeAuthDeleteACL, &protocol.ACLHeader{Subject: subjectPrefix + args[0], Resource: on}, nil); err != nil {
 							return err

@@ -60,7 +60,7 @@ func newUserList(env command.Environment) *cobra.Command {
 // users are those of all groups. One that differs between groups is there more than once.
 func (l *leaders) users(ctx context.Context) ([]user, error) {
 	at, all := missing{}, []user{}
-	err := l.each(ctx, func(group, addr string) error {
+	err := l.each(ctx, func(ctx context.Context, group, addr string) error {
 		var list protocol.UserList
 		if err := l.ask(ctx, addr, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &list); err != nil {
 			return err
@@ -115,7 +115,7 @@ func typeOf(super bool) string {
 // create makes a user in the groups that do not have it, and gives the others the same password. One that all have is an error.
 func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.UserInfo) error {
 	has := map[string]bool{}
-	err := l.each(ctx, func(group, addr string) error {
+	err := l.each(ctx, func(ctx context.Context, group, addr string) error {
 		u, err := l.user(ctx, addr, info.Username)
 		has[group] = u.Username != ""
 		return err
@@ -126,7 +126,7 @@ func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.
 	if !slices.ContainsFunc(l.groups, func(g string) bool { return !has[g] }) {
 		return command.Usagef("user %s exists; to change it: raftmq user update %s", info.Username, info.Username)
 	}
-	if err := l.each(ctx, func(_, addr string) error { return l.put(ctx, addr, info) }); err != nil {
+	if err := l.change(ctx, func(ctx context.Context, _, addr string) error { return l.put(ctx, addr, info) }); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "user %s is made\n", info.Username)
@@ -179,7 +179,7 @@ func newUserUpdate(env command.Environment) *cobra.Command {
 				return command.Usagef("change what? add --password, --super or --disable")
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.each(ctx, func(_, addr string) error {
+				err := l.change(ctx, func(ctx context.Context, _, addr string) error {
 					_, err := l.client.Invoke(ctx, addr, protocol.CodeAuthUpdateUser, &protocol.UserHeader{Username: args[0]}, info.Encode())
 					return err
 				})
@@ -204,7 +204,7 @@ func newUserDelete(env command.Environment) *cobra.Command {
 		Use: "delete USER", Short: "Delete a user with its rules", Example: "  raftmq user delete shop", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.each(ctx, func(_, addr string) error {
+				err := l.change(ctx, func(ctx context.Context, _, addr string) error {
 					_, err := l.client.Invoke(ctx, addr, protocol.CodeAuthDeleteUser, &protocol.UserHeader{Username: args[0]}, nil)
 					return err
 				})

@@ -27,7 +27,7 @@ func lines(title, metric string) panel { return panel{title: title, metric: metr
 // board has the rows in the order in which one looks when something is wrong.
 var board = []row{
 	{"Overview", []panel{
-		number("Groups without a leader", "raftmq_raft_state", `count(sum by (cluster, broker_group) (raftmq_raft_state{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}) == 0) or vector(0)`),
+		number("Groups without a leader", "raftmq_raft_state", `count(`+leaderless(`{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`)+`) or vector(0)`),
 		number("Members that do not serve", "raftmq_serving", `count(raftmq_serving`+selector+` == 0) or vector(0)`),
 		number("Messages in", "rocketmq_messages_in_total", `sum(rate(rocketmq_messages_in_total`+selector+`[$__rate_interval]))`),
 		number("Messages out", "rocketmq_messages_out_total", `sum(rate(rocketmq_messages_out_total`+selector+`[$__rate_interval]))`),
@@ -42,6 +42,8 @@ var board = []row{
 		lines("Time of a send, 99 of 100", "raftmq_put_seconds"),
 		lines("Time of a pull, 99 of 100", "raftmq_pull_seconds"),
 		lines("Delayed messages released", "raftmq_delayed_released_total"),
+		lines("Messages for later", "rocketmq_timing_messages"),
+		lines("Open transactions", "rocketmq_half_messages"),
 		lines("Client connections", "raftmq_connections"),
 		lines("Parked pulls", "raftmq_parked_pulls"),
 		lines("Requests refused for who sent them", "raftmq_requests_denied_total"),

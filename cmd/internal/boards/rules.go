@@ -17,9 +17,14 @@ type alert struct {
 	next     string // what to do
 }
 
+// leaderless asks for the broker groups of the last day that have no leader. One of which no member runs has no series of the moment.
+func leaderless(selector string) string {
+	return `max by (cluster, broker_group) (last_over_time(raftmq_raft_state` + selector + `[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state` + selector + `) > 0`
+}
+
 // alerts have the worst first.
 var alerts = []alert{
-	{"RaftmqNoLeader", "critical", `sum by (cluster, broker_group) (raftmq_raft_state{state="leader"}) == 0`, "30s",
+	{"RaftmqNoLeader", "critical", leaderless(`{state="leader"}`), "30s",
 		"Broker group {{ $labels.broker_group }} has no leader",
 		"Nothing is acknowledged until a majority of its members run and reach each other: raftmq cluster status says who is missing."},
 	{"RaftmqDiskFull", "critical", `raftmq_disk_full > 0`, "0s",

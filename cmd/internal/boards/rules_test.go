@@ -97,6 +97,14 @@ func TestEachRuleFires(t *testing.T) {
 	first[troubles["RaftmqDeadLetters"].series] = "_x175 1+0x5"
 	cases = append(cases, ruleTest(first, "RaftmqDeadLetters", ofReader))
 
+	dead := maps.Clone(healthy) // all members of a group have died: nobody says that there is no leader
+	for name, values := range dead {
+		if strings.Contains(name, ofGroup) {
+			dead[name] = strings.Replace(values, "x180", "x165", 1)
+		}
+	}
+	cases = append(cases, ruleTest(dead, "RaftmqNoLeader", ofGroup))
+
 	text, err := yaml.Marshal(map[string]any{"rule_files": []string{"rules.yaml"}, "evaluation_interval": "1m", "tests": cases})
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmq/raftmq/config"
 )
 
 // masked stands where a secret was.
@@ -106,7 +108,7 @@ func (r *redactor) learnFile(file string) {
 	if err != nil {
 		return // what cannot be read here cannot get in
 	}
-	for _, parts := range assigned.FindAllStringSubmatch(string(text), -1) {
+	for _, parts := range assigned.FindAllStringSubmatch(config.PlainText(text), -1) {
 		value := strings.Trim(strings.TrimSpace(parts[3]), `"'`)
 		if !fileName.MatchString(parts[1]) {
 			r.learn(value)
@@ -117,5 +119,6 @@ func (r *redactor) learnFile(file string) {
 		}
 		secret, _ := os.ReadFile(value)
 		r.learn(string(secret))
+		r.learn(config.PlainText(secret)) // as commands read it
 	}
 }

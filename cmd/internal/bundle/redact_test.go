@@ -2,8 +2,11 @@ package bundle
 
 import (
 	"encoding/base64"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf16"
 )
 
 func TestWhatLooksLikeASecretIsMasked(t *testing.T) {
@@ -46,6 +49,32 @@ func TestWhatIsKnownIsMaskedInAnyForm(t *testing.T) {
 		}
 	}
 	if got := r.clean("abcdef"); got != "abcdef" {
+		t.Error(got)
+	}
+}
+
+// Files come from any editor: what config.Load reads, and what commands take for a password, is known here, too.
+func TestSecretsAreLearnedFromFilesInAnyEncoding(t *testing.T) {
+	inUTF16 := func(text string) string {
+		out := "\xff\xfe"
+		for _, unit := range utf16.Encode([]rune(text)) {
+			out += string([]byte{byte(unit), byte(unit >> 8)})
+		}
+		return out
+	}
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"plain.hcl": "secret = \"canary-1\"\r\ntoken_file = \"token\"\r\n", "token": "\ufeffcanary-2\r\n",
+		"wide.hcl": inUTF16("secret = \"canary-3\"\r\ntoken_file = \"wide\"\r\n"), "wide": inUTF16("canary-4\r\n"),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := &redactor{}
+	r.learnFile(filepath.Join(dir, "plain.hcl"))
+	r.learnFile(filepath.Join(dir, "wide.hcl"))
+	if got := r.clean("canary-1 canary-2 canary-3 canary-4"); strings.Contains(got, "canary") {
 		t.Error(got)
 	}
 }

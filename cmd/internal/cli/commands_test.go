@@ -120,12 +120,7 @@ func TestNodesAndWordsAreCompleted(t *testing.T) {
 }
 
 func TestNoAdminPortAnswers(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := ln.Addr().String()
-	ln.Close()
+	address := commandtest.FreeAddress(t)
 	r := raftmq(t, nil, "raft", "list-peers", "--admin", address)
 	if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, address) || !strings.Contains(r.Stderr, "--admin HOST:PORT") {
 		t.Errorf("got %+v", r)

@@ -20,7 +20,7 @@ func newConfig(env command.Environment) *cobra.Command {
 	return command.Group("config", "Make, check and show cluster files", `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   raftmq config validate cluster.hcl
   raftmq config show cluster.hcl --node n0`,
-		newConfigInit(), newConfigConvert(), newConfigValidate(), newConfigShow(env))
+		newConfigInit(), newConfigCertificate(), newConfigConvert(), newConfigValidate(), newConfigShow(env))
 }
 
 // The secret of the members and the token of the admin ports lie beside a cluster file.

@@ -36,27 +36,12 @@ func (o *configInitCommand) writeCertificates(cmd *cobra.Command, dir string) er
 	if err := writeIdentity(dir, "ca", authority.Identity); err != nil {
 		return err
 	}
-	local := []string{"localhost", "127.0.0.1", "::1"}
-	hosts := map[string][]string{config.NameServerNode: append(local, o.hosts...), "client": nil}
+	hosts := map[string][]string{config.NameServerNode: o.hosts, "client": nil}
 	for i, host := range o.hosts {
-		hosts[fmt.Sprintf("n%d", i)] = append([]string{host}, local...)
+		hosts[fmt.Sprintf("n%d", i)] = []string{host}
 	}
 	for name, at := range hosts {
-		one, err := authority.Issue(name, at, time.Now().Add(certificateLife))
-		if err != nil {
-			return err
-		}
-		if err := writeIdentity(dir, name, one); err != nil {
-			return err
-		}
-		if name != "client" {
-			continue
-		}
-		store, err := one.KeyStore(storePassword)
-		if err != nil {
-			return err
-		}
-		if err := vfs.WriteNew(filepath.Join(dir, "client.p12"), store, 0o600); err != nil {
+		if err := writeCertificate(dir, authority, name, at); err != nil {
 			return err
 		}
 	}
@@ -69,6 +54,25 @@ func (o *configInitCommand) writeCertificates(cmd *cobra.Command, dir string) er
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote certificates into %s: copy to each machine its own, that of namesrv and ca.pem; keep ca.key elsewhere. Java's stores have the password %s\n", dir, storePassword)
 	return nil
+}
+
+// writeCertificate makes the certificate of who is reached at hosts, and on its own machine. Without hosts it is a client's, and Java gets it in a store of its own.
+func writeCertificate(dir string, authority *tlsport.Authority, name string, hosts []string) error {
+	if len(hosts) > 0 {
+		hosts = append([]string{"localhost", "127.0.0.1", "::1"}, hosts...)
+	}
+	one, err := authority.Issue(name, hosts, time.Now().Add(certificateLife))
+	if err != nil {
+		return err
+	}
+	if err := writeIdentity(dir, name, one); err != nil || len(hosts) > 0 {
+		return err
+	}
+	store, err := one.KeyStore(storePassword)
+	if err != nil {
+		return err
+	}
+	return vfs.WriteNew(filepath.Join(dir, name+".p12"), store, 0o600)
 }
 
 func writeIdentity(dir, name string, one *tlsport.Identity) error {

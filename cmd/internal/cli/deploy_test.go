@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 )
 
@@ -37,6 +38,28 @@ func TestDeployUnitsCallRealCommands(t *testing.T) {
 		}
 		if err := cmd.ParseFlags(rest); err != nil {
 			t.Errorf("%s: %v", unit, err)
+		}
+	}
+}
+
+// TestDeploymentsOpenThePortsOfClients: where a container or a pod hides a port, clients find nothing there.
+func TestDeploymentsOpenThePortsOfClients(t *testing.T) {
+	usual := config.Default()
+	for _, address := range []string{usual.Namesrv.Listen, usual.GRPC.Listen, ":10911", ":10909"} {
+		port := strings.TrimPrefix(address, ":")
+		for file, pattern := range map[string]string{
+			"Dockerfile":                    `(?m)^EXPOSE .*\b%s\b`,
+			"README.md":                     `(?m)^\| %s \|`,
+			"chart/templates/members.yaml":  `containerPort: %s\b`,
+			"chart/templates/services.yaml": `(?s)\bport: %[1]s\b.*\bport: %[1]s\b`, // for clients inside and outside
+		} {
+			text, err := os.ReadFile(filepath.Join("../../../deploy", file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !regexp.MustCompile(fmt.Sprintf(pattern, port)).Match(text) {
+				t.Errorf("deploy/%s does not open port %s", file, port)
+			}
 		}
 	}
 }

@@ -159,13 +159,15 @@ func TestPortOfAClusterTakenMeanwhile(t *testing.T) {
 }
 
 func TestUpOnTakenPortsLeavesNoCluster(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:21900")
-	if err == nil {
-		defer ln.Close() // else somebody else holds it, which serves as well
+	base := fmt.Sprint(commandtest.FreeBase(t))
+	ln, err := net.Listen("tcp", "127.0.0.1:"+base)
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer ln.Close()
 	dir := filepath.Join(t.TempDir(), "dev")
-	r := raftmq(t, nil, "dev", "up", "--dir", dir, "--port-base", "21900")
-	if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "namesrv cannot have 127.0.0.1:21900") || !strings.Contains(r.Stderr, "--port-base 30000") {
+	r := raftmq(t, nil, "dev", "up", "--dir", dir, "--port-base", base)
+	if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "namesrv cannot have 127.0.0.1:"+base) || !strings.Contains(r.Stderr, "--port-base 30000") {
 		t.Fatalf("exit code %d, %s", r.Code, r.Stderr)
 	}
 	if _, err := dev.Open(dir); !errors.Is(err, os.ErrNotExist) {
@@ -213,4 +215,27 @@ func TestNodesKeepNothingOpenOfTheCaller(t *testing.T) {
 	if _, err := read.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("the pipe is still open: %v", err)
 	}
+}
+
+// TestDevUpWithoutAnotherNameServer: a cluster file may name NameServers that run elsewhere, or do not run.
+func TestDevUpWithoutAnotherNameServer(t *testing.T) {
+	c := commandtest.NewCluster(t, 1)
+	commandtest.MustRun(t, "dev", "down", "--dir", c.Dir)
+	file := filepath.Join(c.Dir, "cluster.hcl")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := commandtest.FreeAddress(t)
+	one := fmt.Sprintf("addrs = [%q]", c.Namesrv)
+	if !strings.Contains(string(text), one) {
+		t.Fatalf("no %s in\n%s", one, text)
+	}
+	if err := os.WriteFile(file, []byte(strings.Replace(string(text), one, fmt.Sprintf("addrs = [%q, %q]", c.Namesrv, other), 1)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if up := commandtest.MustRun(t, "dev", "up", "--dir", c.Dir); !strings.Contains(up, "The NameServer "+other+" does not know the cluster: ") {
+		t.Errorf("dev up printed\n%s", up)
+	}
+	c.MustClient("topic", "produce", "T", "-m", "hello")
 }

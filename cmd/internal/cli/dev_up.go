@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,6 +76,10 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 		if n.Stranger {
 			adviseRejoin(cmd, d, n.ID)
 		}
+	}
+	strange := d.Strange(s)
+	for _, address := range slices.Sorted(maps.Keys(strange)) {
+		fmt.Fprintf(cmd.OutOrStdout(), "The NameServer %s does not know the cluster: %s\n%s names it, and dev runs %s only\n", address, strange[address], d.ConfigFile, d.Namesrv())
 	}
 	fmt.Fprintln(cmd.OutOrStdout())
 	if all := d.GRPC(); all != "" {

@@ -19,7 +19,7 @@ func newMQAdmin(env command.Environment) *cobra.Command {
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := mqadmin.Run(cmd.Context(), args, cmd.OutOrStdout(), func(namesrv string, do func(*client.Client) error) error {
-				f := command.Client{Env: env, Namesrv: namesrv}
+				f := command.Client{Env: env, Namesrv: namesrv, Timeout: command.ClientTimeout}
 				return f.Connect(do)
 			})
 			if errors.Is(err, mqadmin.ErrUsage) {

@@ -142,8 +142,24 @@ func memberID(f *console.Nodes, group, name string) string {
 	return ids[0]
 }
 
+// handOver has another member lead if id does, which is about to lose its vote: else the group would be without a leader until its timers run out. Without a
+// successor the change says what is missing.
+func (m *memberChanges) handOver(ctx context.Context, id string) {
+	leader, err := m.leader(ctx)
+	if err != nil || leader.ID != id {
+		return
+	}
+	_ = m.ask(ctx, leader, func(ctx context.Context, c console.Client) error {
+		if err := c.ConfirmWithout(ctx, m.group, id); err != nil {
+			return err
+		}
+		return c.HandOver(ctx, m.group)
+	})
+}
+
 // remove takes out a member. That one which was there is gone is what was wanted.
 func (m *memberChanges) remove(ctx context.Context, id string) error {
+	m.handOver(ctx, id)
 	return m.make(ctx, func(ctx context.Context, c console.Client) error {
 		err := c.RemoveMember(ctx, m.group, id)
 		var refused *console.RefusedError
@@ -155,6 +171,7 @@ func (m *memberChanges) remove(ctx context.Context, id string) error {
 }
 
 func (m *memberChanges) demote(ctx context.Context, id string) error {
+	m.handOver(ctx, id)
 	return m.make(ctx, func(ctx context.Context, c console.Client) error { return c.DemoteMember(ctx, m.group, id) })
 }
 

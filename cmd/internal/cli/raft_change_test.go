@@ -256,3 +256,91 @@ func TestAChangeFollowsTheLeadership(t *testing.T) {
 		})
 	}
 }
+
+// TestALeaderIsTakenOutAfterItHandedOver: the others need not wait for their timers, and the history has who was taken out.
+func TestALeaderIsTakenOutAfterItHandedOver(t *testing.T) {
+	c := newRejoinCluster(t)
+	for _, tt := range []struct{ change, told string }{{"demote", " lost its vote"}, {"remove-peer", " was removed from the group"}} {
+		s := statusOf(t, c.dir)
+		leader := leaderOf(s)
+		commandtest.MustRun(t, "raft", tt.change, leader, "--dir", c.dir)
+		commandtest.Eventually(t, tt.change+" of the leader is told, after it handed over", func() bool { // a member may be asked that is a moment behind
+			events := commandtest.MustRun(t, "events", "--since", "1h", "--dir", c.dir)
+			return strings.Contains(events, "took over from "+leader) && !strings.Contains(events, "did not answer") && strings.Contains(events, leader+tt.told)
+		})
+		for _, n := range s.Nodes {
+			if n.ID == leader {
+				commandtest.MustRun(t, "raft", "add-peer", leader, n.Raft, "--dir", c.dir)
+			}
+		}
+	}
+}
+
+// TestALeaderThatStandsStillIsTakenOut: it is asked to hand over, and does not answer. Another one leads soon, and takes it out.
+func TestALeaderThatStandsStillIsTakenOut(t *testing.T) {
+	t.Parallel()
+	var leader atomic.Int32
+	var removed atomic.Bool
+	var ports [2]*httptest.Server
+	for i := range ports {
+		id := fmt.Sprintf("n%d@a", i)
+		ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/v1/cluster":
+				role := map[bool]string{true: "leader", false: "follower"}[int(leader.Load()) == i]
+				json.NewEncoder(w).Encode(console.Process{PID: i + 1, Members: []console.MemberView{{Group: "G", Node: id[:2], ID: id, Role: role}}})
+			case strings.HasSuffix(r.URL.Path, "/raft"):
+				json.NewEncoder(w).Encode(console.Raft{Group: "G"})
+			case i == 0:
+				leader.Store(1)
+				<-r.Context().Done()
+			default:
+				removed.Store(r.Method == http.MethodDelete)
+				json.NewEncoder(w).Encode(struct{}{})
+			}
+		}))
+		defer ports[i].Close()
+	}
+	m := &memberChanges{group: "G", ports: []string{ports[0].Listener.Addr().String(), ports[1].Listener.Addr().String()}}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := m.remove(ctx, "n0@a"); err != nil || !removed.Load() {
+		t.Errorf("removed: %v, %v", removed.Load(), err)
+	}
+}
+
+// TestLeadershipIsNotHandedBack: the leader that is to hand over loses the leadership before it is asked. Its successor is not asked for the same: it would hand
+// back to the member that is about to lose its vote, whose log reaches as far.
+func TestLeadershipIsNotHandedBack(t *testing.T) {
+	var leader, asked atomic.Int32
+	var ports [2]*httptest.Server
+	address := func(i int32) string { return ports[i].Listener.Addr().String() }
+	for i := range int32(len(ports)) {
+		id := fmt.Sprintf("n%d@a", i)
+		ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/v1/cluster":
+				role := map[bool]string{true: "leader", false: "follower"}[leader.Load() == i]
+				json.NewEncoder(w).Encode(console.Process{PID: int(i) + 1, Members: []console.MemberView{{Group: "G", Node: id[:2], ID: id, Role: role}}})
+			case strings.HasSuffix(r.URL.Path, "/raft"):
+				json.NewEncoder(w).Encode(console.Raft{Group: "G"})
+			case strings.Contains(r.URL.Path, "/without/"):
+				leader.Store(1)
+				json.NewEncoder(w).Encode(struct{}{})
+			case leader.Load() != i:
+				w.WriteHeader(http.StatusConflict)
+				json.NewEncoder(w).Encode(console.Failure{Error: "not the leader", Leader: "n1", LeaderAdmin: address(leader.Load())})
+			default:
+				asked.Add(1)
+				leader.Store(1 - i)
+				json.NewEncoder(w).Encode(struct{}{})
+			}
+		}))
+		defer ports[i].Close()
+	}
+	m := &memberChanges{group: "G", ports: []string{address(0), address(1)}}
+	m.handOver(t.Context(), "n0@a")
+	if leader.Load() != 1 || asked.Load() > 0 {
+		t.Errorf("n%d leads after %d transfers by n1", leader.Load(), asked.Load())
+	}
+}

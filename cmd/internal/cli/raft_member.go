@@ -42,6 +42,7 @@ type localMember struct {
 	addresses []string // admin ports of the cluster
 	token     string
 	start     string // how the node is started, for people
+	named     string // the flags that name the cluster, for people
 	out       io.Writer
 }
 
@@ -81,6 +82,7 @@ func (r *localMember) cluster(o *memberFlags) (err error) {
 		if r.dev, err = dev.Open(dir); err != nil {
 			return command.Usagef("%w\nname the cluster file with -c, or the dev cluster with --dir", err)
 		}
+		r.named = "--dir " + r.dev.Dir
 	} else {
 		given := map[string]config.Flag{}
 		if o.data != "" {
@@ -104,6 +106,7 @@ func (r *localMember) cluster(o *memberFlags) (err error) {
 			r.dev = d
 		}
 		r.start = "raftmq broker -c " + file + " --node " + r.node + dataFlag(o.data)
+		r.named = "-c " + file + dataFlag(o.data)
 	}
 	if r.dev != nil {
 		r.dev.Environ, r.config = o.admin.Settings.Env.Environ, r.dev.Config

@@ -101,14 +101,14 @@ Its last entry is %d of term %d, written %s. What was acknowledged after it is l
 		return err
 	}
 	fmt.Fprintf(r.out, "%s is the only member of %s now\n", r.node, group)
-	next, where := "start it, for instance with: "+r.start, ""
+	next := "start it, for instance with: " + r.start
 	if r.dev != nil {
 		if err := r.dev.Start(r.node); err != nil {
 			return err
 		}
-		next, where = "it was started", " --dir "+r.dev.Dir
+		next = "it was started"
 	}
-	fmt.Fprintf(r.out, "%s; bring the others back with: raftmq raft rejoin NODE%s\n", next, where)
+	fmt.Fprintf(r.out, "%s; bring the others back with: raftmq raft rejoin NODE %s\n", next, r.named)
 	return nil
 }
 
@@ -172,5 +172,9 @@ func (r *localMember) ended(ctx context.Context) error {
 	if len(running) == 0 {
 		return nil
 	}
-	return command.Usagef("%s of %s answer; nothing was changed\nif the group has a leader, a member comes back with raft rejoin; if it never will, stop these nodes first", strings.Join(slices.Compact(running), " and "), r.group.Name)
+	answers := "answer"
+	if running = slices.Compact(running); len(running) == 1 {
+		answers = "answers"
+	}
+	return command.Usagef("%s of %s %s; nothing was changed\nif the group has a leader, a member comes back with raft rejoin; if it never will, stop these nodes first", strings.Join(running, " and "), r.group.Name, answers)
 }

@@ -89,7 +89,7 @@ func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 	if r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "n1: ") || !strings.Contains(r.Stderr, "n2: ") || !strings.Contains(r.Stderr, "Nothing was changed") {
 		t.Errorf("two of three members are silent: %+v", r)
 	}
-	if r := commandtest.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 || !strings.Contains(r.Stdout, "n0 is the only member") {
+	if r := commandtest.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 || !strings.Contains(r.Stdout, "n0 is the only member") || !strings.Contains(r.Stdout, "raft rejoin NODE -c "+file+" --data "+c.dir) {
 		t.Errorf("with the second word: %+v", r)
 	}
 }

@@ -115,6 +115,9 @@ func TestRL5_RejoinAfterDamage(t *testing.T) {
 	if r.Code != command.ExitQuarantined || !strings.Contains(r.Stderr, segment) || !strings.Contains(r.Stderr, "position 00000000000000000000") || !strings.Contains(r.Stderr, want) {
 		t.Fatalf("start of a damaged member: %+v", r)
 	}
+	if !strings.Contains(r.Stderr, "error: broker RaftNode00: member quarantined: ") {
+		t.Errorf("its error does not begin with the broker, once: %s", r.Stderr)
+	}
 	out := commandtest.MustRun(t, "raft", "rejoin", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
 	if !strings.Contains(out, "with a vote; removed: "+id+"@") {
 		t.Errorf("rejoin printed %s", out)
@@ -212,7 +215,7 @@ func TestRecoverFromOneMember(t *testing.T) {
 	if err := os.RemoveAll(c.member(lost[0])); err != nil {
 		t.Fatal(err)
 	}
-	if r := commandtest.Run(t, "raft", "recover", survivor, "--yes", "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, survivor+" of RaftNode00 answer") {
+	if r := commandtest.Run(t, "raft", "recover", survivor, "--yes", "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, survivor+" of RaftNode00 answers;") {
 		t.Errorf("recover of a member that runs: %+v", r)
 	}
 	commandtest.MustRun(t, "dev", "kill", survivor, "--dir", c.dir)
@@ -290,7 +293,7 @@ func TestRP5_RejoinAfterAnOldCopyWasRestored(t *testing.T) {
 
 // A member that is starting does not say yet who it is. It must not lose its vote for that.
 func TestRejoinLeavesAMemberAloneThatStarts(t *testing.T) {
-	d := generated(t, t.TempDir(), 1, 3, 21600)
+	d := generated(t, t.TempDir(), 1, 3, commandtest.FreeBase(t))
 	var changed atomic.Bool
 	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any

@@ -115,6 +115,8 @@ func TestMQAdmin(t *testing.T) {
 		{"consumeMessage -t Orders -c 1 -b RaftNode00 -i 1 -o 0", []string{"MSGID: ", " BODY: "}},
 		{"queryMsgByKey -t Orders -k order-1", []string{"#Message ID ", "#Offset\n", " 0\n"}},
 		{"updateSubGroup -c DefaultCluster -g Billing -r 3", []string{"create subscription group to " + broker + " success.\n", "\"retryMaxTimes\":3"}},
+		{"setConsumeMode -c DefaultCluster -t Orders -g Billing -m pop", []string{"set consume mode to " + broker + " success.\n", "topic[Orders] group[Billing] consume mode[POP] popShareQueueNum[0]\n"}},
+		{"setConsumeMode -b " + broker + " -t Orders -g Billing -m PULL", []string{"consume mode[PULL]"}},
 		{"consumerProgress -g Billing -t Orders", []string{"#Topic ", "#Consumer Offset ", "Orders ", "\nConsume TPS: 0.00\nConsume Diff Total: 2\n"}},
 		{"resetOffsetByTime -g Billing -t Orders -s now --dry-run", []string{"#would be", "RaftNode00                                0         0                     1", "RaftNode00                                1         0                     1"}},
 		{"skipAccumulatedMessage --dry-run -g Billing -t Orders", []string{"#would be", "RaftNode00 "}},
@@ -153,8 +155,17 @@ func TestMQAdmin(t *testing.T) {
 		t.Errorf("by offset id: %+v, want %s", again, one.Stdout)
 	}
 	mqadmin("deleteTopic", "-c", "DefaultCluster", "-t", "Orders")
-	if r := mqadmin("topicStatus", "-t", "Orders"); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "no route of topic Orders") {
+	if r := mqadmin("topicStatus", "-t", "Orders"); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "there is no such topic: Orders") {
 		t.Errorf("of a deleted topic: %+v", r)
+	}
+	if r := mqadmin("consumerProgress", "-g", "Billing"); r.Code != command.ExitFailed || !strings.HasPrefix(r.Stderr, "error: there is no such consumer group: Billing\nraftmq group list ") {
+		t.Errorf("of a deleted group: %+v", r)
+	}
+	if r := mqadmin("topicList", "-n", broker); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "is "+broker+" (--namesrv) a broker?") {
+		t.Errorf("a broker in place of a NameServer: %+v", r)
+	}
+	if r := mqadmin("startMonitoring"); r.Code != command.ExitUsage || strings.Count(r.Stderr, "\n") != 2 {
+		t.Errorf("a command that is not here: %+v", r)
 	}
 	if r := mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "Orders", "--dry-run"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "has no --dry-run") {
 		t.Errorf("a dry run of what has none: %+v", r)

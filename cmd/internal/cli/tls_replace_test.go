@@ -71,6 +71,7 @@ func shown(t *testing.T, address string) (name string) {
 // load sends, over a connection that stays and over new ones.
 type load struct {
 	sent, failed atomic.Int64
+	believes     atomic.Int64 // how often the files were read again that say whom to believe
 	last         atomic.Value // the error of a send
 	over         atomic.Bool
 	running      sync.WaitGroup
@@ -79,7 +80,11 @@ type load struct {
 func startLoad(t *testing.T, namesrv string, files *certificates) *load {
 	l := &load{}
 	t.Cleanup(l.end)
-	authorities, err := tlsport.Load(tlsport.Files{CA: files.file("ca.pem")}, nil, func(error) {})
+	authorities, err := tlsport.Load(tlsport.Files{CA: files.file("ca.pem")}, nil, func(err error) {
+		if err == nil {
+			l.believes.Add(1)
+		}
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +154,7 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 		for _, port := range ports {
 			shown(t, port)
 		}
-		return said(c, "new certificate: ") >= read+len(ports)
+		return said(c, "new certificate: ") >= read+len(ports) && l.believes.Load() > 0
 	})
 	files.issue(next, "third", hour)
 	moved("third")

@@ -157,11 +157,13 @@ func newTopicDelete(env command.Environment) *cobra.Command {
 				if _, err := c.Route(ctx, args[0]); errors.Is(err, client.ErrNoRoute) { // brokers delete what is not there without a word
 					return fmt.Errorf("there is no topic %s; raftmq topic list shows those that there are", args[0])
 				}
-				if err := c.Admin().DeleteTopic(ctx, cluster, args[0]); err != nil {
-					return err
-				}
-				fmt.Fprintf(cmd.OutOrStdout(), "topic %s deleted\n", args[0])
-				return nil
+				return c.Admin().Everywhere(ctx, cluster, func() error {
+					if err := c.Admin().DeleteTopic(ctx, cluster, args[0]); err != nil {
+						return err
+					}
+					fmt.Fprintf(cmd.OutOrStdout(), "topic %s deleted\n", args[0])
+					return nil
+				})
 			})
 		},
 	}

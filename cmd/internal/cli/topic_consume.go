@@ -2,10 +2,9 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,12 +13,12 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/remoting/message"
 )
 
 const (
 	consumeWait  = 5 * time.Second        // how long a broker may hold a pull
 	consumePause = 200 * time.Millisecond // after a failed one
+	beginMax     = 10 * time.Second       // how long no queue at all may be there to be read
 )
 
 type topicConsumeCommand struct {
@@ -89,6 +88,8 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 	for _, q := range route.ReadQueues() {
 		if _, _, err := c.CommittedOffset(ctx, o.group, q); client.IsUnauthorized(err) { // so it would
 			return err
+		} else if err != nil {
+			p.note(err)
 		}
 	}
 	consumer, err := c.NewPushConsumer(client.ConsumerOptions{
@@ -96,6 +97,7 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 		Subscriptions: []client.Subscription{{Topic: topic, Tags: o.tags}},
 		From:          from,
 		Handle:        p.handle,
+		Failed:        p.note,
 	})
 	if err != nil {
 		return err
@@ -117,12 +119,20 @@ func (o *topicConsumeCommand) pullAll(ctx context.Context, c *client.Client, p *
 		wg.Go(func() { errs[i] = o.pull(ctx, c, consumer, p, q, from) })
 	}
 	wg.Wait()
-	return p.outcome(errors.Join(errs...))
+	return p.outcome(errors.Join(slices.CompactFunc(errs, sameText)...))
 }
+
+// sameText reports whether two errors say the same, as those of all queues do when a user may not read a topic.
+func sameText(a, b error) bool { return a != nil && b != nil && a.Error() == b.Error() }
 
 // pull prints the messages of one queue until ctx ends. A failed pull is repeated: a new leader may be on its way.
 func (o *topicConsumeCommand) pull(ctx context.Context, c *client.Client, consumer *client.PullConsumer, p *printer, q client.Queue, from client.From) error {
-	at, err := o.begin(ctx, c, q, from)
+	at, err := p.begin(ctx, func() (offset.Queue, error) {
+		if from == client.FromFirst {
+			return c.MinOffset(ctx, q)
+		}
+		return c.MaxOffset(ctx, q)
+	}, func() { c.ForgetRoute(q.Topic) })
 	if err != nil {
 		return err
 	}
@@ -150,18 +160,18 @@ func (o *topicConsumeCommand) pull(ctx context.Context, c *client.Client, consum
 	return nil
 }
 
-// begin is the first offset to read, asked for until it is known.
-func (o *topicConsumeCommand) begin(ctx context.Context, c *client.Client, q client.Queue, from client.From) (offset.Queue, error) {
-	ask := c.MaxOffset
-	if from == client.FromFirst {
-		ask = c.MinOffset
-	}
-	for deadline := time.Now().Add(10 * time.Second); ; {
-		at, err := ask(ctx, q)
-		if err == nil || client.IsUnauthorized(err) || ctx.Err() != nil || time.Now().After(deadline) {
+// begin is the first offset of a queue to read, asked for until it is known. It gives up after beginMax unless other queues are read.
+func (p *printer) begin(ctx context.Context, ask func() (offset.Queue, error), again func()) (offset.Queue, error) {
+	for deadline := time.Now().Add(beginMax); ; {
+		at, err := ask()
+		if err == nil {
+			p.reading.Store(true)
+		}
+		if err == nil || client.IsUnauthorized(err) || ctx.Err() != nil || !p.reading.Load() && time.Now().After(deadline) {
 			return at, err
 		}
-		c.ForgetRoute(q.Topic)
+		p.note(err)
+		again()
 		pause(ctx, consumePause)
 	}
 }
@@ -174,123 +184,4 @@ func pause(ctx context.Context, d time.Duration) bool {
 	case <-time.After(d):
 		return true
 	}
-}
-
-// printer prints messages of all queues and ends the command when there are enough, or none has come for a while.
-type printer struct {
-	out    io.Writer
-	warn   io.Writer
-	json   bool
-	stop   func()
-	silent time.Duration
-	idle   *time.Timer
-
-	mu struct {
-		sync.Mutex
-		left int // -1: no limit
-		err  error
-	}
-}
-
-func newPrinter(cmd *cobra.Command, asJSON bool, count int, silent time.Duration, stop func()) *printer {
-	p := &printer{out: cmd.OutOrStdout(), warn: cmd.ErrOrStderr(), json: asJSON, stop: stop, silent: silent}
-	p.mu.left = count
-	if count == 0 {
-		p.mu.left = -1
-	}
-	if silent > 0 {
-		p.idle = time.AfterFunc(silent, stop)
-	} else {
-		p.idle = time.NewTimer(time.Hour)
-		p.idle.Stop()
-	}
-	return p
-}
-
-// messageView is the JSON line of a message.
-type messageView struct {
-	Broker     string            `json:"broker"`
-	Queue      int32             `json:"queue"`
-	Offset     int64             `json:"queue_offset"`
-	Stored     time.Time         `json:"stored"`
-	Properties map[string]string `json:"properties,omitempty"`
-	Body       string            `json:"body"`
-	// Unreadable says why the body cannot be shown.
-	Unreadable string `json:"unreadable,omitempty"`
-}
-
-func viewMessage(q client.Queue, m *message.Message) messageView {
-	v := messageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp), Properties: message.ParseProperties(m.Properties)}
-	if err := client.Decompress(m); err != nil {
-		v.Unreadable = fmt.Sprintf("%d bytes, %v", len(m.Body), err)
-	} else {
-		v.Body = string(m.Body)
-	}
-	return v
-}
-
-// text is the body, or in parentheses why there is none.
-func (v *messageView) text() string {
-	if v.Unreadable != "" {
-		return "(" + v.Unreadable + ")"
-	}
-	return v.Body
-}
-
-// print prints m unless there have been enough messages; it reports whether it did.
-func (p *printer) print(q client.Queue, m *message.Message) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.left == 0 {
-		return false
-	}
-	if p.silent > 0 {
-		p.idle.Reset(p.silent)
-	}
-	v := viewMessage(q, m)
-	if p.json {
-		json.NewEncoder(p.out).Encode(v)
-	} else {
-		fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
-	}
-	if p.mu.left--; p.mu.left == 0 {
-		p.stop()
-	}
-	return true
-}
-
-// handle prints the message of one call: what is printed is consumed, the next one stays in its queue.
-func (p *printer) handle(_ context.Context, q client.Queue, messages []*message.Message) client.Result {
-	if !p.print(q, messages[0]) {
-		return client.HandleAgain
-	}
-	return client.Consumed
-}
-
-// note says once why reading does not go on, and remembers it in case the command ends without what it was asked for.
-func (p *printer) note(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if errors.Is(err, context.Canceled) {
-		return
-	}
-	if p.mu.err == nil || p.mu.err.Error() != err.Error() {
-		fmt.Fprintf(p.warn, "trying again: %v\n", err)
-	}
-	p.mu.err = err
-}
-
-// outcome is the error of the command: what failed, or that fewer messages came than were asked for.
-func (p *printer) outcome(err error) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.mu.left == 0, errors.Is(err, context.Canceled):
-		return nil
-	case err != nil:
-		return err
-	case p.mu.left > 0:
-		return fmt.Errorf("%d messages are missing (%w)", p.mu.left, errors.Join(errors.New("none came any more"), p.mu.err))
-	}
-	return nil
 }

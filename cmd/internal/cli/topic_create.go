@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +18,7 @@ type topicCreateCommand struct {
 	client     command.Client
 	cluster    string
 	perm       string
+	kind       string
 	queues     int32
 	hideUnread bool
 }
@@ -34,18 +37,26 @@ Fewer queues, or --perm w, are refused as long as consumers would miss messages 
 			if err != nil {
 				return err
 			}
-			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error { return o.run(ctx, cmd, c, change) })
+			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error {
+				return c.Admin().Everywhere(ctx, o.cluster, func() error { return o.run(ctx, cmd, c, change) })
+			})
 		},
 	}
 	o.client.Add(cmd, env)
+	o.client.AddBroker(cmd)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
 	cmd.Flags().Int32Var(&o.queues, "queues", 8, "`N` queues on each broker group")
 	cmd.Flags().StringVar(&o.perm, "perm", "rw", "`PERM`: rw, r or w")
 	command.CompleteFlag(cmd, "perm", "rw", "r", "w")
+	cmd.Flags().StringVar(&o.kind, "type", "", "`TYPE` of its messages: "+strings.Join(messageTypes, ", "))
+	command.CompleteFlag(cmd, "type", messageTypes...)
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "`CLUSTER` (default: all that are registered)")
 	cmd.Flags().BoolVar(&o.hideUnread, "hide-unread", false, "take queues away although they hold messages that consumers have not read")
 	return cmd
 }
+
+// messageTypes are those that a topic can be for.
+var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"}
 
 // change is what the flags name.
 func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.TopicChange, error) {
@@ -56,6 +67,10 @@ func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.To
 		return c, command.Usagef("--perm %s: write rw, r or w", o.perm)
 	case o.queues < 1:
 		return c, command.Usagef("--queues %d: a topic has at least one", o.queues)
+	case o.kind != "" && !slices.Contains(messageTypes, o.kind):
+		return c, command.Usagef("--type %s: write one of %s", o.kind, strings.Join(messageTypes, ", "))
+	case o.kind != "":
+		c.Attributes = "+message.type=" + o.kind
 	}
 	if cmd.Flags().Changed("queues") {
 		c.ReadQueues, c.WriteQueues = &o.queues, &o.queues
@@ -75,10 +90,7 @@ func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *cli
 	if errors.Is(err, client.ErrUnread) {
 		return command.Usagef("%w\nnothing was changed; let them be read first (raftmq topic create --help), or add --hide-unread", err)
 	}
-	if err != nil {
-		return err
-	}
-	same := true
+	same := err == nil && !cmd.Flags().Changed("broker")
 	for i := range changed {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", changed[i].Addr, &changed[i])
 		same = same && changed[i].Is.WriteQueueNums == changed[0].Is.WriteQueueNums
@@ -86,5 +98,5 @@ func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *cli
 	if same {
 		fmt.Fprintf(cmd.OutOrStdout(), "topic %s: %d queues on each broker group\n", change.Name, changed[0].Is.WriteQueueNums)
 	}
-	return nil
+	return err
 }

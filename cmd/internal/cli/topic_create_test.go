@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"io"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -93,6 +95,33 @@ func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 		if r := run(line); r.Code == 0 || !strings.Contains(r.Stderr, "--hide-unread") || !strings.Contains(r.Stderr, "nothing was changed") {
 			t.Errorf("%s: %+v", line, r)
 		}
+	}
+	put := func(change string) (status int, answer string) {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://127.0.0.1:"+port(6)+"/v1/groups/RaftNode00/topics/T", strings.NewReader(change))
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resp.StatusCode, string(body)
+	}
+	for _, change := range []string{`{"queues":2}`, `{"queues":4,"perm":2}`} {
+		if status, answer := put(change); status != http.StatusBadRequest || !strings.Contains(answer, "--hide-unread") {
+			t.Errorf("the console, %s: %d %s", change, status, answer)
+		}
+	}
+	if r := run("mqadmin updateTopic -c DefaultCluster -t T -w 2"); r.Code != 0 {
+		t.Fatalf("producers first: %+v", r)
+	}
+	if status, answer := put(`{"queues":2,"perm":4}`); status != http.StatusOK || !strings.Contains(answer, `"read_queues":4`) {
+		t.Errorf("another permission while queues are emptied: %d %s", status, answer)
 	}
 	if r := run("topic create T --queues 2 --hide-unread"); r.Code != 0 || !slices.Contains(strings.Split(r.Stdout, "\n"), "topic T: 2 queues on each broker group") {
 		t.Errorf("on demand: %+v", r)

@@ -42,6 +42,7 @@ leader is being elected; a send whose answer was lost may then be stored twice. 
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
 	o.client.Add(cmd, env)
+	o.client.AddBroker(cmd)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
 	o.output.Add(cmd)
 	cmd.Flags().StringArrayVarP(&o.messages, "message", "m", nil, "`BODY` of a message; may be repeated")
@@ -117,18 +118,25 @@ func (o *topicProduceCommand) bodies(ctx context.Context, in io.Reader, do func(
 	}
 }
 
+// lineMax is above limits.message_size, whatever that is set to.
+const lineMax = 8 << 20
+
 // readLines sends the lines of in, then closes lines and sends the error, nil at the end of in. It reads on a goroutine of its own, which
 // nobody waits for: a read from a terminal cannot be ended, and Ctrl-C has to end the command.
 func readLines(ctx context.Context, in io.Reader) (<-chan string, <-chan error) {
 	lines, failed := make(chan string), make(chan error, 1)
 	go func() {
-		s := bufio.NewScanner(in)
-		s.Buffer(nil, 8<<20)
+		s, line := bufio.NewScanner(in), 1
+		s.Buffer(nil, lineMax)
 		defer func() {
-			failed <- s.Err()
+			err := s.Err()
+			if errors.Is(err, bufio.ErrTooLong) {
+				err = fmt.Errorf("line %d is longer than %d MiB, and is no message; those before it are sent", line, lineMax>>20)
+			}
+			failed <- err
 			close(lines)
 		}()
-		for s.Scan() {
+		for ; s.Scan(); line++ {
 			select {
 			case lines <- s.Text():
 			case <-ctx.Done():
@@ -152,9 +160,6 @@ func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *c
 	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout+time.Second)
 	defer cancel()
 	r, err := p.Send(ctx, &client.Message{Topic: topic, Body: []byte(body), Tags: o.tag, Keys: o.keys, DelayLevel: o.delay, Properties: o.properties})
-	if errors.Is(err, client.ErrNoRoute) {
-		return fmt.Errorf("%w; create the topic with: raftmq topic create %s", err, topic)
-	}
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ func TestLinesAreMessages(t *testing.T) {
 	if err := o.bodies(t.Context(), strings.NewReader("a\n\nb c"), send); err != nil || strings.Join(got, "|") != "a||b c" {
 		t.Errorf("got %q, %v", got, err)
 	}
-	if err := o.bodies(t.Context(), strings.NewReader(strings.Repeat("x", 9<<20)), send); err == nil {
-		t.Error("a line above the limit was taken for the end")
+	if err := o.bodies(t.Context(), strings.NewReader("a\n"+strings.Repeat("x", 9<<20)), send); err == nil || !strings.Contains(err.Error(), "line 2 is longer than 8 MiB") {
+		t.Errorf("a line above the limit: %v", err)
 	}
 }
 

@@ -79,17 +79,14 @@ func (c *wipedCluster) send(n int) {
 	}
 }
 
-// held is what a member says that a queue holds.
+// held is what a member says that a queue holds. While the leader changes it says nothing for a moment.
 func (c *wipedCluster) held(node string, queue int32) offset.Range {
 	c.t.Helper()
-	resp, err := c.client.Invoke(c.t.Context(), c.brokers[node], protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: wipedTopic}, nil)
-	if err != nil {
-		return offset.Range{}
-	}
 	var stats protocol.TopicStatsTable
-	if err := stats.Decode(resp.Body); err != nil {
-		c.t.Fatal(err)
-	}
+	commandtest.Eventually(c.t, fmt.Sprintf("%s says what queue %d holds", node, queue), func() bool {
+		resp, err := c.client.Invoke(c.t.Context(), c.brokers[node], protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: wipedTopic}, nil)
+		return err == nil && stats.Decode(resp.Body) == nil
+	})
 	o := stats.OffsetTable[protocol.MessageQueue{Topic: wipedTopic, BrokerName: "RaftNode00", QueueID: queue}]
 	return offset.Range{Min: offset.Queue(o.MinOffset), Max: offset.Queue(o.MaxOffset)}
 }
@@ -98,11 +95,7 @@ func (c *wipedCluster) held(node string, queue int32) offset.Range {
 func (c *wipedCluster) stored(node string, queue int32) []byte {
 	c.t.Helper()
 	var all []byte
-	var held offset.Range
-	commandtest.Eventually(c.t, fmt.Sprintf("%s says what queue %d holds", node, queue), func() bool { // not while the leader changes
-		held = c.held(node, queue)
-		return held.Max > 0
-	})
+	held := c.held(node, queue)
 	for at := held.Min; at < held.Max; {
 		pull := protocol.PullMessageHeader{
 			ConsumerGroup: "reader", Topic: wipedTopic, QueueID: queue, QueueOffset: int64(at), MaxMsgNums: 32,
@@ -127,7 +120,8 @@ func (c *wipedCluster) stored(node string, queue int32) []byte {
 func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 	c := newWipedCluster(t)
 	commandtest.MustRun(t, "topic", "create", wipedTopic, "--queues", fmt.Sprint(wipedQueues), "-n", strings.TrimSpace(c.namesrv()))
-	commandtest.Eventually(t, "retention", func() bool { // keeps 4 MiB
+	c.send(600) // more than retention leaves, however long the disk takes
+	commandtest.Eventually(t, "retention", func() bool {
 		c.send(100)
 		return c.held("n0", 0).Min > 0 && c.held("n1", 0).Min > 0 && c.held("n2", 0).Min > 0
 	})
@@ -136,7 +130,8 @@ func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 	if _, err := reader.Pull(t.Context(), client.NewPullRequest(queue, c.held("n0", 0).Min)); err != nil { // makes the group
 		t.Fatal(err)
 	}
-	if err := c.client.CommitOffset(t.Context(), "reader", queue, 321); err != nil {
+	read := c.held("n0", 0).Max - 1 // which retention leaves for now
+	if err := c.client.CommitOffset(t.Context(), "reader", queue, read); err != nil {
 		t.Fatal(err)
 	}
 
@@ -165,7 +160,7 @@ func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 	// What retention has removed is passed over, and it may remove more after the members were equal.
 	before := c.held(wiped, 0).Min
 	at, found, err := c.client.CommittedOffset(ctx, "reader", queue)
-	if after := c.held(wiped, 0).Min; err != nil || !found || at < max(321, before) || at > max(321, after) {
+	if after := c.held(wiped, 0).Min; err != nil || !found || at < max(read, before) || at > max(read, after) {
 		t.Errorf("the group's offset is %d, %v, %v; the queue begins at %d, then %d", at, found, err, before, after)
 	}
 	c.send(10)

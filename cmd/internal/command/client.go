@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,11 +14,15 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
+// ClientTimeout is how long a command tries to reach brokers unless it is told otherwise.
+const ClientTimeout = 10 * time.Second
+
 // Client are the flags of commands that talk to brokers as any RocketMQ client.
 type Client struct {
 	Env     Environment
 	Namesrv string
 	Timeout time.Duration
+	broker  string
 
 	settings    Settings
 	credentials Credentials
@@ -26,7 +31,7 @@ type Client struct {
 // Add adds --namesrv, -c, the user and --timeout.
 func (f *Client) Add(cmd *cobra.Command, env Environment) {
 	f.AddCluster(cmd, env)
-	cmd.Flags().DurationVar(&f.Timeout, "timeout", 10*time.Second, "how long to try")
+	cmd.Flags().DurationVar(&f.Timeout, "timeout", ClientTimeout, "how long to try")
 }
 
 // AddCluster adds --namesrv, -c and the user, for commands to which a timeout means something else.
@@ -40,14 +45,32 @@ func (f *Client) AddCluster(cmd *cobra.Command, env Environment) {
 // AddUser adds the flags of the user who sends the requests.
 func (f *Client) AddUser(cmd *cobra.Command) { f.credentials.Add(cmd) }
 
+// AddBroker adds --broker, for commands that may concern one broker group alone.
+func (f *Client) AddBroker(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.broker, "broker", "", "only this `BROKER` group (default: all)")
+}
+
 // Login is the user who sends the requests.
 func (f *Client) Login() (Login, error) { return f.credentials.Load(f.Env.Environ) }
 
-// With calls do with a client and a context bounded by --timeout.
+// With calls do with a client and a context bounded by --timeout. An answer without a broker group that has no leader looks like a whole one, so that it is noted.
 func (f *Client) With(cmd *cobra.Command, do func(ctx context.Context, c *client.Client) error) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 	defer cancel()
-	return f.Connect(func(c *client.Client) error { return do(ctx, c) })
+	return f.Connect(func(c *client.Client) error {
+		err := do(ctx, c)
+		if err == nil {
+			NoteAbsent(ctx, cmd, c)
+		}
+		return err
+	})
+}
+
+// NoteAbsent names the broker groups whose part of an answer is missing.
+func NoteAbsent(ctx context.Context, cmd *cobra.Command, c *client.Client) {
+	if absent, err := c.Admin().Absent(ctx, ""); err == nil && len(absent) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "without %s: no member is registered at the NameServer\n", strings.Join(absent, ", "))
+	}
 }
 
 // Connect calls do with a client. Errors of the NameServer say which was asked, since forgetting to name it is the usual mistake.
@@ -64,22 +87,29 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	if err != nil {
 		return err
 	}
-	dial, err := Dialer(f.Env.Environ)
-	if err != nil {
-		return err
+	dial := f.Env.Dial
+	if dial == nil {
+		if dial, err = Dialer(f.Env.Environ); err != nil {
+			return err
+		}
 	}
-	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey})
+	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, AccessKey: login.AccessKey, SecretKey: login.SecretKey})
 	if err != nil {
 		return Usagef("%w (%s)", err, from)
 	}
 	defer c.Close()
 	addresses = strings.Join(c.NameServers(), ";")
 	var own *ExitError
+	var answer *client.ResponseError
 	switch err := login.Explain(do(c)); {
 	case err == nil, errors.As(err, &own): // a usage error has nothing to do with it
 		return err
 	case errors.Is(err, client.ErrNoNameServer):
 		return fmt.Errorf("%w\nNameServer: %s (%s); raftmq dev up starts a cluster on this machine", err, addresses, from)
+	case errors.As(err, &answer) && answer.IsNotSupported() && slices.Contains(c.NameServers(), answer.Addr):
+		return fmt.Errorf("%w\nis %s (%s) a broker? The port of a NameServer is 9876, unless somebody chose another", err, answer.Addr, from)
+	case errors.Is(err, client.ErrNoTopic):
+		return fmt.Errorf("%w\nraftmq topic list shows those at NameServer %s (%s), and raftmq topic create makes one", err, addresses, from)
 	case errors.Is(err, client.ErrNoGroup):
 		return fmt.Errorf("%w\nraftmq group list shows those at NameServer %s (%s)", err, addresses, from)
 	default:

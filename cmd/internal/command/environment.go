@@ -1,7 +1,9 @@
 package command
 
 import (
+	"context"
 	"io"
+	"net"
 	"os"
 	"strings"
 )
@@ -12,6 +14,8 @@ type Environment struct {
 	Environ        []string
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+	// Dial connects to NameServers and brokers. Nil: as Environ says.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // ThisProcess is the environment of this process.

@@ -63,15 +63,15 @@ func Table(out io.Writer, rows [][]string) {
 
 // Plain is a text that anybody may have written, for a terminal: what is no character to be seen stands there as its escape.
 func Plain(text string) string {
-	seen := func(r rune) bool { return unicode.IsPrint(r) && r != utf8.RuneError }
-	if !strings.ContainsFunc(text, func(r rune) bool { return !seen(r) }) {
-		return text
-	}
 	var b strings.Builder
-	for _, r := range text {
-		if seen(r) {
+	for i, r := range text {
+		_, size := utf8.DecodeRuneInString(text[i:])
+		switch {
+		case r == utf8.RuneError && size == 1:
+			fmt.Fprintf(&b, `\x%02x`, text[i])
+		case unicode.IsPrint(r) && r != utf8.RuneError:
 			b.WriteRune(r)
-		} else {
+		default:
 			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
 		}
 	}

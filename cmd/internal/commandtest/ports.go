@@ -9,14 +9,21 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 )
 
-// FreeBase finds a port from which dev.PortSpan ports are free.
+// FreeBase finds a port from which dev.PortSpan ports are free. They are the test's until it ends, also while nobody listens there: tests of other packages run at
+// the same time, and stop and start what they have on such ports.
 func FreeBase(t *testing.T) int {
 	t.Helper()
 	for range 100 {
 		base := 10000 + rand.IntN(200)*dev.PortSpan
+		mark, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", base)) // is in no server's way: they use TCP
+		if err != nil {
+			continue
+		}
 		if rangeFree(base) {
+			t.Cleanup(func() { mark.Close() })
 			return base
 		}
+		mark.Close()
 	}
 	t.Fatal("no free ports")
 	return 0
@@ -33,13 +40,8 @@ func rangeFree(base int) bool {
 	return true
 }
 
-// FreeAddress is an address of this machine at which nobody listens.
+// FreeAddress is an address of this machine at which nobody listens, until the test ends or does so itself. No connection of others begins there.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
+	return fmt.Sprintf("127.0.0.1:%d", FreeBase(t))
 }

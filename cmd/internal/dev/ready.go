@@ -50,7 +50,7 @@ func (d *Cluster) late(s Status) string {
 	for i := range d.Config.Brokers {
 		g := &d.Config.Brokers[i]
 		leader := d.Leader(s, g.Name)
-		if leader == nil || leader.BrokerID != 0 || !registered(leader) {
+		if leader == nil || leader.BrokerID != 0 || !d.registered(leader) {
 			if leader != nil {
 				return leader.ID
 			}
@@ -79,14 +79,29 @@ func (d *Cluster) findStrangers(ctx context.Context, s Status) {
 	}
 }
 
-func registered(n *Node) bool {
-	if n.View == nil || len(n.View.NameServers) == 0 {
-		return false
-	}
-	for _, result := range n.View.NameServers {
-		if result != "ok" {
-			return false
+// registered reports whether the NameServer of the cluster knows n, and every other one of the cluster file was tried: those run elsewhere, or not at all.
+func (d *Cluster) registered(n *Node) bool {
+	return n.View != nil && n.View.NameServers[d.Namesrv()] == registeredOK && !slices.ContainsFunc(d.Config.Namesrv.Addrs, func(address string) bool {
+		return n.View.NameServers[address] == ""
+	})
+}
+
+// registeredOK is what a node says of a NameServer that knows it.
+const registeredOK = "ok"
+
+// Strange are the NameServers of the cluster file that do not know the leaders, with the reasons. dev runs the first one of the file only.
+func (d *Cluster) Strange(s Status) map[string]string {
+	strange := map[string]string{}
+	for _, group := range d.GroupNames() {
+		leader := d.Leader(s, group)
+		if leader == nil || leader.View == nil {
+			continue
+		}
+		for address, result := range leader.View.NameServers {
+			if result != registeredOK {
+				strange[address] = result
+			}
 		}
 	}
-	return true
+	return strange
 }

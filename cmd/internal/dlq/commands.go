@@ -33,6 +33,7 @@ type flags struct {
 
 func (f *flags) add(cmd *cobra.Command, env command.Environment) {
 	f.Client.Add(cmd, env)
+	f.AddBroker(cmd)
 	cmd.ValidArgsFunction = f.CompleteGroups()
 	cmd.Flags().StringVar(&f.filter.Key, "key", "", "only messages with this `KEY` or id")
 	cmd.Flags().StringVar(&f.filter.Topic, "topic", "", "only messages that were sent to this `TOPIC`")
@@ -52,7 +53,11 @@ func (f *flags) with(cmd *cobra.Command, group string, do func(ctx context.Conte
 	ctx, cancel := command.WithSignals(cmd.Context())
 	defer cancel()
 	return f.Connect(func(c *client.Client) error {
-		return do(ctx, deadletter.Reader{Client: c, Group: group, Filter: f.filter, Timeout: f.Timeout})
+		err := do(ctx, deadletter.Reader{Client: c, Group: group, Filter: f.filter, Timeout: f.Timeout})
+		if err == nil {
+			command.NoteAbsent(ctx, cmd, c)
+		}
+		return err
 	})
 }
 

@@ -81,7 +81,7 @@ func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, out
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("%w\n%d were sent; run the command again for the rest, these are left out then", err, o.Sent)
+		return unfinished(s, o.Sent, err)
 	}
 	return output.Print(cmd, o, func() {
 		verb := "sent"
@@ -94,4 +94,15 @@ func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, out
 		}
 		fmt.Fprintln(cmd.OutOrStdout())
 	})
+}
+
+// unfinished says how to go on after an error.
+func unfinished(s *deadletter.Resender, sent int64, err error) error {
+	switch {
+	case s.Dry:
+		return err
+	case s.Again && sent > 0:
+		return fmt.Errorf("%w\n%d were sent, and would be sent twice by the same command; send the others with --key", err, sent)
+	}
+	return fmt.Errorf("%w\n%d were sent; run the command again for the rest, these are left out then", err, sent)
 }

@@ -43,25 +43,32 @@ behind the new place is delivered again; what is left out is not delivered. The 
 				return err
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
-				moves, err := newCluster(c).reset(ctx, args[0], of, where, dry)
-				if errors.Is(err, errManyTopics) || errors.Is(err, errNoOffset) {
-					return command.Usagef("%w", err)
-				}
-				if err != nil {
-					return err
-				}
-				return f.Print(cmd, moves, func() {
-					verb := "goes on"
-					if dry {
-						verb = "would go on"
+				reset := func() error {
+					moves, err := newCluster(c).reset(ctx, args[0], of, where, dry)
+					if errors.Is(err, errManyTopics) || errors.Is(err, errNoOffset) {
+						return command.Usagef("%w", err)
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s %s at %s:\n", args[0], verb, where)
-					command.Table(cmd.OutOrStdout(), moveTable(moves))
-				})
+					if err != nil {
+						return err
+					}
+					return f.Print(cmd, moves, func() {
+						verb := "goes on"
+						if dry {
+							verb = "would go on"
+						}
+						fmt.Fprintf(cmd.OutOrStdout(), "%s %s at %s:\n", args[0], verb, where)
+						command.Table(cmd.OutOrStdout(), moveTable(moves))
+					})
+				}
+				if dry || queue != "" {
+					return reset()
+				}
+				return c.Admin().Everywhere(ctx, "", reset)
 			})
 		},
 	}
 	f.add(cmd, env)
+	f.AddBroker(cmd)
 	cmd.ValidArgsFunction = f.CompleteGroups()
 	cmd.Flags().StringVar(&to, "to", "", "`WHERE` to go on: first, last, a time or an offset")
 	command.CompleteFlag(cmd, "to", "first", "last")

@@ -2,7 +2,6 @@ package mqadmin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -18,15 +17,13 @@ func (c *call) onLeaders(ctx context.Context, done string, code int32, header pr
 	if err != nil {
 		return err
 	}
-	var failures []error
-	for _, addr := range addrs {
+	return each(addrs, func(addr string) error {
 		if _, err := c.client.Invoke(ctx, addr, code, header, body); err != nil {
-			failures = append(failures, err)
-			continue
+			return err
 		}
-		c.printf("%s to %s success.\n", done, addr)
-	}
-	return errors.Join(failures...)
+		c.printf("%s to %s success.\n", done, c.client.LeaderNow(addr))
+		return nil
+	})
 }
 
 func (c *call) userHeader() *protocol.UserHeader {

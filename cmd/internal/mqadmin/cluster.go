@@ -34,6 +34,17 @@ func (c *call) leaders(ctx context.Context) ([]string, error) {
 	return addrs, nil
 }
 
+// each calls do with every address, also after one where it fails: a change reaches all groups that take it. The error names the others.
+func each(addrs []string, do func(addr string) error) error {
+	var failures []error
+	for _, addr := range addrs {
+		if err := do(addr); err != nil {
+			failures = append(failures, err)
+		}
+	}
+	return errors.Join(failures...)
+}
+
 // groups are the broker groups of the cluster -c, of all without it. None is an error.
 func (c *call) groups(ctx context.Context) ([]client.ClusterBroker, error) {
 	groups, err := c.admin.Cluster(ctx, c.text('c', ""))
@@ -172,13 +183,13 @@ func updateBrokerConfig(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	for _, addr := range addrs {
+	return each(addrs, func(addr string) error {
 		if _, err := c.client.Invoke(ctx, addr, protocol.CodeUpdateBrokerConfig, nil, []byte(c.text('k', "")+"="+c.text('v', ""))); err != nil {
 			return err
 		}
-		c.printf("update broker config success, %s\n", addr)
-	}
-	return nil
+		c.printf("update broker config success, %s\n", c.client.LeaderNow(addr))
+		return nil
+	})
 }
 
 func wipeWritePerm(ctx context.Context, c *call) error {

@@ -23,7 +23,7 @@ var commands = []command{
 	{"clusterRT", "Measure how long messages to each broker take, again and again", "[-a N] [-s N] [-c CLUSTER] [-p BOOL] [-m ROOM] [-i N]", clusterRT},
 	{"brokerStatus", "Show what brokers say about themselves", "(-b ADDR | -c CLUSTER)", brokerStatus},
 	{"getBrokerConfig", "Show the settings of brokers", "(-b ADDR | -c CLUSTER)", getBrokerConfig},
-	{"updateBrokerConfig", "Change a setting of a broker group", "(-b ADDR | -c CLUSTER) -k KEY -v VALUE", updateBrokerConfig},
+	{"updateBrokerConfig", "Change a setting of a broker group", "(-b ADDR | -c CLUSTER) -k KEY -v VALUE", everywhere(updateBrokerConfig)},
 	{"brokerConsumeStats", "Show how far all consumer groups of a broker are", "-b ADDR [-t N] [-l N] [-o BOOL]", brokerConsumeStats},
 	{"sendMsgStatus", "Measure how long messages to one broker take", "-b BROKER [-s N] [-c N]", sendMsgStatus},
 	{"cleanExpiredCQ", "Remove consume queues before their time", "[-b ADDR] [-c CLUSTER]", cleanExpiredCQ},
@@ -46,27 +46,28 @@ var commands = []command{
 	{"topicRoute", "Show the route of a topic as consumers get it", "-t TOPIC [-l]", topicRoute},
 	{"topicStatus", "Show the offsets of a topic's queues", "-t TOPIC [-c CLUSTER]", topicStatus},
 	{"topicClusterList", "List the clusters that have a topic", "-t TOPIC", topicClusterList},
-	{"updateTopic", "Create a topic or change it", "(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-w N] [-p N] [-o BOOL] [-a ATTRIBUTES]", updateTopic},
-	{"updateTopicList", "Create topics or change them, from a file", "(-b ADDR | -c CLUSTER) -f FILE", updateTopicList},
-	{"updateTopicPerm", "Change who may read and write a topic: 2 write, 4 read, 6 both", "(-b ADDR | -c CLUSTER) -t TOPIC -p N", updateTopicPerm},
+	{"updateTopic", "Create a topic or change it", "(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-w N] [-p N] [-o BOOL] [-a ATTRIBUTES]", everywhere(updateTopic)},
+	{"updateTopicList", "Create topics or change them, from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateTopicList)},
+	{"updateTopicPerm", "Change who may read and write a topic: 2 write, 4 read, 6 both", "(-b ADDR | -c CLUSTER) -t TOPIC -p N", everywhere(updateTopicPerm)},
 	{"updateOrderConf", "Set, show or remove the queues of an ordered topic: put, get, delete", "-t TOPIC [-v QUEUES] -m METHOD", updateOrderConf},
 	{"allocateMQ", "Show which queues each of some clients would get", "-t TOPIC -i CLIENTS", allocateMQ},
 	{"queryCq", "Show units of a consume queue", "-t TOPIC -q N -i N [-c N] [-b ADDR] [-g GROUP]", queryCq},
 	{"statsAll", "Show the traffic of topics and their consumer groups", "[-a] [-t TOPIC]", statsAll},
-	{"deleteTopic", "Delete a topic with the offsets of its consumers", "-c CLUSTER -t TOPIC", deleteTopic},
+	{"deleteTopic", "Delete a topic with the offsets of its consumers", "-c CLUSTER -t TOPIC", everywhere(deleteTopic)},
 
-	{"updateSubGroup", "Create a consumer group or change it", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-i N] [-w N] [-a BOOL]", updateSubGroup},
-	{"updateSubGroupList", "Create consumer groups or change them, from a file", "(-b ADDR | -c CLUSTER) -f FILE", updateSubGroupList},
+	{"updateSubGroup", "Create a consumer group or change it", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-i N] [-w N] [-a BOOL]", everywhere(updateSubGroup)},
+	{"updateSubGroupList", "Create consumer groups or change them, from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateSubGroupList)},
+	{"setConsumeMode", "Have a consumer group pull the messages of a topic, or take them one by one: PULL or POP", "(-b ADDR | -c CLUSTER) -t TOPIC -g GROUP -m MODE [-q N]", everywhere(setConsumeMode)},
 	{"getConsumerConfig", "Show the settings of a consumer group", "-g GROUP", getConsumerConfig},
-	{"deleteSubGroup", "Delete a consumer group with its retries and dead letters", "(-b ADDR | -c CLUSTER) -g GROUP [-r BOOL]", deleteSubGroup},
+	{"deleteSubGroup", "Delete a consumer group with its retries and dead letters", "(-b ADDR | -c CLUSTER) -g GROUP [-r BOOL]", everywhere(deleteSubGroup)},
 	{"consumerProgress", "Show how far consumer groups are", "[-g GROUP] [-t TOPIC] [-s BOOL] [-c CLUSTER]", consumerProgress},
 	{"consumerConnection", "List the clients of a consumer group and what they subscribe to", "-g GROUP [-b ADDR]", consumerConnection},
 	{"consumerStatus", "Ask the clients of a consumer group about themselves", "-g GROUP [-i CLIENT] [-b ADDR] [-s]", consumerStatus},
 	{"producer", "List the producers that are connected to a broker", "-b ADDR", producerInfo},
 	{"producerConnection", "List the clients of a producer group", "-g GROUP -t TOPIC", producerConnection},
-	{"resetOffsetByTime", "Let a consumer group go on at a time: now, milliseconds or yyyy-MM-dd#HH:mm:ss:SSS", "-g GROUP -t TOPIC -s TIME [-f BOOL] [-b ADDR] [-q N] [-o N] [-c CLUSTER]", resetOffsetByTime},
-	{"skipAccumulatedMessage", "Let a consumer group go on at the end of a topic", "-g GROUP -t TOPIC [-f BOOL] [-c CLUSTER]", skipAccumulatedMessage},
-	{"cloneGroupOffset", "Let a consumer group go on where another one is", "-s GROUP -d GROUP -t TOPIC [-o BOOL]", cloneGroupOffset},
+	{"resetOffsetByTime", "Let a consumer group go on at a time: now, milliseconds or yyyy-MM-dd#HH:mm:ss:SSS", "-g GROUP -t TOPIC -s TIME [-f BOOL] [-b ADDR] [-q N] [-o N] [-c CLUSTER]", everywhere(resetOffsetByTime)},
+	{"skipAccumulatedMessage", "Let a consumer group go on at the end of a topic", "-g GROUP -t TOPIC [-f BOOL] [-c CLUSTER]", everywhere(skipAccumulatedMessage)},
+	{"cloneGroupOffset", "Let a consumer group go on where another one is", "-s GROUP -d GROUP -t TOPIC [-o BOOL]", everywhere(cloneGroupOffset)},
 
 	{"sendMessage", "Send a message", "-t TOPIC -p BODY [-k KEYS] [-c TAG] [-b BROKER] [-i N]", sendMessage},
 	{"consumeMessage", "Print messages", "-t TOPIC [-b BROKER] [-i N] [-o N] [-g GROUP] [-s TIME] [-e TIME] [-c N]", consumeMessage},
@@ -83,14 +84,14 @@ var commands = []command{
 	{"exportConfigs", "Write the settings of brokers to a file", "-c CLUSTER [-f FOLDER]", exportConfigs},
 	{"exportMetrics", "Write the traffic of brokers to a file", "-c CLUSTER [-f FOLDER]", exportMetrics},
 
-	{"createUser", "Make a user", "(-b ADDR | -c CLUSTER) -u USER -p PASSWORD [-t TYPE]", createUser},
-	{"updateUser", "Change the password, the type or the status of a user", "(-b ADDR | -c CLUSTER) -u USER (-p PASSWORD | -t TYPE | -s STATUS)", updateUser},
-	{"deleteUser", "Delete a user with its rules", "(-b ADDR | -c CLUSTER) -u USER", deleteUser},
+	{"createUser", "Make a user", "(-b ADDR | -c CLUSTER) -u USER -p PASSWORD [-t TYPE]", everywhere(createUser)},
+	{"updateUser", "Change the password, the type or the status of a user", "(-b ADDR | -c CLUSTER) -u USER (-p PASSWORD | -t TYPE | -s STATUS)", everywhere(updateUser)},
+	{"deleteUser", "Delete a user with its rules", "(-b ADDR | -c CLUSTER) -u USER", everywhere(deleteUser)},
 	{"getUser", "Show a user", "(-b ADDR | -c CLUSTER) -u USER", getUser},
 	{"listUser", "List the users", "(-b ADDR | -c CLUSTER) [-f FILTER]", listUser},
-	{"createAcl", "Allow a user something, or deny it", "(-b ADDR | -c CLUSTER) -s SUBJECT -r RESOURCES -a ACTIONS -d DECISION [-i SOURCES]", putACL},
-	{"updateAcl", "Change what a user may do", "(-b ADDR | -c CLUSTER) -s SUBJECT -r RESOURCES -a ACTIONS -d DECISION [-i SOURCES]", putACL},
-	{"deleteAcl", "Delete rules of a user", "(-b ADDR | -c CLUSTER) -s SUBJECT [-r RESOURCE]", deleteACL},
+	{"createAcl", "Allow a user something, or deny it", "(-b ADDR | -c CLUSTER) -s SUBJECT -r RESOURCES -a ACTIONS -d DECISION [-i SOURCES]", everywhere(putACL)},
+	{"updateAcl", "Change what a user may do", "(-b ADDR | -c CLUSTER) -s SUBJECT -r RESOURCES -a ACTIONS -d DECISION [-i SOURCES]", everywhere(putACL)},
+	{"deleteAcl", "Delete rules of a user", "(-b ADDR | -c CLUSTER) -s SUBJECT [-r RESOURCE]", everywhere(deleteACL)},
 	{"getAcl", "Show what a user may do", "(-b ADDR | -c CLUSTER) -s SUBJECT", getACL},
 	{"listAcl", "List what users may do", "(-b ADDR | -c CLUSTER) [-s SUBJECT] [-r RESOURCE]", listACL},
 	{"copyUser", "Copy users from a broker that tells their passwords to another one", "-f ADDR -t ADDR [-u USERS]", copyUser},
@@ -103,6 +104,7 @@ type call struct {
 	client *client.Client
 	admin  *client.Admin
 	out    io.Writer
+	silent map[string]error // members that did not say what they have counted
 }
 
 func (c *call) printf(format string, args ...any) { fmt.Fprintf(c.out, format, args...) }
@@ -129,7 +131,7 @@ func Run(ctx context.Context, args []string, out io.Writer, connect Connect) err
 	}
 	c := find(args[0])
 	if c == nil {
-		return fmt.Errorf("%w %s is not here; RocketMQ's own mqadmin works with this cluster, too\n%s", ErrUsage, args[0], overview())
+		return fmt.Errorf("%w %s is not here; RocketMQ's own mqadmin works with this cluster, too\n'mqadmin help' lists those that are here", ErrUsage, args[0])
 	}
 	if slices.Contains(args[1:], "-h") || slices.Contains(args[1:], "--help") {
 		fmt.Fprintln(out, c.help())
@@ -144,8 +146,18 @@ func Run(ctx context.Context, args []string, out io.Writer, connect Connect) err
 		return err
 	}
 	return connect(given.text('n', ""), func(client *client.Client) error {
-		return c.run(ctx, &call{values: given, client: client, admin: client.Admin(), out: out})
+		return c.run(ctx, &call{values: given, client: client, admin: client.Admin(), out: out, silent: map[string]error{}})
 	})
+}
+
+// everywhere is for a command that changes something in every broker group of a cluster unless -b names a broker. It then names the groups that it has left out.
+func everywhere(run func(context.Context, *call) error) func(context.Context, *call) error {
+	return func(ctx context.Context, c *call) error {
+		if c.has('b') {
+			return run(ctx, c)
+		}
+		return c.admin.Everywhere(ctx, c.text('c', ""), func() error { return run(ctx, c) })
+	}
 }
 
 func find(name string) *command {

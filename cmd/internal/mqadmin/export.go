@@ -1,6 +1,7 @@
 package mqadmin
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"os"
@@ -103,7 +104,24 @@ func (c *call) userGroups(ctx context.Context, addr string, into map[string]prot
 var exportedSettings = strings.Fields("brokerClusterName brokerId brokerName brokerRole fileReservedTime filterServerNums flushDiskType maxMessageSize messageDelayLevel " +
 	"msgTraceTopicName slaveReadEnable traceOn traceTopicEnable useTLS autoCreateTopicEnable autoCreateSubscriptionGroup")
 
+// insist calls gather until it succeeds, since what it asks leaders is about one member: a leader that does not answer has a successor soon, which NameServers then name.
+func insist(ctx context.Context, gather func() (map[string]any, error)) (all map[string]any, err error) {
+	err = client.Insist(ctx, func() (err error) {
+		all, err = gather()
+		return err
+	})
+	return all, err
+}
+
 func exportConfigs(ctx context.Context, c *call) error {
+	all, err := insist(ctx, func() (map[string]any, error) { return c.configs(ctx) })
+	if err != nil {
+		return err
+	}
+	return c.export("configs.json", all)
+}
+
+func (c *call) configs(ctx context.Context) (map[string]any, error) {
 	leaders, followers, brokers := 0, 0, map[string]map[string]string{}
 	err := c.members(ctx, func(g *client.ClusterBroker, id int64, addr string) error {
 		if id != 0 {
@@ -116,15 +134,20 @@ func exportConfigs(ctx context.Context, c *call) error {
 		brokers[g.Name] = settings
 		return err
 	})
-	if err != nil {
-		return err
-	}
 	scale := map[string]int{"namesrvSize": len(c.client.NameServers()), "masterBrokerSize": leaders, "slaveBrokerSize": followers}
-	return c.export("configs.json", map[string]any{"brokerConfigs": brokers, "clusterScale": scale})
+	return map[string]any{"brokerConfigs": brokers, "clusterScale": scale}, err
 }
 
 // exportMetrics writes the traffic, the disk and the clients of each broker group, and the sums of all.
 func exportMetrics(ctx context.Context, c *call) error {
+	all, err := insist(ctx, func() (map[string]any, error) { return c.metrics(ctx) })
+	if err != nil {
+		return err
+	}
+	return cmp.Or(c.export("metrics.json", all), c.uncounted())
+}
+
+func (c *call) metrics(ctx context.Context) (map[string]any, error) {
 	brokers, tps, day := map[string]any{}, map[string]float64{}, map[string]int64{}
 	err := c.members(ctx, func(g *client.ClusterBroker, id int64, addr string) error {
 		if id != 0 {
@@ -165,10 +188,7 @@ func exportMetrics(ctx context.Context, c *call) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return c.export("metrics.json", map[string]any{"evaluateReport": brokers, "totalData": map[string]any{"totalTps": tps, "totalOneDayNum": day}})
+	return map[string]any{"evaluateReport": brokers, "totalData": map[string]any{"totalTps": tps, "totalOneDayNum": day}}, err
 }
 
 func firstRate(tps string) float64 {

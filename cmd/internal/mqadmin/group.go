@@ -24,32 +24,32 @@ func updateSubGroup(ctx context.Context, c *call) error {
 	}
 	example := protocol.DefaultSubscriptionGroupConfig(c.text('g', ""))
 	example.ConsumeFromMinEnable, example.ConsumeBroadcastEnable = false, false
-	was := make([]*protocol.SubscriptionGroupConfig, len(addrs))
-	for i, addr := range slices.Backward(addrs) {
-		if was[i], err = c.admin.GroupAt(ctx, addr, example.GroupName); err != nil {
+	was := map[string]*protocol.SubscriptionGroupConfig{}
+	for _, addr := range slices.Backward(addrs) {
+		if was[addr], err = c.admin.GroupAt(ctx, addr, example.GroupName); err != nil {
 			return err
 		}
-		if was[i] != nil {
-			example = *was[i]
+		if was[addr] != nil {
+			example = *was[addr]
 		}
 	}
 	last := ""
-	for i, addr := range addrs {
+	return each(addrs, func(addr string) error {
 		g := example
-		if was[i] != nil {
-			g = *was[i]
+		if was[addr] != nil {
+			g = *was[addr]
 		}
 		c.alterGroup(&g)
 		if _, err := c.client.Invoke(ctx, addr, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, g.Encode()); err != nil {
 			return err
 		}
-		c.printf("create subscription group to %s success.\n", addr)
+		c.printf("create subscription group to %s success.\n", c.client.LeaderNow(addr))
 		if text := string(g.Encode()); text != last {
 			c.printf("SubscriptionGroupConfig%s\n", text)
 			last = text
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // alterGroup sets what the options name.
@@ -71,7 +71,7 @@ func deleteSubGroup(ctx context.Context, c *call) error {
 		return err
 	}
 	group := c.text('g', "")
-	for _, addr := range addrs {
+	err = each(addrs, func(addr string) error {
 		h := &protocol.DeleteGroupHeader{GroupName: group, CleanOffset: c.bool('r', false)}
 		if _, err := c.client.Invoke(ctx, addr, protocol.CodeDeleteSubscriptionGroup, h, nil); err != nil {
 			return err
@@ -80,10 +80,11 @@ func deleteSubGroup(ctx context.Context, c *call) error {
 		if c.has('c') {
 			where = fmt.Sprintf(" in cluster [%s]", c.text('c', ""))
 		}
-		c.printf("delete subscription group [%s] from broker [%s]%s success.\n", group, addr, where)
-	}
-	if !c.has('c') {
+		c.printf("delete subscription group [%s] from broker [%s]%s success.\n", group, c.client.LeaderNow(addr), where)
 		return nil
+	})
+	if err != nil || !c.has('c') {
+		return err
 	}
 	for _, topic := range []string{message.RetryTopic(group), message.DLQTopic(group)} {
 		if err := c.deleteTopic(ctx, topic); err != nil {
@@ -149,7 +150,7 @@ func (c *call) onGroup(ctx context.Context, group, topic string, do func(addr st
 		route, err = c.client.Route(ctx, topic)
 	}
 	if err != nil {
-		return fmt.Errorf("consumer group %s: %w", group, err)
+		return err
 	}
 	for _, b := range route.Brokers {
 		if err := do(b.Addrs[0]); err != nil {
@@ -213,7 +214,7 @@ func (c *call) consumersAt(ctx context.Context, group, addr string) (clients pro
 func (c *call) consumers(ctx context.Context, group string) (clients protocol.ConsumerConnection, err error) {
 	route, err := c.client.Route(ctx, message.RetryTopic(group))
 	if err != nil {
-		return clients, fmt.Errorf("consumer group %s: %w", group, err)
+		return clients, err
 	}
 	resp, err := c.client.Invoke(ctx, route.Brokers[0].Addrs[0], protocol.CodeGetConsumerConnectionList, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil)
 	if err != nil {

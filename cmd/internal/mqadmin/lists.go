@@ -50,11 +50,11 @@ func (c *call) submit(ctx context.Context, code int32, of string, n int, body []
 	if err != nil {
 		return err
 	}
-	for _, addr := range addrs {
+	return each(addrs, func(addr string) error {
 		if err := c.ask(ctx, addr, code, nil, body, nil); err != nil {
 			return err
 		}
-		c.printf("submit batch of %s config to %s success, please check the result later.\n", of, addr)
-	}
-	return nil
+		c.printf("submit batch of %s config to %s success, please check the result later.\n", of, c.client.LeaderNow(addr))
+		return nil
+	})
 }

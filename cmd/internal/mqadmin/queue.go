@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -142,19 +143,34 @@ func statsAll(ctx context.Context, c *call) error {
 			c.printf(columns, topic, group, lag, fmt.Sprintf("%.2f", in), fmt.Sprintf("%.2f", out), came, went)
 		}
 	}
-	return nil
+	return c.uncounted()
 }
 
 // traffic is the rate of the last minute and the sum of the day over all members of the brokers of a topic: each counts what it did itself, also those that led
-// before. One that has counted nothing answers with an error.
+// before. One that has counted nothing answers with an error. What is missing because a member is silent is said by uncounted.
 func (c *call) traffic(ctx context.Context, route *client.Route, name, key string) (rate float64, sum int64) {
 	for _, b := range route.Brokers {
 		for _, addr := range b.Addrs {
+			if c.silent[addr] != nil {
+				continue
+			}
 			var s protocol.BrokerStats
-			if c.ask(ctx, addr, protocol.CodeViewBrokerStatsData, &protocol.BrokerStatsHeader{StatsName: name, StatsKey: key}, nil, &s) == nil {
+			err := c.ask(ctx, addr, protocol.CodeViewBrokerStatsData, &protocol.BrokerStatsHeader{StatsName: name, StatsKey: key}, nil, &s)
+			if err == nil {
 				rate, sum = rate+s.Minute.TPS, sum+max(s.Day.Sum, s.Hour.Sum, s.Minute.Sum)
+			} else if !errors.As(err, new(*client.ResponseError)) {
+				c.silent[addr] = err
 			}
 		}
 	}
 	return rate, sum
+}
+
+// uncounted names the members whose part of the traffic is missing.
+func (c *call) uncounted() error {
+	var failures []error
+	for _, addr := range slices.Sorted(maps.Keys(c.silent)) {
+		failures = append(failures, fmt.Errorf("the traffic that this member has counted is missing: %w", c.silent[addr]))
+	}
+	return errors.Join(failures...)
 }

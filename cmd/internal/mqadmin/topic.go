@@ -182,9 +182,6 @@ func updateTopic(ctx context.Context, c *call) error {
 	if errors.Is(err, client.ErrUnread) {
 		return fmt.Errorf("%w\nnothing was changed; to hide them all the same: raftmq topic create %s --hide-unread --queues N", err, change.Name)
 	}
-	if err != nil {
-		return err
-	}
 	for i := range changed {
 		t := &changed[i].Is
 		c.printf("create topic to %s success.\n", changed[i].Addr)
@@ -195,7 +192,7 @@ func updateTopic(ctx context.Context, c *call) error {
 			t.TopicName, t.ReadQueueNums, t.WriteQueueNums, permText(t.Perm), cmp.Or(t.TopicFilterType, "SINGLE_TAG"), t.TopicSysFlag, t.Order,
 			strings.ReplaceAll(change.Attributes, ",", ", "), &changed[i])
 	}
-	return nil
+	return err
 }
 
 // updateTopicPerm changes nothing else of a topic.
@@ -211,13 +208,10 @@ func updateTopicPerm(ctx context.Context, c *call) error {
 		}
 	}
 	changed, err := c.admin.ChangeTopic(ctx, addrs, client.TopicChange{Name: topic, Perm: perm})
-	if err != nil {
-		return err
-	}
 	for i := range changed {
 		c.printf("update topic perm from %d to %d in %s success.\n", changed[i].Was.Perm, changed[i].Is.Perm, changed[i].Addr)
 	}
-	return nil
+	return err
 }
 
 // permText prints a permission as RocketMQ does: RW- for 6.

@@ -19,6 +19,7 @@
 //
 //  1. A process whose supervisor dies is killed by the kernel; two processes never serve one node.
 //  2. After a wrong command line or configuration and for a quarantined member no supervisor starts a process again.
+//  3. Clients, however many, leave descriptors for the log (spare.go).
 //
 // # Concurrency
 //

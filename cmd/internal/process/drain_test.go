@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 // Clients have an address for as long after the last NameServer has left it out as they may keep a route, not after the drain began.

@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
@@ -53,10 +53,9 @@ func (p *process) hostsOf(node string) (hosts []string) {
 
 // handshakeFailed returns what logs clients that could not agree on TLS, at most one every few seconds.
 func (p *process) handshakeFailed() func(net.Addr, error) {
-	var last atomic.Int64
+	seldom := every(5 * time.Second)
 	return func(client net.Addr, err error) {
-		now, before := time.Now().UnixNano(), last.Load()
-		if now-before < int64(5*time.Second) || !last.CompareAndSwap(before, now) {
+		if !seldom() {
 			return
 		}
 		why := []any{"client", client.String(), "error", err}
@@ -72,6 +71,9 @@ func (p *process) handshakeFailed() func(net.Addr, error) {
 // listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it is for this machine, or has a token.
 func (p *process) listen(name, address string, protocols ...string) (net.Listener, error) {
 	ln, err := p.ports.listen(name, address)
+	if err == nil && name != "admin" && !strings.HasPrefix(name, "raft.") { // a member that cannot tell how it is may be restarted
+		ln = spare(ln, p.logger)
+	}
 	if err != nil || p.certificates == nil {
 		return ln, err
 	}
@@ -80,6 +82,21 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 		mode = tlsport.Enforcing
 	}
 	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
+}
+
+// dialForClients returns how this node reaches brokers on behalf of the clients of RocketMQ 5.
+func (p *process) dialForClients() dialer {
+	dial := dialer(p.dial())
+	if dial == nil {
+		plain := net.Dialer{Timeout: 3 * time.Second} // as RocketMQ's clients have it
+		dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return plain.DialContext(ctx, "tcp", address)
+		}
+	}
+	if allowed := descriptorsMax(); allowed > 0 {
+		return spareDials(dial, clientFiles(allowed))
+	}
+	return dial
 }
 
 // dial returns how this node reaches others by TLS, nil if it does not.

@@ -66,12 +66,13 @@ func (p *process) listenGRPC(address string) (net.Listener, error) {
 
 // proxyOptions are the settings of a port for the clients of RocketMQ 5. Brokers have the last word on what is too large or too far ahead.
 func (p *process) proxyOptions(ln net.Listener) proxy.Options {
-	o := proxy.Options{Listener: ln, NameServers: p.config.Namesrv.Addrs, Dial: p.dial(), Logger: p.logger, Metrics: p.metrics}
+	o := proxy.Options{Listener: ln, NameServers: p.config.Namesrv.Addrs, Dial: p.dialForClients(), Logger: p.logger, Metrics: p.metrics}
 	for i := range p.config.Brokers {
 		g := &p.config.Brokers[i]
 		o.MessageBytesMax = max(o.MessageBytesMax, int(g.Limits.MessageSize))
 		o.DelayMax = max(o.DelayMax, g.Delay.Max)
 		o.SessionsMax = max(o.SessionsMax, g.Limits.Connections)
+		o.UnansweredBytesMax = max(o.UnansweredBytesMax, int64(g.Limits.InflightSize))
 	}
 	return o
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -29,6 +28,9 @@ func TestMain(m *testing.M) {
 		child()
 	case "zone":
 		fmt.Print(time.Now().Format("-0700"))
+	case "slack":
+		slack, _ := os.ReadFile("/proc/self/timerslack_ns")
+		fmt.Print(string(slack))
 	case "panic":
 		command.AbortOnPanic()
 		appendLine(os.Getenv(startsVariable))
@@ -90,16 +92,12 @@ func child() {
 	}
 }
 
-// supervisorOfChild runs a supervisor in a process of its own, to be killed; it says where its socket is.
+// addressVariable is where the child of supervisorOfChild serves.
+const addressVariable = "PROCESS_TEST_ADDRESS"
+
+// supervisorOfChild runs a supervisor in a process of its own, to be killed.
 func supervisorOfChild() {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		panic(err)
-	}
-	address := ln.Addr().String()
-	ln.Close()
-	fmt.Println(address)
-	env := command.ThisProcess()
+	env, address := command.ThisProcess(), os.Getenv(addressVariable)
 	env.Environ = append(env.Environ, roleVariable+"=child")
 	s := supervisor{env: env, ports: func() []port { return []port{{"client", address}} }, logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout}
 	os.Exit(command.ExitCode(supervise(context.Background(), s)))

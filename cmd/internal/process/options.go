@@ -141,6 +141,7 @@ func namesrvOptions(c *config.Config, ln net.Listener, logger hclog.Logger) (nam
 		BrokerTimeout: c.Namesrv.BrokerTimeout,
 		ScanInterval:  c.Namesrv.ExpireScan,
 		ReadyAfter:    readyAfter,
+		Cluster:       c.Cluster,
 		Groups:        groups,
 		AdminAllow:    c.Admin.Allow,
 		Logger:        logger,

@@ -56,6 +56,7 @@ type held struct {
 func supervise(ctx context.Context, s supervisor) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	slackTimers()
 	defer s.letGo()
 	if err := s.hold(); err != nil {
 		return err

@@ -25,12 +25,7 @@ var quietLog = config.Log{Level: "error"}
 // supervised runs supervise with children in a role and returns its address and a way to stop it and get its error.
 func supervised(t *testing.T, role string, environ ...string) (address string, stop func() error, done <-chan error) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address = ln.Addr().String()
-	ln.Close()
+	address = commandtest.FreeAddress(t)
 	env := command.Environment{Environ: append(append(os.Environ(), roleVariable+"="+role), environ...), Stdout: io.Discard, Stderr: os.Stderr}
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
@@ -123,21 +118,13 @@ func TestBackOff(t *testing.T) {
 // supervisorProcess starts a supervisor of a child in a process of its own and returns it with the pid of the child.
 func supervisorProcess(t *testing.T) (cmd *exec.Cmd, child int) {
 	t.Helper()
+	address := commandtest.FreeAddress(t)
 	cmd = exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), roleVariable+"=supervisor")
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cmd.Env = append(os.Environ(), roleVariable+"=supervisor", addressVariable+"="+address)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := strings.TrimSpace(line)
 	commandtest.Eventually(t, "the child answers", func() bool {
 		c, err := net.Dial("tcp", address)
 		if err != nil {

@@ -1,14 +1,19 @@
 package tlsport
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
+	"fmt"
 	"math/big"
 	"net"
+	"os"
 	"time"
 
 	"software.sslmate.com/src/go-pkcs12"
@@ -20,7 +25,7 @@ type Authority struct{ *Identity }
 // Identity is a certificate with its private key.
 type Identity struct {
 	certificate *x509.Certificate
-	key         *ecdsa.PrivateKey
+	key         crypto.Signer
 	authority   *x509.Certificate // that signed it
 }
 
@@ -29,6 +34,30 @@ func NewAuthority(name string, until time.Time) (*Authority, error) {
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	own, err := issue(template, nil)
 	return &Authority{own}, err
+}
+
+// LoadAuthority reads one from PEM. While an authority is replaced its file has two certificates: that of the key counts.
+func LoadAuthority(certificates, key string) (*Authority, error) {
+	text, err := os.ReadFile(certificates)
+	if err != nil {
+		return nil, err
+	}
+	secret, err := os.ReadFile(key)
+	if err != nil {
+		return nil, err
+	}
+	err = errors.New("no certificate in PEM")
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		var pair tls.Certificate
+		if pair, err = tls.X509KeyPair(pem.EncodeToMemory(block), secret); err != nil {
+			continue
+		}
+		if !pair.Leaf.IsCA {
+			return nil, fmt.Errorf("%s is the certificate of %s, who may sign none", certificates, pair.Leaf.Subject.CommonName)
+		}
+		return &Authority{&Identity{certificate: pair.Leaf, key: pair.PrivateKey.(crypto.Signer), authority: pair.Leaf}}, nil
+	}
+	return nil, fmt.Errorf("authority %s with key %s: %w", certificates, key, err)
 }
 
 // Issue makes an identity for who is reached at hosts, or reaches others.
@@ -62,7 +91,7 @@ func issue(template *x509.Certificate, by *Identity) (*Identity, error) {
 	if by != nil {
 		parent, key = by.certificate, by.key
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, &own.key.PublicKey, key)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, own.key.Public(), key)
 	if err != nil {
 		return nil, err
 	}

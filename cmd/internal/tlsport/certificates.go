@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -123,11 +124,23 @@ var errNoCertificate = errors.New("there is no certificate to show")
 
 // Server returns the settings of a side that accepts connections. client says whether the other side needs a certificate; protocols are offered by ALPN.
 func (c *Certificates) Server(client tls.ClientAuthType, protocols ...string) *tls.Config {
+	var newest atomic.Pointer[settings] // each connection keeps those that it began with
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		h := c.now()
 		if h.certificate == nil {
 			return nil, errNoCertificate
 		}
-		return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*h.certificate}, ClientAuth: client, ClientCAs: h.authorities, NextProtos: protocols}, nil
+		if s := newest.Load(); s != nil && s.of == h {
+			return s.config, nil
+		}
+		s := &settings{of: h, config: &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*h.certificate}, ClientAuth: client, ClientCAs: h.authorities, NextProtos: protocols}}
+		newest.Store(s)
+		return s.config, nil
 	}}
+}
+
+// settings are what a server does with what the files held.
+type settings struct {
+	of     held
+	config *tls.Config
 }

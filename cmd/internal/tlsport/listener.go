@@ -34,7 +34,7 @@ func Listen(ln net.Listener, mode Mode, server *tls.Config, failed func(client n
 	if mode == Disabled {
 		return ln
 	}
-	l := &listener{Listener: ln, plain: mode == Permissive, server: server, refused: failed, ready: make(chan net.Conn), closed: make(chan struct{}), silent: make(chan struct{}, silentMax)}
+	l := &listener{Listener: ln, plain: mode == Permissive, server: server, refused: failed, ready: make(chan accepted), closed: make(chan struct{}), silent: make(chan struct{}, silentMax)}
 	go l.accept()
 	return l
 }
@@ -44,7 +44,7 @@ type listener struct {
 	plain   bool
 	server  *tls.Config
 	refused func(client net.Addr, err error)
-	ready   chan net.Conn
+	ready   chan accepted
 	silent  chan struct{} // a place for each connection that has sent nothing
 
 	closing sync.Once
@@ -52,10 +52,16 @@ type listener struct {
 	failed  error // why accept ended; read after closed
 }
 
+// accepted is a connection, or why there is none now.
+type accepted struct {
+	conn net.Conn
+	err  error
+}
+
 func (l *listener) Accept() (net.Conn, error) {
 	select {
-	case c := <-l.ready:
-		return c, nil
+	case a := <-l.ready:
+		return a.conn, a.err
 	case <-l.closed:
 		return nil, l.failed
 	}
@@ -74,7 +80,7 @@ func (l *listener) end(why error) {
 	})
 }
 
-// accept ends with the listener. What else goes wrong, as too many open files, passes.
+// accept ends with the listener. What else goes wrong, as too many open files, passes: whoever accepts is told, and says when to go on.
 func (l *listener) accept() {
 	for {
 		c, err := l.Listener.Accept()
@@ -86,7 +92,7 @@ func (l *listener) accept() {
 			select {
 			case <-l.closed:
 				return
-			case <-time.After(10 * time.Millisecond):
+			case l.ready <- accepted{err: err}:
 			}
 		default:
 			l.end(err)
@@ -127,7 +133,7 @@ func (l *listener) look(c net.Conn) {
 		}
 		_ = c.SetDeadline(time.Time{})
 		select {
-		case l.ready <- c:
+		case l.ready <- accepted{conn: c}:
 		case <-l.closed:
 			c.Close()
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -184,4 +185,46 @@ func TestWhatIsWrongWithCertificates(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// failing is a listener whose next connections cannot be accepted.
+type failing struct {
+	net.Listener
+	errs chan error
+}
+
+func (f *failing) Accept() (net.Conn, error) {
+	select {
+	case err := <-f.errs:
+		return nil, err
+	default:
+		return f.Listener.Accept()
+	}
+}
+
+// A process without a free descriptor says so on a port with TLS, too, and goes on when there is one.
+func TestWhoAcceptsIsToldOfTooManyFiles(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	full := &net.OpError{Op: "accept", Err: syscall.EMFILE}
+	errs := make(chan error, 1)
+	errs <- full
+	port := Listen(&failing{ln, errs}, Permissive, &tls.Config{}, nil)
+	defer port.Close()
+	if _, err := port.Accept(); err != full {
+		t.Fatalf("accepting ends with %v", err)
+	}
+	c, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	c.Write([]byte("x"))
+	served, err := port.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	served.Close()
 }

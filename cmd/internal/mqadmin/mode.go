@@ -1,0 +1,34 @@
+package mqadmin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// setConsumeMode says whether a group pulls the messages of a topic or takes them one by one.
+func setConsumeMode(ctx context.Context, c *call) error {
+	mode := strings.ToUpper(c.text('m', ""))
+	if mode != protocol.ModePull && mode != protocol.ModePop {
+		return fmt.Errorf("%w setConsumeMode: -m %s: write PULL or POP", ErrUsage, c.text('m', ""))
+	}
+	addrs, err := c.leaders(ctx)
+	if err != nil {
+		return err
+	}
+	m := protocol.RequestMode{Topic: c.text('t', ""), ConsumerGroup: c.text('g', ""), Mode: mode, ShareQueues: int32(c.number('q', 0))}
+	err = each(addrs, func(addr string) error {
+		if _, err := c.client.Invoke(ctx, addr, protocol.CodeSetMessageRequestMode, nil, m.Encode()); err != nil {
+			return err
+		}
+		c.printf("set consume mode to %s success.\n", c.client.LeaderNow(addr))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	c.printf("topic[%s] group[%s] consume mode[%s] popShareQueueNum[%d]\n", m.Topic, m.ConsumerGroup, m.Mode, m.ShareQueues)
+	return nil
+}
