@@ -1,6 +1,7 @@
 # docker build -f deploy/Dockerfile -t raftmq .
 # docker run -p 9876:9876 -p 10911:10911 -v raftmq:/data raftmq                                            for clients on this machine
 # docker run -p 9876:9876 -p 10911:10911 -v raftmq:/data raftmq server --host HOST-THAT-CLIENTS-REACH      for others, too
+# -p 8081:8081 adds the port for clients of RocketMQ 5.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
@@ -14,6 +15,6 @@ COPY --from=build --chown=10911:10911 /out/data /data
 USER 10911:10911
 ENV RAFTMQ_DATA_DIR=/data
 VOLUME /data
-EXPOSE 9876 10909 10911 40911 8082
+EXPOSE 9876 10909 10911 8081 40911 8082
 ENTRYPOINT ["/raftmq"]
 CMD ["server", "--listen", "0.0.0.0"]

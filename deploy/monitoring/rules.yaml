@@ -3,7 +3,7 @@ groups:
   - name: raftmq
     rules:
       - alert: RaftmqNoLeader
-        expr: sum by (cluster, broker_group) (raftmq_raft_state{state="leader"}) == 0
+        expr: max by (cluster, broker_group) (last_over_time(raftmq_raft_state{state="leader"}[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state{state="leader"}) > 0
         for: 30s
         labels:
           severity: critical

@@ -47,6 +47,7 @@ spec:
           ports:
             - {name: client, containerPort: 10911}
             - {name: vip, containerPort: 10909}
+            - {name: grpc, containerPort: 8081}
             - {name: raft, containerPort: 40911}
             - {name: admin, containerPort: 8082}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 300} # recovery after a crash

@@ -26,6 +26,7 @@ spec:
     - {name: namesrv, port: 9876}
     - {name: client, port: 10911}
     - {name: vip, port: 10909}
+    - {name: grpc, port: 8081}
 {{- with .Values.outside }}
 {{- if .address }}
 {{- $port := splitList ":" .address | last | int }}
@@ -45,10 +46,12 @@ spec:
     - {name: namesrv, port: 9876, nodePort: {{ sub $port 35 }}}
     - {name: client, port: 10911, nodePort: {{ $port }}}
     - {name: vip, port: 10909, nodePort: {{ sub $port 2 }}}
+    - {name: grpc, port: 8081, nodePort: {{ sub $port 30 }}}
   {{- else }}
     - {name: namesrv, port: 9876}
     - {name: client, port: {{ $port }}, targetPort: 10911}
     - {name: vip, port: {{ sub $port 2 }}, targetPort: 10909}
+    - {name: grpc, port: 8081}
   {{- end }}
 {{- end }}
 {{- end }}
