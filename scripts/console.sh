@@ -18,16 +18,13 @@ topics=${TOPICS:-1000} groups=${CONSUMER_GROUPS:-2000} clients=${CLIENTS:-200} p
 # admin: the admin port of the leader.
 admin() { "$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $8 }'; }
 
-# ticks: CPU time of the leader so far, in hundredths of a second.
-ticks() { awk '{ print $14 + $15 }' "/proc/$(nodes leader)/stat"; }
-
 # send COLUMN-FILE: appends messages a second, the median in µs, and µs of the leader's CPU for each message.
 send() {
   local from report count
-  from=$(ticks)
+  from=$(ticks leader)
   report=$(bench produce --topic sends --size 1KiB --concurrency 128 --duration "${lasts}s")
   count=$(column messages <<<"$report")
-  echo "$(column messages_per_second <<<"$report") $(column p50_us <<<"$report") $((($(ticks) - from) * 10000 / count))" >>"$1"
+  echo "$(column messages_per_second <<<"$report") $(column p50_us <<<"$report") $((($(ticks leader) - from) * 10000 / count))" >>"$1"
 }
 
 # medians FILE: of its columns, as a part of a table row.

@@ -15,17 +15,17 @@ fi
 # shellcheck source=scripts/members.sh
 . scripts/members.sh
 
-# ticks: hundredths of a second of CPU that the leader has used.
-ticks() { awk '{ print $14 + $15 }' "/proc/$(nodes leader)/stat"; }
-
 # measure PROGRAM: adds a round of it to the rows.
 measure() {
   local before
   group "$work/$1"
   sleep 2 # what a start leaves to be done
-  before=$(ticks)
+  before=$(ticks leader)
   sleep 5
-  printf '%s\t%s\t%s\n' "$round" "idle leader, % of a core@$1" "$(awk -v t="$(($(ticks) - before))" 'BEGIN { print (t + 0.5) / 5 }')" >>"$work/rows"
+  printf '%s\t%s\t%s\n' "$round" "idle leader, % of a core@$1" "$(awk -v t="$(($(ticks leader) - before))" 'BEGIN { print (t + 0.5) / 5 }')" >>"$work/rows"
+  before=$(ticks)
+  bench e2e --rate 1000 --duration 5s --warmup 0s >/dev/null
+  printf '%s\t%s\t%s\n' "$round" "1,000 sends a second, consumed at once, % of a core@$1" "$((($(ticks) - before) / 5))" >>"$work/rows"
   rate "one send at a time@$1" produce --concurrency 1 --warmup 1s --duration 3s
   rate "1,024 in flight@$1" produce --concurrency 1024 --warmup 1s --duration 3s
   rate "1,000 connections, one message each@$1" produce --concurrency 1000 --connections 1000 --warmup 1s --duration 3s

@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
 # Checks the form of the code: gofmt; go vet; staticcheck with its default checks, in files that are new since dbf6e5a; and that Go programs which
-# import packages of dbf6e5a still compile (apidiff). Prints what it finds, and ends with 1 then.
+# import packages of a release still compile (apidiff). Prints what it finds, and ends with 1 then.
 #
 # Where an exported name changes incompatibly, a deprecated forward or an alias keeps such programs alive. What cannot be kept stands with the
 # reason in scripts/api-changes.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-first=dbf6e5a
-if ! git cat-file -e "$first^{commit}" 2>/dev/null; then
-  echo "This clone does not have commit $first, with which the code is compared. Bring it with: git fetch --unshallow" >&2
-  exit 1
-fi
+releases=(dbf6e5a 5c03f36)
+first=${releases[0]}
+for release in "${releases[@]}"; do
+  if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+    echo "This clone does not have commit $release, with which the code is compared. Bring it with: git fetch --unshallow" >&2
+    exit 1
+  fi
+done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 findings=$work/findings
@@ -29,13 +32,13 @@ new_in() {
     shown { print dir $0 }' "$work/new" "$work/found"
 }
 
-# api_changes prints what is incompatible in the packages that are not internal.
+# api_changes RELEASE prints what is incompatible with it in the packages that are not internal.
 api_changes() {
   local apidiff module=github.com/raftmq/raftmq
   apidiff=$(go tool -n apidiff)
-  mkdir "$work/first"
-  git archive "$first" | tar -x -C "$work/first"
-  (cd "$work/first" && "$apidiff" -m -w "$work/api" "$module")
+  mkdir "$work/$1"
+  git archive "$1" | tar -x -C "$work/$1"
+  (cd "$work/$1" && "$apidiff" -m -w "$work/api" "$module")
   "$apidiff" -m -incompatible "$work/api" "$module" 2>"$work/said" || { cat "$work/said" >&2; return 1; }
 }
 
@@ -46,8 +49,10 @@ staticcheck=$(go tool -n staticcheck)
 git diff --no-renames --diff-filter=A --name-only "$first" -- '*.go' >"$work/new"
 for module in $(git ls-files '*go.mod' | xargs dirname); do new_in "$module"; done | tee -a "$findings"
 
-api_changes >"$work/changes"
 grep '^- ' scripts/api-changes.txt >"$work/known" || true
-{ grep -vFf "$work/known" "$work/changes" || true; } | sort | sed "s/^-/incompatible with $first:/" | tee -a "$findings"
+for release in "${releases[@]}"; do
+  api_changes "$release" >"$work/changes"
+  { grep -vFf "$work/known" "$work/changes" || true; } | sort | sed "s/^-/incompatible with $release:/" | tee -a "$findings"
+done
 
 [ ! -s "$findings" ]

@@ -34,8 +34,11 @@ column() {
     !found && (stream == "" || $at["stream"] == stream) { print $at[name]; found = 1 }'
 }
 
-# nodes ROLE: the processes of the members with that role.
-nodes() { "$raftmq" dev status --dir "$dir" | awk -v role="$1" 'NR > 1 && $3 == role { print $2 }'; }
+# nodes [ROLE]: the processes of the members, or of those with that role.
+nodes() { "$raftmq" dev status --dir "$dir" | awk -v role="${1:-}" 'NR > 1 && $3 ~ /^(leader|follower)$/ && (role == "" || $3 == role) { print $2 }'; }
+
+# ticks [ROLE]: hundredths of a second of CPU that they have used.
+ticks() { for pid in $(nodes "${1:-}"); do cat "/proc/$pid/stat"; done | awk '{ used += $14 + $15 } END { print used }'; }
 
 # memory FIELD ROLE: MiB of the largest member with that role.
 memory() { for pid in $(nodes "$2"); do awk -v field="$1:" '$1 == field { print int($2 / 1024) }' "/proc/$pid/status"; done | sort -n | tail -1; }
@@ -83,6 +86,6 @@ ratios() {
       $2 == plain { of[$1] = $3 }
       $2 == kind { print $3 / of[$1], $3 }' "$work/rows" | sort -n | awk -v kind="$kind" '
       { ratio[NR] = $1; rate[NR] = $2 }
-      END { m = int((NR + 1) / 2); printf "| %s | %.2f (%.2f–%.2f) | %.0f |\n", kind, ratio[m], ratio[1], ratio[NR], rate[m] }'
+      END { m = int((NR + 1) / 2); printf "| %s | %.2f (%.2f–%.2f) | %." (rate[m] < 10 ? 1 : 0) "f |\n", kind, ratio[m], ratio[1], ratio[NR], rate[m] }'
   done
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests of the project: the code's form, the packages with the race detector, crash states and corruptions, whole clusters in virtual
 # time, real processes under real faults, every fuzz target, then the stock Go and Java clients against a three-node group, and with leaders killed
-# under their load; the members' files are verified afterwards. About half an hour on two cores.
+# under their load; the members' files are verified afterwards. About an hour on two cores.
 #
 #   scripts/test.sh            all of that
 #   scripts/test.sh packages   only what needs no cluster
@@ -52,7 +52,8 @@ form() {
 
 packages() {
   step "go test -race of all packages but test/upgrade"
-  go list ./... | grep -v /test/upgrade$ | xargs go test -race -p 2 -timeout 20m
+  go list ./... | grep -v -e /test/upgrade$ -e /test/cluster$ | xargs go test -race -p 2 -timeout 20m
+  go test -race -timeout 20m ./test/cluster # its brokers live in real time: no other tests beside them
 }
 
 release() {
@@ -78,13 +79,13 @@ sim() {
 processes() {
   step "real processes under real faults"
   local out=$work/processes
-  if ! RAFTMQ_REQUIRE=${REQUIRE:-} go test -count=1 -timeout 15m -v -parallel 2 ./test/cluster -histories "${HISTORIES:-10}" -scripted -rot 12 >"$out" 2>&1; then
+  if ! RAFTMQ_REQUIRE=${REQUIRE:-} go test -count=1 -timeout 30m -v -parallel 2 ./test/cluster -histories "${HISTORIES:-10}" -scripted -rot 12 >"$out" 2>&1; then
     grep -v '^=== ' "$out" | tail -n 200
     return 1
   fi
   grep -E '^ok|^ *--- SKIP|is missing:|histories [0-9]+,|longest time without|back by rejoin|came back' "$out" | sed 's/^ *//'
-  step "a group of the last release is upgraded while it runs"
-  go test -count=1 -v ./test/upgrade >"$out" 2>&1 || { cat "$out"; return 1; }
+  step "groups of earlier releases are upgraded while they run"
+  go test -count=1 -timeout 30m -v ./test/upgrade >"$out" 2>&1 || { cat "$out"; return 1; }
   grep -E '^ok|--- SKIP|does not have|acknowledged' "$out" | sed 's/^ *//'
 }
 
@@ -97,13 +98,13 @@ cluster_up() {
 
 go_client() {
   step "stock Go client rocketmq-client-go v2.1.2"
-  (cd test/compat && go test -count=1 -timeout 15m ./...)
+  (cd test/compat && go test -count=1 -timeout 30m ./...)
 }
 
 grpc_clients() {
   local out=$work/grpc
   step "stock clients for gRPC: Go, Java, Node, Python"
-  if ! (cd test/compat/v5 && go test -count=1 -timeout 15m -v .) >"$out" 2>&1; then
+  if ! (cd test/compat/v5 && go test -count=1 -timeout 30m -v .) >"$out" 2>&1; then
     grep -v '^=== ' "$out" | tail -n 200
     return 1
   fi
@@ -116,7 +117,7 @@ console_pages() {
     skipped+="${skipped:+; }the console: there is no chromium"
     return
   fi
-  (cd test/console && go test -count=1 -timeout 10m ./...)
+  (cd test/console && go test -count=1 -timeout 30m ./...)
 }
 
 # fetch_others has the clients that only the fail-over runs need fetched, while other tests run.
@@ -167,14 +168,14 @@ java_client() {
 java_applications() {
   [ -n "$java_versions" ] || return 0
   step "Java $java_versions $spring: transactions, timed messages, requests and listeners while leaders die"
-  (cd test/compat && COMPAT_JAVA="$java_versions $spring" go test -count=1 -run TestApplicationsWhileLeadersDie .)
+  (cd test/compat && COMPAT_JAVA="$java_versions $spring" go test -count=1 -timeout 30m -run TestApplicationsWhileLeadersDie .)
 }
 
 # access has stock clients do what their users may and may not, in plain text and by TLS, while the leader of a group of the test's own dies.
 access() {
   [ -n "$java_versions" ] || return 0
   step "users, rules and TLS: Go, Java 5.5.0"
-  (cd test/compat && COMPAT_CLIENTS=java-5.5.0 go test -count=1 -run TestAccessOfStockClients .)
+  (cd test/compat && COMPAT_CLIENTS=java-5.5.0 go test -count=1 -timeout 30m -run TestAccessOfStockClients .)
 }
 
 # term is the group's: of the last election.

@@ -77,3 +77,22 @@ func TestApplyHasNoOutsideInputs(t *testing.T) {
 		}
 	}
 }
+
+func TestBubblesAreSafeForTheRaceDetector(t *testing.T) {
+	bubbles, safe := map[string]bool{}, map[string]bool{}
+	for _, s := range sources(t) {
+		for _, imp := range s.imports {
+			switch imp {
+			case "testing/synctest":
+				bubbles[s.pkg] = true
+			case module + "/internal/bubble":
+				safe[s.pkg] = true
+			}
+		}
+	}
+	for pkg := range bubbles {
+		if !safe[pkg] {
+			t.Errorf("a test of %s imports testing/synctest and none imports internal/bubble", pkg)
+		}
+	}
+}

@@ -328,10 +328,16 @@ func (c *Cluster) unhealthy(ctx context.Context) error {
 	if leads < 0 {
 		return fmt.Errorf("nobody leads and serves: %s, %s", views[0].Role, views[len(views)-1].Role)
 	}
-	for _, v := range views {
+	for i, v := range views {
 		for addr, result := range v.NameServers {
 			if result != "ok" {
 				return fmt.Errorf("%s at NameServer %s: %s", v.Node, addr, result)
+			}
+		}
+		if v.Applied+1 < views[leads].CommitIndex { // under load the leader may have committed more since this one was asked
+			var err error
+			if v, err = c.Nodes[i].View(ctx); err != nil {
+				return fmt.Errorf("%s: %w", c.Nodes[i].Name, err)
 			}
 		}
 		if v.Term != views[leads].Term || v.Applied+1 < views[leads].CommitIndex {

@@ -171,7 +171,7 @@ func (d *Disk) Freeze(limit time.Duration) error {
 		return err
 	}
 	defer dir.Close()
-	watchdog := exec.Command("sh", "-c", `timeout "$1" cat >/dev/null; fsfreeze -u "$2"`, "thaw", strconv.Itoa(int(limit.Seconds())+1), d.Path)
+	watchdog := exec.Command("sh", "-c", `read -r frozen; timeout "$1" cat >/dev/null; fsfreeze -u "$2"`, "thaw", strconv.Itoa(int(limit.Seconds())+1), d.Path)
 	pipe, err := watchdog.StdinPipe()
 	if err != nil {
 		return err
@@ -181,7 +181,11 @@ func (d *Disk) Freeze(limit time.Duration) error {
 	}
 	d.watchdog, d.thawed = pipe, make(chan error, 1)
 	go func() { d.thawed <- watchdog.Wait() }()
-	return unix.IoctlSetInt(int(dir.Fd()), ioctlFreeze, 0)
+	if err := unix.IoctlSetInt(int(dir.Fd()), ioctlFreeze, 0); err != nil {
+		return err
+	}
+	_, err = io.WriteString(pipe, "frozen\n") // the time counts from here: a watchdog that was too early would leave it frozen
+	return err
 }
 
 // Thaw lets writes go on.

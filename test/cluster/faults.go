@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -59,8 +60,13 @@ func kill(_ *Cluster, n *Node, hold time.Duration) error {
 	return n.Start()
 }
 
-// terminate is a planned stop.
-func terminate(_ *Cluster, n *Node, hold time.Duration) error {
+// terminate is a planned stop. Of a broker that was started a moment ago the admin port is awaited: before, SIGTERM ends it as it ends any process.
+func terminate(c *Cluster, n *Node, hold time.Duration) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), healthyWithin)
+	defer cancel()
+	if err := poll(ctx, func() error { _, err := n.View(ctx); return err }); err != nil {
+		return err
+	}
 	code, err := n.Terminate()
 	if err == nil && code != 0 {
 		err = fmt.Errorf("exit code %d after SIGTERM", code)

@@ -77,7 +77,7 @@ func (c *Cluster) rot(l *Load, r Rot, rnd *rand.Rand) (said string, err error) {
 	if leader := c.Leader(); rnd.IntN(2) == 0 && leader != nil {
 		n = leader
 	}
-	for end := time.Now().Add(20 * time.Second); ; wait(100 * time.Millisecond) { // a member that is back by rejoin has few files at first
+	for end := time.Now().Add(time.Minute); ; wait(100 * time.Millisecond) { // a member that is back by rejoin has few files at first
 		if path, err := r.find(n.Dir(), rnd); err == nil && path != "" {
 			break
 		}
@@ -168,7 +168,8 @@ func (c *Cluster) comeBack(l *Load, n *Node, r Rot, rnd *rand.Rand) (how string,
 	return fmt.Sprintf("%s, back by rejoin after %.1fs", how, time.Since(began).Seconds()), nil
 }
 
-// servesAll reports whether a member takes part and serves every message. If it has found damage on the way, it has time to end.
+// servesAll reports whether a member takes part and serves every message. It is asked again while it runs: a leader that changes answers nobody for a moment.
+// If it has found damage on the way, it has time to end.
 func (c *Cluster) servesAll(l *Load, n *Node) (bool, error) {
 	settled, err := c.settles(n)
 	if err != nil || !settled {
@@ -176,10 +177,16 @@ func (c *Cluster) servesAll(l *Load, n *Node) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	defer cancel()
-	held, err := l.bounds(ctx)
-	if err == nil {
-		_, err = l.drain(ctx, n.Name, held)
-	}
+	err = poll(ctx, func() error {
+		if !n.Running() {
+			return nil
+		}
+		held, err := l.bounds(ctx)
+		if err == nil {
+			_, err = l.drain(ctx, n.Name, held)
+		}
+		return err
+	})
 	if err == nil && n.Running() {
 		return true, nil
 	}
@@ -189,7 +196,7 @@ func (c *Cluster) servesAll(l *Load, n *Node) (bool, error) {
 
 // settles waits until the cluster is healthy, or node n is quarantined, or it is clear that it will not take part. Nobody else may end.
 func (c *Cluster) settles(n *Node) (healthy bool, err error) {
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); wait(50 * time.Millisecond) {
+	for end := time.Now().Add(healthyWithin); time.Now().Before(end); wait(50 * time.Millisecond) {
 		for _, other := range c.Followers(n) {
 			if !other.Running() {
 				return false, fmt.Errorf("%s has ended: exit code %d", other.Name, other.process.cmd.ProcessState.ExitCode())

@@ -93,7 +93,7 @@ func (g *goAccess) end() error {
 }
 
 func (g *goAccess) comes(bodies []string) error {
-	eventually(g.t, 40*time.Second, func() error {
+	eventually(g.t, routePoll, func() error {
 		came := map[string]bool{}
 		for _, d := range g.came.deliveries() {
 			came[d.body] = true

@@ -105,6 +105,7 @@ func newGuardedCluster(t *testing.T) *ownCluster {
 	at := []string{"-n", namesrv()[0]}
 	for _, line := range []string{
 		"topic create orders", "topic create salaries", "topic produce orders -m first --key dashboard", "topic produce salaries -m first",
+		"topic consume orders --group billing --from first --count 1", // which then has progress to show
 		"user create operator --super --password-file DIR/operator", "user create shop --password-file DIR/shop",
 		"acl allow shop pub,sub Topic:orders Group:billing*",
 		"acl on --yes --dir CLUSTER --access-key operator --secret-key-file DIR/operator",

@@ -126,7 +126,7 @@ func TestOneAddressForTheGroup(t *testing.T) {
 	}
 	late := &sink{}
 	startConsumer(t, unique(t, "late"), topic, "*", late, fromFirst())
-	eventually(t, settle, func() error {
+	eventually(t, catchUp, func() error {
 		got := map[string]bool{}
 		for _, d := range late.deliveries() {
 			got[d.body] = true

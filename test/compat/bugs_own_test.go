@@ -124,8 +124,18 @@ func batchesStayDense(c *ownCluster) {
 	_, high := dialRaw(t, c.node(0).Client).bounds(topic, 0)
 	s := &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	eventually(t, 60*time.Second, func() error {
+	eventually(t, 3*time.Minute, func() error { // there are as many as the machine could send
 		if n := int64(s.count()); n < high {
+			return fmt.Errorf("%d of %d messages", n, high)
+		}
+		came, n := make([]bool, high), int64(0)
+		for _, d := range s.deliveries() { // one that came again, or was on its way when its sender ended, does not stand for another
+			if d.queueOffset < high && !came[d.queueOffset] {
+				came[d.queueOffset] = true
+				n++
+			}
+		}
+		if n < high {
 			return fmt.Errorf("%d of %d messages", n, high)
 		}
 		return nil
@@ -184,7 +194,7 @@ func delayedMessagesComeOnce(c *ownCluster) {
 		})
 	}
 	wg.Wait()
-	eventually(t, settle, func() error {
+	eventually(t, catchUp, func() error {
 		if n := s.count(); n < senders*each/10 {
 			return fmt.Errorf("%d are delivered", n)
 		}
@@ -206,7 +216,7 @@ func delayedMessagesComeOnce(c *ownCluster) {
 		}
 		return sum
 	}
-	eventually(t, 60*time.Second, func() error {
+	eventually(t, routePoll, func() error {
 		got := map[string]bool{}
 		for _, d := range s.deliveries() {
 			got[d.body] = true
@@ -261,7 +271,7 @@ func aMemberThatLagsDoesNotWin(c *ownCluster) {
 	s := &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	// A send whose answer was lost is stored twice: what is asked here is that nothing acknowledged is gone.
-	eventually(t, 45*time.Second, func() error {
+	eventually(t, catchUp, func() error {
 		seen := map[string]bool{}
 		for _, d := range s.deliveries() {
 			seen[d.body] = true

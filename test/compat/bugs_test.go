@@ -8,8 +8,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -62,7 +64,7 @@ func TestBodiesOfConnectionsStayApart(t *testing.T) {
 	}
 	s := &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	eventually(t, settle, func() error {
+	eventually(t, catchUp, func() error {
 		if n := s.count(); n != len(acked) {
 			return fmt.Errorf("%d deliveries of %d", n, len(acked))
 		}
@@ -127,7 +129,27 @@ func TestRetryQueuesFollowTheGroup(t *testing.T) {
 	}
 	waitRoute(t, "%RETRY%"+group, 2*len(leaders(t)))
 	send(t, newProducer(t), topic, want...)
-	s.waitBodies(t, 90*time.Second, append(want[:len(want):len(want)], want...))
+	places := map[string]map[int64]bool{}
+	eventually(t, 90*time.Second, func() error {
+		times := map[string]int{}
+		for _, d := range s.deliveries() {
+			if times[d.body]++; places[d.body] == nil {
+				places[d.body] = map[int64]bool{}
+			}
+			places[d.body][d.physicalOffset] = true
+		}
+		for _, body := range want {
+			if times[body] < 2 {
+				return fmt.Errorf("%s came %d times", body, times[body])
+			}
+		}
+		return nil
+	})
+	for body, at := range places { // the client also tries again by itself, when it waits more than 3 s for the answer to what it sends back
+		if len(at) > 2 {
+			t.Errorf("%s is stored at %v", body, slices.Collect(maps.Keys(at)))
+		}
+	}
 }
 
 // mxsm/rocketmq-rust#9323, ali-sdk/ali-ons#72: the answer to a send-back of a group without retries; a limit that comes as a JSON number.
@@ -221,7 +243,7 @@ func TestGroupsOfATopic(t *testing.T) {
 	s := &sink{}
 	startConsumer(t, group, topic, "*", s, fromFirst())
 	send(t, newProducer(t), topic, bodies("x", len(leaders(t)))...)
-	s.waitBodies(t, settle, bodies("x", len(leaders(t))))
+	s.waitBodies(t, catchUp, bodies("x", len(leaders(t))))
 	var list struct {
 		GroupList []string `json:"groupList"`
 	}

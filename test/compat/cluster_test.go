@@ -1,9 +1,11 @@
 package compat
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -22,6 +24,12 @@ import (
 // settle is how long a healthy cluster may take for anything that no client timer delays.
 const settle = 15 * time.Second
 
+// catchUp is how long a consumer may take until it has read what is there. One whose first rebalance fails, as on a busy machine, tries again after 20 s.
+const catchUp = time.Minute
+
+// waits counts how often a consumer was waited for, late how often that took more than settle: few may miss their first rebalance.
+var waits, late atomic.Int32
+
 func TestMain(m *testing.M) {
 	if os.Getenv("NAMESRV_ADDR") == "" {
 		fmt.Fprintln(os.Stderr, `NAMESRV_ADDR is not set: start a cluster ("raftmq dev up" prints the address) and name its NameServers`)
@@ -30,7 +38,22 @@ func TestMain(m *testing.M) {
 	if os.Getenv("ROCKETMQ_GO_LOG_LEVEL") == "" {
 		rlog.SetLogLevel("fatal") // the client reports every retry as an error
 	}
-	os.Exit(m.Run())
+	primitive.PanicHandler = survive
+	code := m.Run()
+	if late, all := late.Load(), waits.Load(); late > 3 && late > all/10 {
+		fmt.Fprintf(os.Stderr, "consumers were waited for %d times, and %d times for more than %v\n", all, late, settle)
+		code = 1
+	}
+	os.Exit(code)
+}
+
+// survive lets the tests go on when the Go client panics after a send that was not answered: having told the error, it reads the answer that is not there. Every
+// other panic ends them.
+func survive(reason any) {
+	if !bytes.Contains(debug.Stack(), []byte("ProcessSendResponse")) {
+		panic(reason)
+	}
+	fmt.Fprintln(os.Stderr, "the Go client, after a send without an answer:", reason)
 }
 
 // namesrv is the cluster under test; addresses are separated by ';' as everywhere in RocketMQ.
@@ -45,17 +68,16 @@ func unique(t *testing.T, kind string) string {
 }
 
 // leaders returns the addresses of all groups' leaders; every broker has the topic TBW102 as long as it creates topics by
-// itself, which is the default.
-func leaders(t *testing.T) []string {
+// itself, which is the default. While a group has none, the NameServer shows none, so it is waited for.
+func leaders(t *testing.T) (addrs []string) {
 	t.Helper()
-	route, err := frame.QueryRoute(namesrv()[0], "TBW102")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addrs := route.Leaders()
-	if len(addrs) == 0 {
-		t.Fatalf("no leader is registered: %+v", route)
-	}
+	eventually(t, settle, func() error {
+		route, err := frame.QueryRoute(namesrv()[0], "TBW102")
+		if addrs = route.Leaders(); err == nil && (len(addrs) == 0 || len(addrs) < len(route.Brokers)) {
+			err = fmt.Errorf("a group has no leader: %+v", route)
+		}
+		return err
+	})
 	return addrs
 }
 
@@ -143,6 +165,16 @@ func startConsumer(t *testing.T, group, topic, tags string, s *sink, opts ...con
 	return c
 }
 
+// leave has a consumer leave its group, not in the second in which its client has begun to send heartbeats: where one is under way, the Go client opens the
+// connection anew, and the broker takes the consumer for a member for two minutes.
+func leave(t *testing.T, c interface{ Shutdown() error }) {
+	t.Helper()
+	<-time.After(3 * time.Second)
+	if err := c.Shutdown(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // send sends one message for each body and returns the results in the same order.
 func send(t *testing.T, p rocketmq.Producer, topic string, bodies ...string) []*primitive.SendResult {
 	t.Helper()
@@ -181,7 +213,15 @@ func forgetLocalOffsets(t *testing.T, group string) {
 // eventually calls try until it succeeds; the last error fails the test.
 func eventually(t *testing.T, within time.Duration, try func() error) {
 	t.Helper()
-	deadline := time.Now().Add(within)
+	began := time.Now()
+	deadline := began.Add(within)
+	if within == catchUp {
+		defer func() {
+			if waits.Add(1); time.Since(began) > settle {
+				late.Add(1)
+			}
+		}()
+	}
 	for {
 		err := try()
 		if err == nil {

@@ -61,9 +61,7 @@ func TestMembersOfAGroupShareTheQueues(t *testing.T) {
 	probe(t, topic, split(all, 0), reset)
 	joined := startConsumer(t, group, topic, "*", second)
 	probe(t, topic, split(all/2, all/2), reset)
-	if err := joined.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
+	leave(t, joined)
 	probe(t, topic, split(all, 0), reset)
 }
 
@@ -77,8 +75,8 @@ func TestBroadcastingReachesEveryMember(t *testing.T) {
 	}
 	want := bodies("broadcast", 40)
 	send(t, p, topic, want...)
-	first.waitBodies(t, settle, want)
-	second.waitBodies(t, settle, want)
+	first.waitBodies(t, catchUp, want)
+	second.waitBodies(t, catchUp, want)
 }
 
 func TestGroupsConsumeIndependently(t *testing.T) {
@@ -89,8 +87,8 @@ func TestGroupsConsumeIndependently(t *testing.T) {
 	startConsumer(t, unique(t, "g"), topic, "*", second, fromFirst())
 	want := bodies("fan", 40)
 	send(t, p, topic, want...)
-	first.waitBodies(t, settle, want)
-	second.waitBodies(t, settle, want)
+	first.waitBodies(t, catchUp, want)
+	second.waitBodies(t, catchUp, want)
 }
 
 func TestTagsSelect(t *testing.T) {
@@ -125,7 +123,7 @@ func TestTagsSelect(t *testing.T) {
 			for _, tag := range test.tags {
 				want = append(want, bodies("tag-"+tag, 10)...)
 			}
-			s.waitBodies(t, settle, want)
+			s.waitBodies(t, catchUp, want)
 		})
 	}
 }
@@ -143,14 +141,14 @@ func TestLongPollIsAnsweredAtOnce(t *testing.T) {
 	topic, p, s := newTopic(t, 1), newProducer(t), &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	send(t, p, topic, "warm up")
-	s.waitBodies(t, settle, []string{"warm up"})
+	s.waitBodies(t, catchUp, []string{"warm up"})
 	want := []string{"warm up"}
 	for i := range 5 {
 		body := fmt.Sprint("polled ", i)
 		want = append(want, body)
 		sent := time.Now()
 		send(t, p, topic, body)
-		s.waitBodies(t, settle, want)
+		s.waitBodies(t, catchUp, want)
 		if took := s.deliveries()[i+1].at.Sub(sent); took > 3*time.Second { // the broker looks again each 5 s
 			t.Errorf("message %d took %v", i, took)
 		}

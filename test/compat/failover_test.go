@@ -60,7 +60,7 @@ func arrive(t *testing.T, applications []*application) {
 		case <-a.moments:
 		case <-a.ended:
 			t.Fatalf("%s ended too soon: %v\n%s%s", a.client, a.err, a.results.String(), a.stderr.String())
-		case <-time.After(2 * time.Minute):
+		case <-time.After(5 * time.Minute):
 			t.Fatalf("%s does not go on", a.client)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// routePoll is how long the Go client may take until it pulls from the next leader.
-const routePoll = 40 * time.Second
+// routePoll is how long the Go client may take until it pulls from the next leader: 33 s, and 30 s more for each time that it asks for the route in vain.
+const routePoll = 100 * time.Second
 
 // choose starts a consumer that wants the messages for which an SQL92 expression is true.
 func choose(t *testing.T, topic, expression string, s *sink) {
@@ -56,8 +56,8 @@ func TestSQLFilter(t *testing.T) {
 	p := newProducer(t)
 	want := sendPriced(t, p, topic, "before", 80)
 	choose(t, topic, priced, s)
-	s.waitBodies(t, settle, want)
-	s.waitBodies(t, settle, append(want, sendPriced(t, p, topic, "after", 80)...))
+	s.waitBodies(t, catchUp, want)
+	s.waitBodies(t, catchUp, append(want, sendPriced(t, p, topic, "after", 80)...))
 }
 
 // What an expression leaves out does not come either when leaders die, and one of them has started anew.
@@ -67,7 +67,7 @@ func TestSQLFilterWhileTheLeaderDies(t *testing.T) {
 	choose(t, topic, priced, s)
 	p := newProducer(t, producer.WithRetry(16))
 	want := sendPriced(t, p, topic, "before", 80)
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 	dead := c.node(0)
 	c.kill(dead)
 	want = append(want, sendPriced(t, p, topic, "without", 80)...)

@@ -72,6 +72,8 @@ updateTopicPerm -c DefaultCluster -t TOPIC -p 6
 updateTopicList -c DefaultCluster -f TOPICS
 updateSubGroup -c DefaultCluster -g GROUP
 updateSubGroupList -c DefaultCluster -f GROUPS
+setConsumeMode -c DefaultCluster -t TOPIC -g GROUP -m PULL
+setConsumeMode -b LEADER -t TOPIC -g GROUP -m PULL -q 0
 updateBrokerConfig -b LEADER -k fileReservedTime -v 72
 updateNamesrvConfig -k listenPort -v 1
 cleanExpiredCQ -b LEADER
@@ -298,8 +300,8 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 			first = sent
 		}
 	}
-	s.waitBodies(t, settle, []string{"body of TagA", "body of TagB"})
-	eventually(t, settle, func() error { // its consumer commits every few seconds
+	s.waitBodies(t, catchUp, []string{"body of TagA", "body of TagB"})
+	eventually(t, catchUp, func() error { // its consumer commits every few seconds
 		if out := c.raftmq("mqadmin", "consumerProgress", "-g", group, "-n", namesrv()[0]); !strings.Contains(out, "Consume Diff Total: 0") {
 			return errors.New(out)
 		}

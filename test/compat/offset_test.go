@@ -19,15 +19,19 @@ func TestOffsetsAreKeptOverARestart(t *testing.T) {
 	send(t, p, topic, old...)
 	s := &sink{}
 	c := startConsumer(t, group, topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, old)
-	if err := c.Shutdown(); err != nil { // commits the offsets
-		t.Fatal(err)
-	}
+	s.waitBodies(t, catchUp, old)
+	eventually(t, catchUp, func() error { // a message counts as consumed when the listener has returned
+		if n := c.GetOffsetDiffMap()[topic]; n != 0 {
+			return fmt.Errorf("%d messages are not consumed yet", n)
+		}
+		return nil
+	})
+	leave(t, c) // commits the offsets
 	fresh := bodies("while away", 20)
 	send(t, p, topic, fresh...)
 	again := &sink{}
 	startConsumer(t, group, topic, "*", again, fromFirst())
-	again.waitBodies(t, settle, fresh)
+	again.waitBodies(t, catchUp, fresh)
 }
 
 // A new group begins at the start of a queue whose first message is still in memory, whatever it asks for: the broker
@@ -42,7 +46,7 @@ func TestNewGroupSeesAYoungTopicWhole(t *testing.T) {
 			t.Parallel()
 			s := &sink{}
 			startConsumer(t, unique(t, "g"), topic, "*", s, consumer.WithConsumeFromWhere(where))
-			s.waitBodies(t, settle, want)
+			s.waitBodies(t, catchUp, want)
 		})
 	}
 }
@@ -60,7 +64,7 @@ func TestNewGroupOnAnEmptyTopic(t *testing.T) {
 			awaitQueues(t, group, topic, 2*len(leaders(t))) // a message that comes earlier lies before the largest offset
 			want := bodies("later", 10)
 			send(t, p, topic, want...)
-			s.waitBodies(t, settle, want)
+			s.waitBodies(t, catchUp, want)
 		})
 	}
 }
@@ -69,7 +73,7 @@ func TestNewGroupOnAnEmptyTopic(t *testing.T) {
 func awaitQueues(t *testing.T, group, topic string, queues int) {
 	t.Helper()
 	r := dialRaw(t, leaders(t)[0])
-	eventually(t, settle, func() error {
+	eventually(t, catchUp, func() error {
 		connections := r.ask(203, fieldsOf("consumerGroup", group), nil).Body()
 		var about struct{ ConnectionSet []struct{ ClientID string } }
 		if err := json.Unmarshal(connections, &about); err != nil || len(about.ConnectionSet) != 1 {
@@ -99,7 +103,7 @@ func TestResetOfARunningGroup(t *testing.T) {
 	send(t, p, topic, want...)
 	s := &sink{}
 	startConsumer(t, group, topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 	s.forget()
 	for _, addr := range leaders(t) {
 		answer, err := frame.Call(addr, frame.Header{Code: 222, Version: 317, ExtFields: map[string]string{

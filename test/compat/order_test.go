@@ -36,7 +36,7 @@ func TestShardingKeyKeepsAQueueAndItsOrder(t *testing.T) {
 		}
 	}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 
 	offsets, queues := map[string]int64{}, map[string]primitive.MessageQueue{}
 	at := map[string]delivery{}
@@ -86,7 +86,7 @@ func TestOrderlyConsumer(t *testing.T) {
 		return result
 	}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
-	s.waitBodies(t, settle, append(slices.Clone(want), want[7]))
+	s.waitBodies(t, catchUp, append(slices.Clone(want), want[7]))
 	next := map[primitive.MessageQueue]int64{}
 	suspended := false
 	for _, d := range s.deliveries() {

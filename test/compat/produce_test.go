@@ -61,7 +61,25 @@ func TestSendAsyncCallsBackOnceForEachMessage(t *testing.T) {
 		}
 	}
 	open.Wait()
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
+}
+
+// A send whose answer does not come costs no other test anything.
+func TestSendAsyncWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	topic, p := newTopic(t, 1), newProducer(t)
+	for told := make(chan error, 2); ; {
+		ctx, cancel := context.WithCancel(t.Context())
+		err := p.SendAsync(ctx, func(_ context.Context, _ *primitive.SendResult, err error) { told <- err }, primitive.NewMessage(topic, []byte("x")))
+		cancel()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if <-told != nil { // else the answer was faster
+			break
+		}
+	}
+	send(t, p, topic, "the producer goes on")
 }
 
 func TestSendOnewayArrives(t *testing.T) {
@@ -74,7 +92,7 @@ func TestSendOnewayArrives(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 }
 
 func TestSendBatchStoresEachMessageByItself(t *testing.T) {
@@ -95,7 +113,7 @@ func TestSendBatchStoresEachMessageByItself(t *testing.T) {
 		t.Errorf("%d offset message ids, want one for each of %d messages", len(ids), len(want))
 	}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 	for _, d := range s.deliveries() {
 		n := d.queueOffset - result.QueueOffset
 		if n < 0 || n >= int64(len(want)) || d.body != want[n] || d.properties["n"] != fmt.Sprint(n) || d.key != fmt.Sprint("key", n) {
@@ -113,7 +131,7 @@ func TestTopicIsCreatedBySending(t *testing.T) {
 		t.Errorf("created as %+v, want permission 6 and 4 queues (min of the client's 4 and the template's 8)", q)
 	}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, []string{"first"})
+	s.waitBodies(t, catchUp, []string{"first"})
 }
 
 func TestPropertiesComeBackUnchanged(t *testing.T) {
@@ -131,7 +149,7 @@ func TestPropertiesComeBackUnchanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, []string{"body"})
+	s.waitBodies(t, catchUp, []string{"body"})
 	d := s.deliveries()[0]
 	for key, value := range set {
 		if d.properties[key] != value {
@@ -154,7 +172,7 @@ func TestBigMessages(t *testing.T) {
 	text := bytes.Repeat([]byte("raft"), 1<<18) // the client compresses it
 	send(t, p, topic, string(noise), string(text), "small")
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, []string{string(noise), string(text), "small"})
+	s.waitBodies(t, catchUp, []string{string(noise), string(text), "small"})
 }
 
 func TestTooBigMessageIsRefused(t *testing.T) {

@@ -16,7 +16,7 @@ func newPullConsumer(t *testing.T, group, topic string) rocketmq.PullConsumer {
 	t.Helper()
 	c, err := rocketmq.NewPullConsumer(
 		consumer.WithNameServer(namesrv()), consumer.WithGroupName(group), consumer.WithInstance(unique(t, "c")),
-		consumer.WithPullBatchSize(32), fromFirst(),
+		fromFirst(),
 	)
 	if err != nil {
 		t.Fatal(err)
@@ -107,7 +107,7 @@ func TestPollAndAck(t *testing.T) {
 	send(t, p, topic, want...)
 	c := newPullConsumer(t, group, topic)
 	var got []delivery
-	eventually(t, settle, func() error {
+	eventually(t, catchUp, func() error {
 		if request, err := c.Poll(t.Context(), time.Second); err == nil {
 			for _, m := range request.GetMsgList() {
 				got = append(got, delivery{body: string(m.Body)})
@@ -119,12 +119,10 @@ func TestPollAndAck(t *testing.T) {
 	if err := c.PersistOffset(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
+	leave(t, c)
 	fresh := bodies("fresh", 4)
 	send(t, p, topic, fresh...)
 	s := &sink{}
 	startConsumer(t, group, topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, fresh)
+	s.waitBodies(t, catchUp, fresh)
 }

@@ -46,7 +46,7 @@ func TestBacklogIsReadFromAFollower(t *testing.T) {
 	leader, first, second := c.node(0), c.node(1), c.node(2)
 	s := &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 	fromFollower, fromLeader := c.delivered(first), c.delivered(leader)
 	if fromFollower < len(want)/2 || fromLeader == 0 || fromFollower+fromLeader != len(want) || c.delivered(second) != 0 {
 		t.Errorf("of %d messages the leader delivered %d, broker id 1 %d, broker id 2 %d", len(want), fromLeader, fromFollower, c.delivered(second))
@@ -56,7 +56,7 @@ func TestBacklogIsReadFromAFollower(t *testing.T) {
 	for _, body := range fresh {
 		send(t, p, topic, body)
 	}
-	s.waitBodies(t, settle, fresh)
+	s.waitBodies(t, catchUp, fresh)
 	if n, l := c.delivered(first)-fromFollower, c.delivered(leader)-fromLeader; n != 0 || l != len(fresh) {
 		t.Errorf("after catching up the leader delivered %d of %d messages, the follower %d", l, len(fresh), n)
 	}
@@ -76,8 +76,8 @@ func TestBacklogWhileTheFollowerIsDead(t *testing.T) {
 	})
 	s := &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, settle, want)
-	if gap := s.longestGap(); gap > 500*time.Millisecond {
+	s.waitBodies(t, catchUp, want)
+	if gap := s.longestGap(s.deliveries()[0].at); gap > 500*time.Millisecond {
 		t.Errorf("nothing came for %v", gap)
 	}
 }
@@ -85,12 +85,12 @@ func TestBacklogWhileTheFollowerIsDead(t *testing.T) {
 // A consumer whose follower dies while it reads there goes on as soon as its route, which it asks for every 30 s, no longer shows the
 // follower: that is up to the client, as with a slave of RocketMQ that dies. It gets everything once.
 func TestFollowerDiesUnderABacklog(t *testing.T) {
-	endFollowerUnderABacklog(t, 45*time.Second, func(c *ownCluster, follower ownNode) { c.kill(follower) })
+	endFollowerUnderABacklog(t, routePoll, func(c *ownCluster, follower ownNode) { c.kill(follower) })
 }
 
 // One that is stopped serves until its clients have asked: they never notice.
 func TestFollowerIsStoppedUnderABacklog(t *testing.T) {
-	gap := endFollowerUnderABacklog(t, settle, func(_ *ownCluster, follower ownNode) {
+	gap := endFollowerUnderABacklog(t, catchUp, func(_ *ownCluster, follower ownNode) {
 		if err := syscall.Kill(follower.PID, syscall.SIGTERM); err != nil {
 			t.Error(err)
 		}
@@ -100,7 +100,7 @@ func TestFollowerIsStoppedUnderABacklog(t *testing.T) {
 	}
 }
 
-// endFollowerUnderABacklog ends the follower from which a consumer reads, and returns the longest time without a message.
+// endFollowerUnderABacklog ends the follower from which a consumer reads, and returns the longest time without a message from then on.
 func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownCluster, ownNode)) time.Duration {
 	c := newOwnCluster(t, smallWindow)
 	topic, want := backlog(t, 3000)
@@ -120,7 +120,7 @@ func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownC
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	select {
 	case <-begun:
-	case <-time.After(settle):
+	case <-time.After(catchUp):
 		t.Fatal("no message came")
 	}
 	eventually(t, settle, func() error {
@@ -130,9 +130,10 @@ func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownC
 		return nil
 	})
 	end(c, follower)
-	close(ended)
+	close(ended) // until here the consumer held itself up
+	since := time.Now()
 	s.waitBodies(t, within, want)
-	gap := s.longestGap()
+	gap := s.longestGap(since)
 	t.Logf("longest time without a message: %v", gap.Round(time.Millisecond))
 	return gap
 }

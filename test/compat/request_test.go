@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -16,11 +17,14 @@ import (
 func respond(t *testing.T, topic string, before func()) {
 	t.Helper()
 	p := newProducer(t)
+	var replying sync.RWMutex
 	c, err := rocketmq.NewPushConsumer(consumer.WithNameServer(namesrv()), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = c.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: "*"}, func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+		replying.RLock()
+		defer replying.RUnlock()
 		for _, m := range msgs {
 			reply, err := consumer.CreateReplyMessage(m, nil)
 			if err != nil {
@@ -41,7 +45,10 @@ func respond(t *testing.T, topic string, before func()) {
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.Shutdown() })
+	t.Cleanup(func() {
+		c.Shutdown()
+		replying.Lock() // for good: who asks may have the reply before its sender knows, and a test that has ended takes no log lines
+	})
 }
 
 func ask(t *testing.T, p rocketmq.Producer, topic, text string, within time.Duration) error {
@@ -59,7 +66,7 @@ func TestRequestAndReply(t *testing.T) {
 	respond(t, topic, func() {})
 	p := newProducer(t)
 	for i := range 10 {
-		if err := ask(t, p, topic, fmt.Sprint("ask-", i), settle); err != nil {
+		if err := ask(t, p, topic, fmt.Sprint("ask-", i), catchUp); err != nil {
 			t.Error(err)
 		}
 	}
@@ -78,6 +85,9 @@ func TestReplyWhileTheLeaderDies(t *testing.T) {
 	}
 	t.Logf("replied after %v", time.Since(began).Round(time.Millisecond))
 	eventually(t, routePoll, func() error { return ask(t, p, topic, "second", 3*time.Second) })
+	eventually(t, routePoll, func() error { // the pull of the other queue notices by itself, and began at another time
+		return errors.Join(ask(t, p, topic, "one queue", 3*time.Second), ask(t, p, topic, "the other", 3*time.Second))
+	})
 	for i := range 20 {
 		if err := ask(t, p, topic, fmt.Sprint("then-", i), 3*time.Second); err != nil {
 			t.Error(err)

@@ -24,9 +24,7 @@ func introduce(t *testing.T, group, topic string) {
 	t.Helper()
 	c := startConsumer(t, group, topic, "*", &sink{}, fromFirst())
 	waitRoute(t, "%RETRY%"+group, len(leaders(t)))
-	if err := c.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
+	leave(t, c)
 }
 
 func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
@@ -45,11 +43,17 @@ func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	eventually(t, catchUp, func() error {
+		if n := s.count(); n < 3 {
+			return fmt.Errorf("%d deliveries", n)
+		}
+		return nil
+	})
 	dead := &sink{}
 	dlq := "%DLQ%" + group
 	waitRoute(t, dlq, 1)
 	startConsumer(t, unique(t, "dead"), dlq, "*", dead, fromFirst())
-	dead.waitBodies(t, settle, []string{"poison"})
+	dead.waitBodies(t, catchUp, []string{"poison"})
 
 	got := s.deliveries()
 	if len(got) != 3 {
@@ -89,13 +93,16 @@ func TestRetryDoesNotHoldUpOthers(t *testing.T) {
 	startConsumer(t, group, topic, "*", s, fromFirst())
 	sent := bodies("mixed", 10)
 	send(t, p, topic, sent...)
-	s.waitBodies(t, settle, append(sent, "mixed-003"))
+	s.waitBodies(t, catchUp, append(sent, "mixed-003"))
 }
 
 func TestDelayLevels(t *testing.T) {
 	t.Parallel()
 	topic, p, s := newTopic(t, 2), newProducer(t), &sink{}
 	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	send(t, p, topic, "warm up")
+	s.waitBodies(t, catchUp, []string{"warm up"}) // a busy machine may need seconds until the consumer reads
+	s.forget()
 	delays := map[int]time.Duration{1: time.Second, 2: 5 * time.Second, 3: 10 * time.Second}
 	sent, want := map[string]time.Time{}, []string{}
 	for level := range delays {
@@ -107,7 +114,7 @@ func TestDelayLevels(t *testing.T) {
 		}
 		want = append(want, body)
 	}
-	s.waitBodies(t, 2*settle, want)
+	s.waitBodies(t, catchUp, want)
 	for _, d := range s.deliveries() {
 		var level int
 		fmt.Sscanf(d.body, "level %d", &level)

@@ -60,14 +60,18 @@ func (s *sink) deliveries() []delivery {
 	return slices.Clone(s.got)
 }
 
-func (s *sink) count() int { return len(s.deliveries()) }
+func (s *sink) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.got)
+}
 
-// longestGap is the longest time between two deliveries.
-func (s *sink) longestGap() time.Duration {
-	var gap time.Duration
-	got := s.deliveries()
-	for i := 1; i < len(got); i++ {
-		gap = max(gap, got[i].at.Sub(got[i-1].at))
+// longestGap is the longest time without a delivery from a moment to the last one.
+func (s *sink) longestGap(since time.Time) (gap time.Duration) {
+	for _, d := range s.deliveries() {
+		if d.at.After(since) {
+			gap, since = max(gap, d.at.Sub(since)), d.at
+		}
 	}
 	return gap
 }

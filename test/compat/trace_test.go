@@ -23,9 +23,9 @@ func TestTraces(t *testing.T) {
 	startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithTrace(config))
 	p, want := newProducer(t, producer.WithGroupName(senders), producer.WithTrace(config)), bodies("traced", 10)
 	sent := send(t, p, topic, want...)
-	s.waitBodies(t, settle, want)
+	s.waitBodies(t, catchUp, want)
 	for _, r := range sent {
-		eventually(t, settle, func() error {
+		eventually(t, catchUp, func() error {
 			out, err := exec.CommandContext(t.Context(), raftmq, "mqadmin", "queryMsgTraceById", "-n", os.Getenv("NAMESRV_ADDR"), "-i", r.MsgID).CombinedOutput()
 			for _, want := range []string{"Pub ", senders, "Sub ", group} {
 				if !strings.Contains(string(out), want) {

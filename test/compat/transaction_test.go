@@ -83,8 +83,8 @@ func TestWhatWaitsAcrossAFailOver(t *testing.T) {
 	timed, later := newTopic(t, 4), &sink{}
 	startConsumer(t, unique(t, "g"), timed, "*", later, fromFirst())
 	due := sendTimed(t, timed)
-	want, unsure := []string{}, map[string]bool{}
-	for n := range 150 {
+	want, unsure, open := []string{}, map[string]bool{}, int64(0)
+	for n := 0; (n < 150 || open < 50) && len(unsure) <= 3; n++ {
 		if n == 75 {
 			cluster.raftmq("dev", "kill", "leader", "--dir", cluster.dir)
 		}
@@ -95,13 +95,16 @@ func TestWhatWaitsAcrossAFailOver(t *testing.T) {
 			unsure[body] = true
 		case n%3 != 1:
 			want = append(want, body)
+			if n%3 == 2 {
+				open++
+			}
 		}
 	}
 	if len(unsure) > 3 {
 		t.Errorf("%d sends failed", len(unsure))
 	}
 	got := map[string]int{}
-	eventually(t, time.Minute, func() error {
+	eventually(t, routePoll, func() error {
 		clear(got)
 		for _, m := range s.deliveries() {
 			got[m.body]++
@@ -118,13 +121,13 @@ func TestWhatWaitsAcrossAFailOver(t *testing.T) {
 			t.Errorf("%s came %d times", body, times)
 		}
 	}
-	later.waitBodies(t, settle, slices.Collect(maps.Keys(due)))
+	later.waitBodies(t, catchUp, slices.Collect(maps.Keys(due)))
 	for _, m := range later.deliveries() {
 		if early := due[m.body].Sub(m.at); early > 0 {
 			t.Errorf("%s came %v early", m.body, early)
 		}
 	}
-	if d.checked.Load() < 50 {
-		t.Errorf("the producer was asked %d times, want about the third that it did not end", d.checked.Load())
+	if n := d.checked.Load(); n < open {
+		t.Errorf("the producer was asked %d times about %d transactions that it did not end", n, open)
 	}
 }

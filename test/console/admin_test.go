@@ -14,7 +14,7 @@ import (
 // tick changes a check box by its label.
 func (p *page) tick(label string) {
 	p.t.Helper()
-	p.do(chromedp.Click(fmt.Sprintf(`//label[normalize-space()=%s]/input`, literal(label)), chromedp.BySearch))
+	p.clickOn(fmt.Sprintf(`//label[normalize-space()=%s]/input`, literal(label)))
 }
 
 // does confirms what a dialog says, and waits until that is done: the page behind it takes no clicks.
@@ -27,7 +27,7 @@ func (p *page) does() {
 // within presses a button in the row of a table that begins with a text.
 func (p *page) within(row, label string) {
 	p.t.Helper()
-	p.do(chromedp.Click(fmt.Sprintf(`//tr[td[1][normalize-space()=%s]]//button[normalize-space()=%s]`, literal(row), literal(label)), chromedp.BySearch, chromedp.NodeVisible))
+	p.clickOn(fmt.Sprintf(`//tr[td[1][normalize-space()=%s]]//button[normalize-space()=%s]`, literal(row), literal(label)))
 }
 
 // A person makes users whose names could be taken for markup and formulas, has requests checked, and sees who may read a topic. No password stays anywhere.
@@ -64,7 +64,7 @@ func TestUsersAreMadeAndChecked(t *testing.T) {
 	p.reads("The client sent no access key", "raftmq acl on")
 	p.press("Do it")
 	p.reads("only a super user may have requests checked")
-	p.do(clickFirst("dialog header button"))
+	p.clickOn("//dialog/header/button")
 	p.press("Sign in")
 	p.fill("User", bold)
 	p.fill("Password", rootSecret)

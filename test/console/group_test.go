@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ type group struct{ binary, dir, namesrv string }
 
 var cluster group
 
-// ownPorts are used when no PORT_BASE says where the range of the tests' clusters lies; this one takes the fourth hundred.
+// ownPorts are used when no PORT_BASE says where the range of the tests' clusters lies; these take the fourth and fifth hundred.
 const ownPorts = 23400
 
 // Texts that a page, a shell or a spreadsheet could take for something else.
@@ -37,10 +38,7 @@ func run(m *testing.M) int {
 		panic(err)
 	}
 	defer os.RemoveAll(work)
-	base := ownPorts
-	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
-		base = n
-	}
+	base := portBase()
 	cluster = group{binary: os.Getenv("RAFTMQ"), dir: filepath.Join(work, "dev"), namesrv: fmt.Sprintf("127.0.0.1:%d", base+300)}
 	if cluster.binary == "" {
 		cluster.binary = filepath.Join(work, "raftmq")
@@ -68,6 +66,14 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
+// portBase is where the range of the tests' clusters begins.
+func portBase() int {
+	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
+		return n
+	}
+	return ownPorts
+}
+
 func (g *group) command(args ...string) *exec.Cmd {
 	c := exec.Command(g.binary, args...)
 	c.Env = append(os.Environ(), "NAMESRV_ADDR="+g.namesrv)
@@ -87,8 +93,29 @@ type node struct {
 	Admin string `json:"admin"`
 }
 
-// nodes are the leader and the followers.
+// nodes are the leader and the followers, once there is nothing else: no election is under way, and no node is on its way back from the test before.
 func (g *group) nodes(t *testing.T) (leader node, followers []node) {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		nodes := g.all(t)
+		leaders := withRole(nodes, "leader")
+		followers = withRole(nodes, "follower")
+		if len(leaders) == 1 && len(followers) == len(nodes)-1 {
+			return leaders[0], followers
+		}
+		if time.Now().After(end) {
+			t.Fatalf("not all nodes follow a leader: %+v", nodes)
+		}
+	}
+}
+
+// withRole are the living nodes with a role.
+func withRole(nodes []node, role string) []node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n node) bool { return !n.Alive || n.Role != role })
+}
+
+// all are the nodes in their order.
+func (g *group) all(t *testing.T) []node {
 	t.Helper()
 	out, err := g.raftmq("dev", "status", "-o", "json", "--dir", g.dir)
 	if err != nil {
@@ -98,17 +125,7 @@ func (g *group) nodes(t *testing.T) (leader node, followers []node) {
 	if err := json.Unmarshal([]byte(out), &status); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range status.Nodes {
-		if n.Role == "leader" {
-			leader = n
-		} else if n.Alive {
-			followers = append(followers, n)
-		}
-	}
-	if leader.ID == "" || len(followers) == 0 {
-		t.Fatalf("no leader with followers: %+v", status.Nodes)
-	}
-	return leader, followers
+	return status.Nodes
 }
 
 // load sends and consumes until the test ends. It returns when messages come.

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"context"
 	"os/exec"
 	"strings"
 	"testing"
 
+	cdp "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -19,7 +21,7 @@ func TestMessagesAreFollowed(t *testing.T) {
 		}
 	}
 	p.visit("/topics/orders")
-	p.do(chromedp.Click(`//label[contains(., "Follow")]/input`, chromedp.BySearch))
+	p.clickOn(`//label[contains(., "Follow")]/input`)
 	p.fill("Text in the message", "zebra")
 	p.press("Find")
 	p.reads("Looked through the newest", "No message was found.")
@@ -29,12 +31,48 @@ func TestMessagesAreFollowed(t *testing.T) {
 	if shown := p.text(); strings.Contains(shown, "a horse") {
 		t.Errorf("what nobody looks for is shown:\n%s", shown)
 	}
-	p.do(chromedp.SetValue(`//label[span="Show bodies as"]/select`, "hex", chromedp.BySearch),
-		evaluate(`[...document.querySelectorAll("select")].forEach(s => s.dispatchEvent(new Event("change", {bubbles: true})))`, nil))
+	p.set("Show bodies as", "hex")
 	p.reads("00000000  7b 22 61 6e 69 6d 61 6c")
 	produce("-m", "tomorrow", "--key", "delayed", "--delay-level", "18")
 	p.visit("/messages")
 	p.reads("Not yet for consumers", "delayed", "Waits until")
+}
+
+// A browser whose clock is hours behind says how long ago something was as any other.
+func TestAgesDoNotNeedTheClockOfTheBrowser(t *testing.T) {
+	for _, args := range [][]string{{"topic", "produce", "orders", "-m", "first"}, {"topic", "consume", "orders", "--group", "patient", "--from", "first", "--count", "1"}} {
+		if out, err := cluster.raftmq(args...); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	_, followers := cluster.nodes(t)
+	p := open(t, followers[0].Admin, "en")
+	p.do(chromedp.ActionFunc(func(ctx context.Context) error {
+		_, err := cdp.AddScriptToEvaluateOnNewDocument(`const clock = Date.now; Date.now = () => clock() - 5 * 3600_000`).Do(ctx)
+		return err
+	}))
+	p.visit("/groups/patient")
+	p.reads("Oldest that waits", " ago")
+	if shown := p.text(); strings.Contains(shown, "in 5 hours") || strings.Contains(shown, "in 4 hours") {
+		t.Errorf("the browser's clock counts:\n%s", shown)
+	}
+}
+
+// The id that a producer prints finds its message, whose body is read as what it is.
+func TestAMessageIsFoundByTheIDOfItsProducer(t *testing.T) {
+	out, err := cluster.raftmq("topic", "produce", "orders", "-m", "\xb6\xa9\xb5\xa5") // 订单 in GBK
+	_, id, found := strings.Cut(string(out), "msgId=")
+	if err != nil || !found {
+		t.Fatalf("%v: %s", err, out)
+	}
+	_, followers := cluster.nodes(t)
+	p := open(t, followers[0].Admin, "en")
+	p.visit("/messages")
+	p.fill("Id", strings.TrimSpace(id))
+	p.press("Find")
+	p.reads("What became of it", "00000000  b6 a9 b5 a5")
+	p.set("Show bodies as", "gbk")
+	p.reads("订单")
 }
 
 // What is copied from a page does in a shell what the page would have done, whatever the names and texts are.

@@ -3,8 +3,6 @@ package console
 import (
 	"strings"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // Each page shows what people open it for, in both languages, and takes nothing that users wrote for its own.
@@ -21,7 +19,7 @@ func TestPages(t *testing.T) {
 			"/groups/%25RETRY%25none":            {"there is no consumer group of this name"},
 			"/messages?topic=orders":             {markup, "first", bold},
 			"/topics/%ff":                        {"%ff", "there is no topic of this name"},
-			"/messages/nonsense":                 {"message: "},
+			"/messages/nonsense":                 {"no message with this id"},
 			"/nodes":                             {"n0", "n1", "n2", "1 of 1", "Make leader"},
 			"/events":                            {"rose to feature level", "started, release"},
 			"/clients":                           {"GO", "127.0.0.1:", "shipping"},
@@ -61,7 +59,7 @@ func TestContradictingClientsAreNamed(t *testing.T) {
 	p.reads("To look at", "are subscribed to different things", "mixed")
 	p.press("mixed")
 	p.reads("Clients of this group are subscribed to different things.", "paid: ", markup+": ", "Give all clients the same subscriptions", "Pulled by", "How far it was behind")
-	p.do(chromedp.Poll(`[...document.querySelectorAll("td time")].length > 0`, nil))
+	p.holds(`[...document.querySelectorAll("td time")].length > 0`)
 	if out, err := cluster.raftmq("group", "describe", "mixed"); err != nil || !strings.Contains(out, "different things of topic orders") {
 		t.Errorf("%v: %s", err, out)
 	}
@@ -78,6 +76,11 @@ func TestTheLeaderDiesWhileThePageIsOpen(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	p.reads("To look at", "does not answer", "leader")
+	chinese := open(t, followers[0].Admin, "zh-CN")
+	chinese.visit("/")
+	chinese.reads("需要处理", "无响应：管理端口 "+leader.Admin)
+	chinese.visit("/topics/none")
+	chinese.reads("没有这个名称的主题")
 	if out, err := cluster.raftmq("dev", "start", leader.ID, "--dir", cluster.dir); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -98,13 +101,13 @@ func TestAMessageIsSentFoundAndExplained(t *testing.T) {
 	p.fill("Key, or the id that a client or a log shows", "K-77")
 	p.press("Find")
 	p.reads("K-77", `{"price":0.10}`)
-	p.do(clickFirst(`td a[href^="/messages/"]`))
+	p.clickOn(firstMessage)
 	p.reads("What became of it", "billing", "Waits; no client of the group is connected.", `"price": 0.10`)
 
 	p.visit("/groups/billing")
 	p.press("Go on elsewhere…")
 	p.press("See what would happen")
-	p.reads("1 messages are delivered again.", "raftmq group reset --to first billing")
+	p.reads("1 messages are delivered again.", "raftmq group reset --broker RaftNode00 --to first billing")
 	p.press("Do it")
 	p.reads("Done.")
 }

@@ -39,11 +39,11 @@ func TestPictures(t *testing.T) {
 	p.reads("took over from")
 	must("dev", "start", leader.ID, "--dir", cluster.dir)
 	p.reads("Everything is in order.", "labels", "started again")
-	p.do(chromedp.Poll(`[...document.querySelectorAll("td.number")].some(cell => Number(cell.textContent) > 100)`, nil))
+	p.holds(`[...document.querySelectorAll("td.number")].some(cell => Number(cell.textContent) > 100)`)
 	p.picture(filepath.Join(dir, "console-overview.png"))
 	p.visit("/topics/shipments")
 	p.reads("S-1051")
-	p.do(clickFirst(`td a[href^="/messages/"]`))
+	p.clickOn(firstMessage)
 	p.reads("What became of it", "customs", "labels")
 	p.picture(filepath.Join(dir, "console-message.png"))
 }

@@ -19,7 +19,7 @@ func TestPagesAreMadeOfTheirSources(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	for _, args := range [][]string{{"ci", "--no-audit", "--no-fund"}, {"run", "build"}} {
+	for _, args := range [][]string{{"ci", "--no-audit", "--no-fund", "--fetch-retries=5"}, {"run", "build"}} {
 		c := exec.Command("npm", args...)
 		c.Dir = work
 		if out, err := c.CombinedOutput(); err != nil {

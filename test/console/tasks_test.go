@@ -11,17 +11,43 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// walk is what a person does for a task, from the first page on.
+// walk is what a person does for a task, from the first page on, and how long the pages take for it: the person needs no time.
 type walk struct {
 	*page
 	clicks, fields int
+	took           time.Duration
 }
 
-func (w *walk) click(label string) { w.t.Helper(); w.clicks++; w.press(label) }
+func (w *walk) click(label string) {
+	w.t.Helper()
+	w.clicks++
+	w.timed(func() { w.press(label) })
+}
 
-func (w *walk) write(label, text string) { w.t.Helper(); w.fields++; w.set(label, text) }
+func (w *walk) write(label, text string) {
+	w.t.Helper()
+	w.fields++
+	w.timed(func() { w.set(label, text) })
+}
 
-func (w *walk) choose(label, value string) { w.t.Helper(); w.clicks++; w.set(label, value) }
+func (w *walk) choose(label, value string) {
+	w.t.Helper()
+	w.clicks++
+	w.timed(func() { w.set(label, value) })
+}
+
+// finds waits for what the person looks for.
+func (w *walk) finds(texts ...string) { w.t.Helper(); w.timed(func() { w.reads(texts...) }) }
+
+// timed does something, and waits until the page is complete.
+func (w *walk) timed(what func()) {
+	w.t.Helper()
+	began := time.Now()
+	what()
+	w.do(chromedp.Evaluate(`window.quiet = 0`, nil))
+	w.holds(still)
+	w.took += time.Since(began)
+}
 
 // set gives a field or a choice another value, as a person leaves it.
 func (p *page) set(label, value string) {
@@ -41,7 +67,7 @@ func (p *page) set(label, value string) {
 	}
 }
 
-// The ten things that operators do most are walked through. docs/console.md has their clicks and fields.
+// The ten things that operators do most are walked through. docs/console.md has their clicks and fields, and the seconds that -v prints.
 func TestTasks(t *testing.T) {
 	must := func(args ...string) {
 		t.Helper()
@@ -80,32 +106,32 @@ func TestTasks(t *testing.T) {
 			w.click("parcels")
 			w.write("Key, or the id that a client or a log shows", "P-1")
 			w.click("Find")
-			w.reads("P-1")
+			w.finds("P-1")
 			w.clicks++
-			w.do(clickFirst(`td a[href^="/messages/"]`))
-			w.reads("What became of it", "carriers")
+			w.timed(func() { w.clickOn(firstMessage) })
+			w.finds("What became of it", "carriers")
 		}},
 		{"Why does a group lag since last night?", func(w *walk) {
 			w.click("carriers")
-			w.reads("Oldest that waits", "How far it was behind", "No client is connected.")
+			w.finds("Oldest that waits", "How far it was behind", "No client is connected.")
 		}},
 		{"Replay an hour", func(w *walk) {
 			w.click("carriers")
 			w.click("Go on elsewhere…")
 			w.choose("Where", "time")
-			w.write("First message since", time.Now().Add(-time.Hour).UTC().Format("2006-01-02T15:04:05"))
+			w.write("First message since", time.Now().Add(-time.Hour).Format("2006-01-02T15:04:05")) // by the clock on the wall, as in the browser
 			w.click("See what would happen")
-			w.reads("messages are delivered again")
+			w.finds("messages are delivered again")
 			w.click("Do it")
-			w.reads("Done.")
+			w.finds("Done.")
 		}},
 		{"Send dead letters again", func(w *walk) {
 			w.click("carriers")
 			w.click("Send again…")
 			w.click("See what would happen")
-			w.reads("lost parcel")
+			w.finds("lost parcel", "raftmq dlq resend --broker RaftNode00 --to group carriers")
 			w.click("Do it")
-			w.reads("sent again")
+			w.finds("sent again")
 		}},
 		{"Add queues", func(w *walk) {
 			w.click("Topics")
@@ -113,7 +139,7 @@ func TestTasks(t *testing.T) {
 			w.click("Change…")
 			w.write("Queues", "6")
 			w.click("Do it")
-			w.reads("Queues\n6")
+			w.finds("Queues\n6")
 		}},
 		{"Replace a node", func(w *walk) {
 			_, followers := cluster.nodes(t)
@@ -126,35 +152,41 @@ func TestTasks(t *testing.T) {
 				t.Fatal(err)
 			}
 			must("dev", "start", lost.ID, "--dir", cluster.dir)
-			w.reads("runs with an empty directory")
+			w.reads("runs with an empty directory") // the cluster sees it, not the person
 			w.click("Nodes")
 			w.click("Take in…")
 			w.click("Do it")
-			w.do(chromedp.Poll(`!document.querySelector("dialog") && [...document.querySelectorAll(".role")].every(r => /leader|follower/.test(r.textContent))`, nil))
+			w.timed(func() {
+				w.holds(`!document.querySelector("dialog") && [...document.querySelectorAll(".role")].every(r => /leader|follower/.test(r.textContent))`)
+			})
 		}},
 		{"Who sends to a topic?", func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
-			w.reads("Sender", "127.0.0.1:")
+			w.finds("Sender", "127.0.0.1:")
 		}},
 		{"Why was there an election?", func(w *walk) {
 			w.click("Events")
-			w.reads("took over from " + leader.ID + ", whose process had died")
+			w.finds("took over from " + leader.ID + ", whose process had died")
 		}},
-		{"Is the backup fresh?", func(w *walk) { w.reads("Last backup") }},
+		{"Is the backup fresh?", func(w *walk) { w.finds("Last backup") }},
 		{"Who may read this topic?", func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
-			w.reads("May read", "auditor", "yes · Allow Sub · Topic:parcels")
+			w.finds("May read", "auditor", "yes · Allow Sub · Topic:parcels")
 		}},
 	} {
 		t.Run(task.name, func(t *testing.T) {
 			p.t = t
 			p.visit("/")
 			w := &walk{page: p}
+			w.timed(func() {})
+			w.took = 0
 			task.do(w)
 			if row := fmt.Sprintf("| %s | %d | %d |", task.name, w.clicks, w.fields); !strings.Contains(string(page), row) {
 				t.Errorf("docs/console.md does not have %s", row)
+			} else {
+				t.Logf("%s %.2f s", row, w.took.Seconds())
 			}
 		})
 	}

@@ -51,17 +51,6 @@ func (h *History) calm(s Span) bool {
 	return !slices.ContainsFunc(h.Troubles, func(t Trouble) bool { return s.BeginAt <= t.To && t.From <= s.EndAt })
 }
 
-// twoReigns reports whether leaders changed more than once while a message was under way: nobody may know then what the first of them left unanswered.
-func (h *History) twoReigns(s *Send) bool {
-	began := 0
-	for _, at := range h.Reigns {
-		if s.BeginAt <= at && at <= s.EndAt+Recovery {
-			began++
-		}
-	}
-	return began > 1
-}
-
 // failedInCalm is whether a call was answered with a failure that no fault explains.
 func (h *History) failedInCalm(s Span, o Outcome) bool {
 	return s.End > 0 && o != OK && h.calm(s)

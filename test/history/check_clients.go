@@ -133,7 +133,7 @@ func findMissingLarge(h *History, r *report) {
 }
 
 // findStoredTwice is K23: what is sent again because nobody answered is stored once, whatever single fault there was, and what is sent again although somebody did,
-// twice.
+// twice, unless that answer may have been lost.
 func findStoredTwice(h *History, r *report) {
 	copies, sends := h.copies(), map[string][]*Send{}
 	for _, s := range h.Sends {
@@ -143,10 +143,10 @@ func findStoredTwice(h *History, r *report) {
 	}
 	for value, all := range sends {
 		first, at := all[0], copies[value]
-		if len(all) == 1 && len(at) > 1 && !h.manyFaults(first.Span) && !h.twoReigns(first) {
+		if len(all) == 1 && len(at) > 1 && !h.manyFaults(first.Span) {
 			r.add("%s was sent once, in %d attempts, from %v to %v, and stands at %v", value, first.Attempts, first.BeginAt, first.EndAt, at)
 		}
-		if len(all) == 2 && all[1].Echo && h.calm(Span{BeginAt: first.BeginAt, EndAt: all[1].EndAt}) {
+		if len(all) == 2 && all[1].Echo && h.calm(Span{BeginAt: first.EndAt, EndAt: min(first.EndAt+Recovery, all[1].EndAt)}) {
 			r.add("%s was sent again after an answer, at %v, and both have offset %d of queue %d", value, all[1].BeginAt, first.Offset, first.Queue)
 		}
 	}

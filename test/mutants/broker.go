@@ -191,7 +191,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "retry-stored-twice", what: "the next leader does not look at what the former one left without an answer",
-		file: "broker/leader.go", is: "\tl.tail.recall(now.Term, l.state.Applied())\n", becomes: "",
+		file: "broker/retries_log.go", is: "\td.tail.recall(term, d.state.Applied())\n", becomes: "",
 		pkg: "broker", test: "TestWhatCountsAsARetry",
 	},
 	{
@@ -201,7 +201,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "reused-object-swallowed", what: "of a message that an application sends again and again one copy is taken for a retry",
-		file: "broker/retries_first.go", is: "\t\tif found {\n\t\t\treturn first, false\n\t\t}\n", becomes: "",
+		file: "broker/retries_first.go", is: "\t\tif found {\n\t\t\tf.open.found(id)\n\t\t\treturn first, false\n\t\t}\n", becomes: "",
 		pkg: "broker", test: "TestAMessageObjectThatIsSentAgain",
 	},
 	{
@@ -215,9 +215,29 @@ var brokerMutants = []mutant{
 		pkg: "broker", test: "TestAnAnswerThatIsLostOnItsWay",
 	},
 	{
+		name: "silence-unseen", what: "answers count as arrived as long as their connection is open",
+		file: "broker/retries_silent.go", is: "silence > silentFor", becomes: "silence > 1000*silentFor",
+		pkg: "broker", test: "TestARetryAfterALinkIsCut",
+	},
+	{
+		name: "overdue-unseen", what: "a send that a link delivers after its client has sent again counts as new",
+		file: "broker/retries_late.go", is: "d > overdueAfter", becomes: "d > 1000*overdueAfter",
+		pkg: "broker", test: "TestASendThatIsDeliveredLate",
+	},
+	{
+		name: "two-retries-at-once", what: "two attempts that come at once both look for the first before one of them is stored",
+		file: "broker/retries_log.go", is: "\treturn u.served\n", becomes: "\treturn u.served + 1000\n",
+		pkg: "broker", test: "TestASendThatIsDeliveredLate",
+	},
+	{
 		name: "given-up-untold", what: "the leader does not hear that a follower gave up a send, whose retry overtakes it",
-		file: "broker/forward.go", is: "\t\tf.gaveUp(r)\n", becomes: "",
-		pkg: "broker", test: "TestAMemberThatIsCutOffKeepsItsWord",
+		file: "broker/forward.go", is: "\t\tf.gaveUp(r, sent)\n", becomes: "",
+		pkg: "broker", test: "TestARetryOvertakesTheFirst",
+	},
+	{
+		name: "one-way-twice", what: "a send that wants no answer is stored by the next leader although the former one had stored it",
+		file: "broker/forward.go", is: "\t\t\tr.once = false\n", becomes: "",
+		pkg: "broker", test: "TestSendsThatWantNoAnswerOutliveTheLeader",
 	},
 	{
 		name: "sent-for-nobody", what: "a send that waited for a leader is stored although its client has gone and tries elsewhere",

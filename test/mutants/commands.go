@@ -14,7 +14,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "whole-object-written", what: "a group that gets one new setting loses the others",
-		file: "cmd/internal/mqadmin/group.go", is: "\t\tif was[i] != nil {\n\t\t\tg = *was[i]\n\t\t}\n", becomes: "\t\t_ = was[i]\n\t\tg = protocol.DefaultSubscriptionGroupConfig(g.GroupName)\n",
+		file: "cmd/internal/mqadmin/group.go", is: "\t\tif was[addr] != nil {\n\t\t\tg = *was[addr]\n\t\t}\n", becomes: "\t\t_ = was[addr]\n\t\tg = protocol.DefaultSubscriptionGroupConfig(g.GroupName)\n",
 		pkg: "cmd/internal/cli", test: "TestCommandsChangeWhatTheyName",
 	},
 	{
@@ -49,7 +49,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "printed-and-not-consumed", what: "topic consume sends messages that it has not printed to the retry topic",
-		file: "cmd/internal/cli/topic_consume.go", is: "return client.HandleAgain", becomes: "return client.ReconsumeLater",
+		file: "cmd/internal/cli/topic_print.go", is: "return client.HandleAgain", becomes: "return client.ReconsumeLater",
 		pkg: "cmd/internal/cli", test: "TestWhatIsNotPrintedStaysInItsQueue",
 	},
 	{

@@ -29,8 +29,8 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "ack-before-followers", what: "the leader counts a follower that has not answered",
-		file: "raftlog/internal/wire/pipeline.go", is: "for _, part := range f.parts {\n\t\tp.link.SetReadDeadline",
-		becomes: "last := uint64(0)\n\tif n := len(f.request.Entries); n > 0 {\n\t\tlast = f.request.Entries[n-1].Index\n\t}\n\t*f.response = raft.AppendEntriesResponse{Term: f.request.Term, LastLog: last, Success: true}\n\tfor _, part := range f.parts[:0] {\n\t\tp.link.SetReadDeadline",
+		file: "raftlog/internal/wire/pipeline.go", is: "\treturn f, nil\n",
+		becomes: "\tif p.t.acknowledge(a, p.closed) == nil {\n\t\tp.results <- &appendFuture{start: f.start, request: a, response: &raft.AppendEntriesResponse{Term: a.Term, Success: true}}\n\t}\n\treturn f, nil\n",
 		pkg:     simTests, test: "TestPowerCuts", args: []string{"-cuts", "96"},
 	},
 	{

@@ -24,7 +24,7 @@ var remotingMutants = []mutant{
 	},
 	{
 		name: "slow-is-dead", what: "a connection is closed in the middle of a large answer over a slow link",
-		file: "remoting/writer.go", is: "case n == 0:", becomes: "default:",
+		file: "remoting/writer.go", is: "err == nil || n > 0", becomes: "err == nil",
 		pkg: "remoting", test: "TestSlowLinksAreJudgedByProgress",
 	},
 	{
@@ -39,7 +39,7 @@ var remotingMutants = []mutant{
 	},
 	{
 		name: "parked-pulls-count", what: "parked pulls stop the reading of their connection",
-		file: "broker/handle_pull.go", is: "if r.Park() && p.hold.park(", becomes: "if p.hold.park(",
+		file: "broker/handle_pull.go", is: "if r.Park() {", becomes: "if true {",
 		pkg: "broker", test: "TestParkedPullsHoldUpNoRequest",
 	},
 	{

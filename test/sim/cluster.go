@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -101,7 +99,6 @@ type Cluster struct {
 	names   []*nameServer
 	ghosts  []*process // halted; they end by themselves
 	later   []action
-	dirs    []string
 	load    *load
 	large   large
 	dealer  *dealer
@@ -153,7 +150,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 }
 
 func (c *Cluster) addMember(i int) *Member {
-	m := &Member{cluster: c, name: fmt.Sprint("n", i), host: fmt.Sprint("10.0.0.", i+1), files: files{newMem(), c.tempDir()}}
+	m := &Member{cluster: c, name: fmt.Sprint("n", i), host: fmt.Sprint("10.0.0.", i+1), files: files{newMem(), vfs.MemDir(c.t)}}
 	c.members = append(c.members, m)
 	return m
 }
@@ -162,20 +159,6 @@ func newMem() *vfs.Mem {
 	m := vfs.NewMem()
 	m.SetCapacity(capacity)
 	return m
-}
-
-// tempDir makes a directory for bbolt files, in memory where the system has such.
-func (c *Cluster) tempDir() string {
-	base := "/dev/shm"
-	if _, err := os.Stat(base); err != nil {
-		base = ""
-	}
-	dir, err := os.MkdirTemp(base, "raftmq-sim-")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.dirs = append(c.dirs, dir)
-	return dir
 }
 
 func (c *Cluster) startNameServer(i int) {
@@ -407,9 +390,6 @@ func (c *Cluster) Close() {
 	}
 	c.watch.end()
 	c.aside.Wait()
-	for _, dir := range c.dirs {
-		os.RemoveAll(dir)
-	}
 }
 
 func (c *Cluster) logger(name string) hclog.Logger { return c.logs.logger(name) }

@@ -53,11 +53,8 @@ func (d *disk) hook(op *vfs.Op) error {
 		close(t.hit)
 	}
 	d.mu.Lock()
-	stalled, pause, failing, dead := d.stalled, d.pauseLocked(op), d.fails && op.Kind == d.failing, d.frozen != nil
+	stalled, pause, failing := d.stalled, d.pauseLocked(op), d.fails && op.Kind == d.failing
 	d.mu.Unlock()
-	if dead && op.Changes() {
-		return syscall.EIO
-	}
 	if stalled != nil && op.Changes() && ofLog(*op) {
 		<-stalled
 	}
@@ -109,7 +106,7 @@ func (d *disk) setTrap(n int, match func(vfs.Op) bool, do func()) (hit <-chan st
 
 // freeze makes this moment the last one that the disk has seen of the process.
 func (d *disk) freeze() {
-	left := d.mem.KillClone()
+	left := d.mem.Halt()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.frozen = left

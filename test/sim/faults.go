@@ -146,6 +146,14 @@ func (c *Cluster) Cut(name string) {
 	}
 }
 
+// CutClients cuts a member from all clients. The other members reach it, and no connection breaks.
+func (c *Cluster) CutClients(name string) {
+	c.History.Event("cut %s from the clients", name)
+	for i := range c.clients {
+		c.net.Cut(c.member(name).host, clientHost(i))
+	}
+}
+
 // CutMembers cuts two members from each other.
 func (c *Cluster) CutMembers(a, b string) {
 	c.History.Event("cut %s from %s", a, b)

@@ -141,8 +141,8 @@ func (m *Member) halt(leave func(*vfs.Mem) *vfs.Mem) {
 	c := m.cluster
 	old := m.files
 	m.proc, m.stopping = nil, false
-	m.files = files{leave(p.disk.left()), c.tempDir()}
-	m.older, m.left = m.left, files{m.files.mem.KillClone(), c.tempDir()}
+	m.files = files{leave(p.disk.left()), vfs.MemDir(c.t)}
+	m.older, m.left = m.left, files{m.files.mem.KillClone(), vfs.MemDir(c.t)}
 	if err := errors.Join(copyDatabases(old.real, m.files.real), copyDatabases(old.real, m.left.real)); err != nil {
 		c.fail("K16", "files of %s: %v", m.name, err)
 	}

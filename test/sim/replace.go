@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // Rot halts a member as kill -9 does and damages one of its files.
@@ -146,7 +148,7 @@ func (c *Cluster) Replace(name string) {
 		c.Kill(name)
 	}
 	c.History.Event("replace %s", name)
-	m.files, m.quarantined, m.damaged, m.replacing = files{newMem(), c.tempDir()}, nil, false, true
+	m.files, m.quarantined, m.damaged, m.replacing = files{newMem(), vfs.MemDir(c.t)}, nil, false, true
 	m.start()
 	c.After(time.Second, func() { c.admit(m) })
 }

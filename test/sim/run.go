@@ -137,6 +137,9 @@ func (c *Cluster) Inflict(f Fault) {
 	case KindCutOut, KindCutIn:
 		c.CutOneWay(name, f.Kind == KindCutOut)
 		heal()
+	case KindSilence:
+		c.CutClients(name)
+		heal()
 	case KindBridge:
 		c.bridge(name)
 		undo(func() { c.Heal() })

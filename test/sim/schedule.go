@@ -21,6 +21,7 @@ const (
 	KindCut       Kind = "cut"        // from everybody
 	KindCutOut    Kind = "cut-out"    // what it sends to the other members
 	KindCutIn     Kind = "cut-in"     // what they send to it
+	KindSilence   Kind = "silence"    // between it and the clients
 	KindBridge    Kind = "bridge"     // the two others are cut from each other
 	KindFlap      Kind = "flap"       // cut and healed, five times
 	KindReset     Kind = "reset"      // its connections break
@@ -76,7 +77,7 @@ var Classes = []Class{Crash, Net, Power, Rot, Disk, Time, Change, Mix, Reads, Lo
 
 var classKinds = map[Class][]Kind{
 	Crash:  {KindKill, KindKill, KindKillAt, KindStop, KindPause, KindNames},
-	Net:    {KindCut, KindCutOut, KindCutIn, KindBridge, KindFlap, KindReset, KindRefuse, KindDelay, KindBreak},
+	Net:    {KindCut, KindCutOut, KindCutIn, KindSilence, KindBridge, KindFlap, KindReset, KindRefuse, KindDelay, KindBreak},
 	Power:  {KindPower, KindPower, KindPower, KindPowerAt, KindKill},
 	Rot:    {KindRot, KindRot, KindKill, KindPower},
 	Disk:   {KindHang, KindSlow, KindFailSync, KindFailWrite, KindFull},
@@ -183,6 +184,8 @@ func (f *Fault) draw(r *rand.Rand) {
 		}
 	case KindPowerAt, KindKillAt:
 		f.Arg = r.Int64N(40)
+	case KindSilence:
+		f.For = between(time.Second, 8*time.Second) // clients give up after three
 	case KindDelay:
 		f.Arg = 5 + r.Int64N(295)
 	case KindSlow:

@@ -34,7 +34,10 @@ func (l *load) startStock() {
 	work("keyed0", l.sendKeyed)
 	work("keyed1", l.sendKeyed)
 	work("anywhere", l.sendAnywhere)
-	work("twice", l.sendTwice)
+	work("twice", l.sendTwice(20*time.Millisecond))
+	for i := range 4 {
+		work(fmt.Sprint("later", i), l.sendTwice(4*time.Second))
+	}
 }
 
 // sendKeyed sends the next message of a key.
@@ -51,19 +54,21 @@ func (l *load) sendAnywhere(p *producer, java *stock.Producer) {
 	l.sendStock(java, s, &stock.Message{Body: m.Body}, java.Another(p.rng.IntN(1000)))
 }
 
-// sendTwice sends one message object, and when that is answered, again: the application means two messages.
-func (l *load) sendTwice(p *producer, java *stock.Producer) {
-	first, m := l.begin(p)
-	first.Once = true
-	object, queue := &stock.Message{Body: m.Body}, java.ByKey(p.name)
-	l.sendStock(java, first, object, queue)
-	if first.Outcome != history.OK || !l.pause(p.rng, 20*time.Millisecond) {
-		return
+// sendTwice sends one message object, and when that is answered, again about after later: the application means two messages.
+func (l *load) sendTwice(after time.Duration) func(*producer, *stock.Producer) {
+	return func(p *producer, java *stock.Producer) {
+		first, m := l.begin(p)
+		first.Once = true
+		object, queue := &stock.Message{Body: m.Body}, java.Another(p.rng.IntN(1000))
+		l.sendStock(java, first, object, queue)
+		if first.Outcome != history.OK || !l.pause(p.rng, after) {
+			return
+		}
+		again := l.c.record(topic, first.Value, first.Client)
+		again.Once = true
+		l.sendStock(java, again, object, queue)
+		again.Echo = again.Outcome == history.OK && again.Queue == first.Queue && again.Offset == first.Offset
 	}
-	again := l.c.record(topic, first.Value, first.Client)
-	again.Once = true
-	l.sendStock(java, again, object, queue)
-	again.Echo = again.Outcome == history.OK && again.Queue == first.Queue && again.Offset == first.Offset
 }
 
 func (l *load) sendStock(java *stock.Producer, s *history.Send, m *stock.Message, choose stock.Selector) {

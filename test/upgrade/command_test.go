@@ -14,15 +14,16 @@ import (
 // TestOneCommandUpgradesAGroup has raftmq upgrade put the present program in the place of the released one, is stopped in the middle when it does that again, and
 // goes on when it is given once more. No request fails.
 func TestOneCommandUpgradesAGroup(t *testing.T) {
-	g := start(t, "64MiB")
-	t.Parallel() // now that its ports are taken
-	g.upgrade()
-	g.until(raised, func() bool { return g.logged(raised) == 1 })
-	g.goesOn()
-	g.stopUpgrade()
-	g.upgrade("--all") // from now on the members know what a drain is
-	g.goesOn()
-	g.finish()
+	from(t, last, func(t *testing.T, old *release) {
+		g := start(t, old, "64MiB")
+		g.upgrade()
+		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.goesOn()
+		g.stopUpgrade()
+		g.upgrade("--all") // from now on the members know what a drain is
+		g.goesOn()
+		g.finish()
+	})
 }
 
 // upgrade runs the command, which must restart every member.

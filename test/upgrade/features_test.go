@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,59 +23,69 @@ const notYet = "when every member of this broker group runs a release that has t
 // featuresTopic gets the messages of the features. Whoever reads it sees what became of them.
 const featuresTopic = "features"
 
-// feature is a request that a group takes from a feature level on. A release that adds one adds a row here.
+// feature is a request that a group takes from a feature level on. A release that adds one adds a row here, at the end.
 type feature struct {
 	name string
-	// refusals are what members of the last release say.
+	// refusals are what members of a release without it say.
 	refusals []string
-	// use sends a message with the body in the way that is new.
-	use func(ctx context.Context, b *broker, body string) error
+	// use sends a message with the body in the way that is new. Before end, nil if there is nothing left to do, it need not be in its topic, or delivered.
+	use func(ctx context.Context, b *broker, body string) (end func(ctx context.Context) error, err error)
 }
 
+type ending = func(ctx context.Context) error
+
 var features = []feature{
-	{"a timed message", []string{"accurate timer message is not enabled"}, func(ctx context.Context, b *broker, body string) error {
-		_, err := b.send(ctx, body, 0, message.KeyValue{Name: message.PropertyTimerDelayMillis, Value: "500"})
-		return err
+	{"timed", []string{"accurate timer message is not enabled"}, func(ctx context.Context, b *broker, body string) (ending, error) {
+		_, err := b.send(ctx, body, 0, message.KeyValue{Name: message.PropertyTimerDelayMillis, Value: fmt.Sprint(b.wait.Milliseconds())})
+		return nil, err
 	}},
-	{"a transaction", []string{"the broker sending transaction message is forbidden"}, func(ctx context.Context, b *broker, body string) error {
+	{"transaction", []string{"the broker sending transaction message is forbidden"}, func(ctx context.Context, b *broker, body string) (ending, error) {
 		half, err := b.send(ctx, body, message.FlagPrepared, message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
 			message.KeyValue{Name: message.PropertyProducerGroup, Value: featuresTopic})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		_, place, err := message.ParseOffsetID(half.MsgID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		end := &protocol.EndTransactionHeader{ProducerGroup: featuresTopic, HalfOffset: half.QueueOffset, Position: int64(place), Outcome: message.FlagCommit}
-		return client.Insist(ctx, func() error { // it ends once, however often that is said
-			_, err := b.request(ctx, protocol.CodeEndTransaction, end, nil)
-			return err
-		})
+		return func(ctx context.Context) error {
+			return client.Insist(ctx, func() error { // it ends once, however often that is said
+				_, err := b.request(ctx, protocol.CodeEndTransaction, end, nil)
+				return err
+			})
+		}, nil
 	}},
-	{"a message that one consumer takes", []string{"request type 200050 not supported"}, func(ctx context.Context, b *broker, body string) error {
-		if _, err := b.take(ctx); err != nil {
-			return err
+	{"taken", []string{"request type 200050 not supported"}, func(ctx context.Context, b *broker, body string) (ending, error) {
+		if _, err := b.take(ctx, body); err != nil {
+			return nil, err
 		}
 		if _, err := b.send(ctx, body, 0); err != nil {
-			return err
+			return nil, err
 		}
-		for taken := ""; !strings.Contains(taken, body); { // the others are in the topic, too
-			one, err := b.take(ctx)
-			if err != nil {
-				return err
+		return func(ctx context.Context) error {
+			for taken := ""; !strings.Contains(taken, body); { // the others are in the topic, too
+				one, err := b.take(ctx, body)
+				if err != nil {
+					return err
+				}
+				if one == "" {
+					return errors.New("the message is not delivered")
+				}
+				taken += one
 			}
-			if one == "" {
-				return errors.New("the message is not delivered")
-			}
-			taken += one
-		}
-		return nil
+			return nil
+		}, nil
 	}},
 }
 
 // broker sends requests to whoever leads the group. codes are those that are answers, beside success.
-type broker struct{ *client.Client }
+type broker struct {
+	*client.Client
+	wait time.Duration // of timed messages
+	sent []string      // what is to be in the topic of the features
+}
 
 func (b *broker) request(ctx context.Context, code int32, h protocol.Header, body []byte, codes ...int32) (*remoting.Command, error) {
 	route, err := b.RefreshRoute(ctx, featuresTopic)
@@ -88,9 +99,9 @@ func (b *broker) request(ctx context.Context, code int32, h protocol.Header, bod
 	return b.Invoke(ctx, leader, code, h, body, codes...)
 }
 
-// take has messages delivered to nobody else for a minute, and returns them as they are stored: nothing if none came within a second.
-func (b *broker) take(ctx context.Context) (stored string, err error) {
-	h := &protocol.PopMessageHeader{ConsumerGroup: featuresTopic, Topic: featuresTopic, QueueID: protocol.AnyQueue, MaxMsgNums: 32, InvisibleTime: time.Minute.Milliseconds(), PollTime: time.Second.Milliseconds()}
+// take has messages delivered to nobody else of a consumer group for a minute, and returns them as they are stored: nothing if none came within a second.
+func (b *broker) take(ctx context.Context, group string) (stored string, err error) {
+	h := &protocol.PopMessageHeader{ConsumerGroup: group, Topic: featuresTopic, QueueID: protocol.AnyQueue, MaxMsgNums: 32, InvisibleTime: time.Minute.Milliseconds(), PollTime: time.Second.Milliseconds()}
 	answer, err := b.request(ctx, protocol.CodePopMessage, h, nil, protocol.Success, protocol.PollingTimeout)
 	if err != nil {
 		return "", err
@@ -108,10 +119,10 @@ func (b *broker) send(ctx context.Context, body string, flags int32, properties 
 	return stored, stored.Decode(answer.Ext)
 }
 
-// openFeatures makes the topic of the features.
-func (g *group) openFeatures() *broker {
+// openFeatures makes the topic of the features. Timed messages wait for so long.
+func (g *group) openFeatures(wait time.Duration) *broker {
 	g.t.Helper()
-	b := &broker{g.NewClient(client.Options{})}
+	b := &broker{Client: g.NewClient(client.Options{}), wait: wait}
 	g.t.Cleanup(func() { b.Close() })
 	if err := client.Insist(g.t.Context(), func() error {
 		return b.Admin().CreateTopic(g.t.Context(), "", client.TopicSpec{Name: featuresTopic, ReadQueues: 1, WriteQueues: 1})
@@ -121,17 +132,17 @@ func (g *group) openFeatures() *broker {
 	return b
 }
 
-// refuses holds that every feature is refused, and why. present: one of the present release leads the group.
+// refuses holds that features are refused which members of the old release do not have, and why. present: one of the present release leads the group.
 func (g *group) refuses(b *broker, present bool) {
 	g.t.Helper()
-	for _, f := range features {
+	for _, f := range features[g.old.features:] {
 		reasons := append([]string{notYet}, f.refusals...)
 		if present {
 			reasons = reasons[:1]
 		}
 		g.until(f.name+" is refused", func() bool {
 			var answer *client.ResponseError
-			switch err := f.use(g.t.Context(), b, "too early"); {
+			switch _, err := f.use(g.t.Context(), b, "too-early"); {
 			case err == nil:
 				g.t.Fatalf("%s is taken by a group that has an old member", f.name)
 			case errors.As(err, &answer):
@@ -142,25 +153,43 @@ func (g *group) refuses(b *broker, present bool) {
 	}
 }
 
-// accepts uses every feature, and waits until each message is there once, and no other.
-func (g *group) accepts(b *broker) {
+// begins uses some features, and returns what ends that. when makes the messages differ.
+func (g *group) begins(b *broker, some []feature, when string) (end func()) {
 	g.t.Helper()
-	var want []string
-	for _, f := range features {
-		if err := f.use(g.t.Context(), b, f.name); err != nil {
-			g.t.Errorf("%s is refused by a group without old members: %v", f.name, err)
+	ends := map[string]ending{}
+	for _, f := range some {
+		body := f.name + "-" + when
+		end, err := f.use(g.t.Context(), b, body)
+		if err != nil {
+			g.t.Errorf("%s is refused: %v", body, err)
 			continue
 		}
-		want = append(want, f.name)
+		b.sent = append(b.sent, body)
+		if end != nil {
+			ends[body] = end
+		}
 	}
-	slices.Sort(want)
+	return func() {
+		g.t.Helper()
+		for body, end := range ends {
+			if err := end(g.t.Context()); err != nil {
+				g.t.Errorf("%s does not end: %v", body, err)
+			}
+		}
+	}
+}
+
+// checkFeatures waits until each message of the features is there once, and no other.
+func (g *group) checkFeatures(b *broker) {
+	g.t.Helper()
+	slices.Sort(b.sent)
 	var got []string
 	g.until("the messages of the features", func() bool {
 		got = g.readFeatures(b)
-		return len(got) >= len(want)
+		return len(got) >= len(b.sent)
 	})
-	if !slices.Equal(got, want) {
-		g.t.Errorf("got %q, want %q", got, want)
+	if !slices.Equal(got, b.sent) {
+		g.t.Errorf("got %q, want %q", got, b.sent)
 	}
 }
 

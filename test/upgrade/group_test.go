@@ -9,7 +9,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +27,7 @@ const within = 20 * time.Second
 // group is three members and a NameServer under the dev commands, and the load on them.
 type group struct {
 	t    *testing.T
+	old  *release // that it began with
 	dir  string
 	load *cluster.Load
 	cluster.Group
@@ -38,13 +41,24 @@ type member struct {
 	Dir    string
 }
 
-// start starts a group of the released program under load, with segments of a size.
-func start(t *testing.T, segment string) *group {
-	if missing != nil {
-		t.Skip(missing)
+// from runs a test for groups that begin with each of some releases, at the same time as the others.
+func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) {
+	t.Parallel()
+	for _, r := range some {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			if r.missing != nil {
+				t.Skip(r.missing)
+			}
+			test(t, r)
+		})
 	}
+}
+
+// start starts a group of a released program under load, with segments of a size.
+func start(t *testing.T, old *release, segment string) *group {
 	base := freePorts(t)
-	g := &group{t: t, dir: t.TempDir()}
+	g := &group{t: t, old: old, dir: t.TempDir()}
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, name := range []string{"n0", "n1", "n2"} {
@@ -54,10 +68,10 @@ func start(t *testing.T, segment string) *group {
 		}
 		g.dev(present, "down", "--wipe")
 	})
-	g.dev(released, "up", "--nodes", "3", "--port-base", fmt.Sprint(base))
-	g.dev(released, "down")
+	g.dev(old.program, "up", "--nodes", "3", "--port-base", fmt.Sprint(base))
+	g.dev(old.program, "down")
 	g.configure(segment)
-	g.dev(released, "up")
+	g.dev(old.program, "up")
 	g.Group = cluster.Group{T: t, NameServers: []string{fmt.Sprint("127.0.0.1:", base)}, Members: map[string]string{}, Queues: 4}
 	for _, m := range g.members() {
 		g.Members[m.ID] = m.Client
@@ -65,7 +79,7 @@ func start(t *testing.T, segment string) *group {
 	if err := g.CreateTopic(); err != nil {
 		t.Fatal(err)
 	}
-	g.load = g.StartLoad(cluster.LoadOptions{Groups: true, Released: true})
+	g.load = g.StartLoad(cluster.LoadOptions{Groups: true, Released: old.isFirst()})
 	g.goesOn()
 	return g
 }
@@ -85,9 +99,14 @@ func (g *group) configure(segment string) {
 	}
 }
 
+// portsOf has the port bases of the groups.
+var portsOf sync.Map
+
 func freePorts(t *testing.T) int {
 	for range 100 {
-		base, free := 10000+rand.IntN(200)*portSpan, true
+		base := 10000 + rand.IntN(200)*portSpan
+		_, taken := portsOf.LoadOrStore(base, true)
+		free := !taken
 		for port := base; port < base+portSpan && free; port++ {
 			ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 			if free = err == nil; free {
@@ -137,6 +156,39 @@ func (g *group) replace(name, program string) {
 	g.t.Helper()
 	g.dev(present, "kill", name, "--signal", "TERM")
 	g.dev(program, "start", name)
+}
+
+// rejoin starts a member with another program and without its files. The leader sends it an image.
+func (g *group) rejoin(name, program string) {
+	g.t.Helper()
+	g.dev(present, "kill", name, "--signal", "TERM")
+	g.raft(program, "rejoin", name)
+	if !strings.Contains(g.log(name), "switched to image") {
+		g.t.Errorf("%s has got no image", name)
+	}
+	g.goesOn()
+}
+
+// lead hands leadership to a member, again if that fails: its group may be electing another one.
+func (g *group) lead(name string) {
+	g.t.Helper()
+	g.until(name+" leads", func() bool {
+		if slices.ContainsFunc(g.members(), func(m member) bool { return m.ID == name && m.Role == "leader" }) {
+			return true
+		}
+		if _, err := run("", present, "raft", "transfer-leader", "--dir", g.dir, "--to", name); err != nil {
+			g.t.Log(err)
+		}
+		return false
+	})
+}
+
+// raft runs a command of a program that concerns the members.
+func (g *group) raft(program, command string, args ...string) {
+	g.t.Helper()
+	if _, err := run("", append([]string{program, "raft", command, "--dir", g.dir}, args...)...); err != nil {
+		g.t.Fatal(err)
+	}
 }
 
 // goesOn waits until a group has a leader, the others have what it has, and clients are served.

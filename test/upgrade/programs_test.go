@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,17 +11,24 @@ import (
 	"testing"
 )
 
-// release is the commit that was released last.
-const release = "dbf6e5a"
+// release is a commit whose program users may run.
+type release struct {
+	commit   string
+	features int    // how many of features it has
+	program  string // its path
+	missing  error  // why there is none
+}
 
-// released and present are the paths of the two programs.
-var released, present string
+var releases = []*release{{commit: "dbf6e5a"}, {commit: "5c03f36", features: 3}}
 
-// missing says why there is no released program.
-var missing error
+// last is the last release, for tests to which the others add nothing.
+var last = releases[len(releases)-1:]
 
-// errNoRelease: the repository does not have the commit.
-var errNoRelease = errors.New("the repository does not have the released commit " + release)
+// isFirst: it keeps no events, and owes groups less.
+func (r *release) isFirst() bool { return r == releases[0] }
+
+// present is the path of the present program.
+var present string
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "raftmq-upgrade-")
@@ -30,7 +36,7 @@ func TestMain(m *testing.M) {
 		err = build(dir)
 	}
 	code := 1
-	if missing = err; err == nil || errors.Is(err, errNoRelease) {
+	if err == nil {
 		code = m.Run()
 	} else {
 		fmt.Fprintln(os.Stderr, err)
@@ -39,31 +45,37 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// build builds both programs in dir.
+// build builds the programs in dir.
 func build(dir string) error {
-	if _, err := run("", "git", "cat-file", "-e", release+"^{commit}"); err != nil {
-		return errNoRelease
-	}
-	archive, source := filepath.Join(dir, "release.tar"), filepath.Join(dir, "source")
-	released, present = filepath.Join(dir, "released"), filepath.Join(dir, "present")
-	if err := os.Mkdir(source, 0o755); err != nil {
-		return err
-	}
 	root := filepath.Join("..", "..")
-	for _, step := range []struct {
-		dir  string
-		line []string
-	}{
-		{root, []string{"git", "archive", "-o", archive, release}},
-		{source, []string{"tar", "-xf", archive}},
-		{source, []string{"go", "build", "-trimpath", "-o", released, "./cmd/raftmq"}},
-		{root, []string{"go", "build", "-trimpath", "-o", present, "./cmd/raftmq"}},
-	} {
-		if _, err := run(step.dir, step.line...); err != nil {
+	for _, r := range releases {
+		if _, err := run(root, "git", "cat-file", "-e", r.commit+"^{commit}"); err != nil {
+			r.missing = fmt.Errorf("the repository does not have the released commit %s", r.commit)
+			continue
+		}
+		r.program = filepath.Join(dir, r.commit)
+		archive, source := r.program+".tar", r.program+".source"
+		if err := os.Mkdir(source, 0o755); err != nil {
+			return err
+		}
+		if _, err := run(root, "git", "archive", "-o", archive, r.commit); err != nil {
+			return err
+		}
+		if _, err := run(source, "tar", "-xf", archive); err != nil {
+			return err
+		}
+		if err := buildProgram(source, r.program, r.commit); err != nil {
 			return err
 		}
 	}
-	return nil
+	present = filepath.Join(dir, "present")
+	return buildProgram(root, present, "present")
+}
+
+// buildProgram builds a program that names its commit: two of one version are told apart by it.
+func buildProgram(source, program, commit string) error {
+	_, err := run(source, "go", "build", "-trimpath", "-ldflags", "-X github.com/raftmq/raftmq/internal/release.commit="+commit, "-o", program, "./cmd/raftmq")
+	return err
 }
 
 // run runs a command and returns its output.

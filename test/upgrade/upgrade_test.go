@@ -3,75 +3,110 @@
 package upgrade
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/test/cluster"
 )
 
-const (
-	raised = "feature level raised"
-	tooOld = "the program is too old for this group"
-)
+const tooOld = "the program is too old for this group"
+
+// raised is in the log of a leader when all members are new.
+var raised = fmt.Sprint("feature level raised: level=", state.Level())
 
 // TestAGroupIsUpgradedWhileItRuns replaces the members one by one, the leader last, and then puts an old program back. What needs a feature level is refused
-// until the last member is new, and then taken.
+// until the last member is new, and then taken. What the old release has works all the time.
 func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
-	g := start(t, "64MiB")
-	t.Parallel() // now that its ports are taken
-	late := g.sendLate()
-	b := g.openFeatures()
-	done := map[string]bool{}
-	for len(done) < len(g.Members) {
-		name := g.next(done)
-		if len(done) == len(g.Members)-1 {
-			g.replace(name, released) // a new one leads it from now on
+	from(t, releases, func(t *testing.T, old *release) {
+		g := start(t, old, "64MiB")
+		late := g.sendLate()
+		b := g.openFeatures(5 * time.Second)
+		had := features[:old.features]
+		open := g.begins(b, had, "before")
+		done := map[string]bool{}
+		for len(done) < len(g.Members) {
+			name := g.next(done)
+			if len(done) == len(g.Members)-1 {
+				g.replace(name, old.program) // a new one leads it from now on
+				g.goesOn()
+			}
+			if g.logged(raised) > 0 {
+				t.Fatalf("%q, but only %v are new", raised, done)
+			}
+			g.refuses(b, len(done) == len(g.Members)-1)
+			if len(done) > 0 {
+				g.begins(b, had, fmt.Sprint("with-", len(done)))()
+			}
+			if got := g.events(); old.isFirst() && len(done) > 0 && len(got) > 0 {
+				t.Fatalf("events are kept, but only %v are new: %v", done, got)
+			}
+			g.replace(name, present)
 			g.goesOn()
+			done[name] = true
 		}
-		if g.logged(raised) > 0 {
-			t.Fatalf("%q, but only %v are new", raised, done)
-		}
-		g.refuses(b, len(done) == len(g.Members)-1)
-		if got := g.events(); len(done) > 0 && len(got) > 0 {
-			t.Fatalf("events are kept, but only %v are new: %v", done, got)
-		}
-		g.replace(name, present)
-		g.goesOn()
-		done[name] = true
-	}
-	g.until(raised, func() bool { return g.logged(raised) == 1 })
-	g.accepts(b)
-	g.until("events begin", func() bool { return slices.Contains(g.events(), "level") })
+		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.begins(b, features, "after")()
+		open()
+		g.checkFeatures(b)
+		g.until("events begin", func() bool { return slices.Contains(g.events(), "level") })
 
-	old := g.next(nil)
-	g.replace(old, released)
-	g.until("the others refuse the old program", func() bool { return g.logged(tooOld) == 2 })
-	g.served()
-	g.replace(old, present)
-	g.goesOn()
-	g.checkLate(late)
-	g.finish()
+		put := g.next(nil)
+		g.replace(put, old.program)
+		g.until("the others refuse the old program", func() bool { return g.logged(tooOld) == 2 })
+		g.served()
+		g.replace(put, present)
+		g.goesOn()
+		g.checkLate(late)
+		g.finish()
+	})
 }
 
 // TestTheFilesOfAReleaseOpenWhole starts the present program on what a stopped group of the release has left: a log whose beginning was removed, a delayed message
 // that waits, offsets and locks.
 func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
-	g := start(t, "1MiB")
-	t.Parallel() // now that its ports are taken
-	g.load.History.Kept = false
+	from(t, last, func(t *testing.T, old *release) {
+		g := start(t, old, "1MiB")
+		g.load.History.Kept = false
+		g.ages()
+		late := g.sendLate()
+		b := g.openFeatures(500 * time.Millisecond)
+		g.dev(old.program, "down")
+		g.dev(present, "up")
+		g.goesOn()
+		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.begins(b, features, "after")()
+		g.checkFeatures(b)
+		g.checkLate(late)
+		g.finish()
+	})
+}
+
+// TestMembersOfTwoReleasesSendEachOtherImages: one that has lost its directory gets what the log does not have any more from a leader of the other release.
+func TestMembersOfTwoReleasesSendEachOtherImages(t *testing.T) {
+	from(t, last, func(t *testing.T, old *release) {
+		g := start(t, old, "1MiB")
+		g.load.History.Kept = false
+		g.ages()
+		renewed := g.next(nil)
+		g.rejoin(renewed, present)
+		g.lead(renewed)
+		g.rejoin(g.next(map[string]bool{renewed: true}), old.program)
+		g.finish()
+	})
+}
+
+// ages waits until the load has written so much that the beginning of the log is removed.
+func (g *group) ages() {
+	g.t.Helper()
+	for range 4 {
+		g.served()
+	}
 	g.until("old messages are removed", func() bool { return g.first() > 0 })
-	late := g.sendLate()
-	b := g.openFeatures()
-	g.dev(released, "down")
-	g.dev(present, "up")
-	g.goesOn()
-	g.until(raised, func() bool { return g.logged(raised) == 1 })
-	g.accepts(b)
-	g.checkLate(late)
-	g.finish()
 }
 
 // first is the lowest offset at which a queue of the load still has a message.

@@ -7,7 +7,7 @@ const { Consumer, Producer, Message } = require('ali-ons');
 
 const namesrv = process.argv[2].slice('namesrv='.length);
 const quiet = { info() {}, debug() {}, warn() {}, error() {} };
-const settleMillis = 40000;
+const settleMillis = 100000; // a consumer whose leader died asks the next one after 30 s, or 30 s later if it asks for the route in vain
 
 const sleep = millis => new Promise(resolve => setTimeout(resolve, millis));
 const unique = () => `access_${process.pid}_${process.hrtime.bigint().toString(36)}`;

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -119,12 +120,27 @@ func (g *group) leader(t *testing.T) (found node) {
 				found = n
 				return nil
 			default:
-				g.must(t, "raft", "transfer-leader", "--dir", g.dir)
+				if out, err := g.raftmq("raft", "transfer-leader", "--dir", g.dir); err != nil {
+					return fmt.Errorf("%w: %s", err, out)
+				}
 			}
 		}
 		return fmt.Errorf("no leader: %+v", nodes)
 	})
 	return found
+}
+
+// revive starts a node that was killed, and returns when it takes part.
+func (g *group) revive(t *testing.T, n node) {
+	t.Helper()
+	g.must(t, "dev", "start", n.ID, "--dir", g.dir)
+	eventually(t, func() error {
+		nodes, err := g.nodes()
+		if err == nil && !slices.ContainsFunc(nodes, func(now node) bool { return now.ID == n.ID && (now.Role == "follower" || now.Role == "leader") }) {
+			err = fmt.Errorf("%s takes no part: %+v", n.ID, nodes)
+		}
+		return err
+	})
 }
 
 func (g *group) must(t *testing.T, args ...string) {
@@ -175,7 +191,12 @@ const settle = time.Minute
 // eventually tries until the attempt does not fail.
 func eventually(t *testing.T, attempt func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(settle); ; time.Sleep(50 * time.Millisecond) {
+	within(t, settle, attempt)
+}
+
+func within(t *testing.T, limit time.Duration, attempt func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(limit); ; time.Sleep(50 * time.Millisecond) {
 		err := attempt()
 		if err == nil {
 			return

@@ -282,22 +282,20 @@ func behindProxy(t *testing.T) *driver {
 	return d
 }
 
-// The leader dies under load, and nothing that was acknowledged comes again. It is the last test: a node is missing then.
+// The leader dies under load, and nothing that was acknowledged comes again. Its node starts again for the tests that follow.
 func TestLeaderDies(t *testing.T) {
-	topic := cluster.topic(t, 8)
+	topic, before := cluster.topic(t, 8), cluster.topic(t, 1)
 	groups := map[*driver]string{}
-	for _, client := range clients {
-		t.Run(client, func(t *testing.T) {
-			d := driverOf(t, client)
-			groups[d] = cluster.consumers(t)
-			d.must(t, "push", o{"group": groups[d], "topic": topic, "filter": "*"})
-		})
-	}
-	t.Run("behind a proxy", func(t *testing.T) {
-		d := behindProxy(t)
+	// begin has a client start its consumer, and its producer: one that starts under load gives up sends that are stored, and stores them again.
+	begin := func(t *testing.T, d *driver) {
 		groups[d] = cluster.consumers(t)
 		d.must(t, "push", o{"group": groups[d], "topic": topic, "filter": "*"})
-	})
+		d.must(t, "send", o{"topic": before, "body": "first"})
+	}
+	for _, client := range clients {
+		t.Run(client, func(t *testing.T) { begin(t, driverOf(t, client)) })
+	}
+	t.Run("behind a proxy", func(t *testing.T) { begin(t, behindProxy(t)) })
 	producers := slices.Collect(maps.Keys(groups))
 	if len(producers) == 0 {
 		t.Skip("no client is here")
@@ -308,6 +306,7 @@ func TestLeaderDies(t *testing.T) {
 	for i, body := range want {
 		if i == len(want)/3 {
 			cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
+			t.Cleanup(func() { cluster.revive(t, leader) })
 		}
 		go func() {
 			var err error
@@ -326,7 +325,7 @@ func TestLeaderDies(t *testing.T) {
 		}
 	}
 	for d, group := range groups {
-		eventually(t, func() error {
+		within(t, 3*settle, func() error { // a message whose delivery was lost with the leader comes again after a minute
 			got := slices.Compact(bodies(d.got(group)))
 			if !slices.Equal(got, want) {
 				return fmt.Errorf("%s client was given %d of %d messages", d.client, len(got), len(want))

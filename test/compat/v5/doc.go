@@ -24,5 +24,5 @@
 //
 // # Concurrency
 //
-// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The one that kills the leader comes last.
+// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The one that kills the leader runs by itself.
 package v5

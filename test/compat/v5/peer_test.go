@@ -19,7 +19,7 @@ func TestBehindRocketMQsProxy(t *testing.T) {
 	if out, err := exec.Command(peerProxy, "fetch", jars).CombinedOutput(); err != nil {
 		t.Skipf("RocketMQ's proxy cannot be had here: %v: %s", err, out)
 	}
-	port := cluster.ports + 50
+	port := cluster.ports + 60 // behindProxy has one at 50
 	proxy := exec.Command(peerProxy, fmt.Sprint(port), jars, cluster.namesrv)
 	if err := proxy.Start(); err != nil {
 		t.Fatal(err)

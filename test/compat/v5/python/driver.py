@@ -58,6 +58,7 @@ def producer(topic):
 
 def send(r):
     """Stores a message. One with a verdict is a transaction; "none" leaves it open."""
+    p, verdict = producer(r["topic"]), r.get("verdict")  # which may take longer to start than the message is to wait
     m = Message()
     m.topic, m.body = r["topic"], r["body"].encode()
     if r.get("tag"):
@@ -71,7 +72,6 @@ def send(r):
         m.delivery_timestamp = math.ceil(time.time() + r["after"] / 1000)
     for name, value in r.get("properties", {}).items():
         m.add_property(name, value)
-    p, verdict = producer(r["topic"]), r.get("verdict")
     if not verdict:
         receipt = p.send(m)
     else:

@@ -18,6 +18,8 @@ import org.apache.rocketmq.common.message.MessageQueue;
 final class Cluster implements AutoCloseable {
     /** How long a healthy cluster may take: a client that missed its first rebalance tries again after 20 s. */
     static final long SETTLE = 40_000;
+    /** How long a client may take whose leader is dead: it asks the next one after 33 s, or 30 s later if it asks for the route in vain. */
+    static final long FAIL_OVER = 100_000;
 
     private static final AtomicLong NAMES = new AtomicLong();
     /** The topic whose route names every broker that creates topics by itself, which is the default. */

@@ -154,10 +154,18 @@ final class ConsumeCases {
         consumer.registerMessageListener(sink);
         consumer.start();
         if (!young) {
-            Thread.sleep(2000); // until the first rebalance has asked for offsets of empty queues
+            awaitStart(consumer, topic, 2 * c.leaders()); // a message that comes earlier lies before the largest offset
             c.send(topic, want);
         }
         sink.await(SETTLE, want);
+    }
+
+    /** Returns when a consumer knows where it begins in so many queues of a topic. */
+    private static void awaitStart(DefaultMQPushConsumer consumer, String topic, int queues) throws Exception {
+        Cluster.eventually(SETTLE, () -> {
+            long n = consumer.getDefaultMQPushConsumerImpl().getRebalanceImpl().getProcessQueueTable().keySet().stream().filter(q -> q.getTopic().equals(topic)).count();
+            check(n == queues, "the consumer has %d queues, want %d", n, queues);
+        });
     }
 
     private static void orderly(Cluster c) throws Exception {
@@ -220,7 +228,8 @@ final class ConsumeCases {
     private static void fingerprintHeartbeats(Cluster c) throws Exception {
         String topic = c.topic(1);
         Sink sink = new Sink();
-        DefaultMQPushConsumer consumer = c.consumer(c.unique("g"), topic, "TagA");
+        String group = c.unique("g");
+        DefaultMQPushConsumer consumer = c.consumer(group, topic, "TagA");
         if (!Versions.fingerprints(consumer)) {
             return;
         }
@@ -233,7 +242,8 @@ final class ConsumeCases {
         sink.await(SETTLE, Collections.singletonList("kept"));
         Thread.sleep(1000); // a pull that is being made just now would still look for the old tags
         consumer.subscribe(topic, "TagA || TagC");
-        Thread.sleep(1000); // the client sends no heartbeat now if another one is under way, and tells it with the next
+        // The client sends no heartbeat now if another one is under way, and tells it with the next.
+        MqAdmin.expect(c, Collections.singletonList("TagA || TagC"), "consumerConnection", "-g", group);
         c.send(new Message(topic, "TagC", "changed".getBytes()));
         sink.await(SETTLE, Arrays.asList("kept", "changed"));
     }

@@ -18,6 +18,7 @@ import org.apache.rocketmq.client.producer.TransactionMQProducer;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageAccessor;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.exception.RemotingException;
 
 /** What waits in the cluster while its leaders die: each case meets the others before a kill, and again when it is at the worst moment for one. */
 final class FailoverCases {
@@ -73,7 +74,7 @@ final class FailoverCases {
                 due.put(body, sendTimed(c, topic, body, begin + i * 20, i % 3));
             }
             int before = kill * 150;
-            Cluster.eventually(Cluster.SETTLE, () -> check(sink.deliveries().size() > before, "no message came"));
+            Cluster.eventually(Cluster.FAIL_OVER, () -> check(sink.deliveries().size() > before, "no message came"));
             moments.meet();
         }
         sink.awaitOnce(due.keySet(), new HashSet<>());
@@ -101,6 +102,20 @@ final class FailoverCases {
         return now + wait;
     }
 
+    /**
+     * Sends while leaders die. The client leaves a send unanswered that is under way at that moment, and gives it up when its time is over. Then this returns null, and
+     * nobody knows whether the message is stored. It happens once for each kill at most.
+     */
+    private static SendResult sendAmidKills(Cluster c, Message message, Map<String, Exception> unanswered) throws Exception {
+        try {
+            return c.send(message);
+        } catch (RemotingException e) {
+            unanswered.put(new String(message.getBody()), e);
+            check(unanswered.size() <= KILLS, "sends without an answer: %s", unanswered);
+            return null;
+        }
+    }
+
     /** Messages are taken back while leaders die: first long before their time, then when it has come. What was taken back does not come. */
     private static void recall(Cluster c, Moments moments) throws Exception {
         String topic = c.topic(4);
@@ -109,6 +124,7 @@ final class FailoverCases {
         Set<String> want = ConcurrentHashMap.newKeySet();
         Set<String> recalled = ConcurrentHashMap.newKeySet();
         Map<String, Exception> refused = new ConcurrentHashMap<>();
+        Map<String, Exception> unanswered = new ConcurrentHashMap<>();
         for (int kill = 0; kill < KILLS; kill++) {
             moments.meet();
             String round = kill + "-";
@@ -117,7 +133,10 @@ final class FailoverCases {
                 for (int i = 0; i < 300; i++) {
                     Message message = new Message(topic, (round + i).getBytes());
                     MessageAccessor.putProperty(message, "TIMER_DELAY_MS", String.valueOf(wait));
-                    SendResult sent = c.send(message);
+                    SendResult sent = sendAmidKills(c, message, unanswered);
+                    if (sent == null) {
+                        continue;
+                    }
                     if (i % 3 == 0) {
                         want.add(round + i);
                         continue;
@@ -130,11 +149,12 @@ final class FailoverCases {
                     }
                 }
             });
-            Cluster.eventually(Cluster.SETTLE, () -> check(want.contains(round + 30), "messages are not taken back: %s", refused));
+            Cluster.eventually(Cluster.FAIL_OVER, () -> check(want.contains(round + 30), "messages are not taken back: %s", refused));
             moments.meet();
             recalls.end();
             check(kill > 0 || refused.size() < 10, "%d messages were taken back, the others were not: %s", recalled.size(), refused);
         }
+        refused.putAll(unanswered);
         sink.awaitOnce(want, refused.keySet());
         sendTimed(c, topic, "last", System.currentTimeMillis() + 1000, 1);
         want.add("last");
@@ -149,6 +169,7 @@ final class FailoverCases {
         FilterCases.choose(c, priced, "price > 2.5 AND price < 5", sink);
         RequestCases.respond(c, asked);
         Set<String> want = new HashSet<>();
+        Map<String, Exception> unanswered = new HashMap<>();
         AtomicBoolean over = new AtomicBoolean();
         Attempts client = new Attempts(() -> {
             int failed = 0;
@@ -156,14 +177,13 @@ final class FailoverCases {
             for (int i = 0; !over.get() || answeredInARow < 20 && failed < 100; i++) {
                 Message message = new Message(priced, ("priced-" + i).getBytes());
                 message.putUserProperty("price", String.valueOf(i % 8 * 0.75));
-                c.send(message);
-                if (i % 8 >= 4 && i % 8 <= 6) {
+                if (sendAmidKills(c, message, unanswered) != null && i % 8 >= 4 && i % 8 <= 6) {
                     want.add("priced-" + i);
                 }
                 try {
                     RequestCases.ask(c, asked, "ask-" + i, 3000);
                     answeredInARow++;
-                } catch (RequestTimeoutException | MQClientException e) { // the request, or who consumes it, met the dead leader
+                } catch (RequestTimeoutException | MQClientException | RemotingException e) { // the request, or who consumes it, met the dead leader
                     failed++;
                     answeredInARow = 0;
                 }
@@ -176,6 +196,6 @@ final class FailoverCases {
         }
         over.set(true);
         client.end();
-        sink.awaitOnce(want, new HashSet<>());
+        sink.awaitOnce(want, unanswered.keySet());
     }
 }

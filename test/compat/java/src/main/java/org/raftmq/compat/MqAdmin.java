@@ -25,8 +25,11 @@ final class MqAdmin {
         return output;
     }
 
-    /** Runs a command line, which must name the NameServers, and returns what it printed. */
-    static String output(String... line) {
+    /**
+     * Runs a command line, which must name the NameServers, and returns what it printed. One at a time: a command names its client by the millisecond, and the second
+     * client of a name is refused.
+     */
+    static synchronized String output(String... line) {
         return CapturedOutput.of(() -> MQAdminStartup.main0(line, null));
     }
 

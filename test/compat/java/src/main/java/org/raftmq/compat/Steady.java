@@ -21,7 +21,7 @@ final class Steady {
     /** Returns when the first message has come. */
     String begin() throws Exception {
         thread.start();
-        Cluster.eventually(Cluster.SETTLE, () -> Case.check(client.came.contains(prefix + 0), "nothing comes, the last send said %s", last));
+        Cluster.eventually(Cluster.FAIL_OVER, () -> Case.check(client.came.contains(prefix + 0), "nothing comes, the last send said %s", last));
         return "it came";
     }
 
@@ -45,10 +45,10 @@ final class Steady {
     /** Returns when one more message was sent and all have come. */
     String end() throws Exception {
         int now = sent.size();
-        Cluster.eventually(Cluster.SETTLE, () -> Case.check(sent.size() > now, "nothing is sent any more: %s", last));
+        Cluster.eventually(Cluster.FAIL_OVER, () -> Case.check(sent.size() > now, "nothing is sent any more: %s", last));
         over = true;
         thread.join();
-        Cluster.eventually(Cluster.SETTLE, () -> {
+        Cluster.eventually(Cluster.FAIL_OVER, () -> {
             long missing = sent.stream().filter(body -> !client.came.contains(body)).count();
             Case.check(missing == 0, "%d of %d messages do not come", missing, sent.size());
         });

@@ -1,0 +1,124 @@
+package console
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+)
+
+// changing are all requests of the API that change something, in an order in which each of them can, with what the group remembers of it.
+var changing = []struct{ method, path, at, body, remembered string }{
+	{"PUT", "/topics/{topic}", "/topics/audited", `{"queues":2}`, "made or changed Topic:audited"},
+	{"POST", "/topics/{topic}/messages", "/topics/audited/messages", `{"body":"x","keys":"k"}`, "sent a message: Topic:audited"},
+	{"POST", "/consumers/{consumer}/reset", "/consumers/auditors/reset", `{"to":"first"}`, "moved offsets: Topic:orders Group:auditors"},
+	{"POST", "/consumers/{consumer}/resend", "/consumers/auditors/resend", `{"to":"topic"}`, "sent dead letters again: Group:auditors"},
+	{"PUT", "/users/{user}", "/users/audited", `{"password":"canary"}`, "made a user (username=audited)"},
+	{"PUT", "/users/{user}/rules", "/users/audited/rules", `{"resource":"Topic:audited","actions":["Pub"]}`, "made rules (subject=User:audited"},
+	{"DELETE", "/users/{user}/rules/{resource}", "/users/audited/rules/Topic:audited", "", "deleted rules"},
+	{"DELETE", "/users/{user}", "/users/audited", "", "deleted a user (username=audited)"},
+	{"PUT", "/v1/users/{user}", "/v1/users/other", `{"password":"canary"}`, "made a user (username=other)"},
+	{"PUT", "/v1/users/{user}/rules", "/v1/users/other/rules", `{"resource":"Topic:audited","actions":["Sub"]}`, "made rules (subject=User:other"},
+	{"DELETE", "/v1/users/{user}/rules/{resource}", "/v1/users/other/rules/Topic:audited", "", "deleted rules (resource=Topic:audited subject=User:other"},
+	{"DELETE", "/v1/users/{user}", "/v1/users/other", "", "deleted a user (username=other)"},
+	{"PUT", "/v1/access", "/v1/access", `{"on":false}`, "changed settings: "},
+	{"PUT", "/access", "/access", `{"on":false}`, "changed settings: "},
+	{"POST", "/raft/boundary", "/raft/boundary", "", "had an image of the state made"},
+	{"POST", "/members/{member}/demote", "/members/FOLLOWER/demote", "", "had a member lose its vote (member=FOLLOWER)"},
+	{"DELETE", "/members/{member}", "/members/FOLLOWER", "", "had a member removed (member=FOLLOWER)"},
+	{"POST", "/members", "/members", `{"node":"FOLLOWER","voter":true}`, "had a member added (member=FOLLOWER)"},
+	{"POST", "/raft/transfer", "/raft/transfer", `{"to":"FOLLOWER"}`, "FOLLOWER took over from LEADER, as an administrator at 127.0.0.1 had asked"},
+	{"POST", "/v1/reload", "/v1/reload", "", "had a node read its configuration again"},
+	{"POST", "/v1/drain", "/v1/drain", "", "had a node drained"},
+	{"DELETE", "/v1/drain", "/v1/drain", "", "had a node take part again"},
+}
+
+const groupPath = "/v1/groups/{group}"
+
+// Whatever people change by the API is remembered by the group. A request that this test does not know fails it.
+func TestEveryChangeIsRemembered(t *testing.T) {
+	leader, followers := cluster.nodes(t)
+	admin, other := followers[0].Admin, followers[len(followers)-1].ID
+	for _, args := range [][]string{
+		{"topic", "consume", "orders", "--group", "auditors", "--from", "first", "--count", "1"},
+		{"mqadmin", "updateTopic", "-c", "DefaultCluster", "-t", "%DLQ%auditors", "-r", "1", "-w", "1", "-p", "6"},
+		{"topic", "produce", "%DLQ%auditors", "-m", "dead", "--property", "RETRY_TOPIC=orders"},
+	} {
+		if out, err := cluster.raftmq(args...); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	var api struct {
+		Paths map[string]map[string]json.RawMessage `json:"paths"`
+	}
+	read(t, admin, "/v1/openapi.json", &api)
+	missing := map[string]bool{}
+	for path, methods := range api.Paths {
+		for method := range methods {
+			if method != "get" {
+				missing[strings.ToUpper(method)+" "+path] = true
+			}
+		}
+	}
+	for _, c := range changing {
+		of, at := c.path, c.at
+		if !strings.HasPrefix(of, "/v1/") {
+			of, at = groupPath+of, "/v1/groups/RaftNode00"+at
+		}
+		if !missing[c.method+" "+of] {
+			t.Errorf("the API has no %s %s", c.method, of)
+		}
+		delete(missing, c.method+" "+of)
+		with := strings.NewReplacer("FOLLOWER", other, "LEADER", leader.ID)
+		r, err := http.NewRequest(c.method, "http://"+admin+with.Replace(at), strings.NewReader(with.Replace(c.body)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Header.Set("Origin", "http://"+admin) // as a page does, so that the leader is asked by way of this node
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			t.Errorf("%s %s: %s: %s", c.method, at, resp.Status, answer)
+			continue
+		}
+		remembers(t, admin, with.Replace(c.remembered))
+	}
+	for request := range missing {
+		t.Errorf("nobody knows whether %s is remembered", request)
+	}
+}
+
+// remembers waits until the changes that a node shows have a text.
+func remembers(t *testing.T, admin, text string) {
+	t.Helper()
+	var events []struct{ Text string }
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		read(t, admin, "/v1/groups/RaftNode00/events?kind="+url.QueryEscape("changes"), &events)
+		for _, e := range events {
+			if strings.Contains(e.Text, text) {
+				return
+			}
+		}
+	}
+	t.Errorf("%q is not among the changes: %s", text, fmt.Sprint(events))
+}
+
+func read(t *testing.T, admin, path string, to any) {
+	t.Helper()
+	resp, err := http.Get("http://" + admin + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(resp.Body).Decode(to); err != nil {
+		t.Fatal(err)
+	}
+}
