@@ -133,8 +133,8 @@ func (c *Conn) Write(b []byte) (int, error) {
 		if err := c.usableLocked(c.writeDeadline, now); err != nil {
 			return written, c.opError("write", err)
 		}
-		out := c.out()
-		if c.peer().closed && !out.link.cut.Load() && !c.in().link.cut.Load() {
+		in, out := c.in(), c.out()
+		if c.peer().closed && !in.rst && !out.link.cut.Load() && !in.link.cut.Load() { // a reset that is on its way is not known here
 			return written, c.opError("write", syscall.EPIPE)
 		}
 		if room := windowBytes - out.buffered; room > 0 && len(b) > 0 {

@@ -18,8 +18,8 @@
 //     retransmission would.
 //  2. A dial to a host without a process listening on the port is refused with syscall.ECONNREFUSED; a dial across a cut
 //     hangs until its context ends.
-//  3. When a process is killed its peers see a reset as soon as the link lets it through, and its own calls fail with
-//     net.ErrClosed.
+//  3. When a process is killed its peers see a reset as soon as the link lets it through, and not before: until then
+//     their writes succeed. Its own calls fail with net.ErrClosed.
 //  4. Nothing is delivered earlier than the link's latency after it was written, nor faster than the link's rate.
 //
 // # Concurrency

@@ -170,6 +170,26 @@ func TestAKilledProcessResetsItsPeersAndRefusesDials(t *testing.T) {
 	})
 }
 
+func TestAWriterHearsOfAKillAfterTheLatency(t *testing.T) {
+	bubble(t, func(t *testing.T, n *netsim.Network) {
+		const latency = 5 * time.Millisecond
+		n.SetDefaultLatency(latency)
+		near, _ := connect(t, n)
+		defer near.Close()
+		n.Host("b").Kill()
+		killed := time.Now()
+		if _, err := near.Write([]byte("into the void")); err != nil {
+			t.Errorf("a write before the reset has arrived: %v", err)
+		}
+		if _, err := near.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) || time.Since(killed) != latency {
+			t.Errorf("a read ends after %v with %v", time.Since(killed), err)
+		}
+		if _, err := near.Write([]byte("x")); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("a write after that: %v", err)
+		}
+	})
+}
+
 func TestAKillBehindACutIsSeenAfterTheHeal(t *testing.T) {
 	bubble(t, func(t *testing.T, n *netsim.Network) {
 		near, _ := connect(t, n)
