@@ -93,7 +93,7 @@ func (p *stockProducer) send(body string) error {
 		}
 		last = q.BrokerName
 		var resp *remoting.Command
-		resp, err = p.group.try(behind(p.addrs[q.BrokerName]), 310, sendFields(q.Topic, int(q.QueueID), "", "n", q.BrokerName), []byte(body))
+		resp, err = p.group.try(behind(p.addrs[q.BrokerName]), 310, sendFields(q.Topic, int(q.QueueID), unique(body), "n", q.BrokerName), []byte(body))
 		if err == nil && resp.Code == protocol.Success {
 			return nil
 		} else if err == nil {
@@ -128,6 +128,83 @@ func TestSendsGoOnWithTheOldRoute(t *testing.T) {
 				}
 				if stored != 201 {
 					t.Errorf("%d messages are stored, want 201", stored)
+				}
+			})
+		})
+	}
+}
+
+// A process that dies closes its sockets one after the other, and the word of it takes longer to one follower than to the other. A send that meets the death
+// gets through with three attempts, under whichever name it begins, and is stored once.
+func TestASendOutlivesALeaderThatDiesByDegrees(t *testing.T) {
+	for name := range 3 {
+		for late := 1; late <= 2; late++ {
+			for _, lag := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
+				for _, killed := range []time.Duration{0, 500 * time.Microsecond, 1500 * time.Microsecond} { // before the send, before it arrives, before the answer
+					t.Run(fmt.Sprintf("name %d, follower %d hears %v later, killed after %v", name, late, lag, killed), func(t *testing.T) {
+						withDoors(t, func(g *testGroup, leader int) {
+							p := newStockProducer(g, "T")
+							for i := range p.queues {
+								if err := p.send(fmt.Sprint("streams are open ", i)); err != nil {
+									t.Fatal(err)
+								}
+							}
+							before := g.stored(leader)
+							g.net.SetLatency(g.members[leader].name, g.members[(leader+late)%3].name, time.Millisecond+lag)
+							g.net.SetLatency(g.members[leader].name, g.members[(leader+3-late)%3].name, time.Millisecond)
+							p.next = name * len(p.queues) / 3
+							var killer sync.WaitGroup
+							killer.Go(func() { g.pass(killed); g.kill(leader) })
+							err := p.send("m")
+							killer.Wait()
+							if err != nil {
+								t.Errorf("three attempts failed: %v", err)
+							}
+							if n := g.stored(g.leader(leader)) - before; n != 1 {
+								t.Errorf("stored %d times", n)
+							}
+						})
+					})
+				}
+			}
+		}
+	}
+}
+
+// A send whose stream to the leader breaks is not sent again. Its client hears that the outcome is unknown as soon as another attempt is worth it, and soon in any case.
+func TestWhenAnUnknownOutcomeIsTold(t *testing.T) {
+	for name, tt := range map[string]struct {
+		breaks  func(g *testGroup, leader, follower int)
+		another bool // leads when the answer comes
+	}{
+		"the leader dies": {func(g *testGroup, leader, _ int) { g.kill(leader) }, true},
+		"the leader goes on": {func(g *testGroup, leader, follower int) {
+			g.net.Reset(g.members[leader].name, g.members[follower].name)
+		}, false},
+		"no majority is left": {func(g *testGroup, leader, follower int) {
+			g.kill(3 - leader - follower)
+			g.kill(leader)
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withDoors(t, func(g *testGroup, leader int) {
+				follower := (leader + 1) % 3
+				single(unique("0"), "the stream is open").at(g, follower)
+				g.net.SetLatency(g.members[leader].name, g.members[follower].name, 2*time.Millisecond)
+				var breaker sync.WaitGroup
+				breaker.Go(func() { g.pass(time.Millisecond); tt.breaks(g, leader, follower) })
+				began := time.Now()
+				resp := g.call(follower, protocol.CodeSendMessageV2, sendFields("T", 1, unique("A")), []byte("x"))
+				took, leads := time.Since(began), g.members[follower].broker.roles.load().leader
+				breaker.Wait()
+				if resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, "did not answer") {
+					t.Errorf("answered %d %q", resp.Code, resp.Remark)
+				}
+				if another := leads != "" && !strings.HasPrefix(string(leads), g.members[leader].name); another != tt.another {
+					t.Errorf("answered while %q leads", leads)
+				}
+				if most := successorWait + 2*gateRetry; took > most || tt.another && took >= successorWait {
+					t.Errorf("answered after %v", took)
 				}
 			})
 		})

@@ -55,6 +55,7 @@ type forwarder struct {
 
 // lane is the way to one leader. It is guarded by forwarder.mu.
 type lane struct {
+	leader   raftlog.ServerID
 	stream   *remoting.Conn // nil until it is opened
 	underWay int            // calls without an answer
 	heard    time.Time      // of the last answer
@@ -81,7 +82,7 @@ func (f *forwarder) forward(r *request, leader raftlog.ServerID) {
 	}
 	l := f.lanes[leader]
 	if l == nil {
-		l = &lane{}
+		l = &lane{leader: leader}
 		f.lanes[leader] = l
 	}
 	if !l.room(f.limits.Pending) || len(l.waiting) > 0 {
@@ -280,7 +281,7 @@ func (f *forwarder) send(l *lane, stream *remoting.Conn, r *request) {
 			defer r.Recover()
 			f.ended(l)
 			f.listen(l, stream, sent, err)
-			f.relay(stream, r, sent, resp, err)
+			f.relay(l.leader, stream, r, sent, resp, err)
 		})
 		return
 	}
@@ -298,7 +299,7 @@ func (f *forwarder) commits(commits []state.OffsetCommit, leader raftlog.ServerI
 	f.mu.Lock()
 	l := f.lanes[leader]
 	if l == nil && f.lanes != nil {
-		l = &lane{}
+		l = &lane{leader: leader}
 		f.lanes[leader] = l
 	}
 	if l == nil || !l.open() {
@@ -325,7 +326,7 @@ func (f *forwarder) commits(commits []state.OffsetCommit, leader raftlog.ServerI
 }
 
 // relay hands the leader's answer to the client of r, which was sent at sent.
-func (f *forwarder) relay(stream *remoting.Conn, r *request, sent time.Time, resp *remoting.Command, err error) {
+func (f *forwarder) relay(leader raftlog.ServerID, stream *remoting.Conn, r *request, sent time.Time, resp *remoting.Command, err error) {
 	switch {
 	case errors.Is(err, remoting.ErrNotSent):
 		f.notSent(stream, r, err)
@@ -338,7 +339,7 @@ func (f *forwarder) relay(stream *remoting.Conn, r *request, sent time.Time, res
 			f.gate.park(r, errNoLeader)
 			return
 		}
-		r.fail(refuse(errOutcomeUnknown, "forwarded to the leader, which did not answer: %v", err))
+		f.gate.withhold(r, leader, refuse(errOutcomeUnknown, "forwarded to the leader, which did not answer: %v", err))
 	default:
 		if _, notHere := resp.Ext.Get(notHereKey); notHere {
 			f.gate.park(r, errNoLeader)

@@ -13,9 +13,13 @@ import (
 // gateRetry is how often requests that wait for something other than a leader are tried again.
 const gateRetry = 20 * time.Millisecond
 
+// successorWait is how long an answer is withheld at most. No other leader comes if the former one lives, or if no majority does.
+const successorWait = 250 * time.Millisecond
+
 // gate holds the requests that cannot be served yet: no leader is known, the leader has not applied its LeaderStart entry, the member has
 // not recovered, or the proposer is full. They are tried again when the role changes, and answered with the reason when their
 // budget is over (design D21). What waits is bounded by the connections' in-flight limits, since a request that waits is unanswered.
+// A request whose outcome is unknown waits here, too, but only for its answer.
 type gate struct {
 	serve func(r *request) // tries again
 	roles *roles
@@ -28,8 +32,10 @@ type gate struct {
 }
 
 type waiting struct {
-	r   *request
-	why error
+	r       *request
+	why     error // what r is answered at until
+	until   time.Time
+	reached raftlog.ServerID // the leader that may have served r, which is not served again then
 }
 
 func newGate(roles *roles, serve func(*request)) *gate {
@@ -38,8 +44,21 @@ func newGate(roles *roles, serve func(*request)) *gate {
 
 // park keeps r until it can be served; why is what it is answered when its budget ends first.
 func (g *gate) park(r *request, why error) {
-	if !time.Now().Before(r.deadline) || !g.add(func() { g.waiting = append(g.waiting, waiting{r, why}) }) {
-		r.fail(why)
+	g.keep(waiting{r: r, why: why, until: r.deadline})
+}
+
+// withhold answers r with why once a successor of the leader that r may have reached is known. A client sends again at once, and until then another follower may
+// lose that attempt at the same leader.
+func (g *gate) withhold(r *request, reached raftlog.ServerID, why error) {
+	g.keep(waiting{r: r, why: why, until: time.Now().Add(min(successorWait, time.Until(r.deadline))), reached: reached})
+}
+
+// keep has w wait, or answers it if there is nothing to wait for.
+func (g *gate) keep(w waiting) {
+	leader := g.roles.load().leader
+	succeeded := w.reached != "" && leader != "" && leader != w.reached
+	if succeeded || !time.Now().Before(w.until) || !g.add(func() { g.waiting = append(g.waiting, w) }) {
+		w.r.fail(w.why)
 	}
 }
 
@@ -109,10 +128,10 @@ func (g *gate) serveAgain(all bool) {
 	}
 	now := time.Now()
 	for _, w := range parked {
-		if now.Before(w.r.deadline) {
+		if w.reached == "" && now.Before(w.until) {
 			g.serve(w.r)
 		} else {
-			w.r.fail(w.why)
+			g.keep(w)
 		}
 	}
 }

@@ -26,8 +26,13 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "forward-again", what: "a forwarded request whose answer is lost is forwarded again",
-		file: "broker/forward.go", is: "\t\tr.fail(refuse(errOutcomeUnknown, \"forwarded to the leader, which did not answer: %v\", err))\n", becomes: "\t\tf.gate.park(r, errNoLeader)\n",
+		file: "broker/forward.go", is: "\t\tf.gate.withhold(r, leader, refuse(errOutcomeUnknown, \"forwarded to the leader, which did not answer: %v\", err))\n", becomes: "\t\tf.gate.park(r, errNoLeader)\n",
 		pkg: simTests, test: "TestNothingIsForwardedTwice",
+	},
+	{
+		name: "unknown-at-once", what: "a follower says at once that an outcome is unknown, and the next attempt is lost at the same dying leader",
+		file: "broker/gate.go", is: "min(successorWait, time.Until(r.deadline))", becomes: "0",
+		pkg: "broker", test: "TestASendOutlivesALeaderThatDiesByDegrees",
 	},
 	{
 		name: "one-breaks-the-stream", what: "a request that cannot be forwarded closes the stream that all others use",
