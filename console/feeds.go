@@ -58,13 +58,23 @@ func (all *feeds) leave(key feedKey, f *feed) {
 	all.mu.Lock()
 	f.readers--
 	last := f.readers == 0
-	if last {
+	if last && all.all[key] == f {
 		delete(all.all, key)
 	}
 	all.mu.Unlock()
 	if last {
 		f.stop()
 		<-f.ended
+	}
+}
+
+// outdatedBy is the handler of a change: a page that asks after it joins no feed that began before. Those go on for the readers that they have.
+func (all *feeds) outdatedBy(change http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		change(w, r)
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		clear(all.all)
 	}
 }
 

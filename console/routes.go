@@ -88,6 +88,9 @@ func (s *Server) routes() http.Handler {
 		mux.Handle("GET /metrics", promhttp.HandlerFor(s.opts.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: readTimeout}))
 	}
 	for _, r := range s.api() {
+		if r.method != http.MethodGet {
+			r.serve = s.feeds.outdatedBy(r.serve)
+		}
 		mux.HandleFunc(r.method+" "+r.path, r.serve)
 	}
 	if s.opts.Pprof && s.onLoopback() {

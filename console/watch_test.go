@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,6 +135,49 @@ func TestOpenPagesShareAnswers(t *testing.T) {
 		if len(s.feeds.all) != 0 {
 			t.Errorf("%d answers are made for nobody", len(s.feeds.all))
 		}
+	})
+}
+
+// switched is a Drainer that is safe as soon as it is drained.
+type switched struct{ drained atomic.Bool }
+
+func (s *switched) Drain()         { s.drained.Store(true) }
+func (s *switched) Undrain()       { s.drained.Store(false) }
+func (s *switched) Drained() Drain { return Drain{Safe: s.drained.Load()} }
+
+// A page that asks again after a change is shown what it has changed, although other pages show the same. Those follow at their pace.
+func TestAPageSeesItsChangeAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Options{Drainer: &switched{}})
+		var open sync.WaitGroup
+		ask := func(ctx context.Context, w http.ResponseWriter, method, path string) {
+			r := httptest.NewRequestWithContext(ctx, method, path, nil)
+			r.RemoteAddr, r.Host = "127.0.0.1:1", "127.0.0.1:8082"
+			open.Go(func() { s.Handler().ServeHTTP(w, r) })
+			synctest.Wait()
+		}
+		watch := func() (lines chan string, leave func()) {
+			ctx, cancel := context.WithCancel(t.Context())
+			page := &stream{httptest.NewRecorder(), make(chan string, 1000)}
+			ask(ctx, page, "GET", "/v1/watch?path=/v1/drain")
+			return page.lines, func() { cancel(); synctest.Wait() }
+		}
+		for _, tt := range []struct{ method, want string }{{"POST", `"safe":true`}, {"DELETE", `"safe":false`}} {
+			other, leaveOther := watch()
+			ask(t.Context(), httptest.NewRecorder(), tt.method, "/v1/drain")
+			own, leaveOwn := watch()
+			if first := <-own; !strings.Contains(first, tt.want) {
+				t.Errorf("after %s the page is shown %q", tt.method, first)
+			}
+			for !strings.Contains(<-other, tt.want) {
+			}
+			leaveOther()
+			if len(s.feeds.all) != 1 {
+				t.Errorf("%d answers can be shared, want that of the page that stays", len(s.feeds.all))
+			}
+			leaveOwn()
+		}
+		open.Wait()
 	})
 }
 
