@@ -134,7 +134,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 			return written, c.opError("write", err)
 		}
 		in, out := c.in(), c.out()
-		if c.peer().closed && !in.rst && !out.link.cut.Load() && !in.link.cut.Load() { // a reset that is on its way is not known here
+		if in.fin && !in.rst && !in.finDue.After(now) && !out.link.cut.Load() && !in.link.cut.Load() { // an end that is on its way is not known here
 			return written, c.opError("write", syscall.EPIPE)
 		}
 		if room := windowBytes - out.buffered; room > 0 && len(b) > 0 {

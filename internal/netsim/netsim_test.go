@@ -170,24 +170,34 @@ func TestAKilledProcessResetsItsPeersAndRefusesDials(t *testing.T) {
 	})
 }
 
-func TestAWriterHearsOfAKillAfterTheLatency(t *testing.T) {
-	bubble(t, func(t *testing.T, n *netsim.Network) {
-		const latency = 5 * time.Millisecond
-		n.SetDefaultLatency(latency)
-		near, _ := connect(t, n)
-		defer near.Close()
-		n.Host("b").Kill()
-		killed := time.Now()
-		if _, err := near.Write([]byte("into the void")); err != nil {
-			t.Errorf("a write before the reset has arrived: %v", err)
-		}
-		if _, err := near.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) || time.Since(killed) != latency {
-			t.Errorf("a read ends after %v with %v", time.Since(killed), err)
-		}
-		if _, err := near.Write([]byte("x")); !errors.Is(err, syscall.ECONNRESET) {
-			t.Errorf("a write after that: %v", err)
-		}
-	})
+func TestAWriterHearsOfTheEndAfterTheLatency(t *testing.T) {
+	for name, tt := range map[string]struct {
+		ends        func(n *netsim.Network, far net.Conn)
+		read, write error
+	}{
+		"kill":  {func(n *netsim.Network, _ net.Conn) { n.Host("b").Kill() }, syscall.ECONNRESET, syscall.ECONNRESET},
+		"close": {func(_ *netsim.Network, far net.Conn) { far.Close() }, io.EOF, syscall.EPIPE},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, n *netsim.Network) {
+				const latency = 5 * time.Millisecond
+				n.SetDefaultLatency(latency)
+				near, far := connect(t, n)
+				defer near.Close()
+				tt.ends(n, far)
+				ended := time.Now()
+				if _, err := near.Write([]byte("into the void")); err != nil {
+					t.Errorf("a write before the end has arrived: %v", err)
+				}
+				if _, err := near.Read(make([]byte, 1)); !errors.Is(err, tt.read) || time.Since(ended) != latency {
+					t.Errorf("a read ends after %v with %v", time.Since(ended), err)
+				}
+				if _, err := near.Write([]byte("x")); !errors.Is(err, tt.write) {
+					t.Errorf("a write after that: %v", err)
+				}
+			})
+		})
+	}
 }
 
 func TestAKillBehindACutIsSeenAfterTheHeal(t *testing.T) {
