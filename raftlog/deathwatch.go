@@ -18,7 +18,7 @@ const deathRank = 50 * time.Millisecond
 type deathwatch struct {
 	running  func() *instance
 	declines func() bool // this member is about to stop
-	gone     func(Leadership)
+	leaders  *successions
 	logger   hclog.Logger
 
 	mu       sync.Mutex
@@ -34,7 +34,11 @@ func (d *deathwatch) broken(member raft.ServerID, process uint64) {
 		return
 	}
 	l := in.leadership()
-	if l.Leader != from || l.Self || d.declines() || !d.begin(l) {
+	followed := l
+	if l.Leader == "" { // a follower that has heard of the death before asks for votes, and may lack what this one has
+		followed = d.leaders.newest()
+	}
+	if followed.Leader != from || followed.Self || d.declines() || !d.begin(followed) {
 		return
 	}
 	defer d.end()
@@ -42,14 +46,17 @@ func (d *deathwatch) broken(member raft.ServerID, process uint64) {
 	if !votes || !in.peer(from).Gone(process) {
 		return
 	}
-	d.gone(l)
+	d.leaders.gone(followed)
+	if l != followed { // that one gets its time
+		rank = max(rank, 1)
+	}
 	if rank > 0 && !d.wait(in, time.Duration(rank)*deathRank) {
 		return
 	}
 	if now := in.leadership(); now != l && now.Leader != "" || in.raft.State() != raft.Follower {
 		return // another leader was found; while there is none, whoever stood before us lacks what we have
 	}
-	d.logger.Warn("the leader's process is gone, standing for election", "leader", from, "term", l.Term)
+	d.logger.Warn("the leader's process is gone, standing for election", "leader", from, "term", followed.Term)
 	in.trans.TimeoutSelf()
 }
 

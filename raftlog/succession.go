@@ -56,6 +56,13 @@ func (s *successions) causeLocked() Cause {
 	return CauseSilence
 }
 
+// newest is the last leadership that had a leader.
+func (s *successions) newest() Leadership {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.known
+}
+
 // gone notes that the process of a leader has ended.
 func (s *successions) gone(l Leadership) {
 	s.mu.Lock()
