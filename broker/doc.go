@@ -33,8 +33,8 @@
 // # Invariants
 //
 //  1. A success is answered only after the entry that carries the change was applied on this member, or by the leader that said so.
-//  2. A request is proposed again, or handed to another leader, only if the attempt before certainly had no effect. A send that wants no answer goes to the next
-//     leader, too, which is told to look for it.
+//  2. A request is proposed again, or handed to another leader, only if the attempt before certainly had no effect, or if it is repeatable. A send that wants no
+//     answer and has a unique id goes to the next leader, too, which is told to look for it.
 //  3. A forwarded request that wants an answer is never forwarded again.
 //  4. A member that does not lead, or whose lease is not valid, never answers that an offset is illegal or unknown. A leader calls one
 //     illegal only after its followers have confirmed it.

@@ -32,7 +32,7 @@ const streamCalls = 65_536
 var errNotTaken = refuse(errUnavailable, "the leader of the broker group could not take the request in time, try again")
 
 // forwarder sends requests to the leader over one authenticated stream of the Raft listener, multiplexed, and relays the answers (design
-// D21). A request goes out at most once: when a frame may have been written and no answer came, the outcome is unknown. The stream is everybody's, so
+// D21). A request that changes something goes out at most once: when a frame may have been written and no answer came, the outcome is unknown. The stream is everybody's, so
 // what one request meets on it ends that request only.
 type forwarder struct {
 	open   streamOpener
@@ -330,7 +330,7 @@ func (f *forwarder) relay(leader raftlog.ServerID, stream *remoting.Conn, r *req
 	switch {
 	case errors.Is(err, remoting.ErrNotSent):
 		f.notSent(stream, r, err)
-	case err != nil && r.patient():
+	case err != nil && r.repeatable():
 		f.gate.park(r, errNoLeader)
 	case err != nil || r.once && resp.Code == protocol.SystemError:
 		f.gaveUp(r, sent)

@@ -109,6 +109,11 @@ func (r *request) late(took time.Duration) bool {
 // patient reports whether r waits for something to happen, and may be served again then.
 func (r *request) patient() bool { return r.rule != nil && r.rule.waits != nil }
 
+// repeatable reports whether r may go to another leader although one may have served it: it is patient, or a consumer's question, which changes nothing.
+func (r *request) repeatable() bool {
+	return r.patient() || r.rule != nil && r.rule.confirm && r.rule.class == protocol.Consume
+}
+
 // clip shortens what a client chose, for logs.
 func clip(s string) string { return clipTo(s, 256) }
 

@@ -32,7 +32,17 @@ var brokerMutants = []mutant{
 	{
 		name: "unknown-at-once", what: "a follower says at once that an outcome is unknown, and the next attempt is lost at the same dying leader",
 		file: "broker/gate.go", is: "min(successorWait, time.Until(r.deadline))", becomes: "0",
-		pkg: "broker", test: "TestASendOutlivesALeaderThatDiesByDegrees",
+		pkg: "broker", test: "TestASendOutlivesItsLeader",
+	},
+	{
+		name: "question-lost", what: "a consumer's question that was under way to a dying leader is answered with an error",
+		file: "broker/forward.go", is: "err != nil && r.repeatable()", becomes: "err != nil && r.patient()",
+		pkg: "broker", test: "TestAConsumersQuestionOutlivesItsLeader",
+	},
+	{
+		name: "late-death-unheard", what: "a follower that was asked for its vote before it hears of the leader's death waits for timers",
+		file: "raftlog/deathwatch.go", is: "\t\tfollowed = d.leaders.newest()\n", becomes: "\t\treturn\n",
+		pkg: "broker", test: "TestTheLongerLogHearsOfTheDeathLate",
 	},
 	{
 		name: "one-breaks-the-stream", what: "a request that cannot be forwarded closes the stream that all others use",
