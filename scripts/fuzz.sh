@@ -20,7 +20,8 @@ targets() {
 one() {
   local log rc=0 execs
   log=$4/$(echo "${1#./}.$2" | tr '/' '_')
-  go test -vet=off -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -parallel 1 "$1" >"$log.out" 2>&1 || rc=$?
+  # Go minimizes each input that reaches new code, for up to a minute unless it is told otherwise.
+  go test -vet=off -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -fuzzminimizetime 100x -parallel 1 "$1" >"$log.out" 2>&1 || rc=$?
   execs=$(grep -oE 'execs: [0-9]+' "$log.out" | tail -1 | grep -oE '[0-9]+' || echo 0)
   # Go itself reports a worker that is stopped in the middle of an input as a failure; that is no finding of the target.
   if [ "$rc" -ne 0 ] && ! grep -qE 'Failing input written|panic:|fatal error:' "$log.out" && grep -q 'context deadline exceeded' "$log.out"; then rc=0; fi
