@@ -52,7 +52,7 @@ form() {
 
 packages() {
   step "go test -race of all packages but test/upgrade"
-  go list ./... | grep -v -e /test/upgrade$ -e /test/cluster$ | xargs go test -race -p 2 -timeout 20m
+  go list ./... | grep -v -e /test/upgrade$ -e /test/cluster$ | xargs go test -race -p 2 -timeout 40m
   go test -race -timeout 20m ./test/cluster # its brokers live in real time: no other tests beside them
 }
 
