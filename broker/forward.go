@@ -57,6 +57,7 @@ type forwarder struct {
 type lane struct {
 	leader   raftlog.ServerID
 	stream   *remoting.Conn // nil until it is opened
+	aborted  *remoting.Conn // the last stream that was given up for its silence
 	underWay int            // calls without an answer
 	heard    time.Time      // of the last answer
 	waiting  []*request     // until the stream is open and has room, the oldest first
@@ -228,6 +229,9 @@ func (f *forwarder) listen(l *lane, stream *remoting.Conn, sent time.Time, err e
 		}
 	}
 	silent := l.heard.Before(sent)
+	if silent {
+		l.aborted = stream
+	}
 	f.mu.Unlock()
 	if silent {
 		stream.Abort()
@@ -281,7 +285,7 @@ func (f *forwarder) send(l *lane, stream *remoting.Conn, r *request) {
 			defer r.Recover()
 			f.ended(l)
 			f.listen(l, stream, sent, err)
-			f.relay(l.leader, stream, r, sent, resp, err)
+			f.relay(l, stream, r, sent, resp, err)
 		})
 		return
 	}
@@ -326,7 +330,7 @@ func (f *forwarder) commits(commits []state.OffsetCommit, leader raftlog.ServerI
 }
 
 // relay hands the leader's answer to the client of r, which was sent at sent.
-func (f *forwarder) relay(leader raftlog.ServerID, stream *remoting.Conn, r *request, sent time.Time, resp *remoting.Command, err error) {
+func (f *forwarder) relay(l *lane, stream *remoting.Conn, r *request, sent time.Time, resp *remoting.Command, err error) {
 	switch {
 	case errors.Is(err, remoting.ErrNotSent):
 		f.notSent(stream, r, err)
@@ -339,7 +343,7 @@ func (f *forwarder) relay(leader raftlog.ServerID, stream *remoting.Conn, r *req
 			f.gate.park(r, errNoLeader)
 			return
 		}
-		f.gate.withhold(r, leader, refuse(errOutcomeUnknown, "forwarded to the leader, which did not answer: %v", err))
+		f.lost(l, stream, r, refuse(errOutcomeUnknown, "forwarded to the leader, which did not answer: %v", err))
 	default:
 		if _, notHere := resp.Ext.Get(notHereKey); notHere {
 			f.gate.park(r, errNoLeader)
@@ -355,6 +359,18 @@ func (f *forwarder) relay(leader raftlog.ServerID, stream *remoting.Conn, r *req
 		}
 		r.Reply(answer)
 	}
+}
+
+// lost answers r, whose outcome is unknown. A stream that broke may mean a leader that is dying; after a silence the client has waited long enough.
+func (f *forwarder) lost(l *lane, stream *remoting.Conn, r *request, why error) {
+	f.mu.Lock()
+	silent := l.aborted == stream
+	f.mu.Unlock()
+	if silent {
+		r.fail(why)
+		return
+	}
+	f.gate.withhold(r, l.leader, why)
 }
 
 // notSent ends an attempt that certainly did not reach the leader: r waits for the next one, unless it can never be sent.

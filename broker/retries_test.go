@@ -395,16 +395,14 @@ func TestARetryThatOvertakes(t *testing.T) {
 				}
 				resp := &remoting.Command{}
 				for resp.Code = -1; resp.Code != protocol.Success; { // it may take as long as the first
-					began = time.Now()
 					resp = g.call((leader+tt.again)%3, a.code, sendFields("T", 2, a.props), a.body)
 				}
 				again := place(resp)
-				late := tt.again != 0 && time.Since(began) >= left(nil, through.broker.options.ForwardBudget) // the leader cannot know that the follower still waited
 				g.pass(5 * time.Second)
 				if n := g.stored(leader) - before; n != 1 {
 					t.Errorf("%d messages, the retry is at %s", n, again)
 				}
-				if third := a.at(g, leader); third == again && !late {
+				if third := a.at(g, leader); third == again {
 					t.Error("sent again after an answer, it is not stored")
 				}
 				g.net.HealAll()

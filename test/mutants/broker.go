@@ -26,7 +26,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "forward-again", what: "a forwarded request whose answer is lost is forwarded again",
-		file: "broker/forward.go", is: "\t\tf.gate.withhold(r, leader, refuse(errOutcomeUnknown, \"forwarded to the leader, which did not answer: %v\", err))\n", becomes: "\t\tf.gate.park(r, errNoLeader)\n",
+		file: "broker/forward.go", is: "\t\tf.lost(l, stream, r, refuse(errOutcomeUnknown, \"forwarded to the leader, which did not answer: %v\", err))\n", becomes: "\t\tf.gate.park(r, errNoLeader)\n",
 		pkg: simTests, test: "TestNothingIsForwardedTwice",
 	},
 	{
