@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # Runs whole clusters in virtual time (package test/sim): histories of every class of faults, power cuts, leaders that die for good while they
-# change the members, and the interleavings of the design; four histories with the race detector. Prints what was done, and fails for too little
+# change the members, and the interleavings of the design; nine histories with the race detector. Prints what was done, and fails for too little
 # of it. What a failure leaves is kept.
 #
-#   scripts/sim.sh                                                    what CI runs, about six minutes on two cores
+#   scripts/sim.sh                                                    what CI runs, about ten minutes on two cores
 #   HISTORIES=1000 CUTS=3000 SUCCESSIONS=300 RACE=50 scripts/sim.sh   more of it
 #
 # SEED is the seed of the first history (default 1), KEEP the directory for what failures leave.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-histories=${HISTORIES:-55}
+histories=${HISTORIES:-90}
 cuts=${CUTS:-300}
 successions=${SUCCESSIONS:-30}
-race=${RACE:-4}
+race=${RACE:-9}
 seed=${SEED:-1}
 keep=${KEEP:-${TMPDIR:-/tmp}/raftmq-sim}
 

@@ -9,7 +9,7 @@
 #   scripts/test.sh sweeps     only crash states and corruptions of log, state and queues
 #   scripts/test.sh sim        only whole clusters in virtual time, see scripts/sim.sh
 #   scripts/test.sh cluster    only real processes: under real faults (Linux and root; REQUIRE=all makes a skip a failure), and upgraded while they run
-#   scripts/test.sh fuzz       only the fuzz targets, FUZZ_SECONDS each (default 10), two at a time
+#   scripts/test.sh fuzz       only the fuzz targets, FUZZ_SECONDS each (default 20), two at a time
 #   scripts/test.sh go         only the stock Go client against a three-node group
 #   scripts/test.sh java       only the stock Java clients against a three-node group
 #   scripts/test.sh console    only the pages of the console, in Chromium
@@ -67,8 +67,8 @@ sweeps() {
 }
 
 fuzz() {
-  step "every fuzz target for ${FUZZ_SECONDS:-10} s"
-  scripts/fuzz.sh "${FUZZ_SECONDS:-10}"
+  step "every fuzz target for ${FUZZ_SECONDS:-20} s"
+  scripts/fuzz.sh "${FUZZ_SECONDS:-20}"
 }
 
 sim() {
