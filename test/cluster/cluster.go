@@ -90,7 +90,7 @@ func New(t testing.TB, o Options) *Cluster {
 	if err := c.build(); err != nil {
 		t.Fatal(err)
 	}
-	c.AwaitHealthy(30 * time.Second)
+	c.AwaitHealthy(healthyWithin)
 	if err := c.CreateTopic(); err != nil {
 		t.Fatalf("create topic: %v", err)
 	}
@@ -207,7 +207,7 @@ func (c *Cluster) close() {
 	for _, s := range c.nameServers {
 		if s.process.running() {
 			s.process.signal(9)
-			s.process.wait(10 * time.Second)
+			s.process.wait(progressWithin)
 		}
 		s.Close()
 	}

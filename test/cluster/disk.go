@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -94,7 +95,17 @@ func (d *Disk) Unmount() error {
 	if err := guardPath(d.Path, d.run); err != nil {
 		return err
 	}
-	if err := unix.Unmount(d.Path, 0); err != nil {
+	// A child process that another test is starting holds copies of this process's descriptors until it calls exec.
+	ctx, cancel := context.WithTimeout(context.Background(), progressWithin)
+	defer cancel()
+	var err error
+	poll(ctx, func() error {
+		if err = unix.Unmount(d.Path, 0); errors.Is(err, unix.EBUSY) {
+			return err
+		}
+		return nil
+	})
+	if err != nil {
 		return fmt.Errorf("unmount %s: %w", d.Path, err)
 	}
 	return nil

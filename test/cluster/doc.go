@@ -5,7 +5,8 @@
 //
 // It is no simulation: time is real, the kernel's TCP, ext4 and XFS are in between, and a seed repeats the schedule of a history, not its
 // interleaving. Package test/sim does the many cheap histories in virtual time; this one does few that nothing was left out of. It
-// needs Linux and root; where a capability is missing its tests skip and say which, and fail instead if RAFTMQ_REQUIRE names it.
+// needs Linux and root; where a capability is missing its tests skip and say which, and fail instead if REQUIRE is set.
+// With -short only the unit tests run. TEST_BINARY names the program to test; otherwise it is built once.
 //
 // # Flow
 //
@@ -30,6 +31,8 @@
 //  3. A message counts as lost only if the client was told that it is stored; one whose outcome is unknown may be there once or not
 //     at all; one that was refused must not be there.
 //  4. Counts are printed and have floors: a run that did nothing fails.
+//  5. A slow machine fails no test. Loads run until a count is reached, and deadlines only detect that something never happens.
+//     Durations are printed; their limits apply with -latency or -events, which scripts/availability.sh sets.
 //
 // # Concurrency
 //

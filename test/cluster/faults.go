@@ -156,7 +156,7 @@ func killNameServer(c *Cluster, _ *Node, hold time.Duration) error {
 	if err := s.process.signal(9); err != nil {
 		return err
 	}
-	if _, err := s.process.wait(10 * time.Second); err != nil {
+	if _, err := s.process.wait(progressWithin); err != nil {
 		return err
 	}
 	wait(hold)
@@ -210,7 +210,7 @@ func failWrites(_ *Cluster, n *Node, hold time.Duration) error {
 	if err := n.Disk.Fail(); err != nil {
 		return err
 	}
-	code, err := n.process.wait(hold + 10*time.Second)
+	code, err := n.process.wait(hold + progressWithin)
 	if err == nil && code == 0 {
 		err = errors.New("the broker ended as if all was well")
 	}

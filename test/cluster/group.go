@@ -48,7 +48,7 @@ func (g *Group) replica(name string) *client.Client {
 func (g *Group) CreateTopic() error {
 	cl := g.NewClient(client.Options{})
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(g.T.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(g.T.Context(), progressWithin)
 	defer cancel()
 	err := poll(ctx, func() error {
 		return cl.Admin().CreateTopic(ctx, clusterName, client.TopicSpec{Name: Topic, ReadQueues: g.Queues})
@@ -60,6 +60,13 @@ func (g *Group) CreateTopic() error {
 		_, err := cl.RefreshRoute(ctx, Topic)
 		return err
 	})
+}
+
+// eventually polls until try succeeds, and returns the last error if it has not succeeded within limit.
+func (g *Group) eventually(limit time.Duration, try func() error) error {
+	ctx, cancel := context.WithTimeout(g.T.Context(), limit)
+	defer cancel()
+	return poll(ctx, try)
 }
 
 // poll tries until there is no error or ctx ends; then the last error is returned.

@@ -15,6 +15,15 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
+const (
+	// acksBetweenFaults is the least number of sends that are acknowledged before the first fault and during each pair of faults.
+	acksBetweenFaults = 32
+
+	// The limits of -latency.
+	waitedMax    = 3 * time.Second
+	recoveredMax = 30 * time.Second
+)
+
 // counts is what the histories of a run came to.
 type counts struct {
 	sync.Mutex
@@ -22,13 +31,15 @@ type counts struct {
 	owed, delivered                     int           // messages to groups that come and go
 	locked                              int           // times that a client got a queue
 	recovered                           time.Duration // longest
+	waited                              time.Duration // for acknowledgements, in all histories
 	kinds                               map[string]int
 }
 
-func (n *counts) add(s Schedule, r Result) {
+func (n *counts) add(s Schedule, r Result, waited time.Duration) {
 	n.Lock()
 	defer n.Unlock()
 	n.histories++
+	n.waited += waited
 	n.faults += len(s.Faults)
 	n.acked += r.History.Acked()
 	for _, group := range subscribers {
@@ -55,14 +66,19 @@ func (n *counts) add(s Schedule, r Result) {
 // TestHistories runs histories of random faults: go test ./test/cluster -run TestHistories -histories N -seed S.
 func TestHistories(t *testing.T) {
 	Require(t, base...)
+	t.Parallel()
 	n := &counts{kinds: map[string]int{}}
+	started, drawn := 0, 0 // -run may select only some of the histories
 	t.Run("all", func(t *testing.T) {
 		for i := range *histories {
 			class := Classes()[i%len(Classes())]
 			s := Draw(*seed+uint64(i), class, 3, *length)
+			drawn += len(s.Faults)
 			t.Run(fmt.Sprintf("%s-%d", class, s.Seed), func(t *testing.T) {
+				started++
 				t.Parallel()
-				n.add(s, runHistory(t, s))
+				r, waited := runHistory(t, s)
+				n.add(s, r, waited)
 			})
 		}
 	})
@@ -71,8 +87,11 @@ func TestHistories(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	if n.histories != *histories || n.faults < 3*n.histories || n.acked < 100*n.histories*int(length.Seconds()) || n.delivered < n.histories || n.locked < n.histories {
-		t.Errorf("that is below the floor: %d histories, 3 faults each, 100 acknowledged messages a second, something delivered to groups and locked", *histories)
+	if started == 0 || n.histories != started || drawn < 3**histories || n.delivered < n.histories || n.locked < n.histories {
+		t.Errorf("that is below the floor: %d histories, 3 faults each, something delivered to groups and locked", max(started, 1))
+	}
+	if *latency && (n.waited > time.Duration(n.histories)*waitedMax || n.recovered > recoveredMax) {
+		t.Errorf("the limits are %v of waiting for acknowledgements per history and %v for a recovery", waitedMax, recoveredMax)
 	}
 }
 
@@ -92,7 +111,9 @@ func TestReplay(t *testing.T) {
 	runHistory(t, s)
 }
 
-func runHistory(t *testing.T, s Schedule) Result {
+// runHistory runs the schedule under load, and extends it until a quarter of the sends that its length allows at -rate are acknowledged.
+// It also returns how long it had to wait for acknowledgements.
+func runHistory(t *testing.T, s Schedule) (Result, time.Duration) {
 	c := New(t, Options{Seed: s.Seed})
 	text, err := json.MarshalIndent(s, "", " ")
 	if err != nil {
@@ -101,10 +122,26 @@ func runHistory(t *testing.T, s Schedule) Result {
 	if err := os.WriteFile(filepath.Join(c.dir, "schedule.json"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l := c.StartLoad(LoadOptions{Groups: true})
-	for _, f := range s.Faults {
-		if early := f.At - l.Since(); early > 0 {
+	l := c.StartLoad(paced(LoadOptions{Groups: true}))
+	var waited time.Duration // for acknowledgements; the rest of the schedule is postponed by it
+	await := func(total int) {
+		began := time.Now()
+		if err := l.awaitTotal(total); err != nil {
+			t.Errorf("K15 liveness: no fault is active, but %v", err)
+		}
+		waited += time.Since(began)
+	}
+	acked := 0
+	for i, f := range s.Faults {
+		if early := f.At + waited - l.Since(); early > 0 {
 			wait(early)
+		}
+		if i%2 == 0 { // every other fault may strike while the group still recovers from the previous one
+			await(acked + acksBetweenFaults)
+			acked = l.Acked()
+		}
+		if t.Failed() {
+			break
 		}
 		l.History.Event("%s %s %v", f.Kind, f.Target, f.For)
 		c.mustRun(t, f)
@@ -112,13 +149,19 @@ func runHistory(t *testing.T, s Schedule) Result {
 			t.Fatalf("%v\nafter %s", err, strings.Join(l.History.Events, "\n"))
 		}
 	}
-	if left := s.Length - l.Since(); left > 0 {
+	if left := s.Length + waited - l.Since(); left > 0 {
 		wait(left)
 	}
 	t.Logf("faults:\n%s", strings.Join(l.History.Events, "\n"))
+	recovered := c.AwaitHealthy(healthyWithin)
+	await(int(s.Length.Seconds()) * *rate / 4)
+	if err := l.awaitGroups(); err != nil {
+		t.Error("K15 liveness: ", err)
+	}
 	r := c.Finish(l)
-	t.Logf("acked %d of %d sends, healthy %v after the last fault", r.History.Acked(), len(r.History.Sends), r.Recovered)
-	return r
+	r.Recovered = recovered
+	t.Logf("acked %d of %d sends, waited %v for acknowledgements, healthy %v after the last fault", r.History.Acked(), len(r.History.Sends), waited, r.Recovered)
+	return r, waited
 }
 
 // mustRun fails the test if a node is dead that no fault has killed.

@@ -68,6 +68,8 @@ type Load struct {
 	stop   context.CancelFunc
 	done   sync.WaitGroup
 	tails  []atomic.Int64 // next offset of each queue
+
+	delivered, locked atomic.Bool // see awaitGroups
 }
 
 // StartLoad begins. The history begins now.
@@ -211,15 +213,34 @@ func (l *Load) askMax(ctx context.Context, queue int32) {
 func (l *Load) Acked() int { return l.History.Acked() }
 
 // AwaitAcks waits for so many acknowledgements that were not there before.
-func (l *Load) AwaitAcks(count int) error {
-	before, end := l.Acked(), time.Now().Add(servesWithin)
-	for l.Acked() < before+count {
-		if time.Now().After(end) {
-			return fmt.Errorf("the group is healthy, but %v later a client has %d more acknowledgements of %d", servesWithin, l.Acked()-before, count)
+func (l *Load) AwaitAcks(count int) error { return l.awaitTotal(l.Acked() + count) }
+
+// slowestAck is the time that awaitTotal adds to its deadline for each missing acknowledgement.
+const slowestAck = 50 * time.Millisecond
+
+// awaitTotal waits until total sends have been acknowledged since the load started.
+func (l *Load) awaitTotal(total int) error {
+	before := l.Acked()
+	limit := progressWithin + time.Duration(max(total-before, 0))*slowestAck
+	return l.group.eventually(limit, func() error {
+		if now := l.Acked(); now < total {
+			return fmt.Errorf("only %d of %d sends were acknowledged within %v", now-before, total-before, limit)
 		}
-		wait(20 * time.Millisecond)
-	}
-	return nil
+		return nil
+	})
+}
+
+// awaitGroups waits until a consumer group has received a message and a client has locked a queue. The load must have the option Groups.
+func (l *Load) awaitGroups() error {
+	return l.group.eventually(progressWithin, func() error {
+		if !l.delivered.Load() {
+			return errors.New("no consumer group has received a message")
+		}
+		if !l.locked.Load() {
+			return errors.New("no client has locked a queue")
+		}
+		return nil
+	})
 }
 
 // Stop ends the load, reads every queue from every node that runs, and returns the history. The cluster must be healthy. Attempts without an answer

@@ -57,6 +57,7 @@ func (l *Load) holdQueues(ctx context.Context, number int) {
 				mine.Client, mine.From = o.ClientID, l.Since()
 			}
 			mine.To = l.Since() + lockBelief
+			l.locked.Store(true)
 		}
 	}
 }

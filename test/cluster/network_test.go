@@ -43,7 +43,7 @@ func TestLinksCutDelayAndHeal(t *testing.T) {
 		}
 		return err
 	}
-	if err := ping(time.Second); err != nil {
+	if err := ping(progressWithin); err != nil {
 		t.Fatalf("a link without faults: %v", err)
 	}
 	for name, set := range map[string]func(){
@@ -57,13 +57,13 @@ func TestLinksCutDelayAndHeal(t *testing.T) {
 			t.Errorf("cut %s: the host answered", name)
 		}
 		n.Heal()
-		if err := ping(time.Second); err != nil {
+		if err := ping(progressWithin); err != nil {
 			t.Errorf("healed after %s: %v", name, err)
 		}
 	}
 	n.SetBoth(me, other, Link{Delay: 50 * time.Millisecond})
 	began := time.Now()
-	if err := ping(2 * time.Second); err != nil || time.Since(began) < 100*time.Millisecond {
+	if err := ping(progressWithin); err != nil || time.Since(began) < 100*time.Millisecond {
 		t.Errorf("50 ms each way: an answer after %v, %v", time.Since(began), err)
 	}
 }

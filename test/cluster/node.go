@@ -103,7 +103,7 @@ func (n *Node) Kill() error {
 	if err := n.process.signal(unix.SIGKILL); err != nil {
 		return err
 	}
-	_, err := n.process.wait(10 * time.Second)
+	_, err := n.process.wait(progressWithin)
 	return err
 }
 
@@ -112,7 +112,7 @@ func (n *Node) Terminate() (int, error) {
 	if err := n.process.signal(unix.SIGTERM); err != nil {
 		return 0, err
 	}
-	return n.process.wait(20 * time.Second)
+	return n.process.wait(progressWithin)
 }
 
 // Pause stops the process (SIGSTOP) until Resume.

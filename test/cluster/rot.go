@@ -5,6 +5,7 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -65,31 +66,63 @@ func (r Rot) find(dir string, rnd *rand.Rand) (path string, err error) {
 		return dir, nil
 	}
 	var files []string
-	last := ""
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
+		if err == nil && !d.IsDir() {
+			rel, _ := filepath.Rel(dir, path)
+			files = append(files, rel)
 		}
-		rel, _ := filepath.Rel(dir, path)
-		if end, err := contentEnd(path); err != nil || end == 0 {
-			return err // a segment that is preallocated, a lock
-		}
-		if isSegment(rel) {
-			last = max(last, rel)
-		}
-		files = append(files, rel)
-		return nil
+		return err
 	})
+	if err != nil {
+		return "", err
+	}
 	var fit []string
-	for _, f := range files {
+	last := ""
+	for _, f := range slices.Backward(files) { // the newest segment comes first
+		newest := last == "" && isSegment(f)
+		if !newest && !places[r.Place](f, last) {
+			continue
+		}
+		used, err := hasContent(filepath.Join(dir, f))
+		if err != nil {
+			return "", err
+		}
+		if !used { // a segment that is preallocated, a lock
+			continue
+		}
+		if newest {
+			last = f
+		}
 		if places[r.Place](f, last) {
 			fit = append(fit, f)
 		}
 	}
-	if err != nil || len(fit) == 0 {
-		return "", err
+	if len(fit) == 0 {
+		return "", nil
 	}
 	return filepath.Join(dir, fit[rnd.IntN(len(fit))]), nil
+}
+
+// hasContent reports whether a file has a byte that is not zero. It reads no further than that byte.
+func hasContent(path string) (bool, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	buf := make([]byte, 64<<10)
+	for {
+		n, err := f.Read(buf)
+		if bytes.Count(buf[:n], []byte{0}) < n {
+			return true, nil
+		}
+		if err == io.EOF {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
 }
 
 // contentEnd is where the zeros at the end of a file begin.

@@ -28,6 +28,7 @@ func TestRot(t *testing.T) {
 		t.Skip("no -rot")
 	}
 	Require(t, base...)
+	t.Parallel()
 	rnd := rand.New(rand.NewPCG(*seed, 2))
 	only, err := regexp.Compile(*onlyRots)
 	if err != nil {
@@ -54,9 +55,12 @@ func TestRot(t *testing.T) {
 }
 
 func rotBatch(t *testing.T, batch []Rot, rnd *rand.Rand) {
-	// One queue has a file of its own after 3,300 messages; a segment and an image come every two seconds.
-	c := New(t, Options{Seed: rnd.Uint64(), Queues: 1, Configure: func(b *config.Broker) { b.Store.BoundarySize = 4 * config.MiB }})
-	l := c.StartLoad(LoadOptions{Producers: 16, Size: 4 << 10})
+	// One queue has a file of its own after 3,300 messages; a segment and an image come every 1,000. The disks have room for
+	// the minutes that a batch may take on a busy machine.
+	c := New(t, Options{Seed: rnd.Uint64(), Queues: 1, DiskBytes: 2 << 30, Configure: func(b *config.Broker) { b.Store.BoundarySize = 4 * config.MiB }})
+	o := paced(LoadOptions{Producers: 16})
+	o.Size = 4 << 10
+	l := c.StartLoad(o)
 	var record []string
 	for _, r := range batch {
 		said, err := c.rot(l, r, rnd)
@@ -77,24 +81,13 @@ func (c *Cluster) rot(l *Load, r Rot, rnd *rand.Rand) (said string, err error) {
 	if leader := c.Leader(); rnd.IntN(2) == 0 && leader != nil {
 		n = leader
 	}
-	for end := time.Now().Add(time.Minute); ; wait(100 * time.Millisecond) { // a member that is back by rejoin has few files at first
-		if path, err := r.find(n.Dir(), rnd); err == nil && path != "" {
-			break
-		}
-		if time.Now().After(end) {
-			return "", fmt.Errorf("%s has no %s", n.Name, r.Place)
-		}
-	}
-	if err := n.Kill(); err != nil {
+	path, err := c.killWithFile(n, r, rnd)
+	if err != nil {
 		return "", err
-	}
-	path, err := r.find(n.Dir(), rnd)
-	if err != nil || path == "" {
-		return "", fmt.Errorf("%s has no %s any more: %v", n.Name, r.Place, err)
 	}
 	old := filepath.Join(c.dir, "old")
 	if r.Kind == "stale" {
-		if err := c.ageCopy(n, path, old); err != nil {
+		if err := c.ageCopy(l, n, path, old); err != nil {
 			return "", err
 		}
 	}
@@ -118,8 +111,36 @@ func (c *Cluster) rot(l *Load, r Rot, rnd *rand.Rand) (said string, err error) {
 	return fmt.Sprintf("%s: %s: %s", n.Name, said, back), err
 }
 
-// ageCopy copies what is to be restored, and lets the member run on for a while.
-func (c *Cluster) ageCopy(n *Node, path, old string) error {
+// killWithFile kills a member at a moment when it has a file of the kind to be damaged, and returns that file. A member that is back by
+// rejoin has few files at first.
+func (c *Cluster) killWithFile(n *Node, r Rot, rnd *rand.Rand) (path string, err error) {
+	pick := rnd.Uint64() // the number of attempts does not change what is drawn later
+	find := func() (err error) {
+		if path, err = r.find(n.Dir(), rand.New(rand.NewPCG(pick, 0))); err == nil && path == "" {
+			err = fmt.Errorf("%s has no %s", n.Name, r.Place)
+		}
+		return err
+	}
+	for range 3 {
+		if err := c.eventually(3*progressWithin, find); err != nil {
+			return "", err
+		}
+		if err := n.Kill(); err != nil {
+			return "", err
+		}
+		if err = find(); err == nil {
+			break
+		}
+		if err := n.Start(); err != nil { // the file was removed just before the kill
+			return "", err
+		}
+		c.AwaitHealthy(healthyWithin)
+	}
+	return path, err
+}
+
+// ageCopy copies what is to be restored, and lets the member run on for more than a segment and a snapshot.
+func (c *Cluster) ageCopy(l *Load, n *Node, path, old string) error {
 	if err := copyOver(path, old); err != nil {
 		return err
 	}
@@ -127,7 +148,10 @@ func (c *Cluster) ageCopy(n *Node, path, old string) error {
 		return err
 	}
 	c.AwaitHealthy(healthyWithin)
-	wait(3 * time.Second)
+	if err := l.AwaitAcks(1200); err != nil {
+		return err
+	}
+	c.AwaitHealthy(healthyWithin)
 	return n.Kill()
 }
 
@@ -162,7 +186,7 @@ func (c *Cluster) comeBack(l *Load, n *Node, r Rot, rnd *rand.Rand) (how string,
 		}
 	}
 	began := time.Now()
-	if err := n.Rejoin(time.Minute); err != nil {
+	if err := n.Rejoin(2 * progressWithin); err != nil {
 		return how, err
 	}
 	return fmt.Sprintf("%s, back by rejoin after %.1fs", how, time.Since(began).Seconds()), nil

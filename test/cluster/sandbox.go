@@ -4,13 +4,13 @@ package cluster
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 
@@ -20,17 +20,20 @@ import (
 const (
 	// insideVariable marks the run within the namespaces; its value is the run's directory.
 	insideVariable = "RAFTMQ_CLUSTER_INSIDE"
-	// requireVariable lists capabilities, separated by commas, whose absence fails a test instead of skipping it; "all" is every one.
-	requireVariable = "RAFTMQ_REQUIRE"
+	// requireVariable, if it is not empty, makes a missing capability fail a test instead of skipping it.
+	requireVariable = "REQUIRE"
 	// binaryVariable names a raftmq binary to test instead of one that is built from the tree.
-	binaryVariable = "RAFTMQ_CLUSTER_BINARY"
+	binaryVariable = "TEST_BINARY"
 	runPrefix      = "raftmq-cluster-"
 )
 
 // Main runs the tests of a package in a mount and a network namespace of their own and returns the exit code. Where the kernel
-// refuses, the tests run here, find the capability "namespaces" missing, and skip.
+// refuses, the tests run here, find the capability "namespaces" missing, and skip. With -short no namespaces are created.
 func Main(m *testing.M) int {
-	if os.Getenv(insideVariable) != "" {
+	if !flag.Parsed() {
+		flag.Parse()
+	}
+	if testing.Short() || os.Getenv(insideVariable) != "" {
 		return m.Run()
 	}
 	if err := removeLeftovers(os.TempDir()); err != nil {
@@ -143,9 +146,12 @@ func command(name string) error {
 	return err
 }
 
-// Require skips the test unless the machine has all capabilities, and fails it if RAFTMQ_REQUIRE lists one that is missing.
+// Require skips the test unless the machine has all capabilities, or fails it if REQUIRE is set. With -short it always skips.
 func Require(t testing.TB, names ...string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs root and starts processes")
+	}
 	for _, name := range names {
 		if err := missing(t, name); err != nil {
 			t.Skipf("capability %q is missing: %v", name, err)
@@ -153,14 +159,12 @@ func Require(t testing.TB, names ...string) {
 	}
 }
 
-// missing says why the machine lacks a capability, nil if it has it. It fails the test if RAFTMQ_REQUIRE lists one that is missing.
+// missing says why the machine lacks a capability, nil if it has it. If REQUIRE is set, a missing capability fails the test.
 func missing(t testing.TB, name string) error {
 	t.Helper()
 	err := capabilities[name]()
-	for _, required := range strings.Split(os.Getenv(requireVariable), ",") {
-		if err != nil && (required == name || required == "all") {
-			t.Fatalf("capability %q is missing (%v), and %s lists it", name, err, requireVariable)
-		}
+	if err != nil && os.Getenv(requireVariable) != "" {
+		t.Fatalf("capability %q is missing (%v), and %s is set", name, err, requireVariable)
 	}
 	return err
 }

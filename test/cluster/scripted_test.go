@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	quiet = 3 * time.Second // before a scripted fault and after it
-	held  = 6 * time.Second // the fault
+	held         = 6 * time.Second // the least time for which a scripted fault lasts
+	scriptedAcks = 100             // acknowledgements that are awaited before, during and after the fault
 )
 
 // scriptedCase is one fault under load.
@@ -25,9 +25,10 @@ type scriptedCase struct {
 	needs  []string
 	target string // "leader", "follower" or "all"
 	fault  func(n *Node) (begin, end func() error)
-	// gapMax bounds the time without an acknowledgement from the fault on; 0: as long as it lasts.
+	// gapMax is 0 if sends may fail for as long as the fault lasts. Otherwise the group must acknowledge sends during the fault,
+	// and with -latency gapMax bounds the time without an acknowledgement.
 	gapMax time.Duration
-	// backMax bounds the time from the end of the fault to the next acknowledgement.
+	// backMax bounds the time from the end of the fault to the next acknowledgement, with -latency.
 	backMax time.Duration
 	// restarts: the process has to end and is started again; else it must be the same one at the end.
 	restarts bool
@@ -51,6 +52,7 @@ func TestScripted(t *testing.T) {
 		t.Skip("no -scripted")
 	}
 	Require(t, base...)
+	t.Parallel()
 	for _, s := range scripted {
 		t.Run(s.name, func(t *testing.T) {
 			Require(t, s.needs...)
@@ -62,8 +64,11 @@ func TestScripted(t *testing.T) {
 
 func (s *scriptedCase) run(t *testing.T) {
 	c := New(t, Options{})
-	l := c.StartLoad(LoadOptions{})
-	wait(quiet)
+	l := c.StartLoad(paced(LoadOptions{}))
+	if err := l.AwaitAcks(scriptedAcks); err != nil {
+		t.Fatal("before the fault: ", err)
+	}
+	c.AwaitHealthy(healthyWithin)
 	targets := c.Nodes
 	if s.target != "all" {
 		targets = []*Node{c.target(s.target)}
@@ -80,13 +85,18 @@ func (s *scriptedCase) run(t *testing.T) {
 		ends = append(ends, end)
 	}
 	wait(held)
+	if err := s.holdUntilServed(c, l, targets[0]); err != nil {
+		t.Error("during the fault: ", err)
+	}
 	ended := l.Since()
 	for _, end := range ends {
 		if err := end(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	wait(quiet)
+	if err := l.AwaitAcks(scriptedAcks); err != nil {
+		t.Error("after the fault: ", err)
+	}
 	s.judge(t, c.Finish(l).History, began, ended)
 	for n, p := range processes {
 		if (n.process != p) != s.restarts {
@@ -95,14 +105,42 @@ func (s *scriptedCase) run(t *testing.T) {
 	}
 }
 
-// judge shows what the clients saw and holds it against the limits.
+// holdUntilServed keeps the fault of node n in place until the other members have acknowledged sends in spite of it.
+func (s *scriptedCase) holdUntilServed(c *Cluster, l *Load, n *Node) error {
+	if s.gapMax == 0 {
+		return nil
+	}
+	if s.restarts {
+		if *latency && n.Running() {
+			return fmt.Errorf("%s still runs after %v with a disk that fails", n.Name, held)
+		}
+		if err := n.ended(); err != nil {
+			return err
+		}
+	}
+	total := l.Acked() + scriptedAcks
+	return c.eventually(progressWithin, func() error {
+		// A busy machine causes elections, and a leader with a full disk rightly refuses sends.
+		if s.name == "full-follower" && !*latency && c.Leader() == n {
+			c.t.Logf("%s has become the leader; transfer of leadership: %v", n.Name, transfer(c, n, 0))
+		}
+		if left := total - l.Acked(); left > 0 {
+			return fmt.Errorf("only %d of %d sends were acknowledged within %v", scriptedAcks-left, scriptedAcks, progressWithin)
+		}
+		return nil
+	})
+}
+
+// judge shows what the clients saw and, with -latency, holds it against the limits.
 func (s *scriptedCase) judge(t *testing.T, h *history.History, began, ended time.Duration) {
 	seconds := Seconds(h)
-	seconds = seconds[:min(len(seconds), int((ended+quiet).Seconds())+1)]
 	gap, back := h.Gap(began, ended), nextAck(h, ended)
 	table := Table(seconds, map[int]string{int(began.Seconds()): s.name, int(ended.Seconds()): "ended"})
 	t.Logf("longest time without an acknowledgement %v; next one %v after the end\n%s", gap, back, table)
 	saveTable(t, s.name, table)
+	if !*latency {
+		return
+	}
 	if s.gapMax > 0 && gap > s.gapMax {
 		t.Errorf("%v without an acknowledgement, at most %v", gap, s.gapMax)
 	}
@@ -129,7 +167,7 @@ func fillDisk(free int64) func(*Node) (begin, end func() error) {
 }
 
 func freezeDisk(n *Node) (begin, end func() error) {
-	return func() error { return n.Disk.Freeze(held + 10*time.Second) }, n.Disk.Thaw
+	return func() error { return n.Disk.Freeze(held + 2*progressWithin) }, n.Disk.Thaw
 }
 
 // failDevice has the device fail writes until it is mended.
@@ -164,7 +202,7 @@ func failFsync(n *Node) (begin, end func() error) {
 
 // ended checks that the broker has ended by itself, with an error.
 func (n *Node) ended() error {
-	code, err := n.process.wait(time.Second)
+	code, err := n.process.wait(progressWithin)
 	if err != nil {
 		n.Kill()
 		return fmt.Errorf("it went on with a disk that fails: %w", err)

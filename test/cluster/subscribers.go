@@ -102,6 +102,7 @@ func (l *Load) subscribe(ctx context.Context, group string, d time.Duration) {
 		read := &history.Read{Span: l.History.Begin(), Client: group, Group: group, Topic: q.Topic, Seen: seenOf(messages)}
 		l.History.End(&read.Span)
 		l.History.Read(read)
+		l.delivered.Store(true)
 		return client.Consumed
 	}
 	p, err := l.client.NewPushConsumer(o)

@@ -14,9 +14,9 @@ import (
 
 const (
 	// healthyWithin is how long a cluster may need after the last fault has ended.
-	healthyWithin = 30 * time.Second
-	// servesWithin is how long a client may need for its next acknowledgement then.
-	servesWithin = 5 * time.Second
+	healthyWithin = time.Minute
+	// progressWithin is the deadline for any other step that must happen, such as the exit of a process. It is far above what a busy machine needs.
+	progressWithin = time.Minute
 )
 
 // Result is what a history comes to.
@@ -31,7 +31,7 @@ func (c *Cluster) Finish(l *Load) Result {
 	c.t.Helper()
 	r := Result{Recovered: c.AwaitHealthy(healthyWithin)}
 	if err := l.AwaitAcks(l.opts.Producers); err != nil {
-		c.t.Error("K15 liveness: ", err)
+		c.t.Error("K15 liveness: the group is healthy, but ", err)
 	}
 	h := l.Stop()
 	c.verify(h)
