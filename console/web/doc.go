@@ -3,7 +3,7 @@
 // # What it is
 //
 // Sources in src, written in TypeScript with Preact, and dist, which esbuild makes of them and which is part of the binary. make console does that; a test
-// holds that dist is up to date.
+// checks that dist is up to date. npm run check runs the type checker and the linter, Biome.
 //
 // # What it is not
 //

@@ -1,6 +1,6 @@
 // Asks the API under /v1, and keeps what it answers up to date.
 import { useEffect, useState } from "preact/hooks";
-import { Sentence } from "./words/said";
+import type { Sentence } from "./words/said";
 
 /** Failure is why something was not answered or done. The sentence has its parts, for other languages. */
 export class Failure extends Error {
@@ -43,7 +43,7 @@ const changed = "changed";
 function headers(method: string): Record<string, string> {
   const who = login();
   const all: Record<string, string> = { "X-Any-Node": "1" }; // pages may be about broker groups that are elsewhere
-  if (who.token) all["Authorization"] = "Bearer " + who.token;
+  if (who.token) all.Authorization = "Bearer " + who.token;
   if (who.user && method !== "GET") {
     all["X-Access-Key"] = who.user;
     all["X-Secret-Key"] = who.password;
@@ -169,7 +169,7 @@ async function follow(paths: string[], signal: AbortSignal, take: (i: number, s:
     } catch (e) {
       if (signal.aborted) return;
       const failure = e instanceof Failure ? e : new Failure(0, e instanceof Error ? e.message : String(e));
-      paths.forEach((_, i) => take(i, { failure, at: Date.now() }));
+      for (const i of paths.keys()) take(i, { failure, at: Date.now() });
     }
     await new Promise((done) => setTimeout(done, retryAfter));
   }

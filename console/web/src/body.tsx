@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { Field } from "./parts";
 import { useText } from "./text";
-import { Message } from "./types";
+import type { Message } from "./types";
 
 /** Form is how a body is shown: as JSON with indentation, as text in UTF-8 or GBK, or as bytes. "" is what suits it. */
 export type Form = "" | "json" | "text" | "gbk" | "hex";
@@ -54,7 +54,7 @@ function pretty(text: string): string {
   let out = "";
   let depth = 0;
   const line = () => "\n" + "  ".repeat(depth);
-  for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}\[\],:]|[^\s{}\[\],:"]+/g)) {
+  for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g)) {
     if (token === "{" || token === "[") {
       depth++;
       out += token + line();

@@ -1,11 +1,11 @@
 // The console: picks the page of an address.
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { ask, Failure, login, setLogin } from "./api";
+import { ask, type Failure, login, setLogin } from "./api";
 import { Groups as Choice } from "./group";
 import { Dialog, Field, Wrong } from "./parts";
 import { go, links, parts, useAddress } from "./route";
-import { Chosen, Language, preferred, useText, Words } from "./text";
+import { Chosen, type Language, preferred, useText, type Words } from "./text";
 import { Bench } from "./pages/bench";
 import { Clients } from "./pages/clients";
 import { Configuration } from "./pages/configuration";
@@ -20,7 +20,7 @@ import { Overview } from "./pages/overview";
 import { Topic } from "./pages/topic";
 import { Topics } from "./pages/topics";
 import { Users } from "./pages/users";
-import { Member } from "./types";
+import type { Member } from "./types";
 import "./style.css";
 
 const pages: [string, keyof Words][] = [
@@ -75,6 +75,7 @@ function Shell(props: { other: () => void }) {
   const chosen = groups?.includes(asked) ? asked : (groups?.[0] ?? "");
   const choose = (group: string) => go(address.pathname.replace(/^(\/[^/]*).*/, "$1") + "?group=" + encodeURIComponent(group));
   return (
+    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: delegates the clicks of links, which the Enter key also fires
     <div onClick={links}>
       <a class="skip" href="#content">
         {t("skip")}
@@ -98,13 +99,13 @@ function Shell(props: { other: () => void }) {
           </select>
         )}
         <span class="quiet">{cluster}</span>
-        <button class="plain" onClick={props.other}>
+        <button type="button" class="plain" onClick={props.other}>
           {t("language")}
         </button>
-        <button class="plain" onClick={otherTheme} aria-label={t("theme")} title={t("theme")}>
+        <button type="button" class="plain" onClick={otherTheme} aria-label={t("theme")} title={t("theme")}>
           ◐
         </button>
-        <button class="plain" onClick={() => sign(true)}>
+        <button type="button" class="plain" onClick={() => sign(true)}>
           {login().user || t("signIn")}
         </button>
       </header>
@@ -175,7 +176,7 @@ function SignIn(props: { close: () => void }) {
         <Field label={t("password")}>
           <input type="password" autocomplete="off" value={who.password} onInput={(e) => set({ ...who, password: e.currentTarget.value })} />
         </Field>
-        <button class="act">{t("save")}</button>
+        <button type="submit" class="act">{t("save")}</button>
       </form>
     </Dialog>
   );
@@ -191,4 +192,6 @@ function otherTheme() {
 
 const theme = localStorage.getItem("raftmq-theme");
 if (theme) document.documentElement.dataset.theme = theme;
-render(<App />, document.getElementById("app")!);
+const root = document.getElementById("app");
+if (!root) throw new Error("index.html has no element #app");
+render(<App />, root);

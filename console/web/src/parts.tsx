@@ -1,7 +1,7 @@
 // What pages are made of.
-import { ComponentChildren } from "preact";
+import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { Failure, State } from "./api";
+import { Failure, type State } from "./api";
 import { useFormat, useSaid, useText } from "./text";
 
 export interface Column<T> {
@@ -28,14 +28,14 @@ export function Table<T>(props: { columns: Column<T>[]; rows: T[]; id: (row: T) 
   if (rows.length === 0) return <p class="quiet">{t("nothing")}</p>;
   const shown = all ? rows : rows.slice(0, shownMax);
   return (
-    <div class="wide" role="region" aria-label={props.label} tabIndex={0}>
+    <section class="wide" aria-label={props.label} tabIndex={0}>
       <table>
         <thead>
           <tr>
             {props.columns.map((c, i) => (
               <th scope="col" class={c.number ? "number" : ""} aria-sort={by.column !== i ? undefined : by.down ? "descending" : "ascending"}>
                 {c.value ? (
-                  <button class="plain" title={t("sort", { column: c.name })} onClick={() => setBy({ column: i, down: by.column === i ? !by.down : !!c.number })}>
+                  <button type="button" class="plain" title={t("sort", { column: c.name })} onClick={() => setBy({ column: i, down: by.column === i ? !by.down : !!c.number })}>
                     {c.name}
                   </button>
                 ) : (
@@ -57,10 +57,10 @@ export function Table<T>(props: { columns: Column<T>[]; rows: T[]; id: (row: T) 
       </table>
       {shown.length < rows.length && (
         <p>
-          {t("more", { shown: f.number(shown.length), all: f.number(rows.length) })} <button onClick={() => setAll(true)}>{t("showAll")}</button>
+          {t("more", { shown: f.number(shown.length), all: f.number(rows.length) })} <button type="button" onClick={() => setAll(true)}>{t("showAll")}</button>
         </p>
       )}
-    </div>
+    </section>
   );
 }
 
@@ -129,7 +129,7 @@ export function word(text: string): string {
   if (/^[\w@%+=:,./-]+$/.test(text)) return text;
   const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
   if (!hidden.test(text)) return "'" + text.replaceAll("'", "'\\''") + "'";
-  const number = (c: string) => (c === "\n" ? "\\n" : "\\U" + c.codePointAt(0)!.toString(16).padStart(8, "0"));
+  const number = (c: string) => (c === "\n" ? "\\n" : "\\U" + (c.codePointAt(0) ?? 0).toString(16).padStart(8, "0"));
   return "$'" + text.replace(/['\\]/g, "\\$&").replace(hidden, number) + "'";
 }
 
@@ -147,7 +147,7 @@ export function Command(props: { words: (string | number)[]; names?: string[] })
   return (
     <p class="command">
       <span class="quiet">{t("same")}</span> <code>{line}</code>{" "}
-      <button class="plain" onClick={() => navigator.clipboard?.writeText(line).then(() => set(true))}>
+      <button type="button" class="plain" onClick={() => navigator.clipboard?.writeText(line).then(() => set(true))}>
         {t(copied ? "copied" : "copy")}
       </button>
     </p>
@@ -163,7 +163,7 @@ export function Dialog(props: { title: string; close: () => void; children: Comp
     <dialog ref={ref} onClose={props.close} aria-label={props.title}>
       <header>
         <h2>{props.title}</h2>
-        <button class="plain" onClick={props.close} aria-label={t("close")}>
+        <button type="button" class="plain" onClick={props.close} aria-label={t("close")}>
           ✕
         </button>
       </header>
@@ -189,6 +189,7 @@ export function useDoing(): [(what: () => Promise<void>) => void, { busy: boolea
 
 export function Field(props: { label: string; children: ComponentChildren }) {
   return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: the control is the child that the caller passes
     <label class="field">
       <span>{props.label}</span>
       {props.children}

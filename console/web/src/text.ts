@@ -9,7 +9,7 @@ import * as groups from "./words/groups";
 import * as messages from "./words/messages";
 import * as nodes from "./words/nodes";
 import * as topics from "./words/topics";
-import { saidInChinese, Sentence } from "./words/said";
+import { saidInChinese, type Sentence } from "./words/said";
 
 const en = { ...admin.en, ...bench.en, ...common.en, ...groups.en, ...messages.en, ...nodes.en, ...topics.en };
 export type Words = typeof en;

@@ -1,5 +1,5 @@
 // What the API answers; openapi.json describes it.
-import { Sentence } from "./words/said";
+import type { Sentence } from "./words/said";
 
 export interface Member {
   cluster: string; group: string; node: string; id: string; address: string; broker_id: number; role: string; term: number; leader: string; serving: boolean;

@@ -1,7 +1,7 @@
 import { useRef, useState } from "preact/hooks";
 import { Curves } from "../curves";
 import { Command, Facts, Field, Table } from "../parts";
-import { open, Report, Run, Unreadable } from "../report";
+import { open, type Report, type Run, Unreadable } from "../report";
 import { useFormat, useText } from "../text";
 import { Comparison } from "./benchcompare";
 
@@ -77,7 +77,7 @@ function One(props: { of: Report }) {
             name: t("run"),
             show: ([x, i]) => (
               <>
-                <button class="plain" aria-pressed={i === chosen} aria-label={t("showCurves", { run: x.name })} onClick={() => choose(i)}>
+                <button type="button" class="plain" aria-pressed={i === chosen} aria-label={t("showCurves", { run: x.name })} onClick={() => choose(i)}>
                   {x.name || "–"}
                 </button>
                 {x.interrupted && <div class="deny">{t("interrupted")}</div>}

@@ -1,5 +1,5 @@
 import { Table } from "../parts";
-import { pairs, Report, Run } from "../report";
+import { pairs, type Report, type Run } from "../report";
 import { useFormat, useText } from "../text";
 
 /** worse is from how many percent on a change counts, as in raftmq bench compare. */
@@ -11,8 +11,8 @@ export function Comparison(props: { a: Report; b: Report }) {
   const f = useFormat();
   const { a, b } = props;
   const { both, alone } = pairs(a, b);
-  const names = [a, b].map((r) => r.label || r.file);
-  if (names[0] === names[1]) names.forEach((n, i) => (names[i] = n + " (" + f.time([a, b][i].started) + ")"));
+  const labels = [a, b].map((r) => r.label || r.file);
+  const names = labels[0] === labels[1] ? [a, b].map((r) => `${labels[0]} (${f.time(r.started)})`) : labels;
   const column = (name: string, value: (run: Run) => number | undefined, show: (n?: number) => string, more = false) => ({
     name, number: true, show: ([x, y]: [Run, Run]) => <Change from={value(x)} to={value(y)} show={show} more={more} />,
   });

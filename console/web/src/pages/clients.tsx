@@ -2,7 +2,7 @@ import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table, useFilter } from "../parts";
 import { useText } from "../text";
-import { Client } from "../types";
+import type { Client } from "../types";
 
 export function Clients() {
   const [clients] = useWatch<[Client[]]>(path("groups", useGroup(), "clients"));

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { ask, useWatch } from "../api";
 import { Answer, Command, Dialog, Table, useDoing, useFilter, Wrong } from "../parts";
 import { useSaid, useText } from "../text";
-import { NodeConfiguration, Setting } from "../types";
+import type { NodeConfiguration, Setting } from "../types";
 import { Choice } from "./userforms";
 
 /** Configuration shows the values that count, where they come from, and where nodes differ. */
@@ -17,7 +17,7 @@ export function Configuration() {
       <div class="tools">
         {field}
         <Choice label={t("defaults")} on={defaults} set={setDefaults} />
-        <button onClick={() => reload(true)}>{t("reload")}…</button>
+        <button type="button" onClick={() => reload(true)}>{t("reload")}…</button>
       </div>
       {reloading && <Reload close={() => reload(false)} />}
       <Answer of={nodes}>{(all) => <Settings nodes={all} shown={(s) => passes(s.key + " " + s.value) && (defaults || s.origin !== "default")} />}</Answer>
@@ -32,7 +32,10 @@ function Settings(props: { nodes: NodeConfiguration[]; shown: (s: Setting) => bo
   const silent = others.filter((n) => n.error);
   const values = others.filter((n) => !n.error).map((n) => ({ node: n.node, of: new Map(n.settings?.map((s) => [s.key, s.value])) }));
   const differing = (s: Setting) => (s.key === "node" ? [] : values.filter((n) => n.of.get(s.key) !== s.value));
-  const override = (s: Setting) => here.overrides?.find((o) => o.key && s.key === "broker." + o.group + "." + o.key);
+  const override = (s: Setting) => {
+    const found = here.overrides?.find((o) => o.key && s.key === "broker." + o.group + "." + o.key);
+    return found && <div class="deny">{t("overridden", { value: found.value })}</div>;
+  };
   const shown = (s: Setting) => props.shown(s) || (differing(s).length > 0 && props.shown({ ...s, origin: "" }));
   return (
     <>
@@ -51,7 +54,7 @@ function Settings(props: { nodes: NodeConfiguration[]; shown: (s: Setting) => bo
               <>
                 {s.value || "–"}
                 {s.waits && <div class="deny">{t("waitsForRestart", { value: s.waits })}</div>}
-                {override(s) && <div class="deny">{t("overridden", { value: override(s)!.value })}</div>}
+                {override(s)}
               </>
             ),
           },
@@ -89,7 +92,7 @@ function Reload(props: { close: () => void }) {
       <p>{t("reloadWhy")}</p>
       {doing.failure && <Wrong failure={doing.failure} />}
       {done && <p class="well">{t("reloaded", { changed: names(done.changed), restart: names(done.restart) })}</p>}
-      <button class="act" disabled={doing.busy} onClick={() => run(async () => set(await ask("POST", "/v1/reload")))}>
+      <button type="button" class="act" disabled={doing.busy} onClick={() => run(async () => set(await ask("POST", "/v1/reload")))}>
         {t("doIt")}
       </button>
     </Dialog>

@@ -1,5 +1,5 @@
 import { useText } from "../text";
-import { Contradiction } from "../types";
+import type { Contradiction } from "../types";
 
 /** Contradictions says which clients of a group want what, where that differs, and what to do. */
 export function Contradictions(props: { of: Contradiction[] }) {

@@ -1,10 +1,10 @@
 import { useContext, useEffect, useState } from "preact/hooks";
-import { ask, Failure, path, useWatch } from "../api";
+import { ask, type Failure, path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Command, Table, Wrong } from "../parts";
 import { go } from "../route";
 import { Chosen, useFormat, useText } from "../text";
-import { Event } from "../types";
+import type { Event } from "../types";
 import { happenedInChinese } from "../words/happened";
 import { Choice } from "./userforms";
 
@@ -35,7 +35,7 @@ export function Events(props: { changes?: boolean }) {
             </div>
             <EventTable events={all} />
             {failure && <Wrong failure={failure} />}
-            {all.length > 0 && <button onClick={() => before(all)}>{t("from")}</button>}
+            {all.length > 0 && <button type="button" onClick={() => before(all)}>{t("from")}</button>}
             <Command words={["events", ...(props.changes ? ["--changes"] : []), "--group", group, "--since", "24h"]} />
           </>
         );

@@ -1,10 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
-import { Failure, path, useAnswer, useWatch } from "../api";
-import { Form, FormChoice, written } from "../body";
+import { type Failure, path, useAnswer, useWatch } from "../api";
+import { type Form, FormChoice, written } from "../body";
 import { useAt, useGroup } from "../group";
 import { Field, Table, Wrong } from "../parts";
 import { useFormat, useText } from "../text";
-import { Message } from "../types";
+import type { Message } from "../types";
 
 const nothing = { key: "", tag: "", text: "", until: "" };
 
@@ -39,7 +39,7 @@ export function Found(props: { topic: string }) {
             <input type="datetime-local" step={1} value={typed.until} onInput={(e) => type({ ...typed, until: e.currentTarget.value })} />
           </Field>
         )}
-        <button>{t("find")}</button>
+        <button type="submit">{t("find")}</button>
         <FormChoice form={form} choose={choose} />
         <label>
           <input type="checkbox" checked={follows} onChange={(e) => follow(e.currentTarget.checked)} /> {t("follow")}
@@ -68,8 +68,9 @@ function Followed(props: Question) {
   const [latest] = useWatch<[Message[]]>(props.where);
   const [all, set] = useState<Message[]>();
   useEffect(() => {
-    if (!latest.value) return;
-    set((before = []) => [...latest.value!, ...before.filter((m) => !latest.value!.some((n) => n.position === m.position))].slice(0, followedMax));
+    const newest = latest.value;
+    if (!newest) return;
+    set((before = []) => [...newest, ...before.filter((m) => !newest.some((n) => n.position === m.position))].slice(0, followedMax));
   }, [latest.value]);
   return <List {...props} found={all} failure={latest.failure} follows />;
 }

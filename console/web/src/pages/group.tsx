@@ -3,7 +3,7 @@ import { ask, path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Command, Dialog, Facts, Field, Table, useDoing, Wrong } from "../parts";
 import { useFormat, useText } from "../text";
-import { Consumer, LagPoint, Moved } from "../types";
+import type { Consumer, LagPoint, Moved } from "../types";
 import { ClientTable } from "./clients";
 import { Contradictions } from "./contradictions";
 import { LagHistory } from "./lag";
@@ -25,7 +25,7 @@ export function Group(props: { name: string }) {
         return (
           <>
             <div class="tools">
-              <button onClick={() => move(true)}>{t("move")}…</button>
+              <button type="button" onClick={() => move(true)}>{t("move")}…</button>
             </div>
             {moving && <Move group={g} close={() => move(false)} />}
             {resending && <Resend group={g.name} close={() => resend(false)} />}
@@ -86,7 +86,7 @@ export function Group(props: { name: string }) {
                 <h2>{t("dead")}</h2>
                 <Found topic={"%DLQ%" + g.name} />
                 <p>
-                  <button onClick={() => resend(true)}>{t("resend")}…</button>
+                  <button type="button" onClick={() => resend(true)}>{t("resend")}…</button>
                 </p>
               </>
             )}
@@ -148,10 +148,10 @@ function Move(props: { group: Consumer; close: () => void }) {
           {plan.again + plan.left_out === 0 && t("noChange")}
         </p>
       )}
-      <button disabled={doing.busy || !where} onClick={() => move(true)}>
+      <button type="button" disabled={doing.busy || !where} onClick={() => move(true)}>
         {t("tryIt")}
       </button>{" "}
-      <button class="act" disabled={doing.busy || !plan || plan.done} onClick={() => move(false)}>
+      <button type="button" class="act" disabled={doing.busy || !plan || plan.done} onClick={() => move(false)}>
         {t("doIt")}
       </button>
       <Command words={["group", "reset", "--broker", broker, "--to", where, ...(topic ? ["--topic", topic] : [])]} names={[props.group.name]} />

@@ -2,7 +2,7 @@ import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table, useTools } from "../parts";
 import { useFormat, useText } from "../text";
-import { ConsumerGroup } from "../types";
+import type { ConsumerGroup } from "../types";
 
 export function Groups() {
   const t = useText();

@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { now as nodeTime } from "../api";
 import { Chart } from "../chart";
-import { useFormat, useText, Words } from "../text";
-import { LagPoint } from "../types";
+import { useFormat, useText, type Words } from "../text";
+import type { LagPoint } from "../types";
 
 const minute = 60_000;
 const ranges: [keyof Words, number][] = [["lastHour", 60 * minute], ["lastDay", 24 * 60 * minute], ["lastWeek", 7 * 24 * 60 * minute]];
@@ -28,14 +28,14 @@ export function LagHistory(props: { of: LagPoint[] }) {
         <p class="quiet">{t("noHistory")}</p>
       ) : (
         <>
-          <div class="tools" role="group" aria-label={t("lagHistory")}>
+          <fieldset class="tools" aria-label={t("lagHistory")}>
             {ranges.map(([label, length]) => (
-              <button aria-pressed={length === range} onClick={() => choose(length)}>
+              <button type="button" aria-pressed={length === range} onClick={() => choose(length)}>
                 {t(label)}
               </button>
             ))}
             <span class="quiet">{t("historyOf")}</span>
-          </div>
+          </fieldset>
           <div class="beside">
             {chart(t("lagMessages"), (p) => p.lag, f.number)}
             {chart(t("lagSeconds"), (p) => p.seconds, f.span)}

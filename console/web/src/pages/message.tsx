@@ -4,7 +4,7 @@ import { Facts, Table, Wrong } from "../parts";
 import { Body } from "../body";
 import { useFormat, useText } from "../text";
 import { Until } from "./waiting";
-import { Ended, Fate, Held, Message as Shown } from "../types";
+import type { Ended, Fate, Held, Message as Shown } from "../types";
 
 /** Message says what a message is, and for each consumer group why it was or was not consumed. */
 export function Message(props: { id: string }) {
@@ -41,7 +41,7 @@ export function Message(props: { id: string }) {
         <p>
           {story.ended.topic ? (
             <>
-              {t("hasWaited")} <a href={to("messages", story.ended.position!)}>{story.ended.topic}</a>
+              {t("hasWaited")} <a href={to("messages", story.ended.position ?? 0)}>{story.ended.topic}</a>
             </>
           ) : (
             t(story.ended.kind === "transaction" ? "rolledBack" : "recalled")

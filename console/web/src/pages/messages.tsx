@@ -4,7 +4,7 @@ import { useAt, useGroup } from "../group";
 import { Answer, Field } from "../parts";
 import { go, useAddress } from "../route";
 import { useText } from "../text";
-import { Topic } from "../types";
+import type { Topic } from "../types";
 import { Found } from "./found";
 import { Waiting } from "./waiting";
 
@@ -31,7 +31,7 @@ export function Messages() {
         <Field label={t("id")}>
           <input required size={34} value={id} onInput={(e) => setID(e.currentTarget.value)} />
         </Field>
-        <button>{t("find")}</button>
+        <button type="submit">{t("find")}</button>
       </form>
       <Answer of={topics}>
         {(all) => (

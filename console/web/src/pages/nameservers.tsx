@@ -2,8 +2,8 @@ import { useState } from "preact/hooks";
 import { useWatch } from "../api";
 import { Answer, Command, Field, Table } from "../parts";
 import { at, go, useAddress } from "../route";
-import { useText, Words } from "../text";
-import { NameServers as Seen, Route } from "../types";
+import { useText, type Words } from "../text";
+import type { NameServers as Seen, Route } from "../types";
 
 /** NameServers shows what each of them tells clients, side by side. */
 export function NameServers() {
@@ -21,7 +21,7 @@ export function NameServers() {
         <Field label={t("routesOf")}>
           <input value={asked} placeholder={t("allGroups")} size={32} onInput={(e) => ask(e.currentTarget.value)} />
         </Field>
-        <button>{t("show")}</button>
+        <button type="submit">{t("show")}</button>
       </form>
       <Answer of={seen}>{(all) => <Routes of={all} topic={topic} />}</Answer>
       <Command words={topic ? ["mqadmin", "topicRoute", "-t", topic] : ["mqadmin", "clusterList"]} />

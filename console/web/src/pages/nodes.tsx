@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { ask, path, useWatch } from "../api";
 import { Answer, Command, Dialog, Table, useDoing, Wrong } from "../parts";
-import { useFormat, useText, Words } from "../text";
-import { Member, Nodes as Seen, Peer } from "../types";
+import { useFormat, useText, type Words } from "../text";
+import type { Member, Nodes as Seen, Peer } from "../types";
 import { Remove, TakeIn } from "./replace";
 
 export function Nodes() {
@@ -47,7 +47,7 @@ function Actions(props: { row: Row; peers: Peer[] }) {
   const { group, node, member, peer } = props.row;
   if (member?.role === "waiting") return <TakeIn member={member} peers={props.peers} />;
   if (member?.role === "follower") return <Lead group={group} node={node} />;
-  return !member && peer && !peer.leader ? <Remove group={group} peer={peer} /> : <></>;
+  return !member && peer && !peer.leader ? <Remove group={group} peer={peer} /> : null;
 }
 
 const roles = { leader: 1, follower: 1, candidate: 1, waiting: 1, installing: 1, stopped: 1, starting: 1, unreachable: 1 };
@@ -69,12 +69,12 @@ function Lead(props: { group: string; node: string }) {
     });
   return (
     <>
-      <button onClick={() => set(true)}>{t("lead")}…</button>
+      <button type="button" onClick={() => set(true)}>{t("lead")}…</button>
       {open && (
         <Dialog title={t("lead") + ": " + props.node} close={() => set(false)}>
           <p>{t("leadWhy", { node: props.node, group: props.group })}</p>
           {doing.failure && <Wrong failure={doing.failure} />}
-          <button class="act" disabled={doing.busy} onClick={act}>
+          <button type="button" class="act" disabled={doing.busy} onClick={act}>
             {t("doIt")}
           </button>
           <Command words={["raft", "transfer-leader", "--group", props.group, "--to", props.node]} />

@@ -2,9 +2,9 @@ import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table } from "../parts";
 import { useFormat, useSaid, useText } from "../text";
-import { ConsumerGroup, Event, Nodes, Topic } from "../types";
+import type { ConsumerGroup, Event, Nodes, Topic } from "../types";
 import { EventTable } from "./events";
-import { Sentence } from "../words/said";
+import type { Sentence } from "../words/said";
 import { Members } from "./nodes";
 import { useRates } from "./topics";
 

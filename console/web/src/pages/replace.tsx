@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { ask, path } from "../api";
 import { Command, Dialog, useDoing, Wrong } from "../parts";
 import { useSaid, useText } from "../text";
-import { Member, Peer } from "../types";
+import type { Member, Peer } from "../types";
 
 /** TakeIn gives a node that waits with an empty directory the state of its group and a vote, in the place of the member that it was. */
 export function TakeIn(props: { member: Member; peers: Peer[] }) {
@@ -41,12 +41,12 @@ function Act(props: { name: string; node: string; why: string; command: string[]
     });
   return (
     <>
-      <button onClick={() => set(true)}>{props.name}…</button>
+      <button type="button" onClick={() => set(true)}>{props.name}…</button>
       {open && (
         <Dialog title={props.name + ": " + props.node} close={() => set(false)}>
           <p>{props.why}</p>
           {doing.failure && <Wrong failure={doing.failure} />}
-          <button class="act" disabled={doing.busy} onClick={act}>
+          <button type="button" class="act" disabled={doing.busy} onClick={act}>
             {t("doIt")}
           </button>
           <Command words={props.command} />

@@ -3,7 +3,7 @@ import { ask, path } from "../api";
 import { useGroup } from "../group";
 import { Command, Dialog, Field, Table, useDoing, Wrong } from "../parts";
 import { useFormat, useText } from "../text";
-import { DeadLetter, Resent } from "../types";
+import type { DeadLetter, Resent } from "../types";
 
 /** Resend sends the dead letters of a group again, after it has shown which. */
 export function Resend(props: { group: string; close: () => void }) {
@@ -53,10 +53,10 @@ export function Resend(props: { group: string; close: () => void }) {
           {plan.letters.length > 0 && <Letters of={plan.letters} />}
         </>
       )}
-      <button disabled={doing.busy} onClick={() => send(true)}>
+      <button type="button" disabled={doing.busy} onClick={() => send(true)}>
         {t("tryIt")}
       </button>{" "}
-      <button class="act" disabled={doing.busy || !plan || plan.done || plan.sent === 0} onClick={() => send(false)}>
+      <button type="button" class="act" disabled={doing.busy || !plan || plan.done || plan.sent === 0} onClick={() => send(false)}>
         {t("doIt")}
       </button>
       <Command words={words} names={[props.group]} />

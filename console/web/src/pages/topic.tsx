@@ -3,7 +3,7 @@ import { ask, path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Command, Dialog, Facts, Field, listed, Table, useDoing, Wrong } from "../parts";
 import { useFormat, useText } from "../text";
-import { TopicAccess, TopicDetail } from "../types";
+import type { TopicAccess, TopicDetail } from "../types";
 import { Found } from "./found";
 import { TopicForm } from "./topics";
 import { TopicUsers } from "./topicusers";
@@ -20,8 +20,8 @@ export function Topic(props: { name: string }) {
       {(x) => (
         <>
           <div class="tools">
-            <button onClick={() => set("send")}>{t("send")}…</button>
-            <button onClick={() => set("change")}>{t("changeTopic")}…</button>
+            <button type="button" onClick={() => set("send")}>{t("send")}…</button>
+            <button type="button" onClick={() => set("change")}>{t("changeTopic")}…</button>
           </div>
           {open === "change" && <TopicForm old={x} close={() => set("")} />}
           {open === "send" && <Send topic={x.name} close={() => set("")} />}
@@ -92,7 +92,7 @@ function Send(props: { topic: string; close: () => void }) {
         </Field>
         {doing.failure && <Wrong failure={doing.failure} />}
         {sent && <p class="well">{t("sent", sent)}</p>}
-        <button class="act" disabled={doing.busy}>
+        <button type="submit" class="act" disabled={doing.busy}>
           {t("sendIt")}
         </button>
       </form>

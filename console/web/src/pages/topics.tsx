@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ask, path, State, useWatch } from "../api";
+import { ask, path, type State, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Command, Dialog, Field, Table, useDoing, useTools, Wrong } from "../parts";
 import { go } from "../route";
 import { useFormat, useText } from "../text";
-import { Topic, TopicDetail } from "../types";
+import type { Topic, TopicDetail } from "../types";
 
 export function Topics() {
   const t = useText();
@@ -14,7 +14,7 @@ export function Topics() {
   const [topics] = useWatch<[Topic[]]>(path("groups", group, "topics"));
   const rate = useRates(topics);
   const [adding, add] = useState(false);
-  const [tools, shown] = useTools(<button onClick={() => add(true)}>{t("newTopic")}…</button>);
+  const [tools, shown] = useTools(<button type="button" onClick={() => add(true)}>{t("newTopic")}…</button>);
   return (
     <>
       {tools}
@@ -81,7 +81,9 @@ export function TopicForm(props: { old?: TopicDetail; close: () => void }) {
   };
   const words = ["topic", "create", "--broker", group];
   if (queues !== props.old?.write_queues) words.push("--queues", String(queues));
-  words.push("--perm", { 6: "rw", 4: "r", 2: "w" }[perm]!, ...(props.old ? [] : ["--type", kind]));
+  const permission = { 6: "rw", 4: "r", 2: "w" }[perm]; // mqadmin can set others, which the flag has no name for
+  if (permission) words.push("--perm", permission);
+  if (!props.old) words.push("--type", kind);
   return (
     <Dialog title={props.old ? t("changeTopic") + " " + name : t("newTopic")} close={props.close}>
       <form onSubmit={submit}>
@@ -110,7 +112,7 @@ export function TopicForm(props: { old?: TopicDetail; close: () => void }) {
           </select>
         </Field>
         {doing.failure && <Wrong failure={doing.failure} />}
-        <button class="act" disabled={doing.busy || !name}>
+        <button type="submit" class="act" disabled={doing.busy || !name}>
           {t("doIt")}
         </button>
       </form>

@@ -1,7 +1,7 @@
-import { State } from "../api";
+import type { State } from "../api";
 import { Answer, Command, Table } from "../parts";
 import { useText } from "../text";
-import { Rule, TopicAccess, TopicUser } from "../types";
+import type { Rule, TopicAccess, TopicUser } from "../types";
 import { RuleText } from "./users";
 
 /** TopicUsers answers who may read a topic and send to it, and by which rule. */

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { ask, path } from "../api";
 import { Command, Dialog, Field, useDoing, Wrong } from "../parts";
 import { useText } from "../text";
-import { User } from "../types";
+import type { User } from "../types";
 
 /** UserForm makes a user, or changes one. The password goes with the form. */
 export function UserForm(props: { old?: User; done: () => void }) {
@@ -37,7 +37,7 @@ export function UserForm(props: { old?: User; done: () => void }) {
         <Choice label={t("mayAll")} on={user.super} set={(on) => set({ ...user, super: on })} />
         {old && <Choice label={t("isDisabled")} on={user.disabled} set={(on) => set({ ...user, disabled: on })} />}
         {doing.failure && <Wrong failure={doing.failure} />}
-        <button class="act" disabled={doing.busy || !user.name}>
+        <button type="submit" class="act" disabled={doing.busy || !user.name}>
           {t("doIt")}
         </button>
       </form>
@@ -99,7 +99,7 @@ export function RuleForm(props: { user: string; done: () => void }) {
           {t("sourcesWhy")}
         </p>
         {doing.failure && <Wrong failure={doing.failure} />}
-        <button class="act" disabled={doing.busy || rule.actions.length === 0}>
+        <button type="submit" class="act" disabled={doing.busy || rule.actions.length === 0}>
           {t("doIt")}
         </button>
       </form>

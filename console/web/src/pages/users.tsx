@@ -3,10 +3,10 @@ import { ask, path, useWatch } from "../api";
 import { useGroup } from "../group";
 import { Answer, Command, Dialog, Table, useDoing, Wrong } from "../parts";
 import { useFormat, useSaid, useText } from "../text";
-import { Checking, GroupAccess, Rule, User } from "../types";
+import type { Checking, GroupAccess, Rule, User } from "../types";
 import { RuleForm, UserForm } from "./userforms";
 
-type Open = { what: "switch" | "user" | "rule" | "deleteUser" | "deleteRule"; user?: User; resource?: string };
+type Open = { what: "switch" } | { what: "user"; user?: User } | { what: "rule" | "deleteUser"; user: User } | { what: "deleteRule"; user: User; resource: string };
 
 /** Users says who may do what, changes that, and shows what is refused. */
 export function Users() {
@@ -24,17 +24,17 @@ export function Users() {
           <>
             <Checks groups={all} on={on} users={users.length} />
             <div class="tools">
-              <button onClick={() => show({ what: "user" })}>{t("newUser")}…</button>
-              {(on || users.length > 0) && <button onClick={() => show({ what: "switch" })}>{t(on ? "uncheckThem" : "checkThem")}…</button>}
+              <button type="button" onClick={() => show({ what: "user" })}>{t("newUser")}…</button>
+              {(on || users.length > 0) && <button type="button" onClick={() => show({ what: "switch" })}>{t(on ? "uncheckThem" : "checkThem")}…</button>}
             </div>
             {users.length > 0 && <UserTable users={users} show={show} />}
             {users.length > 0 && <h2>{t(on ? "refusedLately" : "refusedThen")}</h2>}
             {users.length > 0 && <Answer of={checking}>{(c) => <Refused of={c} />}</Answer>}
             {open?.what === "user" && <UserForm old={open.user} done={done} />}
-            {open?.what === "rule" && <RuleForm user={open.user!.name} done={done} />}
+            {open?.what === "rule" && <RuleForm user={open.user.name} done={done} />}
             {open?.what === "switch" && <Switch on={!on} checking={checking.value} done={done} />}
-            {open?.what === "deleteUser" && <Delete user={open.user!.name} done={done} />}
-            {open?.what === "deleteRule" && <Delete user={open.user!.name} resource={open.resource} done={done} />}
+            {open?.what === "deleteUser" && <Delete user={open.user.name} done={done} />}
+            {open?.what === "deleteRule" && <Delete user={open.user.name} resource={open.resource} done={done} />}
           </>
         );
       }}
@@ -66,7 +66,7 @@ function Checks(props: { groups: GroupAccess[]; on: boolean; users: number }) {
   return (
     <>
       {some ? <p class="wrong">{t("uncheckedIn", { groups: off.join(", ") })}</p> : known && <p class={on ? "well" : "quiet"}>{t(on ? "checked" : props.users ? "unchecked" : "noUsers")}</p>}
-      {groups.filter((g) => g.error).map((g) => <p class="wrong">{t("notKnown", { group: g.group, why: said(g.error!) })}</p>)}
+      {groups.map((g) => g.error && <p class="wrong">{t("notKnown", { group: g.group, why: said(g.error) })}</p>)}
       {groups.length > 1 && <p class="quiet">{t("ofAllGroups", { groups: groups.map((g) => g.group).join(", ") })}</p>}
     </>
   );
@@ -79,7 +79,7 @@ function UserTable(props: { users: Known[]; show: (open: Open) => void }) {
       {user.rules.map((r) => (
         <li>
           <RuleText of={r} />{" "}
-          <button class="plain" aria-label={t("deleteRule", { resource: r.resource })} title={t("deleteRule", { resource: r.resource })} onClick={() => props.show({ what: "deleteRule", user, resource: r.resource })}>
+          <button type="button" class="plain" aria-label={t("deleteRule", { resource: r.resource })} title={t("deleteRule", { resource: r.resource })} onClick={() => props.show({ what: "deleteRule", user, resource: r.resource })}>
             ✕
           </button>
         </li>
@@ -107,9 +107,9 @@ function UserTable(props: { users: Known[]; show: (open: Open) => void }) {
           name: "",
           show: (user) => (
             <span class="tools tight">
-              <button onClick={() => props.show({ what: "rule", user })}>{t("newRule")}…</button>
-              <button onClick={() => props.show({ what: "user", user })}>{t("changeUser")}…</button>
-              <button onClick={() => props.show({ what: "deleteUser", user })}>{t("deleteUser")}…</button>
+              <button type="button" onClick={() => props.show({ what: "rule", user })}>{t("newRule")}…</button>
+              <button type="button" onClick={() => props.show({ what: "user", user })}>{t("changeUser")}…</button>
+              <button type="button" onClick={() => props.show({ what: "deleteUser", user })}>{t("deleteUser")}…</button>
             </span>
           ),
         },
@@ -176,7 +176,7 @@ function Switch(props: { on: boolean; checking?: Checking; done: () => void }) {
         </>
       )}
       {doing.failure && <Wrong failure={doing.failure} />}
-      <button class="act" disabled={doing.busy} onClick={act}>
+      <button type="button" class="act" disabled={doing.busy} onClick={act}>
         {t("doIt")}
       </button>
       <Command words={["acl", props.on ? "on" : "off"]} />
@@ -199,7 +199,7 @@ function Delete(props: { user: string; resource?: string; done: () => void }) {
     <Dialog title={resource === undefined ? t("deleteUser") + " " + user : t("deleteRule", { resource })} close={props.done}>
       {resource === undefined && <p>{t("deleteUserWhy")}</p>}
       {doing.failure && <Wrong failure={doing.failure} />}
-      <button class="act" disabled={doing.busy} onClick={act}>
+      <button type="button" class="act" disabled={doing.busy} onClick={act}>
         {t("doIt")}
       </button>
       <Command words={resource === undefined ? ["user", "delete", user] : ["acl", "delete", user, resource]} />

@@ -2,7 +2,7 @@ import { path, useWatch } from "../api";
 import { useAt, useGroup } from "../group";
 import { Answer, Table } from "../parts";
 import { useFormat, useText } from "../text";
-import { Held, Waiting as Messages } from "../types";
+import type { Held, Waiting as Messages } from "../types";
 
 /** Waiting lists messages that no consumer gets yet, with what they wait for. */
 export function Waiting() {
@@ -45,5 +45,5 @@ export function Until(props: { of: Held }) {
   const t = useText();
   const f = useFormat();
   const { due, producer, checks } = props.of;
-  return due ? <time title={f.away(due)}>{f.time(due)}</time> : <>{t("waitsForProducer", { group: producer ?? "–", n: f.number(checks ?? 0) })}</>;
+  return due ? <time title={f.away(due)}>{f.time(due)}</time> : t("waitsForProducer", { group: producer ?? "–", n: f.number(checks ?? 0) });
 }

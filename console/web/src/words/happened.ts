@@ -1,5 +1,5 @@
 // What happened to a broker group, in Chinese, by the kind and the fields of events.
-import { Event } from "../types";
+import type { Event } from "../types";
 import { changeInChinese } from "./deeds";
 import { remarkInChinese } from "./remarks";
 
