@@ -69,6 +69,7 @@ var arrows = map[string][]string{
 	"test/history":               {"client", "test/linear"},
 	"test/linear":                {},
 	"test/formatpage":            {},
+	"test/released":              {},
 	"test/stock":                 {"*"},
 	"test/mutants":               {},
 	"test/idle":                  {"remoting", "remoting/protocol"},
