@@ -14,10 +14,10 @@ import (
 // TestOneCommandUpgradesAGroup has raftmq upgrade put the present program in the place of the released one, is stopped in the middle when it does that again, and
 // goes on when it is given once more. No request fails.
 func TestOneCommandUpgradesAGroup(t *testing.T) {
-	from(t, last, func(t *testing.T, old *release) {
+	from(t, later, func(t *testing.T, old *release) {
 		g := start(t, old, "64MiB")
 		g.upgrade()
-		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.awaitPresentLevel()
 		g.goesOn()
 		g.stopUpgrade()
 		g.upgrade("--all") // from now on the members know what a drain is

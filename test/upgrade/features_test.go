@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -51,10 +52,8 @@ var features = []feature{
 		}
 		end := &protocol.EndTransactionHeader{ProducerGroup: featuresTopic, HalfOffset: half.QueueOffset, Position: int64(place), Outcome: message.FlagCommit}
 		return func(ctx context.Context) error {
-			return client.Insist(ctx, func() error { // it ends once, however often that is said
-				_, err := b.request(ctx, protocol.CodeEndTransaction, end, nil)
-				return err
-			})
+			_, err := b.request(ctx, protocol.CodeEndTransaction, end, nil) // it ends once, however often that is said
+			return err
 		}, nil
 	}},
 	{"taken", []string{"request type 200050 not supported"}, func(ctx context.Context, b *broker, body string) (ending, error) {
@@ -83,8 +82,9 @@ var features = []feature{
 // broker sends requests to whoever leads the group. codes are those that are answers, beside success.
 type broker struct {
 	*client.Client
-	wait time.Duration // of timed messages
-	sent []string      // what is to be in the topic of the features
+	wait     time.Duration // of timed messages
+	sent     []string      // what is to be in the topic of the features
+	doubtful []string      // what may be in it: the outcome of the send is unknown
 }
 
 func (b *broker) request(ctx context.Context, code int32, h protocol.Header, body []byte, codes ...int32) (*remoting.Command, error) {
@@ -124,68 +124,91 @@ func (g *group) openFeatures(wait time.Duration) *broker {
 	g.t.Helper()
 	b := &broker{Client: g.NewClient(client.Options{}), wait: wait}
 	g.t.Cleanup(func() { b.Close() })
-	if err := client.Insist(g.t.Context(), func() error {
-		return b.Admin().CreateTopic(g.t.Context(), "", client.TopicSpec{Name: featuresTopic, ReadQueues: 1, WriteQueues: 1})
-	}); err != nil {
-		g.t.Fatal(err)
-	}
+	g.insist("the topic of the features is created", func(ctx context.Context) error {
+		return b.Admin().CreateTopic(ctx, "", client.TopicSpec{Name: featuresTopic, ReadQueues: 1, WriteQueues: 1})
+	})
 	return b
 }
 
-// refuses holds that features are refused which members of the old release do not have, and why. present: one of the present release leads the group.
-func (g *group) refuses(b *broker, present bool) {
+// refuses holds that features are refused which members of the old release do not have, and why. upgraded are the members of the present
+// release. When only one old member is left, the refusal must come from a present one.
+func (g *group) refuses(b *broker, upgraded map[string]bool) {
 	g.t.Helper()
+	presentLeads := len(upgraded) == len(g.Members)-1
 	for _, f := range features[g.old.features:] {
 		reasons := append([]string{notYet}, f.refusals...)
-		if present {
+		if presentLeads {
 			reasons = reasons[:1]
 		}
 		g.until(f.name+" is refused", func() bool {
-			var answer *client.ResponseError
-			switch _, err := f.use(g.t.Context(), b, "too-early"); {
-			case err == nil:
+			_, err := f.use(g.t.Context(), b, "too-early")
+			if err == nil {
 				g.t.Fatalf("%s is taken by a group that has an old member", f.name)
-			case errors.As(err, &answer):
-				return slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(answer.Remark, reason) })
+			}
+			if says(err, reasons) {
+				return true
+			}
+			if presentLeads && says(err, f.refusals) { // the old member has won an election
+				g.lead(slices.Min(slices.Collect(maps.Keys(upgraded))))
 			}
 			return false // no leader, or another one
 		})
 	}
 }
 
-// begins uses some features, and returns what ends that. when makes the messages differ.
+// says reports whether err is an answer of a broker that gives one of the reasons.
+func says(err error, reasons []string) bool {
+	var answer *client.ResponseError
+	return errors.As(err, &answer) && slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(answer.Remark, reason) })
+}
+
+// begins uses some features, and returns what ends that. when makes the messages differ. An attempt that fails, as in an election, is
+// repeated with another message; a refusal of the feature fails the test.
 func (g *group) begins(b *broker, some []feature, when string) (end func()) {
 	g.t.Helper()
 	ends := map[string]ending{}
 	for _, f := range some {
-		body := f.name + "-" + when
-		end, err := f.use(g.t.Context(), b, body)
-		if err != nil {
-			g.t.Errorf("%s is refused: %v", body, err)
-			continue
-		}
-		b.sent = append(b.sent, body)
-		if end != nil {
-			ends[body] = end
-		}
+		attempt := 0
+		g.insist(f.name+" is used "+when, func(ctx context.Context) error {
+			attempt++
+			body := fmt.Sprintf("%s-%s-%d", f.name, when, attempt)
+			end, err := f.use(ctx, b, body)
+			switch {
+			case says(err, append([]string{notYet}, f.refusals...)):
+				g.t.Fatalf("%s is refused: %v", body, err)
+			case err == nil:
+				b.sent = append(b.sent, body)
+				if end != nil {
+					ends[body] = end
+				}
+			case client.OutcomeOf(err) == client.Unknown:
+				g.t.Logf("%s: %v", body, err)
+				b.doubtful = append(b.doubtful, body)
+			}
+			return err
+		})
 	}
 	return func() {
 		g.t.Helper()
 		for body, end := range ends {
-			if err := end(g.t.Context()); err != nil {
-				g.t.Errorf("%s does not end: %v", body, err)
-			}
+			g.insist(body+" ends", end)
 		}
 	}
 }
 
-// checkFeatures waits until each message of the features is there once, and no other.
+// checkFeatures waits until each acknowledged message of the features is there once, and no other, except at most one copy of each message
+// whose outcome is unknown.
 func (g *group) checkFeatures(b *broker) {
 	g.t.Helper()
 	slices.Sort(b.sent)
 	var got []string
 	g.until("the messages of the features", func() bool {
 		got = g.readFeatures(b)
+		for _, body := range b.doubtful {
+			if i := slices.Index(got, body); i >= 0 {
+				got = slices.Delete(got, i, i+1)
+			}
+		}
 		return len(got) >= len(b.sent)
 	})
 	if !slices.Equal(got, b.sent) {
@@ -213,12 +236,13 @@ func (g *group) readFeatures(b *broker) (bodies []string) {
 // events are the kinds of what the group has kept of its history.
 func (g *group) events() (kinds []string) {
 	g.t.Helper()
-	out, err := run("", present, "events", "--dir", g.dir, "-o", "json")
+	var out []byte
+	g.insist("raftmq events", func(context.Context) (err error) {
+		out, err = run("", present, "events", "--dir", g.dir, "-o", "json")
+		return err
+	})
 	var all []struct{ Kind string }
-	if err == nil {
-		err = json.Unmarshal(out, &all)
-	}
-	if err != nil {
+	if err := json.Unmarshal(out, &all); err != nil {
 		g.t.Fatal(err)
 	}
 	for _, e := range all {

@@ -3,26 +3,37 @@
 package upgrade
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/test/cluster"
 )
 
 // portSpan is how many ports a dev cluster may use, from its base on.
 const portSpan = 100
 
-// within is how long a group may take for what it does by itself.
-const within = 20 * time.Second
+// The groups listen on loopback in [portsBegin, portsEnd). Suites that run at the same time have other ranges.
+const portsBegin, portsEnd = 26000, 27000
+
+// within is the deadline for anything that a group must do. It is far above what a busy machine needs, and above the invisibility timeout
+// of a popped message.
+const within = 2 * time.Minute
+
+// exitUnhealthy is the exit code of a command that finds no leader.
+const exitUnhealthy = 3
 
 // group is three members and a NameServer under the dev commands, and the load on them.
 type group struct {
@@ -38,21 +49,8 @@ type member struct {
 	ID     string
 	Role   string
 	Client string
+	Admin  string
 	Dir    string
-}
-
-// from runs a test for groups that begin with each of some releases, at the same time as the others.
-func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) {
-	t.Parallel()
-	for _, r := range some {
-		t.Run(r.commit, func(t *testing.T) {
-			t.Parallel()
-			if r.missing != nil {
-				t.Skip(r.missing)
-			}
-			test(t, r)
-		})
-	}
 }
 
 // start starts a group of a released program under load, with segments of a size.
@@ -79,7 +77,7 @@ func start(t *testing.T, old *release, segment string) *group {
 	if err := g.CreateTopic(); err != nil {
 		t.Fatal(err)
 	}
-	g.load = g.StartLoad(cluster.LoadOptions{Groups: true, Released: old.isFirst()})
+	g.load = g.StartLoad(cluster.LoadOptions{Interval: 50 * time.Millisecond, Size: 4 << 10, Groups: true, Released: old.isFirst()})
 	g.goesOn()
 	return g
 }
@@ -99,14 +97,20 @@ func (g *group) configure(segment string) {
 	}
 }
 
-// portsOf has the port bases of the groups.
-var portsOf sync.Map
+// portBases are the port ranges that no group of this run uses.
+var portBases = func() chan int {
+	bases := make(chan int, (portsEnd-portsBegin)/portSpan)
+	for base := portsBegin; base < portsEnd; base += portSpan {
+		bases <- base
+	}
+	return bases
+}()
 
+// freePorts reserves a range of ports until the end of the test, and returns its first port.
 func freePorts(t *testing.T) int {
-	for range 100 {
-		base := 10000 + rand.IntN(200)*portSpan
-		_, taken := portsOf.LoadOrStore(base, true)
-		free := !taken
+	for range cap(portBases) {
+		base := <-portBases
+		free := true
 		for port := base; port < base+portSpan && free; port++ {
 			ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 			if free = err == nil; free {
@@ -114,16 +118,21 @@ func freePorts(t *testing.T) int {
 			}
 		}
 		if free {
+			t.Cleanup(func() { portBases <- base })
 			return base
 		}
+		portBases <- base
 	}
-	t.Fatal("no free ports")
+	t.Fatalf("no %d free ports in a row between %d and %d", portSpan, portsBegin, portsEnd)
 	return 0
 }
 
 // dev runs a dev command of a program.
 func (g *group) dev(program, command string, args ...string) []byte {
 	g.t.Helper()
+	if command == "up" || command == "start" {
+		args = append(args, "--timeout", within.String())
+	}
 	out, err := run("", append([]string{program, "dev", command, "--dir", g.dir}, args...)...)
 	if err != nil {
 		g.t.Fatal(err)
@@ -183,11 +192,42 @@ func (g *group) lead(name string) {
 	})
 }
 
-// raft runs a command of a program that concerns the members.
+// raft runs a command of a program that concerns the members, and repeats it while the group has no leader.
 func (g *group) raft(program, command string, args ...string) {
 	g.t.Helper()
-	if _, err := run("", append([]string{program, "raft", command, "--dir", g.dir}, args...)...); err != nil {
-		g.t.Fatal(err)
+	g.until("raft "+command, func() bool {
+		_, err := run("", append([]string{program, "raft", command, "--dir", g.dir}, args...)...)
+		var exit *exec.ExitError
+		if errors.As(err, &exit) && exit.ExitCode() == exitUnhealthy {
+			g.t.Log(err)
+		} else if err != nil {
+			g.t.Fatal(err)
+		}
+		return err == nil
+	})
+}
+
+// levels returns the feature level that each member reports. It is 0 for a member that does not answer or whose release reports none.
+func (g *group) levels() (levels []uint32) {
+	for _, m := range g.members() {
+		ctx, cancel := context.WithTimeout(g.t.Context(), within)
+		p, err := console.Client{Address: m.Admin}.Process(ctx)
+		cancel()
+		level := uint32(0)
+		if err == nil && len(p.Members) == 1 {
+			level = p.Members[0].Level
+		}
+		levels = append(levels, level)
+	}
+	return levels
+}
+
+// awaitPresentLevel waits until every member has reached the feature level of the present program. At most one has raised the level.
+func (g *group) awaitPresentLevel() {
+	g.t.Helper()
+	g.until(raised, func() bool { return slices.Min(g.levels()) == state.Level() })
+	if count := g.logged(raised); count > 1 {
+		g.t.Errorf("%d members log %q", count, raised)
 	}
 }
 
@@ -204,22 +244,32 @@ func (g *group) goesOn() {
 	g.served()
 }
 
-// served waits for about a second's acknowledgements.
+// served waits until every producer of the load can have had a dozen acknowledgements.
 func (g *group) served() {
 	g.t.Helper()
-	if err := g.load.AwaitAcks(400); err != nil {
-		g.t.Error(err)
+	if err := g.load.AwaitAcks(100); err != nil {
+		g.t.Fatal(err)
 	}
 }
 
 func (g *group) until(what string, done func() bool) {
 	g.t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
+	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(within); !done(); <-tick.C {
 		if time.Now().After(end) {
 			g.t.Fatalf("not within %v: %s", within, what)
 		}
+	}
+}
+
+// insist repeats a request until it succeeds. A refusal that another attempt cannot change fails the test at once.
+func (g *group) insist(what string, try func(ctx context.Context) error) {
+	g.t.Helper()
+	ctx, cancel := context.WithTimeout(g.t.Context(), within)
+	defer cancel()
+	if err := client.Insist(ctx, func() error { return try(ctx) }); err != nil {
+		g.t.Fatalf("%s: %v", what, err)
 	}
 }
 

@@ -4,77 +4,161 @@ package upgrade
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 )
+
+var allReleases = flag.Bool("all-releases", false, "run every test with every release, not only with the releases that the test names")
 
 // release is a commit whose program users may run.
 type release struct {
 	commit   string
+	level    uint32 // its feature level
 	features int    // how many of features it has
-	program  string // its path
-	missing  error  // why there is none
+	program  string // its path, once it is built
 }
 
-var releases = []*release{{commit: "dbf6e5a"}, {commit: "5c03f36", features: 3}}
+var releases = []*release{
+	{commit: "dbf6e5a", level: 1},
+	{commit: "5c03f36", level: 7, features: 3},
+	{commit: "0af0824", level: 8, features: 3},
+}
 
-// last is the last release, for tests to which the others add nothing.
-var last = releases[len(releases)-1:]
+// The first release, the last one, and all that follow the first.
+var (
+	first = releases[0]
+	last  = releases[len(releases)-1]
+	later = releases[1:]
+)
 
 // isFirst: it keeps no events, and owes groups less.
-func (r *release) isFirst() bool { return r == releases[0] }
+func (r *release) isFirst() bool { return r == first }
 
-// present is the path of the present program.
+// root is the top of the repository.
+var root = filepath.Join("..", "..")
+
+// programs is the directory of the programs that the tests build.
+var programs string
+
+// present is the path of the present program, once buildPresent has returned.
 var present string
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "raftmq-upgrade-")
-	if err == nil {
-		err = build(dir)
-	}
-	code := 1
-	if err == nil {
-		code = m.Run()
-	} else {
+	var err error
+	if programs, err = os.MkdirTemp("", "raftmq-upgrade-"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
-	os.RemoveAll(dir)
+	code := m.Run()
+	os.RemoveAll(programs)
 	os.Exit(code)
 }
 
-// build builds the programs in dir.
-func build(dir string) error {
-	root := filepath.Join("..", "..")
-	for _, r := range releases {
-		if _, err := run(root, "git", "cat-file", "-e", r.commit+"^{commit}"); err != nil {
-			r.missing = fmt.Errorf("the repository does not have the released commit %s", r.commit)
-			continue
-		}
-		r.program = filepath.Join(dir, r.commit)
-		archive, source := r.program+".tar", r.program+".source"
-		if err := os.Mkdir(source, 0o755); err != nil {
-			return err
-		}
-		if _, err := run(root, "git", "archive", "-o", archive, r.commit); err != nil {
-			return err
-		}
-		if _, err := run(source, "tar", "-xf", archive); err != nil {
-			return err
-		}
-		if err := buildProgram(source, r.program, r.commit); err != nil {
-			return err
-		}
+// from runs a test in parallel for groups that begin with each of some releases, or with each release if -all-releases is set.
+// The programs are built first, while no group runs.
+func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) {
+	if testing.Short() {
+		t.Skip("-short: builds earlier releases and starts processes")
 	}
-	present = filepath.Join(dir, "present")
-	return buildProgram(root, present, "present")
+	if *allReleases {
+		some = releases
+	}
+	if err := buildPresent(); err != nil {
+		t.Fatal(err)
+	}
+	errs := make([]error, len(some))
+	for i, r := range some {
+		errs[i] = r.build()
+	}
+	t.Parallel()
+	for i, r := range some {
+		t.Run(r.commit, func(t *testing.T) {
+			if errors.Is(errs[i], errNoCommit) && os.Getenv("REQUIRE") == "" {
+				t.Skip(errs[i])
+			}
+			if errs[i] != nil {
+				t.Fatal(errs[i])
+			}
+			t.Parallel()
+			test(t, r)
+		})
+	}
 }
 
-// buildProgram builds a program that names its commit: two of one version are told apart by it.
-func buildProgram(source, program, commit string) error {
-	_, err := run(source, "go", "build", "-trimpath", "-ldflags", "-X github.com/raftmq/raftmq/internal/release.commit="+commit, "-o", program, "./cmd/raftmq")
+// stamp is the linker flag that sets a variable of package release.
+const stamp = " -X github.com/raftmq/raftmq/internal/release."
+
+// buildPresent takes the present program from TEST_BINARY, or builds it.
+var buildPresent = sync.OnceValue(func() error {
+	if present = os.Getenv("TEST_BINARY"); present != "" {
+		return nil
+	}
+	present = filepath.Join(programs, "present")
+	return buildProgram(root, present, stamp+"commit=present")
+})
+
+var errNoCommit = errors.New("the repository does not have the released commit")
+
+// build builds the program of a release, unless an earlier call has.
+func (r *release) build() error {
+	if r.program != "" {
+		return nil
+	}
+	if _, err := run(root, "git", "cat-file", "-e", r.commit+"^{commit}"); err != nil {
+		return fmt.Errorf("%w %s", errNoCommit, r.commit)
+	}
+	stamps, err := r.stamps()
+	if err != nil {
+		return err
+	}
+	source, err := os.MkdirTemp(programs, "source-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(source)
+	archive, program := filepath.Join(source, "source.tar"), filepath.Join(programs, r.commit)
+	if _, err := run(root, "git", "archive", "-o", archive, r.commit); err != nil {
+		return err
+	}
+	if _, err := run(source, "tar", "-xf", archive); err != nil {
+		return err
+	}
+	if err := buildProgram(source, program, stamps); err != nil {
+		return err
+	}
+	r.program = program
+	return nil
+}
+
+// stamps are the linker flags by which raftmq upgrade tells a release from the present program. The commit is enough, unless the present
+// program names no commit: then it matches every build of its version.
+func (r *release) stamps() (string, error) {
+	out, err := run("", present, "version", "-o", "json")
+	if err != nil {
+		return "", err
+	}
+	var v struct{ Commit string }
+	if err := json.Unmarshal(out, &v); err != nil {
+		return "", err
+	}
+	stamps := stamp + "commit=" + r.commit
+	if v.Commit == "" {
+		stamps += stamp + "version=0.0.0"
+	}
+	return stamps, nil
+}
+
+// buildProgram builds with the flags of all other builds. With -trimpath the build cache does not depend on the directory of the source,
+// so a release is compiled only once. Linking is faster without debug information.
+func buildProgram(source, program, stamps string) error {
+	_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-w"+stamps, "-o", program, "./cmd/raftmq")
 	return err
 }
 

@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -20,14 +21,16 @@ const tooOld = "the program is too old for this group"
 var raised = fmt.Sprint("feature level raised: level=", state.Level())
 
 // TestAGroupIsUpgradedWhileItRuns replaces the members one by one, the leader last, and then puts an old program back. What needs a feature level is refused
-// until the last member is new, and then taken. What the old release has works all the time.
+// until the last member is new, and then taken. What the old release has works all the time. The old program is refused if the level has risen, and
+// otherwise takes part again.
 func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
-	from(t, releases, func(t *testing.T, old *release) {
+	from(t, []*release{first, last}, func(t *testing.T, old *release) {
 		g := start(t, old, "64MiB")
 		late := g.sendLate()
 		b := g.openFeatures(5 * time.Second)
 		had := features[:old.features]
 		open := g.begins(b, had, "before")
+		rises := old.level < state.Level()
 		done := map[string]bool{}
 		for len(done) < len(g.Members) {
 			name := g.next(done)
@@ -35,10 +38,10 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 				g.replace(name, old.program) // a new one leads it from now on
 				g.goesOn()
 			}
-			if g.logged(raised) > 0 {
-				t.Fatalf("%q, but only %v are new", raised, done)
+			if levels := g.levels(); slices.Max(levels) > old.level || rises && g.logged(raised) > 0 {
+				t.Fatalf("the feature level has risen (%v), but only %v are new", levels, done)
 			}
-			g.refuses(b, len(done) == len(g.Members)-1)
+			g.refuses(b, done)
 			if len(done) > 0 {
 				g.begins(b, had, fmt.Sprint("with-", len(done)))()
 			}
@@ -49,7 +52,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 			g.goesOn()
 			done[name] = true
 		}
-		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.awaitPresentLevel()
 		g.begins(b, features, "after")()
 		open()
 		g.checkFeatures(b)
@@ -57,7 +60,16 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 
 		put := g.next(nil)
 		g.replace(put, old.program)
-		g.until("the others refuse the old program", func() bool { return g.logged(tooOld) == 2 })
+		if rises {
+			g.until("the others refuse the old program", func() bool { return g.logged(tooOld) == 2 })
+		} else {
+			g.lead(put)
+			g.begins(b, had, "rolled-back")()
+			g.checkFeatures(b)
+			if g.logged(tooOld) > 0 {
+				t.Errorf("%q, though it knows the feature level of the group", tooOld)
+			}
+		}
 		g.served()
 		g.replace(put, present)
 		g.goesOn()
@@ -69,7 +81,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 // TestTheFilesOfAReleaseOpenWhole starts the present program on what a stopped group of the release has left: a log whose beginning was removed, a delayed message
 // that waits, offsets and locks.
 func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
-	from(t, last, func(t *testing.T, old *release) {
+	from(t, later, func(t *testing.T, old *release) {
 		g := start(t, old, "1MiB")
 		g.load.History.Kept = false
 		g.ages()
@@ -78,7 +90,7 @@ func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
 		g.dev(old.program, "down")
 		g.dev(present, "up")
 		g.goesOn()
-		g.until(raised, func() bool { return g.logged(raised) == 1 })
+		g.awaitPresentLevel()
 		g.begins(b, features, "after")()
 		g.checkFeatures(b)
 		g.checkLate(late)
@@ -88,7 +100,7 @@ func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
 
 // TestMembersOfTwoReleasesSendEachOtherImages: one that has lost its directory gets what the log does not have any more from a leader of the other release.
 func TestMembersOfTwoReleasesSendEachOtherImages(t *testing.T) {
-	from(t, last, func(t *testing.T, old *release) {
+	from(t, later, func(t *testing.T, old *release) {
 		g := start(t, old, "1MiB")
 		g.load.History.Kept = false
 		g.ages()
@@ -103,8 +115,8 @@ func TestMembersOfTwoReleasesSendEachOtherImages(t *testing.T) {
 // ages waits until the load has written so much that the beginning of the log is removed.
 func (g *group) ages() {
 	g.t.Helper()
-	for range 4 {
-		g.served()
+	if err := g.load.AwaitAcks(400); err != nil { // more than a segment
+		g.t.Fatal(err)
 	}
 	g.until("old messages are removed", func() bool { return g.first() > 0 })
 }
@@ -130,19 +142,31 @@ const (
 	lateAfter = 10 * time.Second // that level's
 )
 
-// sendLate sends a message that waits in the group, and returns when.
-func (g *group) sendLate() time.Time {
-	cl := g.NewClient(client.Options{})
-	defer cl.Close()
-	at := time.Now()
-	if _, err := cl.NewProducer(client.ProducerOptions{}).Send(g.t.Context(), &client.Message{Topic: lateTopic, Body: []byte("late"), DelayLevel: lateLevel}); err != nil {
-		g.t.Fatal(err)
-	}
-	return at
+// delayed is a message that waits in the group.
+type delayed struct {
+	sent   time.Time
+	copies int // at most: the attempts that may have been stored
 }
 
-// checkLate waits for that message, which comes once and not early.
-func (g *group) checkLate(sent time.Time) {
+// sendLate sends a delayed message.
+func (g *group) sendLate() delayed {
+	g.t.Helper()
+	cl := g.NewClient(client.Options{})
+	defer cl.Close()
+	producer := cl.NewProducer(client.ProducerOptions{})
+	late := delayed{sent: time.Now()}
+	g.insist("a delayed message is sent", func(ctx context.Context) error {
+		r, err := producer.Send(ctx, &client.Message{Topic: lateTopic, Body: []byte("late"), DelayLevel: lateLevel})
+		if client.OutcomeOf(err) != client.NotSent {
+			late.copies += max(r.Attempts, 1)
+		}
+		return err
+	})
+	return late
+}
+
+// checkLate waits for that message, which comes no more often than it was sent, and not early.
+func (g *group) checkLate(late delayed) {
 	g.t.Helper()
 	cl := g.NewClient(client.Options{})
 	defer cl.Close()
@@ -152,7 +176,12 @@ func (g *group) checkLate(sent time.Time) {
 		came = slices.DeleteFunc(stats, func(s client.QueueStats) bool { return s.Bounds.Max == 0 })
 		return err == nil && len(came) > 0
 	})
-	if len(came) > 1 || came[0].Bounds.Max > 1 || came[0].LastUpdate.Before(sent.Add(lateAfter).Truncate(time.Millisecond)) {
-		g.t.Errorf("of one message, sent at %v with a delay of %v, there is %+v", sent, lateAfter, came)
+	copies, early := 0, false
+	for _, s := range came {
+		copies += int(s.Bounds.Max)
+		early = early || s.LastUpdate.Before(late.sent.Add(lateAfter).Truncate(time.Millisecond))
+	}
+	if copies > late.copies || early {
+		g.t.Errorf("of one message, sent at %v in %d attempts with a delay of %v, there is %+v", late.sent, late.copies, lateAfter, came)
 	}
 }
