@@ -1,0 +1,31 @@
+package main
+
+// interfaceMutants break an interface that users depend on.
+var interfaceMutants = []mutant{
+	{
+		name: "flag-default-changed", what: "a command that changes the cluster gives up after 10 seconds instead of a minute",
+		file: "cmd/internal/command/admin.go", is: `"timeout", time.Minute,`, becomes: `"timeout", 10*time.Second,`,
+		pkg: "cmd/internal/cli", test: "TestReleasedCommands",
+	},
+	{
+		name: "exit-code-changed", what: "an unhealthy cluster has a different exit code",
+		file: "cmd/internal/command/exit.go", is: "ExitUnhealthy   = 3", becomes: "ExitUnhealthy   = 5",
+		pkg: "cmd/internal/cli", test: "TestReleasedServer/ExitCodes",
+	},
+	{
+		name: "route-removed", what: "the API no longer serves its DELETE routes",
+		file: "console/routes.go", is: "\t\tmux.HandleFunc(r.method+\" \"+r.path, r.serve)\n",
+		becomes: "\t\tif r.method != http.MethodDelete {\n\t\t\tmux.HandleFunc(r.method+\" \"+r.path, r.serve)\n\t\t}\n",
+		pkg:     "cmd/internal/cli", test: "TestReleasedServer/HTTP",
+	},
+	{
+		name: "probe-forbidden", what: "probes that name the host localhost get 403",
+		file: "console/guard.go", is: ` || strings.EqualFold(name, "localhost") || strings.EqualFold(name, s.hostname)`, becomes: "",
+		pkg: "cmd/internal/cli", test: "TestReleasedServer/HTTP",
+	},
+	{
+		name: "metric-label-added", what: "every metric of a member gains a label, which starts new time series",
+		file: "cmd/internal/process/broker.go", is: `"node": node}`, becomes: `"node": node, "zone": "a"}`,
+		pkg: "cmd/internal/cli", test: "TestReleasedServer/Metrics",
+	},
+}
