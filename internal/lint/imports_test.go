@@ -61,6 +61,7 @@ var arrows = map[string][]string{
 	"internal/bubble":            {},
 	"internal/nameservers":       {},
 	"internal/netsim":            {},
+	"internal/race":              {},
 	"internal/release":           {},
 	"internal/lint":              {},
 	"test/sim":                   {"*"},
@@ -69,6 +70,7 @@ var arrows = map[string][]string{
 	"test/history":               {"client", "test/linear"},
 	"test/linear":                {},
 	"test/formatpage":            {},
+	"test/stages":                {},
 	"test/released":              {},
 	"test/stock":                 {"*"},
 	"test/mutants":               {},
@@ -121,7 +123,7 @@ var homes = []struct {
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "broker", "namesrv", "proxy", "bench", "test"}},
 	{"google.golang.org/grpc", []string{"proxy", "bench"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench"}}, // it registers its file names, so no second copy may be linked
-	{"os/exec", []string{"cmd", "test/mutants", "test/cluster"}},
+	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages"}},
 	{"unsafe", nil},
 }
 
