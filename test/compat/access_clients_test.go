@@ -37,6 +37,19 @@ func accessClients() (all []*accessClient) {
 	return all
 }
 
+// reserveAccessClients builds the clients and waits until their JVMs may run.
+func reserveAccessClients(t *testing.T, clients []*accessClient) {
+	t.Helper()
+	jvms := 0
+	for _, a := range clients {
+		if a.name != "go" {
+			requireClient(t, a.name)
+			jvms++
+		}
+	}
+	reserveJVMs(t, jvms)
+}
+
 func (a *accessClient) String() string {
 	if a.tls {
 		return a.name + " with TLS"
@@ -96,7 +109,7 @@ func (a *accessClient) toolsUser(who login) {
 func (a *accessClient) start(t *testing.T, c *ownCluster) {
 	a.t, a.home = t, t.TempDir()
 	if a.name == "go" {
-		a.ask = (&goAccess{t: t}).ask
+		a.ask = (&goAccess{t: t, cluster: &c.cluster}).ask
 		return
 	}
 	options := []string{"-Drocketmq.home.dir=" + a.home}
@@ -104,7 +117,7 @@ func (a *accessClient) start(t *testing.T, c *ownCluster) {
 		options = append(options, "-Dtls.enable=true", "-Dtls.test.mode.enable=false", "-Dtls.client.authServer=true",
 			"-Dtls.client.trustCertPath="+filepath.Join(c.certificates, "ca.pem"))
 	}
-	process := exec.CommandContext(t.Context(), compatPair, a.name, namesrv()[0], "access")
+	process := exec.CommandContext(t.Context(), compatPair, a.name, c.namesrv[0], "access")
 	process.Env = append(os.Environ(), "JAVA_OPTS="+strings.Join(options, " "))
 	var why strings.Builder
 	process.Stderr = &why

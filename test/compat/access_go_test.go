@@ -14,10 +14,11 @@ import (
 
 // goAccess does with the Go client what AccessRun.java does with others.
 type goAccess struct {
-	t    *testing.T
-	came sink
-	over chan struct{}
-	sent chan []string // once it is over
+	t       *testing.T
+	cluster *cluster
+	came    sink
+	over    chan struct{}
+	sent    chan []string // once it is over
 }
 
 func (g *goAccess) ask(words ...string) string {
@@ -36,9 +37,9 @@ func (g *goAccess) do(words []string) (string, error) {
 	if words[0] == "pull" {
 		return g.pull(as, words[3], words[4])
 	}
-	p := newProducer(g.t, producer.WithCredentials(as))
+	p := g.cluster.newProducer(g.t, producer.WithCredentials(as))
 	if words[0] == "begin" {
-		startConsumer(g.t, words[3], words[4], "*", &g.came, fromFirst(), consumer.WithCredentials(as))
+		g.cluster.startConsumer(g.t, words[3], words[4], "*", &g.came, fromFirst(), consumer.WithCredentials(as))
 		return "it came", g.begin(p, words[4])
 	}
 	result, err := p.SendSync(g.t.Context(), primitive.NewMessage(words[3], []byte("one")))
@@ -49,7 +50,7 @@ func (g *goAccess) do(words []string) (string, error) {
 }
 
 func (g *goAccess) pull(as primitive.Credentials, group, topic string) (string, error) {
-	c, err := rocketmq.NewPullConsumer(consumer.WithNameServer(namesrv()), consumer.WithGroupName(group), consumer.WithInstance(unique(g.t, "c")), consumer.WithCredentials(as))
+	c, err := rocketmq.NewPullConsumer(consumer.WithNameServer(g.cluster.namesrv), consumer.WithGroupName(group), consumer.WithInstance(unique(g.t, "c")), consumer.WithCredentials(as))
 	if err != nil {
 		return "", err
 	}

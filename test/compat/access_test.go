@@ -55,7 +55,9 @@ var toolsTable = []struct {
 // TestAccessOfStockClients has stock clients do what their users may and may not, in plain text and by TLS. Meanwhile others of each send and consume, and the
 // leader dies.
 func TestAccessOfStockClients(t *testing.T) {
+	t.Parallel()
 	clients := accessClients()
+	reserveAccessClients(t, clients)
 	c := newGuardedCluster(t)
 	each := func(does func(a *accessClient)) {
 		var all sync.WaitGroup
@@ -81,7 +83,7 @@ func TestAccessOfStockClients(t *testing.T) {
 		}
 		for _, row := range toolsTable {
 			a.toolsUser(row.who)
-			a.want(row.says, "mqadmin", nobody, strings.Fields(strings.ReplaceAll(row.command, "LEADER", leader.Client)+" -n "+namesrv()[0])...)
+			a.want(row.says, "mqadmin", nobody, strings.Fields(strings.ReplaceAll(row.command, "LEADER", leader.Client)+" -n "+c.namesrv[0])...)
 		}
 	})
 	c.kill(leader)
@@ -93,16 +95,17 @@ func newGuardedCluster(t *testing.T) *ownCluster {
 	t.Helper()
 	dir := t.TempDir()
 	certificates := filepath.Join(dir, "tls")
-	maker := &ownCluster{t: t, binary: buildRaftmq(t)}
-	maker.raftmq("config", "init", filepath.Join(dir, "cluster.hcl"), "--hosts", "127.0.0.1", "--tls")
-	c := runOwnCluster(t, "127.0.0.1", clusterFile("127.0.0.1", ownBase(), "", nil)+secured(certificates), nil)
+	if _, err := runRaftmq(t.Context(), "config", "init", filepath.Join(dir, "cluster.hcl"), "--hosts", "127.0.0.1", "--tls"); err != nil {
+		t.Fatal(err)
+	}
+	c := newOwnCluster(t, clusterOptions{top: secured(certificates)})
 	c.certificates = certificates
 	for _, l := range []login{shop, operator} {
 		if err := os.WriteFile(filepath.Join(dir, l.user), []byte(l.password), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	at := []string{"-n", namesrv()[0]}
+	at := []string{"-n", c.namesrv[0]}
 	for _, line := range []string{
 		"topic create orders", "topic create salaries", "topic produce orders -m first --key dashboard", "topic produce salaries -m first",
 		"topic consume orders --group billing --from first --count 1", // which then has progress to show

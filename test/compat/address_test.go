@@ -17,9 +17,9 @@ type balancer struct {
 	next int
 }
 
-func newBalancer(t *testing.T) *balancer {
+func newBalancer(t *testing.T, addr string) *balancer {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	ln, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func (b *balancer) run() {
 func (b *balancer) dial() net.Conn {
 	for range b.to {
 		b.next = (b.next + 1) % len(b.to)
-		if conn, err := net.DialTimeout("tcp", b.to[b.next], time.Second); err == nil {
+		if conn, err := net.DialTimeout("tcp", b.to[b.next], settle); err == nil {
 			return conn
 		}
 	}
@@ -64,11 +64,12 @@ func (b *balancer) dial() net.Conn {
 // TestOneAddressForTheGroup kills the leader of a group whose members are all behind one balancer, and leaves it dead: no send fails, nothing is lost, and
 // consumers keep their queues. Those whose connection broke are not waited for: a pull of the Go client notices that after 30 s (docs/failover.md).
 func TestOneAddressForTheGroup(t *testing.T) {
-	c := startOwnCluster(t, "127.0.0.1", "", newBalancer(t))
-	topic, group, p := newTopic(t, 8), unique(t, "g"), newProducer(t)
+	t.Parallel()
+	c := newOwnCluster(t, clusterOptions{balanced: true, raftTimeout: failOverTimeout})
+	topic, group, p := c.newTopic(t, 8), unique(t, "g"), c.newProducer(t)
 	consumers := []*sink{{}, {}, {}}
 	for _, s := range consumers {
-		startConsumer(t, group, topic, "*", s, fromFirst())
+		c.startConsumer(t, group, topic, "*", s, fromFirst())
 	}
 	// owners are the consumers that got messages of a queue.
 	owners := func() map[primitive.MessageQueue][]int {
@@ -80,7 +81,7 @@ func TestOneAddressForTheGroup(t *testing.T) {
 		}
 		return all
 	}
-	shared := func() error {
+	divided := func() error {
 		now := owners()
 		for queue, by := range now {
 			if len(by) > 1 {
@@ -94,7 +95,7 @@ func TestOneAddressForTheGroup(t *testing.T) {
 		}
 		return nil
 	}
-	probe(t, topic, shared, func() {
+	c.probe(t, topic, divided, func() {
 		for _, s := range consumers {
 			s.forget()
 		}
@@ -102,11 +103,9 @@ func TestOneAddressForTheGroup(t *testing.T) {
 
 	var acked []string
 	failed := 0
-	killed := time.Time{}
-	for begin := time.Now(); time.Since(begin) < 5*time.Second; {
-		if killed.IsZero() && time.Since(begin) > time.Second {
+	for n := range 300 {
+		if n == 80 {
 			c.kill(c.node(0))
-			killed = time.Now()
 		}
 		body := fmt.Sprint("m", len(acked)+failed)
 		if _, err := p.SendSync(t.Context(), primitive.NewMessage(topic, []byte(body))); err != nil {
@@ -125,7 +124,7 @@ func TestOneAddressForTheGroup(t *testing.T) {
 		}
 	}
 	late := &sink{}
-	startConsumer(t, unique(t, "late"), topic, "*", late, fromFirst())
+	c.startConsumer(t, unique(t, "late"), topic, "*", late, fromFirst())
 	eventually(t, catchUp, func() error {
 		got := map[string]bool{}
 		for _, d := range late.deliveries() {

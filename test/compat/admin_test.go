@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/admin"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
@@ -16,26 +15,26 @@ import (
 
 func TestTopicIsListedAndDeleted(t *testing.T) {
 	t.Parallel()
-	client := newAdmin(t)
-	topic := newTopic(t, 3)
+	client := shared.newAdmin(t)
+	topic := shared.newTopic(t, 3)
 	queues, err := client.FetchPublishMessageQueues(t.Context(), topic)
 	queues = slices.DeleteFunc(queues, func(q *primitive.MessageQueue) bool { return frame.GroupOf(q.BrokerName) != q.BrokerName })
-	if err != nil || len(queues) != 3*len(leaders(t)) {
+	if err != nil || len(queues) != 3*len(shared.leaders(t)) {
 		t.Errorf("queues of the new topic: %v, %v", queues, err)
 	}
 	list, err := client.FetchAllTopicList(t.Context())
 	if err != nil || !slices.Contains(list.TopicList, topic) {
 		t.Errorf("list of %d topics, %v: does not name %s", len(list.TopicList), err, topic)
 	}
-	for _, addr := range leaders(t) {
+	for _, addr := range shared.leaders(t) {
 		err := client.DeleteTopic(t.Context(), admin.WithTopicDelete(topic), admin.WithBrokerAddrDelete(addr),
-			admin.WithNameSrvAddr(namesrv()))
+			admin.WithNameSrvAddr(shared.namesrv))
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	eventually(t, settle, func() error {
-		_, err := frame.QueryRoute(namesrv()[0], topic)
+		_, err := frame.QueryRoute(shared.namesrv[0], topic)
 		if err == nil {
 			return errors.New("still has a route")
 		}
@@ -52,8 +51,8 @@ func TestTopicIsListedAndDeleted(t *testing.T) {
 
 func TestTopicIsChanged(t *testing.T) {
 	t.Parallel()
-	client, topic := newAdmin(t), newTopic(t, 2)
-	for _, addr := range leaders(t) {
+	client, topic := shared.newAdmin(t), shared.newTopic(t, 2)
+	for _, addr := range shared.leaders(t) {
 		for range 2 { // the same again changes nothing and succeeds
 			err := client.CreateTopic(t.Context(), admin.WithTopicCreate(topic), admin.WithBrokerAddrCreate(addr),
 				admin.WithReadQueueNums(6), admin.WithWriteQueueNums(6))
@@ -62,16 +61,16 @@ func TestTopicIsChanged(t *testing.T) {
 			}
 		}
 	}
-	waitRoute(t, topic, 6*len(leaders(t)))
+	shared.waitRoute(t, topic, 6*len(shared.leaders(t)))
 }
 
 func TestGroupIsListed(t *testing.T) {
 	t.Parallel()
-	client, topic, group := newAdmin(t), newTopic(t, 1), unique(t, "g")
-	startConsumer(t, group, topic, "*", &sink{})
-	for _, addr := range leaders(t) {
+	client, topic, group := shared.newAdmin(t), shared.newTopic(t, 1), unique(t, "g")
+	shared.startConsumer(t, group, topic, "*", &sink{})
+	for _, addr := range shared.leaders(t) {
 		eventually(t, settle, func() error {
-			groups, err := client.GetAllSubscriptionGroup(t.Context(), addr, 3*time.Second)
+			groups, err := client.GetAllSubscriptionGroup(t.Context(), addr, settle)
 			if err != nil {
 				return err
 			}

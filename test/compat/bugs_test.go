@@ -6,11 +6,13 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +30,7 @@ import (
 func TestBodiesOfConnectionsStayApart(t *testing.T) {
 	t.Parallel()
 	const connections, each = 100, 10
-	topic, addr := newTopic(t, 4), leaders(t)[0]
+	topic, addr := shared.newTopic(t, 4), shared.leaders(t)[0]
 	body := func(id string) []byte {
 		b := make([]byte, 1+rand.IntN(32<<10))
 		for i := range b {
@@ -63,7 +65,7 @@ func TestBodiesOfConnectionsStayApart(t *testing.T) {
 		t.Errorf("%d of %d sends are acknowledged", len(acked), connections*each)
 	}
 	s := &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	eventually(t, catchUp, func() error {
 		if n := s.count(); n != len(acked) {
 			return fmt.Errorf("%d deliveries of %d", n, len(acked))
@@ -82,8 +84,8 @@ func TestBodiesOfConnectionsStayApart(t *testing.T) {
 // apache/rocketmq#4215: a stored offset beyond the end became 0.
 func TestAnOffsetBeyondTheEnd(t *testing.T) {
 	t.Parallel()
-	topic, group := newTopic(t, 1), unique(t, "g")
-	leader := dialRaw(t, leaders(t)[0])
+	topic, group := shared.newTopic(t, 1), unique(t, "g")
+	leader := dialRaw(t, shared.leaders(t)[0])
 	for range 10 {
 		leader.send(topic, 0, "", []byte("x"))
 	}
@@ -91,7 +93,7 @@ func TestAnOffsetBeyondTheEnd(t *testing.T) {
 	if f := leader.pull(group, topic, 0, 15); f.Code != 21 || leader.number(f, "nextBeginOffset") != 10 {
 		t.Errorf("the leader answers %d, next %s", f.Code, f.ExtFields["nextBeginOffset"])
 	}
-	for _, addr := range followers(t, topic) { // they ask the leader
+	for _, addr := range shared.followers(t, topic) { // they ask the leader
 		follower := dialRaw(t, addr)
 		if f := follower.pull(group, topic, 0, 15); f.Code != 21 || follower.number(f, "nextBeginOffset") != 10 {
 			t.Errorf("a follower answers %d, next %s", f.Code, f.ExtFields["nextBeginOffset"])
@@ -99,8 +101,8 @@ func TestAnOffsetBeyondTheEnd(t *testing.T) {
 	}
 	leader.want(0, 15, fieldsOf("consumerGroup", group, "topic", topic, "queueId", 0, "commitOffset", 15), nil)
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s)
-	eventually(t, 30*time.Second, func() error { // the client takes ten seconds to correct its offset
+	shared.startConsumer(t, group, topic, "*", s)
+	eventually(t, catchUp, func() error { // the client takes ten seconds to correct its offset
 		leader.send(topic, 0, "", []byte("new"))
 		if s.count() == 0 {
 			return fmt.Errorf("nothing new is delivered")
@@ -117,20 +119,20 @@ func TestAnOffsetBeyondTheEnd(t *testing.T) {
 // apache/rocketmq#3953: with two retry queues, half of the retries were never seen.
 func TestRetryQueuesFollowTheGroup(t *testing.T) {
 	t.Parallel()
-	topic, group := newTopic(t, 4), unique(t, "g")
+	topic, group := shared.newTopic(t, 4), unique(t, "g")
 	want := bodies("fails once", 40)
 	s := &sink{}
 	s.answer = failFirst()
-	startConsumer(t, group, topic, "*", s, fromFirst())
-	for _, addr := range leaders(t) {
+	shared.startConsumer(t, group, topic, "*", s, fromFirst())
+	for _, addr := range shared.leaders(t) {
 		dialRaw(t, addr).want(0, 200, nil, fmt.Appendf(nil, `{"groupName":%q,"consumeEnable":true,"consumeFromMinEnable":true,
 			"consumeBroadcastEnable":true,"retryQueueNums":2,"retryMaxTimes":16,"brokerId":0,"whichBrokerWhenConsumeSlowly":1,
 			"notifyConsumerIdsChangedEnable":true}`, group))
 	}
-	waitRoute(t, "%RETRY%"+group, 2*len(leaders(t)))
-	send(t, newProducer(t), topic, want...)
+	shared.waitRoute(t, "%RETRY%"+group, 2*len(shared.leaders(t)))
+	send(t, shared.newProducer(t), topic, want...)
 	places := map[string]map[int64]bool{}
-	eventually(t, 90*time.Second, func() error {
+	eventually(t, catchUp, func() error {
 		times := map[string]int{}
 		for _, d := range s.deliveries() {
 			if times[d.body]++; places[d.body] == nil {
@@ -155,8 +157,8 @@ func TestRetryQueuesFollowTheGroup(t *testing.T) {
 // mxsm/rocketmq-rust#9323, ali-sdk/ali-ons#72: the answer to a send-back of a group without retries; a limit that comes as a JSON number.
 func TestSendBackHeaders(t *testing.T) {
 	t.Parallel()
-	topic, group := newTopic(t, 1), unique(t, "g")
-	r := dialRaw(t, leaders(t)[0])
+	topic, group := shared.newTopic(t, 1), unique(t, "g")
+	r := dialRaw(t, shared.leaders(t)[0])
 	sent := r.send(topic, 0, "", []byte("x"))
 	r.heartbeat("c", group, topic, "*", 1)
 	id := sent.ExtFields["msgId"]
@@ -192,7 +194,7 @@ func TestEveryRequestWithoutAndWithWrongFields(t *testing.T) {
 	t.Parallel()
 	wrong := fieldsOf("queueId", "x", "offset", "x", "timestamp", "x", "maxNum", "x", "e", "x", "queueOffset", "x", "commitOffset", "x", "readQueueNums", "x",
 		"topic", "T", "group", "g", "consumerGroup", "g", "key", "k", "b", "T", "brokerName", "x", "brokerId", "x")
-	for name, addr := range map[string]string{"broker": leaders(t)[0], "NameServer": namesrv()[0]} {
+	for name, addr := range map[string]string{"broker": shared.leaders(t)[0], "NameServer": shared.namesrv[0]} {
 		r := dialRaw(t, addr)
 		for code := int32(10); code < 400; code++ {
 			for _, fields := range []map[string]string{nil, wrong} {
@@ -214,8 +216,8 @@ func TestEveryRequestWithoutAndWithWrongFields(t *testing.T) {
 // apache/rocketmq#6570: a send that was refused took a queue offset.
 func TestLongPropertiesLeaveNoGap(t *testing.T) {
 	t.Parallel()
-	topic := newTopic(t, 1)
-	r := dialRaw(t, leaders(t)[0])
+	topic := shared.newTopic(t, 1)
+	r := dialRaw(t, shared.leaders(t)[0])
 	var stored int64
 	for size := 31_900; size <= 32_767; size++ {
 		properties := "k\x01" + strings.Repeat("v", size-3) + "\x02"
@@ -239,15 +241,15 @@ func TestLongPropertiesLeaveNoGap(t *testing.T) {
 // apache/rocketmq-dashboard#302: the topic itself was listed as one of its groups.
 func TestGroupsOfATopic(t *testing.T) {
 	t.Parallel()
-	topic, group := newTopic(t, 1), unique(t, "g")
+	topic, group := shared.newTopic(t, 1), unique(t, "g")
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s, fromFirst())
-	send(t, newProducer(t), topic, bodies("x", len(leaders(t)))...)
-	s.waitBodies(t, catchUp, bodies("x", len(leaders(t))))
+	shared.startConsumer(t, group, topic, "*", s, fromFirst())
+	send(t, shared.newProducer(t), topic, bodies("x", len(shared.leaders(t)))...)
+	s.waitBodies(t, catchUp, bodies("x", len(shared.leaders(t))))
 	var list struct {
 		GroupList []string `json:"groupList"`
 	}
-	f := dialRaw(t, leaders(t)[0]).want(0, 300, fieldsOf("topic", topic), nil)
+	f := dialRaw(t, shared.leaders(t)[0]).want(0, 300, fieldsOf("topic", topic), nil)
 	if err := json.Unmarshal(f.Body(), &list); err != nil || len(list.GroupList) != 1 || list.GroupList[0] != group {
 		t.Errorf("groups of %s: %s, %v", topic, f.Body(), err)
 	}
@@ -256,7 +258,7 @@ func TestGroupsOfATopic(t *testing.T) {
 // apache/rocketmq#8673: names of producer groups were kept for ever.
 func TestProducerGroupsAreForgotten(t *testing.T) {
 	t.Parallel()
-	addr, prefix := leaders(t)[0], unique(t, "pg")
+	addr, prefix := shared.leaders(t)[0], unique(t, "pg")
 	for n := range 500 {
 		r := dialRaw(t, addr)
 		for i := range 4 {
@@ -277,17 +279,18 @@ func TestProducerGroupsAreForgotten(t *testing.T) {
 // apache/rocketmq#8086: a gRPC client on the remoting port was read as a frame of 1.3 GB.
 func TestHTTP2PrefaceEndsTheConnection(t *testing.T) {
 	t.Parallel()
-	addr := leaders(t)[0]
+	addr := shared.leaders(t)[0]
+	// One deadline for all connections: a broker that waited for the rest of the frame would close each only after its frame timeout of 10 s.
+	deadline := time.Now().Add(catchUp)
 	for range 200 {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
 		}
-		begin := time.Now()
-		conn.SetDeadline(begin.Add(5 * time.Second))
+		conn.SetDeadline(deadline)
 		io.WriteString(conn, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
-		if n, err := conn.Read(make([]byte, 1)); err == nil || time.Since(begin) > time.Second {
-			t.Fatalf("read %d, %v after %v", n, err, time.Since(begin))
+		if n, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("read %d bytes, %v; want the connection closed", n, err)
 		}
 		conn.Close()
 	}
@@ -297,7 +300,7 @@ func TestHTTP2PrefaceEndsTheConnection(t *testing.T) {
 // apache/rocketmq#6679: a client whose clock was set back kept its old subscription.
 func TestTheOnlyClientsSubscriptionCounts(t *testing.T) {
 	t.Parallel()
-	topic, group, addr := newTopic(t, 1), unique(t, "g"), leaders(t)[0]
+	topic, group, addr := shared.newTopic(t, 1), unique(t, "g"), shared.leaders(t)[0]
 	first := dialRaw(t, addr)
 	first.heartbeat("c", group, topic, "A", 2000)
 	first.conn.Close()

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,36 +17,26 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
-	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/raftmq/raftmq/test/compat/internal/frame"
 )
 
-// settle is how long a healthy cluster may take for anything that no client timer delays.
-const settle = 15 * time.Second
+// The deadlines only end a test that would otherwise hang. No test asserts a latency.
+const (
+	// settle is the deadline for anything that no client timer delays.
+	settle = time.Minute
+	// catchUp is the deadline for a consumer to read what is stored. A consumer whose first rebalance fails tries again after 20 s, and the
+	// broker keeps the queues of a member that left uncleanly for two minutes (see leave).
+	catchUp = 3 * time.Minute
+)
 
-// catchUp is how long a consumer may take until it has read what is there. One whose first rebalance fails, as on a busy machine, tries again after 20 s.
-const catchUp = time.Minute
-
-// waits counts how often a consumer was waited for, late how often that took more than settle: few may miss their first rebalance.
-var waits, late atomic.Int32
-
-func TestMain(m *testing.M) {
-	if os.Getenv("NAMESRV_ADDR") == "" {
-		fmt.Fprintln(os.Stderr, `NAMESRV_ADDR is not set: start a cluster ("raftmq dev up" prints the address) and name its NameServers`)
-		os.Exit(1)
-	}
-	if os.Getenv("ROCKETMQ_GO_LOG_LEVEL") == "" {
-		rlog.SetLogLevel("fatal") // the client reports every retry as an error
-	}
-	primitive.PanicHandler = survive
-	code := m.Run()
-	if late, all := late.Load(), waits.Load(); late > 3 && late > all/10 {
-		fmt.Fprintf(os.Stderr, "consumers were waited for %d times, and %d times for more than %v\n", all, late, settle)
-		code = 1
-	}
-	os.Exit(code)
+// cluster is a RocketMQ-compatible cluster as its clients know it.
+type cluster struct {
+	namesrv primitive.NamesrvAddr
 }
+
+// namesrvList returns the NameServer addresses in the format of NAMESRV_ADDR.
+func (c *cluster) namesrvList() string { return strings.Join(c.namesrv, ";") }
 
 // survive lets the tests go on when the Go client panics after a send that was not answered: having told the error, it reads the answer that is not there. Every
 // other panic ends them.
@@ -55,9 +46,6 @@ func survive(reason any) {
 	}
 	fmt.Fprintln(os.Stderr, "the Go client, after a send without an answer:", reason)
 }
-
-// namesrv is the cluster under test; addresses are separated by ';' as everywhere in RocketMQ.
-func namesrv() primitive.NamesrvAddr { return strings.Split(os.Getenv("NAMESRV_ADDR"), ";") }
 
 var names atomic.Int64
 
@@ -69,10 +57,10 @@ func unique(t *testing.T, kind string) string {
 
 // leaders returns the addresses of all groups' leaders; every broker has the topic TBW102 as long as it creates topics by
 // itself, which is the default. While a group has none, the NameServer shows none, so it is waited for.
-func leaders(t *testing.T) (addrs []string) {
+func (c *cluster) leaders(t *testing.T) (addrs []string) {
 	t.Helper()
 	eventually(t, settle, func() error {
-		route, err := frame.QueryRoute(namesrv()[0], "TBW102")
+		route, err := frame.QueryRoute(c.namesrv[0], "TBW102")
 		if addrs = route.Leaders(); err == nil && (len(addrs) == 0 || len(addrs) < len(route.Brokers)) {
 			err = fmt.Errorf("a group has no leader: %+v", route)
 		}
@@ -81,9 +69,9 @@ func leaders(t *testing.T) (addrs []string) {
 	return addrs
 }
 
-func newAdmin(t *testing.T) admin.Admin {
+func (c *cluster) newAdmin(t *testing.T) admin.Admin {
 	t.Helper()
-	client, err := admin.NewAdmin(admin.WithResolver(primitive.NewPassthroughResolver(namesrv())))
+	client, err := admin.NewAdmin(admin.WithResolver(primitive.NewPassthroughResolver(c.namesrv)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,27 +80,26 @@ func newAdmin(t *testing.T) admin.Admin {
 }
 
 // newTopic creates a topic with that many queues on each leader and returns when the NameServer shows all of them.
-func newTopic(t *testing.T, queues int) string {
+func (c *cluster) newTopic(t *testing.T, queues int) string {
 	t.Helper()
-	topic, client, addrs := unique(t, "topic"), newAdmin(t), leaders(t)
+	topic, client, addrs := unique(t, "topic"), c.newAdmin(t), c.leaders(t)
 	for _, addr := range addrs {
-		err := client.CreateTopic(t.Context(), admin.WithTopicCreate(topic), admin.WithBrokerAddrCreate(addr),
-			admin.WithReadQueueNums(queues), admin.WithWriteQueueNums(queues))
-		if err != nil {
-			t.Fatalf("create %s at %s: %v", topic, addr, err)
-		}
+		eventually(t, settle, func() error { // the client gives up after 5 s
+			return client.CreateTopic(t.Context(), admin.WithTopicCreate(topic), admin.WithBrokerAddrCreate(addr),
+				admin.WithReadQueueNums(queues), admin.WithWriteQueueNums(queues))
+		})
 	}
-	waitRoute(t, topic, queues*len(addrs))
+	c.waitRoute(t, topic, queues*len(addrs))
 	return topic
 }
 
 // waitRoute waits until the NameServer shows the topic with that many queues for writing.
-func waitRoute(t *testing.T, topic string, queues int) frame.Route {
+func (c *cluster) waitRoute(t *testing.T, topic string, queues int) frame.Route {
 	t.Helper()
 	var route frame.Route
 	eventually(t, settle, func() error {
 		var err error
-		if route, err = frame.QueryRoute(namesrv()[0], topic); err != nil {
+		if route, err = frame.QueryRoute(c.namesrv[0], topic); err != nil {
 			return err
 		}
 		sum := 0
@@ -127,10 +114,10 @@ func waitRoute(t *testing.T, topic string, queues int) frame.Route {
 	return route
 }
 
-func newProducer(t *testing.T, opts ...producer.Option) rocketmq.Producer {
+func (c *cluster) newProducer(t *testing.T, opts ...producer.Option) rocketmq.Producer {
 	t.Helper()
 	p, err := rocketmq.NewProducer(append([]producer.Option{
-		producer.WithNameServer(namesrv()),
+		producer.WithNameServer(c.namesrv),
 		producer.WithGroupName(unique(t, "pg")),
 		producer.WithInstanceName(unique(t, "p")), // else all clients of the process share one connection and id
 	}, opts...)...)
@@ -145,24 +132,24 @@ func newProducer(t *testing.T, opts ...producer.Option) rocketmq.Producer {
 }
 
 // startConsumer starts a push consumer that hands everything to s. The test may shut it down before its end.
-func startConsumer(t *testing.T, group, topic, tags string, s *sink, opts ...consumer.Option) rocketmq.PushConsumer {
+func (c *cluster) startConsumer(t *testing.T, group, topic, tags string, s *sink, opts ...consumer.Option) rocketmq.PushConsumer {
 	t.Helper()
-	c, err := rocketmq.NewPushConsumer(append([]consumer.Option{
-		consumer.WithNameServer(namesrv()),
+	push, err := rocketmq.NewPushConsumer(append([]consumer.Option{
+		consumer.WithNameServer(c.namesrv),
 		consumer.WithGroupName(group),
 		consumer.WithInstance(unique(t, "c")),
 	}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tags}, s.consume); err != nil {
+	if err := push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tags}, s.consume); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Start(); err != nil {
+	if err := push.Start(); err != nil {
 		t.Fatalf("start of a consumer of %s: %v", topic, err)
 	}
-	t.Cleanup(func() { c.Shutdown() })
-	return c
+	t.Cleanup(func() { push.Shutdown() })
+	return push
 }
 
 // leave has a consumer leave its group, not in the second in which its client has begun to send heartbeats: where one is under way, the Go client opens the
@@ -213,27 +200,27 @@ func forgetLocalOffsets(t *testing.T, group string) {
 // eventually calls try until it succeeds; the last error fails the test.
 func eventually(t *testing.T, within time.Duration, try func() error) {
 	t.Helper()
-	began := time.Now()
-	deadline := began.Add(within)
-	if within == catchUp {
-		defer func() {
-			if waits.Add(1); time.Since(began) > settle {
-				late.Add(1)
-			}
-		}()
+	if err := poll(t.Context(), within, try); err != nil {
+		t.Fatal(err)
 	}
-	for {
+}
+
+// poll calls try until it succeeds, and returns the error of the first call that begins after the deadline. So one slow call cannot use up the time.
+func poll(ctx context.Context, within time.Duration, try func() error) error {
+	deadline := time.Now().Add(within)
+	for pause := 20 * time.Millisecond; ; pause = min(pause*5/4, 500*time.Millisecond) {
+		last := time.Now().After(deadline)
 		err := try()
 		if err == nil {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %v", within, err)
+		if last {
+			return fmt.Errorf("not within %v: %w", within, err)
 		}
 		select {
-		case <-t.Context().Done():
-			t.Fatal(err)
-		case <-time.After(50 * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		case <-time.After(pause):
 		}
 	}
 }

@@ -11,18 +11,15 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 )
 
-// rebalance is how soon a group must share its queues anew: the broker's notice is immediate, the client's own timer 20 s.
-const rebalance = 10 * time.Second
-
 // probe sends to every queue until check is satisfied with what arrived for the newest round.
-func probe(t *testing.T, topic string, check func() error, reset func()) {
+func (c *cluster) probe(t *testing.T, topic string, check func() error, reset func()) {
 	t.Helper()
-	p := newProducer(t)
+	p := c.newProducer(t)
 	queues := 0
-	for _, q := range waitRoute(t, topic, 8*len(leaders(t))).Queues {
+	for _, q := range c.waitRoute(t, topic, 8*len(c.leaders(t))).Queues {
 		queues += q.WriteQueueNums
 	}
-	eventually(t, rebalance, func() error {
+	eventually(t, catchUp, func() error {
 		reset()
 		send(t, p, topic, bodies("probe", queues)...)
 		deadline := time.Now().Add(time.Second)
@@ -38,8 +35,8 @@ func probe(t *testing.T, topic string, check func() error, reset func()) {
 
 func TestMembersOfAGroupShareTheQueues(t *testing.T) {
 	t.Parallel()
-	topic, group := newTopic(t, 8), unique(t, "g")
-	all := 8 * len(leaders(t))
+	topic, group := shared.newTopic(t, 8), unique(t, "g")
+	all := 8 * len(shared.leaders(t))
 	first, second := &sink{}, &sink{}
 	reset := func() { first.forget(); second.forget() }
 	// split expects that the members saw so many queues each and none both.
@@ -57,21 +54,21 @@ func TestMembersOfAGroupShareTheQueues(t *testing.T) {
 			return nil
 		}
 	}
-	startConsumer(t, group, topic, "*", first)
-	probe(t, topic, split(all, 0), reset)
-	joined := startConsumer(t, group, topic, "*", second)
-	probe(t, topic, split(all/2, all/2), reset)
+	shared.startConsumer(t, group, topic, "*", first)
+	shared.probe(t, topic, split(all, 0), reset)
+	joined := shared.startConsumer(t, group, topic, "*", second)
+	shared.probe(t, topic, split(all/2, all/2), reset)
 	leave(t, joined)
-	probe(t, topic, split(all, 0), reset)
+	shared.probe(t, topic, split(all, 0), reset)
 }
 
 func TestBroadcastingReachesEveryMember(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 4), unique(t, "g"), newProducer(t)
+	topic, group, p := shared.newTopic(t, 4), unique(t, "g"), shared.newProducer(t)
 	forgetLocalOffsets(t, group)
 	first, second := &sink{}, &sink{}
 	for _, s := range []*sink{first, second} {
-		startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerModel(consumer.BroadCasting))
+		shared.startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerModel(consumer.BroadCasting))
 	}
 	want := bodies("broadcast", 40)
 	send(t, p, topic, want...)
@@ -81,10 +78,10 @@ func TestBroadcastingReachesEveryMember(t *testing.T) {
 
 func TestGroupsConsumeIndependently(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 4), newProducer(t)
+	topic, p := shared.newTopic(t, 4), shared.newProducer(t)
 	first, second := &sink{}, &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", first, fromFirst())
-	startConsumer(t, unique(t, "g"), topic, "*", second, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", first, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", second, fromFirst())
 	want := bodies("fan", 40)
 	send(t, p, topic, want...)
 	first.waitBodies(t, catchUp, want)
@@ -105,13 +102,13 @@ func TestTagsSelect(t *testing.T) {
 		{"equal hash codes", "Aa || end", []string{"Aa"}},
 		{"none", "end", nil},
 	}
-	topic, p := newTopic(t, queues), newProducer(t)
+	topic, p := shared.newTopic(t, queues), shared.newProducer(t)
 	for _, tag := range []string{"A", "B", "C", "Aa", "BB", ""} {
 		for _, body := range bodies("tag-"+tag, 10) {
 			sendTagged(t, p, topic, tag, body)
 		}
 	}
-	ends := bodies(end, queues*len(leaders(t)))
+	ends := bodies(end, queues*len(shared.leaders(t)))
 	for _, body := range ends {
 		sendTagged(t, p, topic, end, body)
 	}
@@ -119,7 +116,7 @@ func TestTagsSelect(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s, want := &sink{}, slices.Clone(ends)
-			startConsumer(t, unique(t, "g"), topic, test.expression, s, fromFirst())
+			shared.startConsumer(t, unique(t, "g"), topic, test.expression, s, fromFirst())
 			for _, tag := range test.tags {
 				want = append(want, bodies("tag-"+tag, 10)...)
 			}
@@ -135,11 +132,11 @@ func sendTagged(t *testing.T, p rocketmq.Producer, topic, tag, body string) {
 	}
 }
 
-// A parked pull is answered when its message comes, not at the next poll.
-func TestLongPollIsAnsweredAtOnce(t *testing.T) {
+// A waiting consumer gets each message once. TestParkedPullIsAnsweredByAMatch in package broker asserts the latency, in virtual time.
+func TestLongPollDeliversEachMessage(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 1), newProducer(t), &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	topic, p, s := shared.newTopic(t, 1), shared.newProducer(t), &sink{}
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	send(t, p, topic, "warm up")
 	s.waitBodies(t, catchUp, []string{"warm up"})
 	want := []string{"warm up"}
@@ -149,8 +146,6 @@ func TestLongPollIsAnsweredAtOnce(t *testing.T) {
 		sent := time.Now()
 		send(t, p, topic, body)
 		s.waitBodies(t, catchUp, want)
-		if took := s.deliveries()[i+1].at.Sub(sent); took > 3*time.Second { // the broker looks again each 5 s
-			t.Errorf("message %d took %v", i, took)
-		}
+		t.Logf("message %d took %v", i, s.deliveries()[i+1].at.Sub(sent))
 	}
 }

@@ -3,8 +3,8 @@ package compat
 import (
 	"bufio"
 	"bytes"
+	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -22,10 +22,10 @@ type application struct {
 	stderr  bytes.Buffer
 }
 
-func startApplication(t *testing.T, client string) *application {
+func (c *cluster) startApplication(t *testing.T, client string) *application {
 	t.Helper()
 	a := &application{client: client, moments: make(chan struct{}, 4), ended: make(chan struct{})}
-	command := exec.CommandContext(t.Context(), "../../scripts/compat-java.sh", client, os.Getenv("NAMESRV_ADDR"), "failover")
+	command := exec.CommandContext(t.Context(), compatJava, client, c.namesrvList(), "failover")
 	command.Stderr = &a.stderr
 	out, err := command.StdoutPipe()
 	if err != nil {
@@ -66,39 +66,44 @@ func arrive(t *testing.T, applications []*application) {
 	}
 }
 
-func goOn(t *testing.T, applications []*application) {
-	t.Helper()
+// tell writes a line to the standard input of all applications. An empty line lets them go on.
+func tell(applications []*application, line string) {
 	for _, a := range applications {
-		if _, err := io.WriteString(a.in, "\n"); err != nil {
-			t.Fatalf("%s: %v", a.client, err)
-		}
+		_, _ = io.WriteString(a.in, line+"\n") // an application that has ended is reported with its results
 	}
 }
 
 // TestApplicationsWhileLeadersDie has the Java clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", use side by side what a broker
 // does for them, while two leaders die at bad moments.
 func TestApplicationsWhileLeadersDie(t *testing.T) {
-	clients := strings.Fields(os.Getenv("COMPAT_JAVA"))
-	if len(clients) == 0 {
-		t.Skip("COMPAT_JAVA names no Java clients")
+	t.Parallel()
+	clients := javaClients(t)
+	for _, client := range clients {
+		requireClient(t, "java-"+client)
 	}
-	cluster := newOwnCluster(t, "  transaction {\n    check_after = \"1s\"\n    check_interval = \"2s\"\n  }")
+	reserveJVMs(t, len(clients))
+	c := newOwnCluster(t, quickChecks)
 	var applications []*application
 	for _, client := range clients {
-		applications = append(applications, startApplication(t, client))
+		applications = append(applications, c.startApplication(t, client))
 	}
+	var outages []string
 	for range 2 {
 		arrive(t, applications) // everybody is ready
-		leader := cluster.node(0)
-		goOn(t, applications)
+		leader := c.node(0)
+		tell(applications, "")
 		arrive(t, applications) // now
-		cluster.kill(leader)
-		goOn(t, applications)
-		cluster.start(leader)
+		began := time.Now()
+		c.kill(leader)
+		dead := time.Now()
+		tell(applications, "")
+		c.start(leader)
+		outages = append(outages, fmt.Sprint(leader.Client, " ", began.UnixMilli(), dead.UnixMilli(), time.Now().UnixMilli()))
 	}
+	tell(applications, strings.Join(outages, ",")) // see Outage.java
 	for _, a := range applications {
 		<-a.ended
-		t.Logf("%s\n%s", a.client, a.results.String())
+		reportJavaCases(t, a.client, a.results.String())
 		if a.err != nil {
 			t.Errorf("%s: %v\n%s", a.client, a.err, a.stderr.String())
 		}

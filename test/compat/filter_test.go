@@ -11,23 +11,23 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// routePoll is how long the Go client may take until it pulls from the next leader: 33 s, and 30 s more for each time that it asks for the route in vain.
-const routePoll = 100 * time.Second
+// routePoll is the deadline for the Go client to pull from the next leader: 33 s, and 30 s more for each time that it asks for the route in vain.
+const routePoll = 3 * time.Minute
 
 // choose starts a consumer that wants the messages for which an SQL92 expression is true.
-func choose(t *testing.T, topic, expression string, s *sink) {
+func (c *cluster) choose(t *testing.T, topic, expression string, s *sink) {
 	t.Helper()
-	c, err := rocketmq.NewPushConsumer(consumer.WithNameServer(namesrv()), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
+	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Subscribe(topic, consumer.MessageSelector{Type: consumer.SQL92, Expression: expression}, s.consume); err != nil {
+	if err := push.Subscribe(topic, consumer.MessageSelector{Type: consumer.SQL92, Expression: expression}, s.consume); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Start(); err != nil {
+	if err := push.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.Shutdown() })
+	t.Cleanup(func() { push.Shutdown() })
 }
 
 // sendPriced sends n messages with prices that go up by a quarter, and returns the bodies of those between 3 and 5.
@@ -52,20 +52,21 @@ const priced = "price BETWEEN 3 AND 5 AND region IN ('eu', 'us')"
 
 func TestSQLFilter(t *testing.T) {
 	t.Parallel()
-	topic, s := newTopic(t, 4), &sink{}
-	p := newProducer(t)
+	topic, s := shared.newTopic(t, 4), &sink{}
+	p := shared.newProducer(t)
 	want := sendPriced(t, p, topic, "before", 80)
-	choose(t, topic, priced, s)
+	shared.choose(t, topic, priced, s)
 	s.waitBodies(t, catchUp, want)
 	s.waitBodies(t, catchUp, append(want, sendPriced(t, p, topic, "after", 80)...))
 }
 
 // What an expression leaves out does not come either when leaders die, and one of them has started anew.
 func TestSQLFilterWhileTheLeaderDies(t *testing.T) {
-	c := newOwnCluster(t, "")
-	topic, s := newTopic(t, 4), &sink{}
-	choose(t, topic, priced, s)
-	p := newProducer(t, producer.WithRetry(16))
+	t.Parallel()
+	c := newOwnCluster(t, clusterOptions{raftTimeout: failOverTimeout})
+	topic, s := c.newTopic(t, 4), &sink{}
+	c.choose(t, topic, priced, s)
+	p := c.newProducer(t, producer.WithRetry(16))
 	want := sendPriced(t, p, topic, "before", 80)
 	s.waitBodies(t, catchUp, want)
 	dead := c.node(0)
@@ -74,7 +75,7 @@ func TestSQLFilterWhileTheLeaderDies(t *testing.T) {
 	c.start(dead)
 	c.kill(c.node(0))
 	want = append(want, sendPriced(t, p, topic, "again", 80)...)
-	eventually(t, 2*routePoll, func() error {
+	eventually(t, routePoll, func() error {
 		once := map[string]bool{} // a consumer may get again what it had when its leader died
 		var got []delivery
 		for _, d := range s.deliveries() {

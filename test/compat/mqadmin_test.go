@@ -95,12 +95,12 @@ deleteTopic -c DefaultCluster -t GONE`
 
 // TestMQAdminBesideOurs holds what RocketMQ's mqadmin prints against what ours does, command by command. Where they differ, docs/mqadmin.md says why.
 func TestMQAdminBesideOurs(t *testing.T) {
-	c := newOwnCluster(t, "")
+	t.Parallel()
 	for _, version := range mqadminVersions {
-		if out, err := exec.CommandContext(t.Context(), compatJava, version, "build").CombinedOutput(); err != nil {
-			t.Skipf("RocketMQ's mqadmin %s cannot be built here: %v %s", version, err, out)
-		}
+		requireClient(t, "java-"+version)
 	}
+	reserveJVMs(t, 1) // the two take turns
+	c := newOwnCluster(t, clusterOptions{})
 	names := mqadminNames(t, c)
 	var lines [][]string
 	for line := range strings.Lines(besides) {
@@ -113,35 +113,41 @@ func TestMQAdminBesideOurs(t *testing.T) {
 	explained := explainedCommands(t)
 	var stock []*stockAdmin
 	for _, version := range mqadminVersions {
-		stock = append(stock, &stockAdmin{t: t, version: version})
+		stock = append(stock, &stockAdmin{t: t, cluster: &c.cluster, version: version})
 	}
 	for _, words := range lines {
-		ours, titled := c.mqadmin(words), false
-		for _, s := range stock {
-			theirs := s.run(words)
-			titled = titled || firstTitle(theirs) == firstTitle(ours)
-			same := func() bool { return slices.Equal(comparable(theirs), comparable(ours)) }
-			for again := 0; again < 3 && theirs != notKnown && !explained[words[0]] && !same(); again++ { // something came in between
-				ours, theirs = c.mqadmin(words), s.run(words)
+		// Counters and offsets may change between two programs' runs, so the outputs are compared until they agree.
+		err := poll(t.Context(), settle, func() error {
+			ours, titled, outputs := c.mqadmin(words), false, ""
+			for _, s := range stock {
+				theirs := s.run(words)
+				same := func() bool {
+					return theirs == notKnown || explained[words[0]] || slices.Equal(comparable(theirs), comparable(ours))
+				}
+				if !same() {
+					ours = c.mqadmin(words)
+				}
+				s.keep(words, ours, theirs)
+				if !same() {
+					return fmt.Errorf("%s differs, and docs/mqadmin.md does not say why\n%s\n--- ours\n%s", s.version, theirs, ours)
+				}
+				outputs += "--- " + s.version + "\n" + theirs + "\n"
+				titled = titled || firstTitle(theirs) == firstTitle(ours)
 			}
-			if theirs != notKnown && !explained[words[0]] && !same() {
-				t.Errorf("%s of %s differs, and docs/mqadmin.md does not say why\n%s\n--- ours\n%s", strings.Join(words, " "), s.version, theirs, ours)
+			if !titled {
+				return fmt.Errorf("ours begins with other columns than both\n%s--- ours\n%s", outputs, ours)
 			}
-			s.keep(words, ours, theirs)
-		}
-		for again := 0; again < 3 && !titled; again++ {
-			ours = c.mqadmin(words)
-			titled = slices.ContainsFunc(stock, func(s *stockAdmin) bool { return firstTitle(s.run(words)) == firstTitle(ours) })
-		}
-		if !titled {
-			t.Errorf("%s begins with other columns than both: %s", strings.Join(words, " "), ours)
+			return nil
+		})
+		if err != nil {
+			t.Fatalf("%s: %v", strings.Join(words, " "), err)
 		}
 	}
 }
 
 // mqadmin runs a command with ours, and returns what it prints.
 func (c *ownCluster) mqadmin(words []string) string {
-	cmd := exec.CommandContext(c.t.Context(), c.binary, append([]string{"mqadmin"}, append(slices.Clone(words), "-n", namesrv()[0])...)...)
+	cmd := exec.CommandContext(c.t.Context(), c.binary, append([]string{"mqadmin"}, append(slices.Clone(words), "-n", c.namesrv[0])...)...)
 	cmd.Dir = c.t.TempDir() // some write files
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -180,6 +186,7 @@ const notKnown = "not known"
 // stockAdmin runs RocketMQ's mqadmin, as many commands as possible in one process: it ends that when it does not know an option.
 type stockAdmin struct {
 	t       *testing.T
+	cluster *cluster
 	version string
 	in      io.Writer // nil: no process runs
 	out     *bufio.Scanner
@@ -188,7 +195,7 @@ type stockAdmin struct {
 
 func (a *stockAdmin) start() {
 	a.t.Helper()
-	cmd := exec.CommandContext(a.t.Context(), compatJava, a.version, namesrv()[0], "admin")
+	cmd := exec.CommandContext(a.t.Context(), compatJava, a.version, a.cluster.namesrv[0], "admin")
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		a.t.Fatal(err)
@@ -283,10 +290,10 @@ func explainedCommands(t *testing.T) map[string]bool {
 // mqadminNames makes what the commands are about: two messages in a topic that an online group has consumed.
 func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 	t.Helper()
-	topic, group, other, dir := newTopic(t, 2), unique(t, "g"), unique(t, "other"), t.TempDir()
+	topic, group, other, dir := c.newTopic(t, 2), unique(t, "g"), unique(t, "other"), t.TempDir()
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s)
-	producer := newProducer(t)
+	c.startConsumer(t, group, topic, "*", s)
+	producer := c.newProducer(t)
 	var first *primitive.SendResult
 	for i, tag := range []string{"TagA", "TagB"} {
 		queue := primitive.MessageQueue{Topic: topic, BrokerName: "RaftNode00", QueueId: 0}
@@ -302,13 +309,13 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 	}
 	s.waitBodies(t, catchUp, []string{"body of TagA", "body of TagB"})
 	eventually(t, catchUp, func() error { // its consumer commits every few seconds
-		if out := c.raftmq("mqadmin", "consumerProgress", "-g", group, "-n", namesrv()[0]); !strings.Contains(out, "Consume Diff Total: 0") {
+		if out := c.raftmq("mqadmin", "consumerProgress", "-g", group, "-n", c.namesrv[0]); !strings.Contains(out, "Consume Diff Total: 0") {
 			return errors.New(out)
 		}
 		return nil
 	})
-	c.raftmq("mqadmin", "updateSubGroup", "-c", "DefaultCluster", "-g", other, "-n", namesrv()[0])
-	addrs := waitRoute(t, topic, 2).Brokers[0].BrokerAddrs
+	c.raftmq("mqadmin", "updateSubGroup", "-c", "DefaultCluster", "-g", other, "-n", c.namesrv[0])
+	addrs := c.waitRoute(t, topic, 2).Brokers[0].BrokerAddrs
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -316,10 +323,10 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 		}
 		return path
 	}
-	client, _, _ := strings.Cut(strings.SplitAfterN(c.raftmq("mqadmin", "consumerConnection", "-g", group, "-n", namesrv()[0]), "\n", 2)[1], " ")
+	client, _, _ := strings.Cut(strings.SplitAfterN(c.raftmq("mqadmin", "consumerConnection", "-g", group, "-n", c.namesrv[0]), "\n", 2)[1], " ")
 	return strings.NewReplacer(
 		"TOPICS", file("topics.json", `[{"topicName":"`+unique(t, "listed")+`","readQueueNums":2,"writeQueueNums":2,"perm":6}]`),
 		"GROUPS", file("groups.json", `[{"groupName":"`+unique(t, "listed")+`"}]`),
 		"TOPIC", topic, "GROUP", group, "OTHER", other, "CLIENT", client, "BROKER", "RaftNode00", "LEADER", addrs["0"], "FOLLOWER", addrs["1"],
-		"OFFSETID", first.OffsetMsgID, "UNIQUEID", first.MsgID, "SENT", newTopic(t, 2), "GONE", unique(t, "gone"), "FOLDER", dir)
+		"OFFSETID", first.OffsetMsgID, "UNIQUEID", first.MsgID, "SENT", c.newTopic(t, 2), "GONE", unique(t, "gone"), "FOLDER", dir)
 }

@@ -14,11 +14,11 @@ import (
 
 func TestOffsetsAreKeptOverARestart(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 4), unique(t, "g"), newProducer(t)
+	topic, group, p := shared.newTopic(t, 4), unique(t, "g"), shared.newProducer(t)
 	old := bodies("before", 40)
 	send(t, p, topic, old...)
 	s := &sink{}
-	c := startConsumer(t, group, topic, "*", s, fromFirst())
+	c := shared.startConsumer(t, group, topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, old)
 	eventually(t, catchUp, func() error { // a message counts as consumed when the listener has returned
 		if n := c.GetOffsetDiffMap()[topic]; n != 0 {
@@ -30,7 +30,7 @@ func TestOffsetsAreKeptOverARestart(t *testing.T) {
 	fresh := bodies("while away", 20)
 	send(t, p, topic, fresh...)
 	again := &sink{}
-	startConsumer(t, group, topic, "*", again, fromFirst())
+	shared.startConsumer(t, group, topic, "*", again, fromFirst())
 	again.waitBodies(t, catchUp, fresh)
 }
 
@@ -38,14 +38,14 @@ func TestOffsetsAreKeptOverARestart(t *testing.T) {
 // answers offset 0 to its first query (ConsumerManageProcessor#queryConsumerOffset).
 func TestNewGroupSeesAYoungTopicWhole(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 2), newProducer(t)
+	topic, p := shared.newTopic(t, 2), shared.newProducer(t)
 	want := bodies("young", 10)
 	send(t, p, topic, want...)
 	for name, where := range fromWhere() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &sink{}
-			startConsumer(t, unique(t, "g"), topic, "*", s, consumer.WithConsumeFromWhere(where))
+			shared.startConsumer(t, unique(t, "g"), topic, "*", s, consumer.WithConsumeFromWhere(where))
 			s.waitBodies(t, catchUp, want)
 		})
 	}
@@ -57,11 +57,11 @@ func TestNewGroupOnAnEmptyTopic(t *testing.T) {
 	for name, where := range fromWhere() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topic, group, p, s := newTopic(t, 2), unique(t, "g"), newProducer(t), &sink{}
+			topic, group, p, s := shared.newTopic(t, 2), unique(t, "g"), shared.newProducer(t), &sink{}
 			at := time.Now().UTC().Format("20060102150405") // the client reads it as UTC
-			startConsumer(t, group, topic, "*", s,
+			shared.startConsumer(t, group, topic, "*", s,
 				consumer.WithConsumeFromWhere(where), consumer.WithConsumeTimestamp(at))
-			awaitQueues(t, group, topic, 2*len(leaders(t))) // a message that comes earlier lies before the largest offset
+			awaitQueues(t, group, topic, 2*len(shared.leaders(t))) // a message that comes earlier lies before the largest offset
 			want := bodies("later", 10)
 			send(t, p, topic, want...)
 			s.waitBodies(t, catchUp, want)
@@ -72,7 +72,7 @@ func TestNewGroupOnAnEmptyTopic(t *testing.T) {
 // awaitQueues waits until the only consumer of a group has so many queues of a topic and knows where it begins in each, by its own word.
 func awaitQueues(t *testing.T, group, topic string, queues int) {
 	t.Helper()
-	r := dialRaw(t, leaders(t)[0])
+	r := dialRaw(t, shared.leaders(t)[0])
 	eventually(t, catchUp, func() error {
 		connections := r.ask(203, fieldsOf("consumerGroup", group), nil).Body()
 		var about struct{ ConnectionSet []struct{ ClientID string } }
@@ -98,14 +98,14 @@ func fromWhere() map[string]consumer.ConsumeFromWhere {
 // An administrator sends a running group back: its consumer, told by its next pull, begins anew ten seconds later.
 func TestResetOfARunningGroup(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 1), unique(t, "g"), newProducer(t)
-	want := bodies("again", 20*len(leaders(t)))
+	topic, group, p := shared.newTopic(t, 1), unique(t, "g"), shared.newProducer(t)
+	want := bodies("again", 20*len(shared.leaders(t)))
 	send(t, p, topic, want...)
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s, fromFirst())
+	shared.startConsumer(t, group, topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, want)
 	s.forget()
-	for _, addr := range leaders(t) {
+	for _, addr := range shared.leaders(t) {
 		answer, err := frame.Call(addr, frame.Header{Code: 222, Version: 317, ExtFields: map[string]string{
 			"topic": topic, "group": group, "timestamp": "0", "isForce": "true",
 		}}, nil)
@@ -113,5 +113,5 @@ func TestResetOfARunningGroup(t *testing.T) {
 			t.Fatalf("reset: %+v, %v", answer.Header, err)
 		}
 	}
-	s.waitBodies(t, 45*time.Second, want)
+	s.waitBodies(t, catchUp, want)
 }

@@ -20,8 +20,8 @@ import (
 func TestShardingKeyKeepsAQueueAndItsOrder(t *testing.T) {
 	t.Parallel()
 	const keys, each = 5, 20
-	topic, s := newTopic(t, 4), &sink{}
-	p := newProducer(t, producer.WithQueueSelector(producer.NewHashQueueSelector()))
+	topic, s := shared.newTopic(t, 4), &sink{}
+	p := shared.newProducer(t, producer.WithQueueSelector(producer.NewHashQueueSelector()))
 	var want []string
 	sent := map[string]*primitive.SendResult{}
 	for n := range each {
@@ -35,7 +35,7 @@ func TestShardingKeyKeepsAQueueAndItsOrder(t *testing.T) {
 			sent[string(m.Body)] = result
 		}
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, want)
 
 	offsets, queues := map[string]int64{}, map[string]primitive.MessageQueue{}
@@ -57,9 +57,9 @@ func TestShardingKeyKeepsAQueueAndItsOrder(t *testing.T) {
 
 func TestManualQueueIsTaken(t *testing.T) {
 	t.Parallel()
-	topic := newTopic(t, 4)
-	p := newProducer(t, producer.WithQueueSelector(producer.NewManualQueueSelector()))
-	broker := waitRoute(t, topic, 4*len(leaders(t))).Brokers[0].BrokerName
+	topic := shared.newTopic(t, 4)
+	p := shared.newProducer(t, producer.WithQueueSelector(producer.NewManualQueueSelector()))
+	broker := shared.waitRoute(t, topic, 4*len(shared.leaders(t))).Brokers[0].BrokerName
 	for n := range 4 {
 		m := primitive.NewMessage(topic, []byte("x"))
 		m.Queue = &primitive.MessageQueue{Topic: topic, BrokerName: broker, QueueId: n}
@@ -73,7 +73,7 @@ func TestManualQueueIsTaken(t *testing.T) {
 // An orderly consumer locks its queues at the broker, gets the messages of each one after the other, and again what it asks for again.
 func TestOrderlyConsumer(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 4), newProducer(t)
+	topic, p := shared.newTopic(t, 4), shared.newProducer(t)
 	want := bodies("ordered", 80)
 	send(t, p, topic, want...)
 	s := &sink{}
@@ -85,7 +85,7 @@ func TestOrderlyConsumer(t *testing.T) {
 		}
 		return result
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
 	s.waitBodies(t, catchUp, append(slices.Clone(want), want[7]))
 	next := map[primitive.MessageQueue]int64{}
 	suspended := false
@@ -107,8 +107,8 @@ func TestOrderlyMember(t *testing.T) {
 	if !found {
 		t.Skip("runs in a process of its own")
 	}
-	s, queues := &sink{}, 4*len(leaders(t))
-	startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
+	s, queues := &sink{}, 4*len(shared.leaders(t))
+	shared.startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
 	for said := false; ; <-time.After(10 * time.Millisecond) {
 		if !said && len(s.queues()) == queues {
 			fmt.Println("ready")
@@ -121,11 +121,11 @@ func TestOrderlyMember(t *testing.T) {
 // connection would not count on them either, and ask for them every 20 s.
 func TestOrderlyConsumerIsKilled(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 4), unique(t, "g"), newProducer(t)
-	queues := 4 * len(leaders(t))
+	topic, group, p := shared.newTopic(t, 4), unique(t, "g"), shared.newProducer(t)
+	queues := 4 * len(shared.leaders(t))
 	send(t, p, topic, bodies("first", queues)...)
 	member := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOrderlyMember$")
-	member.Env = append(os.Environ(), "COMPAT_ORDERLY_MEMBER="+group+" "+topic)
+	member.Env = append(os.Environ(), "COMPAT_ORDERLY_MEMBER="+group+" "+topic, "NAMESRV_ADDR="+shared.namesrvList())
 	out, err := member.StdoutPipe()
 	if err == nil {
 		err = member.Start()
@@ -138,7 +138,7 @@ func TestOrderlyConsumerIsKilled(t *testing.T) {
 	for lines.Scan() && lines.Text() != "ready" {
 	}
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
+	shared.startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithConsumerOrder(true))
 	send(t, p, topic, bodies("while it lives", queues)...)
 	<-time.After(3 * time.Second) // half the queues are assigned to the new member, but locked by the old one
 	if n := s.count(); n > 0 {
@@ -148,8 +148,8 @@ func TestOrderlyConsumerIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := time.Now()
-	eventually(t, 70*time.Second, func() error {
-		send(t, p, topic, bodies("probe", queues)...)
+	send(t, p, topic, bodies("probe", queues)...)
+	eventually(t, catchUp, func() error {
 		if n := len(s.queues()); n != queues {
 			return fmt.Errorf("messages of %d queues, want %d", n, queues)
 		}

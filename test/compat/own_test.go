@@ -2,109 +2,124 @@ package compat
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/test/compat/internal/frame"
 )
 
-// ownCluster is a three-node group that belongs to one test, which may stop its nodes. Such tests do not run in parallel: while one runs,
-// NAMESRV_ADDR names its cluster.
+// Raft timeouts of the test clusters. With the defaults, a leader that is not scheduled for 250 ms steps down, which happens on a busy machine.
+// Followers notice a killed leader at once whatever the timeout is.
+const (
+	// stableTimeout rules out elections that the test did not cause.
+	stableTimeout = 5 * time.Second
+	// failOverTimeout is for tests whose sends must succeed during an election: after a split vote, the next round has to begin within
+	// limits.forward_budget. These tests tolerate additional elections.
+	failOverTimeout = time.Second
+)
+
+// clusterOptions describes a three-node broker group with one NameServer.
+type clusterOptions struct {
+	host        string        // default 127.0.0.1
+	raftTimeout time.Duration // default stableTimeout
+	balanced    bool          // clients reach all members through one TCP balancer
+
+	// Additional lines of the cluster file: at the top level, in the broker block, and in its raft block.
+	top, broker, raft string
+	// store replaces the default segment size in the store block.
+	store string
+}
+
+// file returns the cluster file for the portsPerCluster ports that begin at base. A balancer learns the members' addresses.
+func (o clusterOptions) file(base int, front *balancer) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\nnamesrv {\n  listen = %[2]q\n  addrs = [%[2]q]\n}\n", o.top, o.address(base))
+	fmt.Fprintf(&b, "broker \"RaftNode00\" {\n  vip_channel = %t\n  topic {\n    auto_create = true\n  }\n%s\n", front == nil, o.broker)
+	fmt.Fprintf(&b, "  raft {\n%s%s\n  }\n", raftTimeouts(cmp.Or(o.raftTimeout, stableTimeout)), o.raft)
+	fmt.Fprintf(&b, "  store {\n    disk_free_min = \"64MiB\"\n    disk_reserve = \"16MiB\"\n%s\n  }\n", cmp.Or(o.store, `    commitlog_file_size = "16MiB"`))
+	for i := range 3 {
+		first := base + 10*(i+1) // first+1 is the VIP channel
+		client := fmt.Sprintf("client = %q", o.address(first+3))
+		if front != nil {
+			front.to = append(front.to, o.address(first+3))
+			client = fmt.Sprintf("client = %q\n    client_listen = %q", front.addr(), o.address(first+3))
+		}
+		fmt.Fprintf(&b, "  peer \"n%d\" {\n    raft = %q\n    %s\n    admin = %q\n    grpc = %q\n  }\n",
+			i, o.address(first), client, o.address(first+2), o.address(first+4))
+	}
+	b.WriteString("}\n")
+	return b.String()
+}
+
+func (o clusterOptions) address(port int) string {
+	return net.JoinHostPort(cmp.Or(o.host, "127.0.0.1"), strconv.Itoa(port))
+}
+
+// raftTimeouts returns the lines of a raft block that set all three timeouts.
+func raftTimeouts(timeout time.Duration) string {
+	return fmt.Sprintf("    heartbeat_timeout = %[1]q\n    election_timeout = %[1]q\n    lease_timeout = %[1]q\n", timeout)
+}
+
+// ownCluster is a three-node group that belongs to one test, which may stop its nodes.
 type ownCluster struct {
-	t           *testing.T
-	binary, dir string
+	cluster
+	*devCluster
+	t *testing.T
 
 	certificates string // a folder, if it speaks TLS
 }
 
-// ownPorts are used when no PORT_BASE says where the range of the tests' cluster lies; own clusters take the hundred behind it.
-const ownPorts = 23400
-
-// newOwnCluster starts a group; settings are lines of the broker block of its cluster file.
-func newOwnCluster(t *testing.T, settings string) *ownCluster {
-	t.Helper()
-	return newOwnClusterOn(t, "127.0.0.1", settings)
-}
-
-// newOwnClusterOn is newOwnCluster on another address of this host.
-func newOwnClusterOn(t *testing.T, host, settings string) *ownCluster {
-	t.Helper()
-	return startOwnCluster(t, host, settings, nil)
-}
-
-// startOwnCluster starts a group on an address of this host, behind a balancer unless that is nil.
-func startOwnCluster(t *testing.T, host, settings string, front *balancer) *ownCluster {
-	t.Helper()
-	return runOwnCluster(t, host, clusterFile(host, ownBase(), settings, front), front)
-}
-
-// ownBase is the first port of own clusters.
-func ownBase() int {
-	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
-		return n + 100
-	}
-	return ownPorts + 100
-}
-
-// runOwnCluster starts the group of a clusterFile.
-func runOwnCluster(t *testing.T, host, text string, front *balancer) *ownCluster {
+// newOwnCluster starts a group, and stops it when the test ends. It waits while ownClustersMax others are running.
+func newOwnCluster(t *testing.T, o clusterOptions) *ownCluster {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	work := t.TempDir()
-	c := &ownCluster{t: t, binary: buildRaftmq(t), dir: filepath.Join(work, "dev")}
-	file := filepath.Join(work, "cluster.hcl")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	base := <-freePortRanges
+	t.Cleanup(func() { freePortRanges <- base })
+	var front *balancer
+	if o.balanced {
+		front = newBalancer(t, o.address(base+1))
+	}
+	dev, err := newDevCluster(o.file(base, front))
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			c.showLogs()
+			t.Log(dev.logTails())
 		}
-		if out, err := exec.Command(c.binary, "dev", "down", "--wipe", "--dir", c.dir).CombinedOutput(); err != nil {
-			t.Errorf("down: %v: %s", err, out)
+		if err := dev.remove(); err != nil {
+			t.Error(err)
 		}
 	})
 	if front != nil {
 		go front.run()
 	}
-	c.raftmq("dev", "up", "-c", file, "--dir", c.dir)
-	t.Setenv("NAMESRV_ADDR", net.JoinHostPort(host, strconv.Itoa(ownBase())))
+	c := &ownCluster{cluster: cluster{namesrv: []string{o.address(base)}}, devCluster: dev, t: t}
+	if err := dev.up(); err != nil {
+		t.Fatal(err)
+	}
 	if front == nil {
-		c.waitMembers()
+		if err := c.waitMembers(); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return c
 }
 
-// buildRaftmq builds the program, unless COMPAT_BINARY names one.
-func buildRaftmq(t *testing.T) string {
-	t.Helper()
-	if binary := os.Getenv("COMPAT_BINARY"); binary != "" {
-		return binary
-	}
-	binary := filepath.Join(t.TempDir(), "raftmq")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "./cmd/raftmq")
-	build.Dir = filepath.Join("..", "..")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return binary
-}
-
 // waitMembers waits until the NameServer knows all members: a client that asks for the route before knows only the leader, for half a minute.
-func (c *ownCluster) waitMembers() {
-	c.t.Helper()
-	eventually(c.t, settle, func() error {
-		route, err := frame.QueryRoute(namesrv()[0], "TBW102")
+func (c *cluster) waitMembers() error {
+	return poll(context.Background(), settle, func() error {
+		route, err := frame.QueryRoute(c.namesrv[0], "TBW102")
 		if err == nil && (len(route.Brokers) == 0 || len(route.Brokers[0].BrokerAddrs) < 3) {
 			err = fmt.Errorf("not all members are registered: %+v", route.Brokers)
 		}
@@ -112,42 +127,14 @@ func (c *ownCluster) waitMembers() {
 	})
 }
 
-// clusterFile is a file of three nodes and a NameServer on the ports from base on.
-func clusterFile(host string, base int, settings string, front *balancer) string {
-	var b strings.Builder
-	at := func(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-	fmt.Fprintf(&b, "namesrv {\n  listen = %q\n  addrs = [%q]\n}\n", at(base), at(base))
-	fmt.Fprintf(&b, "broker \"RaftNode00\" {\n  vip_channel = false\n  topic {\n    auto_create = true\n  }\n%s\n", settings)
-	for i := range 3 {
-		first := base + 10*(i+1)
-		client := fmt.Sprintf("client = %q", at(first+1))
-		if front != nil {
-			front.to = append(front.to, at(first+1))
-			client = fmt.Sprintf("client = %q\n    client_listen = %q", front.addr(), at(first+1))
-		}
-		fmt.Fprintf(&b, "  peer \"n%d\" {\n    raft = %q\n    %s\n    admin = %q\n  }\n", i, at(first), client, at(first+2))
-	}
-	b.WriteString("}\n")
-	return b.String()
-}
-
 // raftmq runs a command and returns what it printed.
 func (c *ownCluster) raftmq(args ...string) string {
 	c.t.Helper()
-	out, err := exec.CommandContext(c.t.Context(), c.binary, args...).CombinedOutput()
+	out, err := runRaftmq(c.t.Context(), args...)
 	if err != nil {
-		c.t.Fatalf("raftmq %s: %v\n%s", strings.Join(args, " "), err, out)
+		c.t.Fatal(err)
 	}
-	return string(out)
-}
-
-func (c *ownCluster) showLogs() {
-	files, _ := filepath.Glob(filepath.Join(c.dir, "log", "*.log"))
-	for _, file := range files {
-		if text, err := os.ReadFile(file); err == nil {
-			c.t.Logf("end of %s:\n%s", file, text[max(0, len(text)-2000):])
-		}
-	}
+	return out
 }
 
 // ownNode is a node as dev status shows it.

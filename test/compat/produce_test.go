@@ -22,7 +22,7 @@ func fromFirst() consumer.Option {
 
 func TestSendSyncNumbersTheMessagesOfAQueue(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 4), newProducer(t)
+	topic, p := shared.newTopic(t, 4), shared.newProducer(t)
 	next := map[primitive.MessageQueue]int64{}
 	for _, result := range send(t, p, topic, bodies("sync", 40)...) {
 		queue := *result.MessageQueue
@@ -35,15 +35,15 @@ func TestSendSyncNumbersTheMessagesOfAQueue(t *testing.T) {
 			t.Errorf("incomplete result %v", result)
 		}
 	}
-	if want := 4 * len(leaders(t)); len(next) != want {
+	if want := 4 * len(shared.leaders(t)); len(next) != want {
 		t.Errorf("messages went to %d queues, want all %d", len(next), want)
 	}
 }
 
 func TestSendAsyncCallsBackOnceForEachMessage(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 4), newProducer(t), &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	topic, p, s := shared.newTopic(t, 4), shared.newProducer(t), &sink{}
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	want := bodies("async", 200)
 	var open sync.WaitGroup
 	inFlight := make(chan struct{}, 32) // more is refused with code 2 by a busy Apache broker
@@ -67,7 +67,7 @@ func TestSendAsyncCallsBackOnceForEachMessage(t *testing.T) {
 // A send whose answer does not come costs no other test anything.
 func TestSendAsyncWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 1), newProducer(t)
+	topic, p := shared.newTopic(t, 1), shared.newProducer(t)
 	for told := make(chan error, 2); ; {
 		ctx, cancel := context.WithCancel(t.Context())
 		err := p.SendAsync(ctx, func(_ context.Context, _ *primitive.SendResult, err error) { told <- err }, primitive.NewMessage(topic, []byte("x")))
@@ -84,8 +84,8 @@ func TestSendAsyncWithoutAnAnswer(t *testing.T) {
 
 func TestSendOnewayArrives(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 2), newProducer(t), &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	topic, p, s := shared.newTopic(t, 2), shared.newProducer(t), &sink{}
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	want := bodies("oneway", 50)
 	for _, body := range want {
 		if err := p.SendOneWay(t.Context(), primitive.NewMessage(topic, []byte(body))); err != nil {
@@ -97,7 +97,7 @@ func TestSendOnewayArrives(t *testing.T) {
 
 func TestSendBatchStoresEachMessageByItself(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 1), newProducer(t), &sink{}
+	topic, p, s := shared.newTopic(t, 1), shared.newProducer(t), &sink{}
 	want := bodies("batch", 20)
 	var batch []*primitive.Message
 	for i, body := range want {
@@ -112,7 +112,7 @@ func TestSendBatchStoresEachMessageByItself(t *testing.T) {
 	if ids := strings.Split(result.OffsetMsgID, ","); len(ids) != len(want) {
 		t.Errorf("%d offset message ids, want one for each of %d messages", len(ids), len(want))
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, want)
 	for _, d := range s.deliveries() {
 		n := d.queueOffset - result.QueueOffset
@@ -124,19 +124,19 @@ func TestSendBatchStoresEachMessageByItself(t *testing.T) {
 
 func TestTopicIsCreatedBySending(t *testing.T) {
 	t.Parallel()
-	topic, p, s := unique(t, "auto"), newProducer(t), &sink{}
+	topic, p, s := unique(t, "auto"), shared.newProducer(t), &sink{}
 	send(t, p, topic, "first")
-	route := waitRoute(t, topic, 4) // of the one group that got the message
+	route := shared.waitRoute(t, topic, 4) // of the one group that got the message
 	if q := route.Queues[0]; q.Perm != 6 || q.ReadQueueNums != 4 {
 		t.Errorf("created as %+v, want permission 6 and 4 queues (min of the client's 4 and the template's 8)", q)
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, []string{"first"})
 }
 
 func TestPropertiesComeBackUnchanged(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 1), newProducer(t), &sink{}
+	topic, p, s := shared.newTopic(t, 1), shared.newProducer(t), &sink{}
 	m := primitive.NewMessage(topic, []byte("body")).WithTag("TagA").WithKeys([]string{"order-1", "order-2"})
 	m.Flag = 42
 	set := map[string]string{"plain": "value", "ключ": "значение", "空": "消息", "spaces": " a b ", "long": strings.Repeat("x", 10_000)}
@@ -148,7 +148,7 @@ func TestPropertiesComeBackUnchanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, []string{"body"})
 	d := s.deliveries()[0]
 	for key, value := range set {
@@ -166,18 +166,18 @@ func TestPropertiesComeBackUnchanged(t *testing.T) {
 
 func TestBigMessages(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 1), newProducer(t), &sink{}
+	topic, p, s := shared.newTopic(t, 1), shared.newProducer(t), &sink{}
 	noise := make([]byte, 1<<20)
 	rand.Read(noise)
 	text := bytes.Repeat([]byte("raft"), 1<<18) // the client compresses it
 	send(t, p, topic, string(noise), string(text), "small")
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, []string{string(noise), string(text), "small"})
 }
 
 func TestTooBigMessageIsRefused(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 1), newProducer(t)
+	topic, p := shared.newTopic(t, 1), shared.newProducer(t)
 	body := make([]byte, 4<<20+1)
 	rand.Read(body)
 	_, err := p.SendSync(t.Context(), primitive.NewMessage(topic, body))
@@ -189,7 +189,7 @@ func TestTooBigMessageIsRefused(t *testing.T) {
 
 func TestUnknownRequestCodeIsAnswered(t *testing.T) {
 	t.Parallel()
-	for _, addr := range append(leaders(t), namesrv()...) {
+	for _, addr := range append(shared.leaders(t), shared.namesrv...) {
 		answer, err := frame.Call(addr, frame.Header{Code: 23_456, Opaque: 5}, nil)
 		if err != nil || answer.Code != 3 || answer.Opaque != 5 {
 			t.Errorf("%s: %+v, %v; want code 3", addr, answer.Header, err)

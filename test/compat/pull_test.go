@@ -15,7 +15,7 @@ import (
 func newPullConsumer(t *testing.T, group, topic string) rocketmq.PullConsumer {
 	t.Helper()
 	c, err := rocketmq.NewPullConsumer(
-		consumer.WithNameServer(namesrv()), consumer.WithGroupName(group), consumer.WithInstance(unique(t, "c")),
+		consumer.WithNameServer(shared.namesrv), consumer.WithGroupName(group), consumer.WithInstance(unique(t, "c")),
 		fromFirst(),
 	)
 	if err != nil {
@@ -40,8 +40,8 @@ func queueOf(results []*primitive.SendResult) *primitive.MessageQueue {
 
 func TestPullFromAnOffset(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 1), newProducer(t)
-	want := bodies("pull", 50*len(leaders(t)))
+	topic, p := shared.newTopic(t, 1), shared.newProducer(t)
+	want := bodies("pull", 50*len(shared.leaders(t)))
 	queue := queueOf(send(t, p, topic, want...))
 	c := newPullConsumer(t, unique(t, "g"), topic)
 
@@ -72,8 +72,8 @@ func TestPullFromAnOffset(t *testing.T) {
 
 func TestPullWaitsAtTheEndOfAQueue(t *testing.T) {
 	t.Parallel()
-	topic, p := newTopic(t, 1), newProducer(t)
-	queue := queueOf(send(t, p, topic, bodies("there", len(leaders(t)))...))
+	topic, p := shared.newTopic(t, 1), shared.newProducer(t)
+	queue := queueOf(send(t, p, topic, bodies("there", len(shared.leaders(t)))...))
 	c := newPullConsumer(t, unique(t, "g"), topic)
 	type answer struct {
 		result *primitive.PullResult
@@ -89,20 +89,20 @@ func TestPullWaitsAtTheEndOfAQueue(t *testing.T) {
 		t.Fatalf("answered before a message came: %+v, %v", a.result, a.err)
 	case <-time.After(2 * time.Second):
 	}
-	send(t, p, topic, bodies("more", len(leaders(t)))...)
+	send(t, p, topic, bodies("more", len(shared.leaders(t)))...)
 	select {
 	case a := <-answered:
 		if a.err != nil || a.result.Status != primitive.PullFound {
 			t.Errorf("%+v, %v", a.result, a.err)
 		}
-	case <-time.After(3 * time.Second):
-		t.Error("not answered within 3 s of the message")
+	case <-time.After(settle):
+		t.Error("the pull is not answered")
 	}
 }
 
 func TestPollAndAck(t *testing.T) {
 	t.Parallel()
-	topic, p, group := newTopic(t, 2), newProducer(t), unique(t, "g")
+	topic, p, group := shared.newTopic(t, 2), shared.newProducer(t), unique(t, "g")
 	want := bodies("poll", 30)
 	send(t, p, topic, want...)
 	c := newPullConsumer(t, group, topic)
@@ -123,6 +123,6 @@ func TestPollAndAck(t *testing.T) {
 	fresh := bodies("fresh", 4)
 	send(t, p, topic, fresh...)
 	s := &sink{}
-	startConsumer(t, group, topic, "*", s, fromFirst())
+	shared.startConsumer(t, group, topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, fresh)
 }

@@ -14,7 +14,7 @@ import (
 // The Go client cannot query; what it sent is asked for as mqadmin does, by key and by the unique id that the client made.
 func TestMessagesAreFoundByKeyAndUniqueID(t *testing.T) {
 	t.Parallel()
-	topic, p, key := newTopic(t, 1), newProducer(t), unique(t, "key")
+	topic, p, key := shared.newTopic(t, 1), shared.newProducer(t), unique(t, "key")
 	var last *primitive.SendResult
 	for n := range 3 {
 		m := primitive.NewMessage(topic, fmt.Append(nil, "keyed", n)).WithKeys([]string{key, fmt.Sprint("n", n)})
@@ -26,7 +26,7 @@ func TestMessagesAreFoundByKeyAndUniqueID(t *testing.T) {
 	}
 	broker := frame.GroupOf(last.MessageQueue.BrokerName)
 	var addr string
-	for _, b := range waitRoute(t, topic, len(leaders(t))).Brokers {
+	for _, b := range shared.waitRoute(t, topic, len(shared.leaders(t))).Brokers {
 		if b.BrokerName == broker {
 			addr = b.BrokerAddrs["0"]
 		}
@@ -40,7 +40,7 @@ func TestMessagesAreFoundByKeyAndUniqueID(t *testing.T) {
 	if !strings.Contains(body, "keyed2") || strings.Contains(body, "keyed1") {
 		t.Errorf("by the id of the last message: %q", body)
 	}
-	if len(leaders(t)) == 1 {
+	if len(shared.leaders(t)) == 1 {
 		if body := string(r.want(0, 12, query("key", key), nil).Body()); strings.Count(body, "keyed") != 3 {
 			t.Errorf("by the key of all three: %q", body)
 		}

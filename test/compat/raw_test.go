@@ -19,7 +19,7 @@ type raw struct {
 
 func dialRaw(t *testing.T, addr string) *raw {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
+	conn, err := net.DialTimeout("tcp", addr, settle)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func fieldsOf(pairs ...any) map[string]string {
 // try sends a request and returns its answer; requests of the broker in between are skipped.
 func (r *raw) try(code int32, fields map[string]string, body []byte) (frame.Frame, error) {
 	r.opaque++
-	if err := r.conn.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := r.conn.SetDeadline(time.Now().Add(settle)); err != nil {
 		return frame.Frame{}, err
 	}
 	if _, err := r.conn.Write(frame.Encode(frame.Header{Code: code, Version: 401, Opaque: r.opaque, ExtFields: fields}, body)); err != nil {
@@ -112,9 +112,9 @@ func (r *raw) heartbeat(client, group, topic, tags string, version int64) {
 }
 
 // followers are the addresses of the members of the first group that do not lead.
-func followers(t *testing.T, topic string) []string {
+func (c *cluster) followers(t *testing.T, topic string) []string {
 	t.Helper()
-	route, err := frame.QueryRoute(namesrv()[0], topic)
+	route, err := frame.QueryRoute(c.namesrv[0], topic)
 	if err != nil {
 		t.Fatal(err)
 	}

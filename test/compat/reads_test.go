@@ -3,8 +3,6 @@ package compat
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,17 +15,18 @@ import (
 )
 
 // smallWindow makes a backlog of a few MiB one that is far behind.
-const smallWindow = "  read {\n    hot_window = \"1MiB\"\n  }"
+// A member that is stopped waits for its clients longer than any test runs.
+var smallWindow = clusterOptions{top: `linger = "10m"`, broker: "  read {\n    hot_window = \"1MiB\"\n  }"}
 
 // backlog makes a topic with one queue and puts n messages of 4 KiB into it.
-func backlog(t *testing.T, n int) (topic string, want []string) {
+func (c *cluster) backlog(t *testing.T, n int) (topic string, want []string) {
 	t.Helper()
-	topic, want = newTopic(t, 1), bodies("backlog", n)
+	topic, want = c.newTopic(t, 1), bodies("backlog", n)
 	filler := strings.Repeat("x", 4<<10)
 	for i := range want {
 		want[i] += filler
 	}
-	p := newProducer(t)
+	p := c.newProducer(t)
 	for at := 0; at < n; at += 50 {
 		var batch []*primitive.Message
 		for _, body := range want[at:min(at+50, n)] {
@@ -41,18 +40,19 @@ func backlog(t *testing.T, n int) (topic string, want []string) {
 }
 
 func TestBacklogIsReadFromAFollower(t *testing.T) {
+	t.Parallel()
 	c := newOwnCluster(t, smallWindow)
-	topic, want := backlog(t, 3000)
+	topic, want := c.backlog(t, 3000)
 	leader, first, second := c.node(0), c.node(1), c.node(2)
 	s := &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	c.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, want)
 	fromFollower, fromLeader := c.delivered(first), c.delivered(leader)
 	if fromFollower < len(want)/2 || fromLeader == 0 || fromFollower+fromLeader != len(want) || c.delivered(second) != 0 {
 		t.Errorf("of %d messages the leader delivered %d, broker id 1 %d, broker id 2 %d", len(want), fromLeader, fromFollower, c.delivered(second))
 	}
 	s.forget()
-	p, fresh := newProducer(t), bodies("fresh", 50)
+	p, fresh := c.newProducer(t), bodies("fresh", 50)
 	for _, body := range fresh {
 		send(t, p, topic, body)
 	}
@@ -62,48 +62,65 @@ func TestBacklogIsReadFromAFollower(t *testing.T) {
 	}
 }
 
+// Neither the route nor the leader directs a consumer to a dead follower, so the consumer has nothing to wait for.
 func TestBacklogWhileTheFollowerIsDead(t *testing.T) {
+	t.Parallel()
 	c := newOwnCluster(t, smallWindow)
-	topic, want := backlog(t, 3000)
+	topic, want := c.backlog(t, 3000)
 	dead := c.node(1)
 	c.raftmq("dev", "kill", dead.ID, "--dir", c.dir)
+	c.waitUnrouted(topic, dead)
+	leader := dialRaw(t, c.node(0).Client)
 	eventually(t, settle, func() error {
-		route, err := frame.QueryRoute(namesrv()[0], topic)
-		if err == nil && strings.Contains(fmt.Sprint(route), dead.Client) {
-			err = fmt.Errorf("the route still names %s", dead.Client)
+		if f := leader.pull("probe", topic, 0, 0); f.Code != 0 || leader.number(f, "suggestWhichBrokerId") == dead.BrokerID {
+			return fmt.Errorf("the leader answers %d and suggests broker id %s", f.Code, f.ExtFields["suggestWhichBrokerId"])
+		}
+		return nil
+	})
+	s := &sink{}
+	c.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	s.waitBodies(t, catchUp, want)
+	t.Logf("longest time without a message: %v", s.longestGap(s.deliveries()[0].at).Round(time.Millisecond))
+}
+
+// waitUnrouted waits until the route of a topic no longer names a member.
+func (c *ownCluster) waitUnrouted(topic string, n ownNode) {
+	c.t.Helper()
+	eventually(c.t, settle, func() error {
+		route, err := frame.QueryRoute(c.namesrv[0], topic)
+		if err == nil && strings.Contains(fmt.Sprint(route), n.Client) {
+			err = fmt.Errorf("the route still names %s", n.Client)
 		}
 		return err
 	})
-	s := &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	s.waitBodies(t, catchUp, want)
-	if gap := s.longestGap(s.deliveries()[0].at); gap > 500*time.Millisecond {
-		t.Errorf("nothing came for %v", gap)
-	}
 }
 
 // A consumer whose follower dies while it reads there goes on as soon as its route, which it asks for every 30 s, no longer shows the
 // follower: that is up to the client, as with a slave of RocketMQ that dies. It gets everything once.
 func TestFollowerDiesUnderABacklog(t *testing.T) {
-	endFollowerUnderABacklog(t, routePoll, func(c *ownCluster, follower ownNode) { c.kill(follower) })
+	t.Parallel()
+	endFollowerUnderABacklog(t, func(c *ownCluster, _ string, follower ownNode) { c.kill(follower) })
 }
 
 // One that is stopped serves until its clients have asked: they never notice.
 func TestFollowerIsStoppedUnderABacklog(t *testing.T) {
-	gap := endFollowerUnderABacklog(t, catchUp, func(_ *ownCluster, follower ownNode) {
+	t.Parallel()
+	topic, follower := endFollowerUnderABacklog(t, func(c *ownCluster, topic string, follower ownNode) {
 		if err := syscall.Kill(follower.PID, syscall.SIGTERM); err != nil {
 			t.Error(err)
 		}
+		c.waitUnrouted(topic, follower)
 	})
-	if gap > time.Second {
-		t.Errorf("nothing came for %v", gap)
+	// The consumer is still connected, so the follower must still serve pulls.
+	if f := dialRaw(t, follower.Client).pull("probe", topic, 0, 0); f.Code != 0 {
+		t.Errorf("the stopping follower answers a pull with %d %q", f.Code, f.Remark)
 	}
 }
 
-// endFollowerUnderABacklog ends the follower from which a consumer reads, and returns the longest time without a message from then on.
-func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownCluster, ownNode)) time.Duration {
+// endFollowerUnderABacklog ends the follower from which a consumer reads, and returns when the consumer has received every message once.
+func endFollowerUnderABacklog(t *testing.T, end func(c *ownCluster, topic string, follower ownNode)) (string, ownNode) {
 	c := newOwnCluster(t, smallWindow)
-	topic, want := backlog(t, 3000)
+	topic, want := c.backlog(t, 3000)
 	follower, ended := c.node(1), make(chan struct{})
 	begun := make(chan struct{}, 1)
 	s := &sink{}
@@ -117,7 +134,7 @@ func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownC
 		}
 		return consumer.ConsumeSuccess
 	}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	c.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	select {
 	case <-begun:
 	case <-time.After(catchUp):
@@ -129,27 +146,23 @@ func endFollowerUnderABacklog(t *testing.T, within time.Duration, end func(*ownC
 		}
 		return nil
 	})
-	end(c, follower)
+	end(c, topic, follower)
 	close(ended) // until here the consumer held itself up
 	since := time.Now()
-	s.waitBodies(t, within, want)
-	gap := s.longestGap(since)
-	t.Logf("longest time without a message: %v", gap.Round(time.Millisecond))
-	return gap
+	s.waitBodies(t, routePoll, want)
+	t.Logf("longest time without a message: %v", s.longestGap(since).Round(time.Millisecond))
+	return topic, follower
 }
 
 // TestJavaBacklogIsReadFromAFollower is the first test with the stock Java client of the version that COMPAT_JAVA names first.
 func TestJavaBacklogIsReadFromAFollower(t *testing.T) {
-	version, _, _ := strings.Cut(os.Getenv("COMPAT_JAVA"), " ")
-	if version == "" {
-		t.Skip("COMPAT_JAVA names no version of the Java client")
-	}
+	t.Parallel()
+	version := javaVersions(t)[0]
+	requireClient(t, "java-"+version)
+	reserveJVMs(t, 1)
 	c := newOwnCluster(t, smallWindow)
 	leader, follower := c.node(0), c.node(1)
-	script := exec.CommandContext(t.Context(), "../../scripts/compat-java.sh", version, os.Getenv("NAMESRV_ADDR"), "extra", "backlog")
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	c.runJavaCases(t, version, "extra", "backlog")
 	// The case sends 3000 messages, consumes them, then 50 more.
 	if f, l := c.delivered(follower), c.delivered(leader); f < 1500 || l < 50 || f+l != 3050 {
 		t.Errorf("the leader delivered %d messages, the follower %d", l, f)

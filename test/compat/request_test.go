@@ -14,15 +14,15 @@ import (
 )
 
 // respond starts a consumer that answers each request of a topic with its own body and an exclamation mark. before is called before each reply.
-func respond(t *testing.T, topic string, before func()) {
+func (c *cluster) respond(t *testing.T, topic string, before func()) {
 	t.Helper()
-	p := newProducer(t)
+	p := c.newProducer(t)
 	var replying sync.RWMutex
-	c, err := rocketmq.NewPushConsumer(consumer.WithNameServer(namesrv()), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
+	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = c.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: "*"}, func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+	err = push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: "*"}, func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		replying.RLock()
 		defer replying.RUnlock()
 		for _, m := range msgs {
@@ -42,11 +42,11 @@ func respond(t *testing.T, topic string, before func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Start(); err != nil {
+	if err := push.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		c.Shutdown()
+		push.Shutdown()
 		replying.Lock() // for good: who asks may have the reply before its sender knows, and a test that has ended takes no log lines
 	})
 }
@@ -62,9 +62,9 @@ func ask(t *testing.T, p rocketmq.Producer, topic, text string, within time.Dura
 
 func TestRequestAndReply(t *testing.T) {
 	t.Parallel()
-	topic := newTopic(t, 2)
-	respond(t, topic, func() {})
-	p := newProducer(t)
+	topic := shared.newTopic(t, 2)
+	shared.respond(t, topic, func() {})
+	p := shared.newProducer(t)
 	for i := range 10 {
 		if err := ask(t, p, topic, fmt.Sprint("ask-", i), catchUp); err != nil {
 			t.Error(err)
@@ -74,11 +74,12 @@ func TestRequestAndReply(t *testing.T) {
 
 // The leader dies when a request has been consumed. Its reply reaches who asked all the same, and so do those of later requests.
 func TestReplyWhileTheLeaderDies(t *testing.T) {
-	c := newOwnCluster(t, "")
-	topic := newTopic(t, 2)
+	t.Parallel()
+	c := newOwnCluster(t, clusterOptions{raftTimeout: failOverTimeout})
+	topic := c.newTopic(t, 2)
 	leader, die := c.node(0), sync.Once{}
-	respond(t, topic, func() { die.Do(func() { c.kill(leader) }) })
-	p := newProducer(t)
+	c.respond(t, topic, func() { die.Do(func() { c.kill(leader) }) })
+	p := c.newProducer(t)
 	began := time.Now()
 	if err := ask(t, p, topic, "first", settle); err != nil {
 		t.Error(err)
@@ -89,7 +90,7 @@ func TestReplyWhileTheLeaderDies(t *testing.T) {
 		return errors.Join(ask(t, p, topic, "one queue", 3*time.Second), ask(t, p, topic, "the other", 3*time.Second))
 	})
 	for i := range 20 {
-		if err := ask(t, p, topic, fmt.Sprint("then-", i), 3*time.Second); err != nil {
+		if err := ask(t, p, topic, fmt.Sprint("then-", i), routePoll); err != nil {
 			t.Error(err)
 		}
 	}

@@ -22,20 +22,20 @@ func levelOne(ctx context.Context) {
 // then every 30 s, so only a group's second consumer knows the retry topic at once.
 func introduce(t *testing.T, group, topic string) {
 	t.Helper()
-	c := startConsumer(t, group, topic, "*", &sink{}, fromFirst())
-	waitRoute(t, "%RETRY%"+group, len(leaders(t)))
+	c := shared.startConsumer(t, group, topic, "*", &sink{}, fromFirst())
+	shared.waitRoute(t, "%RETRY%"+group, len(shared.leaders(t)))
 	leave(t, c)
 }
 
 func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 1), unique(t, "g"), newProducer(t)
+	topic, group, p := shared.newTopic(t, 1), unique(t, "g"), shared.newProducer(t)
 	introduce(t, group, topic)
 	s := &sink{answer: func(ctx context.Context, d delivery) consumer.ConsumeResult {
 		levelOne(ctx)
 		return consumer.ConsumeRetryLater
 	}}
-	startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithMaxReconsumeTimes(2))
+	shared.startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithMaxReconsumeTimes(2))
 	m := primitive.NewMessage(topic, []byte("poison")).WithTag("T").WithKeys([]string{"k"})
 	m.WithProperty("mine", "kept")
 	result, err := p.SendSync(t.Context(), m)
@@ -51,8 +51,8 @@ func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
 	})
 	dead := &sink{}
 	dlq := "%DLQ%" + group
-	waitRoute(t, dlq, 1)
-	startConsumer(t, unique(t, "dead"), dlq, "*", dead, fromFirst())
+	shared.waitRoute(t, dlq, 1)
+	shared.startConsumer(t, unique(t, "dead"), dlq, "*", dead, fromFirst())
 	dead.waitBodies(t, catchUp, []string{"poison"})
 
 	got := s.deliveries()
@@ -69,8 +69,11 @@ func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
 		if d.properties[primitive.PropertyRetryTopic] != topic || d.properties[primitive.PropertyOriginMessageId] != result.OffsetMsgID {
 			t.Errorf("delivery %d: retry properties %v, first stored as %s", i, d.properties, result.OffsetMsgID)
 		}
-		if pause := d.at.Sub(got[i-1].at); pause < 900*time.Millisecond || pause > 5*time.Second {
-			t.Errorf("delivery %d came %v after the one before, want about 1 s", i, pause)
+		if pause := d.at.Sub(got[i-1].at); pause < 900*time.Millisecond {
+			t.Errorf("delivery %d came %v after the one before, want at least 1 s", i, pause)
+		}
+		if level, kept := d.properties[primitive.PropertyDelayTimeLevel]; kept && level != "1" { // Apache RocketMQ removes the property
+			t.Errorf("delivery %d was delayed by level %s, the consumer asked for 1", i, level)
 		}
 	}
 	if d := dead.deliveries()[0]; d.properties["mine"] != "kept" || d.properties[primitive.PropertyRetryTopic] != topic {
@@ -81,7 +84,7 @@ func TestFailedMessageIsRetriedAndThenDead(t *testing.T) {
 // Only the message that failed comes again, and the group's offset passes it.
 func TestRetryDoesNotHoldUpOthers(t *testing.T) {
 	t.Parallel()
-	topic, group, p := newTopic(t, 1), unique(t, "g"), newProducer(t)
+	topic, group, p := shared.newTopic(t, 1), unique(t, "g"), shared.newProducer(t)
 	introduce(t, group, topic)
 	s := &sink{answer: func(ctx context.Context, d delivery) consumer.ConsumeResult {
 		if strings.HasSuffix(d.body, "3") && d.reconsumed == 0 {
@@ -90,16 +93,17 @@ func TestRetryDoesNotHoldUpOthers(t *testing.T) {
 		}
 		return consumer.ConsumeSuccess
 	}}
-	startConsumer(t, group, topic, "*", s, fromFirst())
+	shared.startConsumer(t, group, topic, "*", s, fromFirst())
 	sent := bodies("mixed", 10)
 	send(t, p, topic, sent...)
 	s.waitBodies(t, catchUp, append(sent, "mixed-003"))
 }
 
+// TestDelayedMessageComesOnceAndNotEarly in package broker asserts how late a message may be, in virtual time.
 func TestDelayLevels(t *testing.T) {
 	t.Parallel()
-	topic, p, s := newTopic(t, 2), newProducer(t), &sink{}
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	topic, p, s := shared.newTopic(t, 2), shared.newProducer(t), &sink{}
+	shared.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
 	send(t, p, topic, "warm up")
 	s.waitBodies(t, catchUp, []string{"warm up"}) // a busy machine may need seconds until the consumer reads
 	s.forget()
@@ -119,8 +123,9 @@ func TestDelayLevels(t *testing.T) {
 		var level int
 		fmt.Sscanf(d.body, "level %d", &level)
 		took := d.at.Sub(sent[d.body])
-		if took < delays[level]-50*time.Millisecond || took > delays[level]+3*time.Second {
-			t.Errorf("%s came after %v", d.body, took)
+		t.Logf("%s came after %v", d.body, took)
+		if took < delays[level]-50*time.Millisecond {
+			t.Errorf("%s came early, want at least %v", d.body, delays[level])
 		}
 		if d.topic != topic || d.tags != "late" {
 			t.Errorf("%s came with topic %s and tags %q", d.body, d.topic, d.tags)

@@ -2,8 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -15,20 +13,19 @@ import (
 // Clients with tracing on write who sent a message and who consumed it, and mqadmin shows that.
 func TestTraces(t *testing.T) {
 	t.Parallel()
-	raftmq := buildRaftmq(t)
-	topic, group, senders := newTopic(t, 2), unique(t, "g"), unique(t, "pg")
-	config := &primitive.TraceConfig{GroupName: unique(t, "traces"), Access: primitive.Local, NamesrvAddrs: namesrv()}
+	topic, group, senders := shared.newTopic(t, 2), unique(t, "g"), unique(t, "pg")
+	config := &primitive.TraceConfig{GroupName: unique(t, "traces"), Access: primitive.Local, NamesrvAddrs: shared.namesrv}
 	s, traces := &sink{}, &sink{}
-	startConsumer(t, unique(t, "g"), "RMQ_SYS_TRACE_TOPIC", "*", traces, fromFirst())
-	startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithTrace(config))
-	p, want := newProducer(t, producer.WithGroupName(senders), producer.WithTrace(config)), bodies("traced", 10)
+	shared.startConsumer(t, unique(t, "g"), "RMQ_SYS_TRACE_TOPIC", "*", traces, fromFirst())
+	shared.startConsumer(t, group, topic, "*", s, fromFirst(), consumer.WithTrace(config))
+	p, want := shared.newProducer(t, producer.WithGroupName(senders), producer.WithTrace(config)), bodies("traced", 10)
 	sent := send(t, p, topic, want...)
 	s.waitBodies(t, catchUp, want)
 	for _, r := range sent {
 		eventually(t, catchUp, func() error {
-			out, err := exec.CommandContext(t.Context(), raftmq, "mqadmin", "queryMsgTraceById", "-n", os.Getenv("NAMESRV_ADDR"), "-i", r.MsgID).CombinedOutput()
+			out, err := runRaftmq(t.Context(), "mqadmin", "queryMsgTraceById", "-n", shared.namesrvList(), "-i", r.MsgID)
 			for _, want := range []string{"Pub ", senders, "Sub ", group} {
-				if !strings.Contains(string(out), want) {
+				if !strings.Contains(out, want) {
 					return fmt.Errorf("no %q: %w\n%s", want, err, out)
 				}
 			}

@@ -34,9 +34,9 @@ func numberOf(body []byte) (n int) {
 	return n
 }
 
-func newTransactionProducer(t *testing.T, d *deals) rocketmq.TransactionProducer {
+func (c *cluster) newTransactionProducer(t *testing.T, d *deals) rocketmq.TransactionProducer {
 	t.Helper()
-	p, err := rocketmq.NewTransactionProducer(d, producer.WithNameServer(namesrv()), producer.WithGroupName(unique(t, "pg")), producer.WithInstanceName(unique(t, "p")), producer.WithRetry(16))
+	p, err := rocketmq.NewTransactionProducer(d, producer.WithNameServer(c.namesrv), producer.WithGroupName(unique(t, "pg")), producer.WithInstanceName(unique(t, "p")), producer.WithRetry(16))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +48,9 @@ func newTransactionProducer(t *testing.T, d *deals) rocketmq.TransactionProducer
 }
 
 // sendTimed sends messages that are due one after the other from 2 s on, by each of RocketMQ's properties, and returns when.
-func sendTimed(t *testing.T, topic string) map[string]time.Time {
+func (c *cluster) sendTimed(t *testing.T, topic string) map[string]time.Time {
 	t.Helper()
-	p, due := newProducer(t), map[string]time.Time{}
+	p, due := c.newProducer(t), map[string]time.Time{}
 	for n := range 60 {
 		m := primitive.NewMessage(topic, fmt.Appendf(nil, "timed-%d", n))
 		at := time.Now().Add(2*time.Second + time.Duration(n)*100*time.Millisecond)
@@ -71,37 +71,37 @@ func sendTimed(t *testing.T, topic string) map[string]time.Time {
 	return due
 }
 
-// While the leader is killed, transactions are committed or rolled back once, by the producer or when the new leader asks it, and timed messages come once.
-func TestWhatWaitsAcrossAFailOver(t *testing.T) {
-	cluster := newOwnCluster(t, `transaction {
+// quickChecks describes a group for fail-over tests that asks producers about open transactions after a second.
+var quickChecks = clusterOptions{raftTimeout: failOverTimeout, broker: `  transaction {
     check_after    = "1s"
     check_interval = "2s"
-  }`)
-	topic, d, s := newTopic(t, 4), &deals{}, &sink{}
-	p := newTransactionProducer(t, d)
-	startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
-	timed, later := newTopic(t, 4), &sink{}
-	startConsumer(t, unique(t, "g"), timed, "*", later, fromFirst())
-	due := sendTimed(t, timed)
-	want, unsure, open := []string{}, map[string]bool{}, int64(0)
-	for n := 0; (n < 150 || open < 50) && len(unsure) <= 3; n++ {
+  }`}
+
+// While the leader is killed, transactions are committed or rolled back once, by the producer or when the new leader asks it, and timed messages come once.
+func TestWhatWaitsAcrossAFailOver(t *testing.T) {
+	t.Parallel()
+	c := newOwnCluster(t, quickChecks)
+	topic, d, s := c.newTopic(t, 4), &deals{}, &sink{}
+	p := c.newTransactionProducer(t, d)
+	c.startConsumer(t, unique(t, "g"), topic, "*", s, fromFirst())
+	timed, later := c.newTopic(t, 4), &sink{}
+	c.startConsumer(t, unique(t, "g"), timed, "*", later, fromFirst())
+	due := c.sendTimed(t, timed)
+	want, open := []string{}, int64(0)
+	for n := range 150 {
 		if n == 75 {
-			cluster.raftmq("dev", "kill", "leader", "--dir", cluster.dir)
+			c.raftmq("dev", "kill", "leader", "--dir", c.dir)
 		}
 		body := fmt.Sprintf("deal-%d", n)
-		_, err := p.SendMessageInTransaction(t.Context(), primitive.NewMessage(topic, []byte(body)))
-		switch {
-		case err != nil: // stored or not: the broker asks about it if it was
-			unsure[body] = true
-		case n%3 != 1:
+		if _, err := p.SendMessageInTransaction(t.Context(), primitive.NewMessage(topic, []byte(body))); err != nil {
+			t.Fatalf("%s: %v", body, err)
+		}
+		if n%3 != 1 {
 			want = append(want, body)
 			if n%3 == 2 {
 				open++
 			}
 		}
-	}
-	if len(unsure) > 3 {
-		t.Errorf("%d sends failed", len(unsure))
 	}
 	got := map[string]int{}
 	eventually(t, routePoll, func() error {
