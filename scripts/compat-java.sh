@@ -28,7 +28,7 @@ build() {
   local pause offline=-o
   for pause in 0 0 5 20; do
     sleep "$pause"
-    if mvn $offline "${goals[@]}" >"$target.log" 2>&1; then
+    if MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn $offline "${goals[@]}" >"$target.log" 2>&1; then
       touch "$target.built"
       return
     fi
@@ -43,7 +43,11 @@ build() {
 }
 
 mkdir -p "$project/target"
-build
+# Suites that run side by side must not run Maven in the same directory at once.
+(
+  if command -v flock >/dev/null; then flock 9; fi
+  build
+) 9>"$target.lock"
 [ "$namesrv" = build ] && exit
 mode=cases
 case ${1:-} in
@@ -57,7 +61,9 @@ esac
 # looks for a logging configuration.
 mkdir -p "$target/home/conf"
 for name in logback_tools rmq.tools.logback logback; do
-  echo '<configuration><root level="OFF"/></configuration>' >"$target/home/conf/$name.xml"
+  # Other JVMs may be reading the file, so it is written once, by a rename.
+  file=$target/home/conf/$name.xml
+  [ -s "$file" ] || { echo '<configuration><root level="OFF"/></configuration>' >"$file.$$" && mv "$file.$$" "$file"; }
 done
 export ROCKETMQ_HOME=$target/home
 # Most of the time goes into loading and compiling classes: the first compiler alone halves it.

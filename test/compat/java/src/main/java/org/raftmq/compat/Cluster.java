@@ -16,10 +16,12 @@ import org.apache.rocketmq.common.message.MessageQueue;
 
 /** The cluster under test as one case sees it: names that no other case uses, and clients that end with the case. */
 final class Cluster implements AutoCloseable {
-    /** How long a healthy cluster may take: a client that missed its first rebalance tries again after 20 s. */
-    static final long SETTLE = 40_000;
-    /** How long a client may take whose leader is dead: it asks the next one after 33 s, or 30 s later if it asks for the route in vain. */
-    static final long FAIL_OVER = 100_000;
+    /** The deadline for a healthy cluster; no case asserts a latency. A client that missed its first rebalance tries again after 20 s. */
+    static final long SETTLE = 120_000;
+    /** The deadline for a client whose leader is dead: it asks the next one after 33 s, or 30 s later if it asks for the route in vain. */
+    static final long FAIL_OVER = 180_000;
+    /** Replaces the clients' request timeouts of 3 s, since the machine may be busy with other tests. {@link Pair} proves the defaults. */
+    static final int REQUEST_TIMEOUT = 20_000;
 
     private static final AtomicLong NAMES = new AtomicLong();
     /** The topic whose route names every broker that creates topics by itself, which is the default. */
@@ -55,7 +57,8 @@ final class Cluster implements AutoCloseable {
     <P extends DefaultMQProducer> P start(P producer) throws Exception {
         producer.setNamesrvAddr(namesrv);
         producer.setInstanceName(unique("p")); // else all clients of the process share one connection and id
-        producer.setSendMsgTimeout(20_000); // the machine may be busy with other tests; Pair proves the default of 3 s
+        producer.setSendMsgTimeout(REQUEST_TIMEOUT);
+        producer.setMqClientApiTimeout(REQUEST_TIMEOUT);
         producer.start();
         onClose(producer::shutdown);
         return producer;
@@ -69,6 +72,7 @@ final class Cluster implements AutoCloseable {
     private DefaultMQPushConsumer prepare(DefaultMQPushConsumer consumer, String topic, String tags) throws Exception {
         consumer.setNamesrvAddr(namesrv);
         consumer.setInstanceName(unique("c"));
+        consumer.setMqClientApiTimeout(REQUEST_TIMEOUT);
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         consumer.subscribe(topic, tags);
         onClose(consumer::shutdown);
@@ -142,7 +146,7 @@ final class Cluster implements AutoCloseable {
     /** Tries until the attempt does not throw; throws its last failure when the time is over. */
     static void eventually(long millis, Attempt attempt) throws Exception {
         long deadline = System.nanoTime() + millis * 1_000_000;
-        while (true) {
+        for (long pause = 20; ; pause = Math.min(pause * 5 / 4, 500)) {
             try {
                 attempt.run();
                 return;
@@ -151,7 +155,7 @@ final class Cluster implements AutoCloseable {
                     throw e;
                 }
             }
-            Thread.sleep(50);
+            Thread.sleep(pause);
         }
     }
 

@@ -47,7 +47,7 @@ final class ExtraCases {
         }
         Sink sink = new Sink();
         c.consume(c.unique("g"), topic, "*", sink);
-        sink.await(2 * SETTLE, want);
+        sink.await(SETTLE, want);
         List<String> fresh = bodies("fresh", 50);
         c.send(topic, fresh);
         want.addAll(fresh);
@@ -78,7 +78,7 @@ final class ExtraCases {
         // The unknown one is committed by the check, which may come after more than half a minute. A check that overtakes the
         // end of a transaction makes a second copy in Apache RocketMQ.
         Set<String> want = new TreeSet<>(Arrays.asList(LocalTransactionState.COMMIT_MESSAGE.name(), LocalTransactionState.UNKNOW.name()));
-        Cluster.eventually(60_000, () -> {
+        Cluster.eventually(SETTLE, () -> {
             Set<String> got = sink.deliveries().stream().map(Sink.Delivery::body).collect(Collectors.toCollection(TreeSet::new));
             check(got.equals(want), "got %s, want %s", got, want);
         });
@@ -107,6 +107,6 @@ final class ExtraCases {
         MqAdmin.run(c, "resetOffsetByTime", "-g", group, "-t", topic, "-s", "0");
         List<String> twice = new ArrayList<>(want);
         twice.addAll(want);
-        sink.await(2 * SETTLE, twice);
+        sink.await(SETTLE, twice);
     }
 }

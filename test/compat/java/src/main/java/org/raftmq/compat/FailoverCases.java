@@ -8,7 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.exception.RequestTimeoutException;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
@@ -102,20 +103,6 @@ final class FailoverCases {
         return now + wait;
     }
 
-    /**
-     * Sends while leaders die. The client leaves a send unanswered that is under way at that moment, and gives it up when its time is over. Then this returns null, and
-     * nobody knows whether the message is stored. It happens once for each kill at most.
-     */
-    private static SendResult sendAmidKills(Cluster c, Message message, Map<String, Exception> unanswered) throws Exception {
-        try {
-            return c.send(message);
-        } catch (RemotingException e) {
-            unanswered.put(new String(message.getBody()), e);
-            check(unanswered.size() <= KILLS, "sends without an answer: %s", unanswered);
-            return null;
-        }
-    }
-
     /** Messages are taken back while leaders die: first long before their time, then when it has come. What was taken back does not come. */
     private static void recall(Cluster c, Moments moments) throws Exception {
         String topic = c.topic(4);
@@ -124,7 +111,8 @@ final class FailoverCases {
         Set<String> want = ConcurrentHashMap.newKeySet();
         Set<String> recalled = ConcurrentHashMap.newKeySet();
         Map<String, Exception> refused = new ConcurrentHashMap<>();
-        Map<String, Exception> unanswered = new ConcurrentHashMap<>();
+        Map<String, long[]> refusedEarly = new ConcurrentHashMap<>(); // when each recall of a message that was not due began and ended
+        FailedSends failed = new FailedSends(c.producer());
         for (int kill = 0; kill < KILLS; kill++) {
             moments.meet();
             String round = kill + "-";
@@ -133,32 +121,41 @@ final class FailoverCases {
                 for (int i = 0; i < 300; i++) {
                     Message message = new Message(topic, (round + i).getBytes());
                     MessageAccessor.putProperty(message, "TIMER_DELAY_MS", String.valueOf(wait));
-                    SendResult sent = sendAmidKills(c, message, unanswered);
-                    if (sent == null) {
+                    long earliest = System.currentTimeMillis() + wait;
+                    AtomicReference<SendResult> sent = new AtomicReference<>();
+                    if (!failed.send(round + i, () -> sent.set(c.send(message)))) {
                         continue;
                     }
                     if (i % 3 == 0) {
                         want.add(round + i);
                         continue;
                     }
+                    long began = System.currentTimeMillis();
                     try {
-                        Versions.recall(c.producer(), topic, Versions.recallHandle(sent));
+                        Versions.recall(c.producer(), topic, Versions.recallHandle(sent.get()));
                         recalled.add(round + i);
                     } catch (Exception e) { // it has come, or nobody answered
                         refused.put(round + i, e);
+                        long ended = System.currentTimeMillis();
+                        if (ended < earliest) {
+                            refusedEarly.put(round + i, new long[] {began, ended});
+                        }
                     }
                 }
             });
             Cluster.eventually(Cluster.FAIL_OVER, () -> check(want.contains(round + 30), "messages are not taken back: %s", refused));
             moments.meet();
             recalls.end();
-            check(kill > 0 || refused.size() < 10, "%d messages were taken back, the others were not: %s", recalled.size(), refused);
         }
-        refused.putAll(unanswered);
-        sink.awaitOnce(want, refused.keySet());
+        List<Outage> outages = moments.outages();
+        refusedEarly.forEach((body, time) -> check(outages.stream().anyMatch(o -> o.overlaps(time[0], time[1])),
+            "%s was not due and all members ran, but its recall failed: %s", body, refused.get(body)));
+        Set<String> doubtful = new HashSet<>(refused.keySet());
+        doubtful.addAll(failed.check(outages));
+        sink.awaitOnce(want, doubtful);
         sendTimed(c, topic, "last", System.currentTimeMillis() + 1000, 1);
         want.add("last");
-        sink.awaitOnce(want, refused.keySet());
+        sink.awaitOnce(want, doubtful);
     }
 
     /** Filters choose messages, and consumers reply to requests, before, while and after leaders die. */
@@ -169,33 +166,31 @@ final class FailoverCases {
         FilterCases.choose(c, priced, "price > 2.5 AND price < 5", sink);
         RequestCases.respond(c, asked);
         Set<String> want = new HashSet<>();
-        Map<String, Exception> unanswered = new HashMap<>();
-        AtomicBoolean over = new AtomicBoolean();
+        FailedSends failed = new FailedSends(c.producer());
+        AtomicLong deadline = new AtomicLong(Long.MAX_VALUE); // set after the last kill
         Attempts client = new Attempts(() -> {
-            int failed = 0;
             int answeredInARow = 0;
-            for (int i = 0; !over.get() || answeredInARow < 20 && failed < 100; i++) {
+            for (int i = 0; deadline.get() == Long.MAX_VALUE || answeredInARow < 20; i++) {
+                check(System.currentTimeMillis() < deadline.get(), "only the last %d requests were answered", answeredInARow);
                 Message message = new Message(priced, ("priced-" + i).getBytes());
                 message.putUserProperty("price", String.valueOf(i % 8 * 0.75));
-                if (sendAmidKills(c, message, unanswered) != null && i % 8 >= 4 && i % 8 <= 6) {
+                if (failed.send("priced-" + i, () -> c.send(message)) && i % 8 >= 4 && i % 8 <= 6) {
                     want.add("priced-" + i);
                 }
                 try {
                     RequestCases.ask(c, asked, "ask-" + i, 3000);
                     answeredInARow++;
                 } catch (RequestTimeoutException | MQClientException | RemotingException e) { // the request, or who consumes it, met the dead leader
-                    failed++;
                     answeredInARow = 0;
                 }
                 Thread.sleep(10); // leaves some of the machine to others
             }
-            check(answeredInARow >= 20, "%d requests failed, the last %d were answered", failed, answeredInARow);
         });
         for (int meeting = 0; meeting < 2 * KILLS; meeting++) {
             moments.meet();
         }
-        over.set(true);
+        deadline.set(System.currentTimeMillis() + Cluster.FAIL_OVER);
         client.end();
-        sink.awaitOnce(want, unanswered.keySet());
+        sink.awaitOnce(want, failed.check(moments.outages()));
     }
 }

@@ -65,6 +65,7 @@ final class FilterCases {
         DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(c.unique("g"));
         consumer.setNamesrvAddr(c.namesrv);
         consumer.setInstanceName(c.unique("c"));
+        consumer.setMqClientApiTimeout(Cluster.REQUEST_TIMEOUT);
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         consumer.subscribe(topic, MessageSelector.bySql(WANTED));
         consumer.start();

@@ -21,6 +21,7 @@ final class Moments {
     private final PrintStream out = System.out; // before Runner replaces it
     private final BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
     private final List<Case> cases = new ArrayList<>();
+    private List<Outage> outages;
     private final Phaser phaser = new Phaser() {
         @Override
         protected boolean onAdvance(int phase, int here) {
@@ -51,6 +52,14 @@ final class Moments {
     /** Returns when all cases are here and may go on. */
     void meet() {
         phaser.arriveAndAwaitAdvance();
+    }
+
+    /** Returns the outages, which the test reports in one line after the last moment. */
+    synchronized List<Outage> outages() throws IOException {
+        if (outages == null) {
+            outages = Outage.parse(in.readLine());
+        }
+        return outages;
     }
 
     private void tell(int phase) {

@@ -166,12 +166,15 @@ final class ProduceCases {
         set.put("空", "消息");
         set.put("long", new String(new char[10_000]).replace('\0', 'x'));
         set.forEach(message::putUserProperty);
+        long before = System.currentTimeMillis();
         SendResult result = c.send(message);
+        long after = System.currentTimeMillis();
         MessageExt got = expect(c, topic, Collections.singletonList("body")).deliveries().get(0).message;
         set.forEach((key, value) -> check(value.equals(got.getUserProperty(key)), "property %s is %s", key, got.getUserProperty(key)));
         check("TagA".equals(got.getTags()) && "order-1 order-2".equals(got.getKeys()) && got.getFlag() == 42, "%s", got);
         check(got.getMsgId().equals(result.getMsgId()), "id %s, sent as %s", got.getMsgId(), result.getMsgId());
-        check(Math.abs(System.currentTimeMillis() - got.getStoreTimestamp()) < 60_000, "stored at %d", got.getStoreTimestamp());
+        long stored = got.getStoreTimestamp();
+        check(stored > before - 60_000 && stored < after + 60_000, "stored at %d, sent between %d and %d", stored, before, after);
     }
 
     private static void bigMessages(Cluster c) throws Exception {

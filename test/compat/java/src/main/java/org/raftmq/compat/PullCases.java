@@ -37,6 +37,7 @@ final class PullCases {
         DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(group);
         consumer.setNamesrvAddr(c.namesrv);
         consumer.setInstanceName(c.unique("c"));
+        consumer.setMqClientApiTimeout(Cluster.REQUEST_TIMEOUT);
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         c.onClose(consumer::shutdown);
         return consumer;
@@ -112,6 +113,7 @@ final class PullCases {
         DefaultMQPullConsumer consumer = new DefaultMQPullConsumer(c.unique("g"));
         consumer.setNamesrvAddr(c.namesrv);
         consumer.setInstanceName(c.unique("c"));
+        consumer.setMqClientApiTimeout(Cluster.REQUEST_TIMEOUT);
         consumer.start();
         c.onClose(consumer::shutdown);
         return consumer;
@@ -157,7 +159,7 @@ final class PullCases {
         Thread.sleep(2000);
         check(!answer.isDone(), "answered before a message came: %s", answer);
         c.send(topic, bodies("more", c.leaders()));
-        PullResult result = answer.get(3, TimeUnit.SECONDS);
+        PullResult result = answer.get(SETTLE, TimeUnit.MILLISECONDS);
         check(result.getPullStatus() == PullStatus.FOUND, "%s", result);
     }
 }

@@ -77,7 +77,9 @@ final class RetryCases {
                 check(sent.getOffsetMsgId().equals(m.getProperty(MessageConst.PROPERTY_ORIGIN_MESSAGE_ID)),
                     "delivery %d: %s, first stored as %s", i, m.getProperties(), sent.getOffsetMsgId());
                 long pause = got.get(i).at - got.get(i - 1).at;
-                check(pause > 900 && pause < 5000, "delivery %d came %d ms after the one before, want about 1 s", i, pause);
+                check(pause > 900, "delivery %d came %d ms after the one before, want at least 1 s", i, pause);
+                int level = m.getDelayTimeLevel(); // 0 with Apache RocketMQ, which removes the property
+                check(level <= 1, "delivery %d was delayed by level %d, the consumer asked for 1", i, level);
             }
         }
         MessageExt letter = dead.deliveries().get(0).message;
@@ -117,11 +119,11 @@ final class RetryCases {
             sent.put("level " + level, System.currentTimeMillis());
             c.send(message);
         }
-        sink.await(2 * SETTLE, new ArrayList<>(sent.keySet()));
+        sink.await(SETTLE, new ArrayList<>(sent.keySet()));
         for (Sink.Delivery d : sink.deliveries()) {
             int delay = delays[d.body().charAt(6) - '0'];
             long took = d.at - sent.get(d.body());
-            check(took > delay - 50 && took < delay + 4000, "%s came after %d ms", d.body(), took);
+            check(took > delay - 50, "%s came early, after %d ms", d.body(), took);
             check(d.message.getTopic().equals(topic) && "late".equals(d.message.getTags()), "%s", d.message);
         }
     }

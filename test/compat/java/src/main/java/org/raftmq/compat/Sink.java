@@ -82,7 +82,7 @@ class Sink implements MessageListenerConcurrently {
      */
     void awaitOnce(Set<String> want, Set<String> doubtful) throws Exception {
         Map<String, String> places = new HashMap<>();
-        Cluster.eventually(2 * Cluster.SETTLE, () -> {
+        Cluster.eventually(Cluster.FAIL_OVER, () -> {
             for (Delivery d : deliveries()) {
                 places.put(d.body(), d.place());
             }

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
@@ -68,16 +68,21 @@ final class SpringCases {
     /** Sends, plain and by key, and requests. */
     private void messages(Cluster c, Moments moments) throws Exception {
         Set<String> want = new HashSet<>();
-        Set<String> doubtful = new HashSet<>();
-        AtomicBoolean over = new AtomicBoolean();
+        FailedSends failed = new FailedSends(template.getProducer());
+        AtomicLong deadline = new AtomicLong(Long.MAX_VALUE); // set after the last kill
         Attempts client = new Attempts(() -> {
             int answeredInARow = 0;
-            for (int i = 0; !over.get() || answeredInARow < 20; i++) {
+            for (int i = 0; deadline.get() == Long.MAX_VALUE || answeredInARow < 20; i++) {
+                check(System.currentTimeMillis() < deadline.get(), "only the last %d requests were answered", answeredInARow);
                 String key = String.valueOf(i % 5);
                 String keyed = key + ":" + i;
                 String plain = "plain:" + i;
-                attempt(plain, want, doubtful, () -> template.syncSend(sent, plain));
-                attempt(keyed, want, doubtful, () -> template.syncSendOrderly(sent, keyed, key));
+                if (failed.send(plain, () -> template.syncSend(sent, plain))) {
+                    want.add(plain);
+                }
+                if (failed.sendToQueue(keyed, () -> template.syncSendOrderly(sent, keyed, key))) {
+                    want.add(keyed);
+                }
                 answeredInARow = ask("ask" + i) ? answeredInARow + 1 : 0; // the request, or who consumes it, may meet the dead leader
                 Thread.sleep(10); // leaves some of the machine to others
             }
@@ -85,9 +90,9 @@ final class SpringCases {
         for (int meeting = 0; meeting < 2 * FailoverCases.KILLS; meeting++) {
             moments.meet();
         }
-        over.set(true);
+        deadline.set(System.currentTimeMillis() + Cluster.FAIL_OVER);
         client.end();
-        check(doubtful.size() <= 5, "%d sends failed: %s", doubtful.size(), doubtful);
+        Set<String> doubtful = failed.check(moments.outages());
         CONCURRENT.awaitOnce(want, doubtful);
         ORDERLY.awaitOnce(want, doubtful);
         inOrder(ORDERLY.deliveries(), doubtful);
@@ -118,15 +123,6 @@ final class SpringCases {
             return true;
         } catch (MessagingException | ExecutionException | TimeoutException e) {
             return false;
-        }
-    }
-
-    private static void attempt(String body, Set<String> want, Set<String> doubtful, Runnable send) {
-        try {
-            send.run();
-            want.add(body);
-        } catch (MessagingException e) {
-            doubtful.add(body);
         }
     }
 
