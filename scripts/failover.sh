@@ -17,7 +17,11 @@
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
 #   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh)
-#   dir=(temporary)  port=23000  raftmq=(built)  out=failover.json  journals=(temporary; a directory that is named is kept)
+#   dir=(temporary)  port=23000  raftmq=(TEST_BINARY, or built)  out=failover.json  journals=(temporary; a directory that is named is kept)
+#   latency=no (yes: also enforce the limits that only an idle machine keeps)
+#
+# pause and last are the least times: each client must also get acknowledgements before the next step. While a dead-* fault is new, the
+# NameServer is stopped, so that the clients can get them only with the route that they had: through the follower aliases.
 #
 # Prints a table. Of the times without an ack that the faults made: median, p99, worst; then the longest time from an ack to
 # the delivery of the message; all in milliseconds. "lost" counts acknowledged messages that are missing, elsewhere or out of
@@ -25,16 +29,16 @@
 # the logs of the stopped members do not verify, or if a mode breaks its promise: see promise() below.
 set -euo pipefail
 
-count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 clients=go,java-5.5.0 dir= port=23000 raftmq= out=failover.json journals=
+count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 clients=go,java-5.5.0 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
 modes=()
 for argument in "$@"; do
   case $argument in
-  count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=*)
+  count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
     printf -v "${argument%%=*}" %s "${argument#*=}"
     ;;
   kill | crash | term | transfer | stop | dead-leader | dead-follower | frozen | rolling) modes+=("$argument") ;;
   *)
-    sed -n '2,29s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
   esac
@@ -47,8 +51,12 @@ dir=${dir:-$work/cluster} journals=${journals:-$work/journals}
 mkdir -p "$journals"
 declare -A pids=()
 failed=0
+lanes=16      # threads of each producer, each with one send under way
+patience=120  # seconds for anything that must happen; far more than a busy machine needs
+namesrv_stopped=
 
 finish() {
+  [ -z "$namesrv_stopped" ] || "$raftmq" dev kill namesrv --signal CONT --dir "$dir" >/dev/null 2>&1 || true
   for pid in "${pids[@]}"; do kill -9 "$pid" 2>/dev/null || true; done
   "$raftmq" dev down --dir "$dir" >/dev/null 2>&1 || true
   rm -rf "$work"
@@ -57,12 +65,12 @@ trap finish EXIT
 
 if [ -z "$raftmq" ]; then
   raftmq=$work/raftmq
-  (cd "$root" && go build -o "$raftmq" ./cmd/raftmq)
+  (cd "$root" && CGO_ENABLED=0 go build -trimpath -o "$raftmq" ./cmd/raftmq)
 fi
 judge=$root/test/compat/target/pair
 for client in go ${clients//,/ }; do "$root/scripts/compat-pair.sh" "$client" build; done
 
-"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" >"$work/up" || { cat "$work/up" >&2; exit 1; }
+"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" --timeout "${patience}s" >"$work/up" || { cat "$work/up" >&2; exit 1; }
 namesrv=$(sed -n 's/^export NAMESRV_ADDR=//p' "$work/up")
 
 # nodes prints id, group, alive and role of each node.
@@ -74,7 +82,8 @@ nodes() {
 
 # healthy waits until every node runs and every group has one leader.
 healthy() {
-  for _ in $(seq 600); do
+  local end=$((SECONDS + patience))
+  while [ "$SECONDS" -lt "$end" ]; do
     if nodes | awk -v groups="$groups" '!$3 || $4 == "" { bad = 1 } $4 == "leader" { n++ } END { exit bad || n != groups }'; then return; fi
     sleep 0.1
   done
@@ -83,33 +92,86 @@ healthy() {
   exit 1
 }
 
+# create_topic NAME creates a topic, again if an election was in the way.
+create_topic() {
+  local end=$((SECONDS + patience))
+  until "$raftmq" topic create "$1" --queues "$queues" -n "$namesrv" >>"$journals/commands.log" 2>&1; do
+    [ "$SECONDS" -lt "$end" ] || { tail -5 "$journals/commands.log" >&2; exit 1; }
+    sleep 0.2
+  done
+}
+
 # start CLIENT MODE runs a pair in the background until it is told to end.
 start() {
   "$root/scripts/compat-pair.sh" "$1" "$namesrv" topic="$2-${1//[^a-z0-9]/-}" journal="$journals/$2-$1.jsonl" rate="$rate" duration=86400 \
+    lanes="$lanes" drain=$((2 * patience)) \
     >>"$journals/$1.log" 2>&1 &
   pids[$1]=$!
 }
 
-# consumes CLIENT MODE waits until the pair is given messages. A starved machine may keep a client from starting within its
-# own limits: then it starts again.
-consumes() {
-  local n again=0
-  for ((n = 1; n <= 1500; n++)); do
-    if [ "$(grep -s '"delivered"' "$journals/$2-$1.jsonl" | wc -l)" -gt 20 ]; then return; fi
-    if ! kill -0 "${pids[$1]}" 2>/dev/null; then
-      [ $((again += 1)) -le 2 ] || break
-      start "$1" "$2"
-    fi
-    sleep 0.2
+# consume MODE waits until every pair is given messages. A busy machine may keep a client from starting within the client's own
+# timeouts: then it is started again, at most five times.
+consume() {
+  local client waiting end=$((SECONDS + 3 * patience))
+  local -A restarts=()
+  while :; do
+    waiting=
+    for client in ${clients//,/ }; do
+      [ "$(grep -s '"delivered"' "$journals/$1-$client.jsonl" | wc -l)" -le 20 ] || continue
+      waiting=yes
+      if ! kill -0 "${pids[$client]}" 2>/dev/null; then
+        restarts[$client]=$((${restarts[$client]:-0} + 1))
+        echo "$1: $client has ended before it got messages; it is started again" >&2
+        start "$client" "$1"
+      fi
+      if [ "${restarts[$client]:-0}" -gt 5 ] || [ "$SECONDS" -ge "$end" ]; then
+        echo "$1: $client gets no messages:" >&2
+        tail -n 20 "$journals/$client.log" >&2
+        exit 1
+      fi
+    done
+    [ -n "$waiting" ] || return 0
+    sleep 0.5
   done
-  tail -n 20 "$journals/$1.log" >&2
-  exit 1
+}
+
+# acknowledged MODE SINCE WHEN waits until every client has got two acknowledgements per lane after the time SINCE (microseconds).
+acknowledged() {
+  local client end=$((SECONDS + patience))
+  for client in ${clients//,/ }; do
+    until awk -F '[:,]' -v since="$2" -v need=$((2 * lanes)) '/"event": ?"ack"/ && $2 + 0 > since + 0 { n++ } END { exit n < need }' "$journals/$1-$client.jsonl"; do
+      if [ "$SECONDS" -ge "$end" ]; then
+        echo "$1: the sends of $client are not acknowledged $3; its last error:" >&2
+        grep '"event": \?"error"' "$journals/$1-$client.jsonl" | tail -n 1 >&2
+        exit 1
+      fi
+      sleep 0.2
+    done
+  done
+}
+
+now() { date +%s%6N; }
+
+# undisturbed MODE lets the clients use a healthy cluster.
+undisturbed() {
+  local since
+  healthy
+  since=$(now)
+  sleep "$pause"
+  acknowledged "$1" "$since" "by a healthy cluster"
+}
+
+# term GROUP prints the highest Raft term of the group's members, 0 if none answers.
+term() {
+  "$raftmq" dev status --dir "$dir" -o json | awk -F'"' -v group="$1" '
+    $2 == "term" { term = substr($3, 2) + 0 } $2 == "dir" { n = split($4, path, "/"); if (path[n] == group && term > most) most = term }
+    END { print most + 0 }'
 }
 
 # member ROLE GROUP prints the node that leads, or one that follows. A starved machine may have lost its leader since it was healthy.
 member() {
-  local node
-  for _ in $(seq 100); do
+  local node end=$((SECONDS + patience))
+  while [ "$SECONDS" -lt "$end" ]; do
     node=$(nodes | awk -v role="$1" -v group="$2" '$2 == group && $4 == role { print $1; exit }')
     if [ -n "$node" ]; then
       echo "$node"
@@ -122,10 +184,13 @@ member() {
 }
 
 # node COMMAND ID [flag...] is "raftmq dev", with its output in the log.
-node() { "$raftmq" dev "$@" --dir "$dir" >>"$journals/commands.log" 2>&1 || { tail -5 "$journals/commands.log" >&2; exit 1; }; }
+node() {
+  [ "$1" != start ] || set -- "$@" --timeout "${patience}s"
+  "$raftmq" dev "$@" --dir "$dir" >>"$journals/commands.log" 2>&1 || { tail -5 "$journals/commands.log" >&2; exit 1; }
+}
 
 # note MODE NODE FILE writes down when the fault begins.
-note() { printf '{"at":%s,"event":"fault","queue":0,"offset":0,"kind":"%s","target":"%s"}\n' "$(date +%s%6N)" "$1" "$2" >>"$3"; }
+note() { printf '{"at":%s,"event":"fault","queue":0,"offset":0,"kind":"%s","target":"%s"}\n' "$(now)" "$1" "$2" >>"$3"; }
 
 # fault MODE GROUP FILE: disturbs the group's leader once and puts it right again.
 fault() {
@@ -144,7 +209,7 @@ fault() {
 # lasting MODE GROUP FILE: one fault that lasts; victim is the node that repair starts again.
 victim=
 lasting() {
-  local id
+  local id since end
   case $1 in
   rolling)
     for id in $(nodes | awk '{ print $1 }'); do
@@ -158,12 +223,23 @@ lasting() {
   dead-follower) victim=$(member follower "$2") ;;
   *) victim=$(member leader "$2") ;;
   esac
+  if [ "$1" = frozen ]; then
+    note "$1" "$victim" "$3"
+    node kill "$victim" --signal STOP
+    since=$(now)
+    sleep "$last"
+    acknowledged "$1" "$since" "while $victim is stopped"
+    return
+  fi
+  namesrv_stopped=yes
+  node kill namesrv --signal STOP
   note "$1" "$victim" "$3"
-  case $1 in
-  frozen) node kill "$victim" --signal STOP ;;
-  *) node kill "$victim" ;;
-  esac
-  sleep "$last"
+  node kill "$victim"
+  since=$(now) end=$((SECONDS + last))
+  acknowledged "$1" "$since" "with the route from before the death of $victim"
+  node kill namesrv --signal CONT
+  namesrv_stopped=
+  sleep $((end > SECONDS ? end - SECONDS : 0))
 }
 
 repair() {
@@ -173,53 +249,62 @@ repair() {
   victim=
 }
 
-# promise MODE CLIENT: the limits that the judge enforces.
+# promise MODE CLIENT ELECTIONS: the limits that the judge enforces.
 promise() {
   case $1-$groups-$2 in
-  crash-*) echo -failed-max 0 -gap-max 2s ;;
+  crash-*)
+    echo -failed-max 0
+    [ "$latency" = no ] || echo -gap-max 2s
+    ;;
   term-* | transfer-*) echo -failed-max 0 ;;
   kill-1-* | stop-*) ;;
   kill-*-go* | dead-*-go*) ;; # its retries do not avoid the broker that failed
   kill-*) echo -failed-max 0 ;;
-  dead-*) echo -failed-max 48 ;; # Java 4.9.8 fails one in each lane, a starved machine some more; without doors it is over 500
+  dead-*)
+    # A change of the leader may fail the one send that each lane has under way. Any other send waits for a leader or succeeds, so it can
+    # fail only by a timeout. Without follower aliases every send fails at once.
+    echo -failed-fast-max $((lanes * $3))
+    [ "$latency" = no ] || echo -failed-max 48 # Java 4.9.8 lets one send in each lane time out
+    ;;
   esac
 }
 
 # disturb MODE: the pairs, the faults, the rows.
 disturb() {
-  local mode=$1 client names n
+  local mode=$1 client names n elections=0
   local faults=$journals/$mode-faults.jsonl
   : >"$faults"
   for client in ${clients//,/ }; do
-    "$raftmq" topic create "$mode-${client//[^a-z0-9]/-}" --queues "$queues" -n "$namesrv" >>"$journals/commands.log"
+    create_topic "$mode-${client//[^a-z0-9]/-}"
     start "$client" "$mode"
   done
-  for client in ${clients//,/ }; do consumes "$client" "$mode"; done
+  consume "$mode"
   mapfile -t names < <(nodes | awk '{ print $2 }' | sort -u)
   case $mode in
   dead-* | frozen | rolling)
-    healthy
-    sleep "$pause"
+    undisturbed "$mode"
+    elections=$((-$(term "${names[0]}")))
     lasting "$mode" "${names[0]}" "$faults"
     ;;
   *)
     for ((n = 0; n < count; n++)); do
-      healthy
-      sleep "$pause"
+      undisturbed "$mode"
       fault "$mode" "${names[n % ${#names[@]}]}" "$faults"
     done
-    healthy
-    sleep "$pause"
+    undisturbed "$mode"
     ;;
   esac
   kill -TERM "${pids[@]}"
   wait "${pids[@]}" || true # the verdict is the judge's
   pids=()
+  elections=$((elections + $(term "${names[0]}")))
+  [ "$elections" -gt 0 ] || elections=1 # a follower that dies fails what it was forwarding
   repair "$mode"
+  healthy
   for client in ${clients//,/ }; do
     # shellcheck disable=SC2046
     "$judge" -check "$journals/$mode-$client.jsonl" -faults "$faults" -report "$journals/$mode-$client.json" \
-      -row "$mode $client" $(promise "$mode" "$client") || failed=1
+      -row "$mode $client" $(promise "$mode" "$client" "$elections") || failed=1
   done
 }
 

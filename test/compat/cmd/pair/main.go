@@ -30,8 +30,9 @@ import (
 
 // limits are what a run may show besides losing nothing; a negative one is no limit.
 type limits struct {
-	failed int
-	gap    time.Duration
+	failed     int
+	failedFast int
+	gap        time.Duration
 }
 
 func main() {
@@ -50,6 +51,7 @@ func main() {
 	flag.IntVar(&o.lanes, "lanes", 16, "goroutines that send, each waiting for its answer")
 	flag.IntVar(&o.retry, "producer.retry", 0, "retries of a send (producer.WithRetry); 0: the client's default, 2")
 	flag.IntVar(&l.failed, "failed-max", -1, "sends that may fail; -1: any number")
+	flag.IntVar(&l.failedFast, "failed-fast-max", -1, "sends that may fail without waiting for a timeout; -1: any number")
 	flag.DurationVar(&l.gap, "gap-max", -1, "longest time without an ack; -1: any")
 	flag.Parse()
 	rlog.SetLogLevel("fatal") // errors are in the journal
@@ -126,6 +128,9 @@ func (l limits) broken(r pair.Report) []string {
 	}
 	if l.failed >= 0 && r.Failed > l.failed {
 		broken = append(broken, fmt.Sprintf("%d sends failed", r.Failed))
+	}
+	if l.failedFast >= 0 && r.FailedFast > l.failedFast {
+		broken = append(broken, fmt.Sprintf("%d sends failed without waiting for a timeout, at most %d may", r.FailedFast, l.failedFast))
 	}
 	if l.gap >= 0 && r.LongestGap > float64(l.gap.Milliseconds()) {
 		broken = append(broken, fmt.Sprintf("no ack for %.0f ms", r.LongestGap))

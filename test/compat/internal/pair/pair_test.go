@@ -25,7 +25,9 @@ func TestJudge(t *testing.T) {
 		{"all well", []Event{ack(1, "a", 1, 1, 0, 0), got(2, "a", 0, 0)}, Report{Sent: 1, Acked: 1, Delivered: 1}},
 		{"an acked message is missing", []Event{ack(1, "a", 1, 1, 0, 0)}, Report{Sent: 1, Acked: 1, Missing: 1}},
 		{"a failed send that was stored is no loss", []Event{{Event: Failed, ID: "a"}, got(2, "a", 0, 0)},
-			Report{Sent: 1, Failed: 1, Delivered: 1, Unknown: 1}},
+			Report{Sent: 1, Failed: 1, FailedFast: 1, Delivered: 1, Unknown: 1}},
+		{"a send that timed out did not fail fast", []Event{{Event: Failed, ID: "a", Millis: 3001}, {Event: Failed, ID: "b", Millis: 2}},
+			Report{Sent: 2, Failed: 2, FailedFast: 1, SlowestSend: 3001}},
 		{"a second copy is no loss", []Event{ack(1, "a", 1, 1, 0, 1), got(2, "a", 0, 0), got(3, "a", 0, 1)},
 			Report{Sent: 1, Acked: 1, Delivered: 1, StoredTwice: 1}},
 		{"a redelivery is no loss", []Event{ack(1, "a", 1, 1, 0, 0), got(2, "a", 0, 0), got(3, "a", 0, 0)},
@@ -52,7 +54,7 @@ func TestJudge(t *testing.T) {
 		{"what a client fails and repeats while it starts", []Event{
 			{At: 1, Event: Failed, ID: "a"}, ack(2, "b", 1, 2, 0, 1), got(3, "b", 0, 0), got(4, "b", 0, 1),
 			{At: 5, Event: Fault}, {At: 6, Event: Failed, ID: "c"}, ack(7, "d", 1, 4, 0, 3), got(8, "d", 0, 2), got(9, "d", 0, 3)},
-			Report{Sent: 3, Acked: 2, Failed: 1, Delivered: 2, StoredTwice: 1}},
+			Report{Sent: 3, Acked: 2, Failed: 1, FailedFast: 1, Delivered: 2, StoredTwice: 1}},
 	}
 	if wait := Judge([]Event{ack(1000, "a", 1, 1, 0, 0), ack(2000, "b", 1, 2, 0, 1), got(5000, "a", 0, 0), got(9000, "b", 0, 1)}).LongestWait; wait != 7 {
 		t.Errorf("the longest wait is %v ms, want 7", wait)

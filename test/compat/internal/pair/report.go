@@ -9,11 +9,12 @@ import (
 
 // Report is the verdict on a run. Times are milliseconds.
 type Report struct {
-	Sent      int `json:"sent"`
-	Acked     int `json:"acked"`
-	Failed    int `json:"failed"` // sends that gave their caller an error, since the first fault: a starved client may fail some while it starts
-	NotOK     int `json:"not_ok"` // acked with a status other than SEND_OK
-	Delivered int `json:"delivered"`
+	Sent       int `json:"sent"`
+	Acked      int `json:"acked"`
+	Failed     int `json:"failed"`      // sends that gave their caller an error, since the first fault: a starved client may fail some while it starts
+	FailedFast int `json:"failed_fast"` // those of them that failed without waiting for a timeout, as after a refused connection
+	NotOK      int `json:"not_ok"`      // acked with a status other than SEND_OK
+	Delivered  int `json:"delivered"`
 
 	Missing     int `json:"missing"`      // acked, never delivered
 	Misplaced   int `json:"misplaced"`    // a position holds something else than was acked or delivered there before
@@ -53,6 +54,9 @@ func (e Event) position() position {
 
 const samplesMax = 20
 
+// fastMillis is less than the time after which a broker stops waiting for a leader (2 s) or a client for an answer (3 s).
+const fastMillis = 1000
+
 // judge collects what the events say before they are compared.
 type judge struct {
 	Report
@@ -83,6 +87,9 @@ func Judge(events []Event) Report {
 		case Failed:
 			if !calm {
 				j.Failed++
+				if e.Millis < fastMillis {
+					j.FailedFast++
+				}
 			}
 			j.failed[e.ID] = true
 			j.SlowestSend = max(j.SlowestSend, e.Millis)
