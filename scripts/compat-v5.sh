@@ -3,12 +3,19 @@
 #
 #   compat-v5.sh CLIENT build       fetches and builds; exit 3 and a line that says why if that cannot be here
 #   compat-v5.sh CLIENT ENDPOINT    runs; ENDPOINT is the address of a member's gRPC port
+#   compat-v5.sh all build          fetches and builds all that the tests need by default
 #
 # CLIENT is go, java, node, python or rust. The last one needs cargo and protoc, and minutes to build.
+# "rocketmq build" fetches RocketMQ's proxy. REQUEST_TIMEOUT is the clients' timeout in seconds (default 3, as their own); rust ignores it.
 set -euo pipefail
 
-[ $# -eq 2 ] || { sed -n '2,7s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+[ $# -eq 2 ] || { sed -n '2,9s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 client=$1 endpoint=$2
+if [ "$*" = "all build" ]; then
+  status=0
+  for client in go java node python rocketmq; do "$0" "$client" build || status=$?; done
+  exit "$status"
+fi
 drivers=$(cd "$(dirname "$0")/../test/compat/v5" && pwd)
 target=$drivers/target/$client
 mkdir -p "$target/home"
@@ -25,18 +32,20 @@ built() {
 }
 
 case $client in
-go) (cd "$drivers" && built "go go.mod" go build -o "$target/driver" ./go) ;;
+go) (cd "$drivers" && built "go go.mod go.sum" go build -o "$target/driver" ./go) ;;
 java) built java mvn -q -B -f "$drivers/java/pom.xml" "-Dtarget=$target" compile dependency:copy-dependencies ;;
 node)
-  cp "$drivers/node/package.json" "$target"
+  cmp -s "$drivers/node/package.json" "$target/package.json" || cp "$drivers/node/package.json" "$target"
   built node/package.json npm install --no-audit --no-fund --prefix "$target"
   ;;
 python) built python/requirements.txt python3 -m pip install --upgrade --target "$target/lib" -r "$drivers/python/requirements.txt" ;;
 rust) built rust cargo build --quiet --manifest-path "$drivers/rust/Cargo.toml" --target-dir "$target" ;;
+rocketmq) built ../../../scripts/peers/rocketmq/pom.xml "$drivers/../../../scripts/peers/rocketmq/proxy.sh" fetch "$target" ;;
 *) echo "unknown client $client" >&2; exit 2 ;;
 esac
 [ "$endpoint" != build ] || exit 0
 
+export REQUEST_TIMEOUT=${REQUEST_TIMEOUT:-3}
 export HOME=$target/home # for the clients' logs
 case $client in
 go) exec "$target/driver" "$endpoint" ;;

@@ -2,8 +2,11 @@ package v5
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,66 +14,154 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
 
-// group is the three-node group of all tests. Its program is built, unless RAFTMQ names one.
+// group is the three-node broker group of all tests.
 type group struct {
-	binary, dir, namesrv, endpoint string
-	ports                          int // the first of a hundred
+	binary, dir, namesrv string
+	endpoint, admin      string // of the node that clients connect to, which is never killed
+	ports                int    // the first port of the suite
 }
 
 var cluster group
 
-// ownPorts are used when no PORT_BASE says where the range of the tests' clusters lies; this one takes the third hundred.
-const ownPorts = 23400
+const (
+	defaultPortBase = 28500
+
+	// Offsets from the first port. The group itself starts at 0.
+	ownProxyOffset   = 50
+	peerProxyOffset  = 60
+	quickStartOffset = 70
+
+	// parallel replaces the default of -parallel, the number of cores: the cases mostly wait for timers of the clients and the brokers.
+	parallel = "16"
+)
+
+// configuration takes the NameServer's address and the peer blocks. The Raft timeouts are long so that a busy machine causes no election.
+// Followers notice a killed leader by its closed connections, without a timeout.
+const configuration = `
+namesrv {
+  listen = %[1]q
+  addrs  = [%[1]q]
+}
+broker "RaftNode00" {
+  raft {
+    heartbeat_timeout = "20s"
+    election_timeout  = "20s"
+    lease_timeout     = "20s"
+    secret            = "the-secret-of-a-test-cluster-on-loopback"
+  }
+  store { commitlog_file_size = "16MiB" }
+  topic { auto_create = true }
+  limits { forward_budget = "30s" }
+  transaction {
+    check_interval = "5s"
+    check_max      = 255
+  }
+%[2]s}
+`
+
+const peerBlock = `  peer "n%d" {
+    raft   = "127.0.0.1:%d"
+    client = "127.0.0.1:%d"
+    admin  = "127.0.0.1:%d"
+    grpc   = "127.0.0.1:%d"
+  }
+`
 
 func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	work, err := os.MkdirTemp("", "v5")
-	if err != nil {
+	if err := flag.Set("test.parallel", parallel); err != nil { // m.Run parses the command line, which overrides this
 		panic(err)
 	}
-	defer os.RemoveAll(work)
-	cluster = group{binary: os.Getenv("RAFTMQ"), dir: filepath.Join(work, "dev")}
-	if cluster.binary == "" {
-		cluster.binary = filepath.Join(work, "raftmq")
-		build := exec.Command("go", "build", "-trimpath", "-o", cluster.binary, "./cmd/raftmq")
-		build.Dir = filepath.Join("..", "..", "..")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Printf("%v: %s\n", err, out)
-			return 1
-		}
-	}
-	base := ownPorts
-	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
-		base = n
-	}
-	cluster.ports = base + 200
-	cluster.namesrv = fmt.Sprintf("127.0.0.1:%d", cluster.ports)
-	defer exec.Command(cluster.binary, "dev", "down", "--wipe", "--dir", cluster.dir).Run()
-	if out, err := cluster.raftmq("dev", "up", "--nodes", "3", "--dir", cluster.dir, "--port-base", strconv.Itoa(cluster.ports)); err != nil {
-		fmt.Printf("%v: %s\n", err, out)
-		return 1
-	}
-	nodes, err := cluster.nodes()
-	if err != nil {
+	if err := run(m); err != nil {
 		fmt.Println(err)
-		return 1
+		os.Exit(1)
 	}
-	cluster.endpoint = nodes[1].GRPC
-	code := m.Run()
-	for _, d := range drivers.started {
-		d.stop()
+}
+
+// run returns an error if the tests cannot start. The testing package takes their result from m.
+func run(m *testing.M) error {
+	work, err := os.MkdirTemp("", "v5")
+	if err != nil {
+		return err
 	}
-	if code != 0 {
+	defer os.RemoveAll(work)
+	cluster = group{dir: filepath.Join(work, "dev"), ports: defaultPortBase}
+	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
+		cluster.ports = n
+	}
+	if cluster.binary, err = program(work); err != nil {
+		return err
+	}
+	defer cluster.raftmq("dev", "down", "--wipe", "--dir", cluster.dir)
+	if err := cluster.start(filepath.Join(work, "cluster.hcl")); err != nil {
+		return err
+	}
+	defer killSharedDrivers()
+	if m.Run() != 0 {
 		cluster.showLogs()
 	}
-	return code
+	return nil
+}
+
+// program returns the path of the program under test: TEST_BINARY, or one that it builds in dir.
+func program(dir string) (string, error) {
+	if binary := os.Getenv("TEST_BINARY"); binary != "" {
+		return filepath.Abs(binary)
+	}
+	binary := filepath.Join(dir, "raftmq")
+	build := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/raftmq")
+	build.Dir, build.Env = filepath.Join("..", "..", ".."), append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build: %w: %s", err, out)
+	}
+	return binary, nil
+}
+
+// start writes the cluster file and starts the group.
+func (g *group) start(file string) error {
+	g.namesrv = loopback(g.ports)
+	var peers strings.Builder
+	for i := range 3 {
+		vip := g.ports + 1 + 5*i // a broker also listens two ports below its client port
+		fmt.Fprintf(&peers, peerBlock, i, vip+1, vip+2, vip+3, vip+4)
+		if i == 1 {
+			g.admin, g.endpoint = loopback(vip+3), loopback(vip+4)
+		}
+	}
+	if err := os.WriteFile(file, fmt.Appendf(nil, configuration, g.namesrv, &peers), 0o600); err != nil {
+		return err
+	}
+	if out, err := g.raftmq("dev", "up", "-c", file, "--dir", g.dir, "--timeout", settle.String()); err != nil {
+		return fmt.Errorf("raftmq dev up: %w: %s", err, out)
+	}
+	return nil
+}
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+// missing skips a test whose client cannot be fetched or built, or fails it if REQUIRE is set.
+func missing(t *testing.T, why error) {
+	t.Helper()
+	if os.Getenv("REQUIRE") != "" {
+		t.Fatal(why)
+	}
+	t.Skip(why)
+}
+
+// serve runs a server until the test ends.
+func serve(t *testing.T, server *exec.Cmd) {
+	t.Helper()
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = server.Process.Signal(syscall.SIGTERM)
+		_ = server.Wait()
+	})
 }
 
 func (g *group) raftmq(args ...string) (string, error) {
@@ -133,7 +224,7 @@ func (g *group) leader(t *testing.T) (found node) {
 // revive starts a node that was killed, and returns when it takes part.
 func (g *group) revive(t *testing.T, n node) {
 	t.Helper()
-	g.must(t, "dev", "start", n.ID, "--dir", g.dir)
+	g.must(t, "dev", "start", n.ID, "--dir", g.dir, "--timeout", settle.String())
 	eventually(t, func() error {
 		nodes, err := g.nodes()
 		if err == nil && !slices.ContainsFunc(nodes, func(now node) bool { return now.ID == n.ID && (now.Role == "follower" || now.Role == "leader") }) {
@@ -167,36 +258,44 @@ func unique(kind string) string {
 func (g *group) topic(t *testing.T, queues int) string {
 	t.Helper()
 	name := unique("topic")
-	g.must(t, "topic", "create", name, "--queues", strconv.Itoa(queues), "-n", g.namesrv)
+	g.must(t, "topic", "create", name, "--queues", strconv.Itoa(queues), "-n", g.namesrv, "--timeout", settle.String())
 	return name
 }
 
 // takes has a topic say which messages it takes.
 func (g *group) takes(t *testing.T, topic, messages string) {
 	t.Helper()
-	g.must(t, "mqadmin", "updateTopic", "-n", g.namesrv, "-c", "DefaultCluster", "-t", topic, "-a", "+message.type="+messages)
+	g.mqadmin(t, "updateTopic", "-t", topic, "-a", "+message.type="+messages)
 }
 
 // consumers creates a group; options are those of mqadmin.
 func (g *group) consumers(t *testing.T, options ...string) string {
 	t.Helper()
 	name := unique("group")
-	g.must(t, append([]string{"mqadmin", "updateSubGroup", "-n", g.namesrv, "-c", "DefaultCluster", "-g", name}, options...)...)
+	g.mqadmin(t, append([]string{"updateSubGroup", "-g", name}, options...)...)
 	return name
 }
 
-// settle is how long a healthy cluster and its clients may take on a busy machine.
-const settle = time.Minute
-
-// eventually tries until the attempt does not fail.
-func eventually(t *testing.T, attempt func() error) {
+// mqadmin repeats an idempotent command until it succeeds, because mqadmin has no flag for a longer timeout.
+func (g *group) mqadmin(t *testing.T, args ...string) {
 	t.Helper()
-	within(t, settle, attempt)
+	eventually(t, func() error {
+		if out, err := g.raftmq(slices.Concat([]string{"mqadmin"}, args, []string{"-n", g.namesrv, "-c", "DefaultCluster"})...); err != nil {
+			return fmt.Errorf("raftmq mqadmin %q: %w: %s", args, err, out)
+		}
+		return nil
+	})
 }
 
-func within(t *testing.T, limit time.Duration, attempt func() error) {
+// settle is how long a healthy cluster and its clients may take on a busy machine. Only a failing test waits for so long.
+const settle = 3 * time.Minute
+
+// eventually repeats an attempt until it succeeds, and fails the test with the last error after settle.
+func eventually(t *testing.T, attempt func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(limit); ; time.Sleep(50 * time.Millisecond) {
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(settle); ; <-tick.C {
 		err := attempt()
 		if err == nil {
 			return
@@ -210,14 +309,25 @@ func within(t *testing.T, limit time.Duration, attempt func() error) {
 // awaitPort waits until something listens there.
 func awaitPort(t *testing.T, port int) {
 	t.Helper()
-	for deadline := time.Now().Add(3 * settle); ; time.Sleep(50 * time.Millisecond) { // a JVM starts slowly on a busy machine
-		conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err == nil {
-			conn.Close()
-			return
+	eventually(t, func() error {
+		conn, err := net.Dial("tcp", loopback(port))
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
+		return conn.Close()
+	})
+}
+
+// get returns the body of a successful answer from an admin port.
+func get(admin, path string) ([]byte, error) {
+	resp, err := http.Get("http://" + admin + path)
+	if err != nil {
+		return nil, err
 	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("GET %s: %s: %s", path, resp.Status, body)
+	}
+	return body, err
 }

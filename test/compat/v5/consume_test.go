@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 )
+
+// longLease is an invisibility timeout in milliseconds that does not expire during a test.
+const longLease = 3_600_000
 
 // cases are what every client has to be able to do.
 var cases = map[string]func(t *testing.T, d *driver){
@@ -43,6 +44,7 @@ func TestRust(t *testing.T) {
 
 // TestClients runs all cases with all clients, side by side.
 func TestClients(t *testing.T) {
+	t.Parallel()
 	for _, client := range clients {
 		for name, do := range cases {
 			t.Run(client+" "+name, func(t *testing.T) {
@@ -111,9 +113,16 @@ func older(t *testing.T, d *driver) {
 	topic, group := d.topic(t, 4), cluster.consumers(t)
 	d.must(t, "push", o{"group": group, "topic": topic, "filter": "*"})
 	sent := time.Now().UnixMilli()
-	cluster.must(t, "topic", "produce", topic, "-m", "now", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "-n", cluster.namesrv)
-	cluster.must(t, "topic", "produce", topic, "-m", "late", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "--delay-level", "2", "-n", cluster.namesrv)
-	d.awaitBodies(t, group, []string{"late", "now"})
+	cluster.must(t, "topic", "produce", topic, "-m", "now", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "-n", cluster.namesrv, "--timeout", settle.String())
+	cluster.must(t, "topic", "produce", topic, "-m", "late", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "--delay-level", "2", "-n", cluster.namesrv, "--timeout", settle.String())
+	eventually(t, func() error { // the command sends again after a second without an answer, so the topic may have a message twice
+		count, err := cluster.count(topic)
+		got := bodies(d.got(group))
+		if err != nil || len(got) != count || !slices.Equal(slices.Compact(slices.Clone(got)), []string{"late", "now"}) {
+			return fmt.Errorf("%s client was given %q of %d stored messages: %v", d.client, got, count, err)
+		}
+		return nil
+	})
 	for _, m := range d.got(group) {
 		slices.Sort(m.Keys)
 		if m.Tag != "a" || !slices.Equal(m.Keys, []string{"k1", "k2"}) || m.Properties["color"] != "red" {
@@ -165,7 +174,7 @@ func (d *driver) givesUp(t *testing.T, order string) {
 func (d *driver) receiveOne(t *testing.T, group string) (one message) {
 	t.Helper()
 	eventually(t, func() error {
-		a, err := d.ask("receive", o{"group": group, "most": 1, "lease": 30000})
+		a, err := d.ask("receive", o{"group": group, "most": 1, "lease": longLease})
 		if err != nil || len(a.Got) != 1 {
 			return fmt.Errorf("%s client received %v, %v", d.client, a.Got, err)
 		}
@@ -227,7 +236,7 @@ func receives(t *testing.T, d *driver) {
 		if time.Since(begin) > settle {
 			t.Fatalf("%s client received %v", d.client, got)
 		}
-		for _, m := range d.must(t, "receive", o{"group": group, "most": 16, "lease": 30000}).Got {
+		for _, m := range d.must(t, "receive", o{"group": group, "most": 16, "lease": longLease}).Got {
 			if got[m.Body]++; m.Attempt != got[m.Body] {
 				t.Errorf("delivery %d of %s says that it is number %d", got[m.Body], m.Body, m.Attempt)
 			}
@@ -253,92 +262,6 @@ func delays(t *testing.T, d *driver) {
 	for _, m := range d.got(group) {
 		if m.Body == "late" && m.At < sent+3000 {
 			t.Errorf("%s client was given a message %d ms after it was sent, not 3000", d.client, m.At-sent)
-		}
-	}
-}
-
-// behindProxy returns a driver of the Go client that reaches the brokers through "raftmq proxy" alone. Both end after all tests.
-func behindProxy(t *testing.T) *driver {
-	driverOf(t, "go") // it is built
-	port := cluster.ports + 50
-	proxy := exec.Command(cluster.binary, "proxy", "--namesrv", cluster.namesrv, "--listen", fmt.Sprintf("127.0.0.1:%d", port))
-	if err := proxy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- proxy.Wait() }()
-	awaitPort(t, port)
-	d, err := startDriver("go", fmt.Sprintf("127.0.0.1:%d", port))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.end = func() {
-		_ = proxy.Process.Signal(syscall.SIGTERM)
-		<-ended
-	}
-	drivers.Lock()
-	defer drivers.Unlock()
-	drivers.started["go behind a proxy"] = d
-	return d
-}
-
-// The leader dies under load, and nothing that was acknowledged comes again. Its node starts again for the tests that follow.
-func TestLeaderDies(t *testing.T) {
-	topic, before := cluster.topic(t, 8), cluster.topic(t, 1)
-	groups := map[*driver]string{}
-	// begin has a client start its consumer, and its producer: one that starts under load gives up sends that are stored, and stores them again.
-	begin := func(t *testing.T, d *driver) {
-		groups[d] = cluster.consumers(t)
-		d.must(t, "push", o{"group": groups[d], "topic": topic, "filter": "*"})
-		d.must(t, "send", o{"topic": before, "body": "first"})
-	}
-	for _, client := range clients {
-		t.Run(client, func(t *testing.T) { begin(t, driverOf(t, client)) })
-	}
-	t.Run("behind a proxy", func(t *testing.T) { begin(t, behindProxy(t)) })
-	producers := slices.Collect(maps.Keys(groups))
-	if len(producers) == 0 {
-		t.Skip("no client is here")
-	}
-	leader := cluster.leader(t)
-	want := numbered("message", 600)
-	sent := make(chan error, len(want))
-	for i, body := range want {
-		if i == len(want)/3 {
-			cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
-			t.Cleanup(func() { cluster.revive(t, leader) })
-		}
-		go func() {
-			var err error
-			for range 10 {
-				if _, err = producers[i%len(producers)].ask("send", o{"topic": topic, "body": body}); err == nil {
-					break
-				}
-			}
-			sent <- err
-		}()
-		time.Sleep(10 * time.Millisecond)
-	}
-	for range want {
-		if err := <-sent; err != nil {
-			t.Fatal(err)
-		}
-	}
-	for d, group := range groups {
-		within(t, 3*settle, func() error { // a message whose delivery was lost with the leader comes again after a minute
-			got := slices.Compact(bodies(d.got(group)))
-			if !slices.Equal(got, want) {
-				return fmt.Errorf("%s client was given %d of %d messages", d.client, len(got), len(want))
-			}
-			return nil
-		})
-	}
-	for d, group := range groups {
-		ids := map[string]int{}
-		for _, m := range d.got(group) {
-			if ids[m.ID]++; ids[m.ID] > 1 {
-				t.Errorf("%s client was given %s %d times", d.client, m.Body, ids[m.ID])
-			}
 		}
 	}
 }

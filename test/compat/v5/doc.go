@@ -24,5 +24,14 @@
 //
 // # Concurrency
 //
-// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The one that kills the leader runs by itself.
+// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The leader is killed before they start.
+//
+// # Environment
+//
+//	TEST_BINARY  the program under test; default: it is built
+//	PORT_BASE    the first of 100 ports; default 28500
+//	REQUIRE      if not empty, a client that cannot be built fails its tests instead of skipping them
+//	RUST         if not empty, the client for Rust runs too
+//
+// All servers listen on loopback, except RocketMQ's proxy, which has no setting for that.
 package v5

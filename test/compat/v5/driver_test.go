@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -49,7 +50,6 @@ type driver struct {
 	process *exec.Cmd
 	in      io.WriteCloser
 	ended   chan struct{}
-	end     func() // is called when it has ended; may be nil
 
 	mu     sync.Mutex
 	sent   int
@@ -59,41 +59,86 @@ type driver struct {
 
 const scripts = "../../../scripts/compat-v5.sh"
 
-// drivers are started by the first test that needs them, and serve all.
-var drivers struct {
+// requestTimeout replaces the clients' default of 3 s. A client that gives up on a slow machine sends again and may store a message twice,
+// which the tests could not tell from a fault of the brokers.
+var requestTimeout = flag.Duration("request-timeout", time.Minute, "request timeout of the clients in whole seconds; their own default is 3s")
+
+// builds has a function for each client that builds its driver on the first call.
+var builds = map[string]func() error{}
+
+// shared has a function for each client that starts, on the first call, the driver that the tests of the group share.
+var shared = map[string]func() (*driver, error){}
+
+// running are the shared drivers that were started.
+var running struct {
 	sync.Mutex
-	started map[string]*driver
+	drivers []*driver
 }
 
-// driverOf returns the driver of a client. A client that this machine cannot have is left out.
-func driverOf(t *testing.T, client string) *driver {
-	t.Helper()
-	drivers.Lock()
-	defer drivers.Unlock()
-	if d := drivers.started[client]; d != nil {
-		return d
+func init() {
+	for _, client := range append([]string{"rust", peerProxyJars}, clients...) {
+		builds[client] = sync.OnceValue(func() error {
+			if out, err := exec.Command(scripts, client, "build").CombinedOutput(); err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return nil
+		})
+		shared[client] = sync.OnceValues(func() (*driver, error) {
+			d, err := startDriver(client, cluster.endpoint)
+			if err == nil {
+				running.Lock()
+				defer running.Unlock()
+				running.drivers = append(running.drivers, d)
+			}
+			return d, err
+		})
 	}
-	out, err := exec.Command(scripts, client, "build").CombinedOutput()
+}
+
+func killSharedDrivers() {
+	for _, d := range running.drivers {
+		d.kill()
+	}
+}
+
+// build builds the driver of a client, or ends the test if this machine cannot.
+func build(t *testing.T, client string) {
+	t.Helper()
+	err := builds[client]()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == 3 {
-		t.Skipf("%s", out)
+		missing(t, err)
 	}
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	d, err := startDriver(client, cluster.endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if drivers.started == nil {
-		drivers.started = map[string]*driver{}
+}
+
+// driverOf returns the shared driver of a client.
+func driverOf(t *testing.T, client string) *driver {
+	t.Helper()
+	build(t, client)
+	d, err := shared[client]()
+	if err != nil {
+		t.Fatal(err)
 	}
-	drivers.started[client] = d
+	return d
+}
+
+// ownDriver starts a driver for another endpoint. The caller stops or kills it.
+func ownDriver(t *testing.T, client, endpoint string) *driver {
+	t.Helper()
+	build(t, client)
+	d, err := startDriver(client, endpoint)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return d
 }
 
 func startDriver(client, endpoint string) (*driver, error) {
 	d := &driver{client: client, asked: map[int]chan answer{}, process: exec.Command(scripts, client, endpoint), ended: make(chan struct{})}
+	d.process.Env = append(os.Environ(), fmt.Sprintf("REQUEST_TIMEOUT=%.0f", requestTimeout.Seconds()))
 	d.process.Stderr = os.Stderr
 	var err error
 	if d.in, err = d.process.StdinPipe(); err != nil {
@@ -113,19 +158,22 @@ func startDriver(client, endpoint string) (*driver, error) {
 	return d, nil
 }
 
-// stop has the client say good-bye.
+// stop shuts the clients down as an application would. Push consumers wait for their long polls first, for up to 20 s.
 func (d *driver) stop() {
 	d.in.Close()
 	select {
 	case <-d.ended:
 	case <-time.After(30 * time.Second):
 		fmt.Printf("the driver of the %s client does not end\n", d.client)
-		d.process.Process.Kill()
 	}
-	d.process.Wait()
-	if d.end != nil {
-		d.end()
-	}
+	d.kill()
+}
+
+// kill ends the driver at once.
+func (d *driver) kill() {
+	_ = d.process.Process.Kill()
+	<-d.ended
+	_ = d.process.Wait()
 }
 
 func (d *driver) read(lines io.Reader) {
@@ -186,7 +234,7 @@ func (d *driver) ask(do string, fields o) (answer, error) {
 			return a, errors.New(a.Error)
 		}
 		return a, nil
-	case <-time.After(2 * time.Minute):
+	case <-time.After(settle):
 		return answer{}, errors.New("no answer")
 	}
 }

@@ -2,42 +2,32 @@ package v5
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 )
 
-const peerProxy = "../../../scripts/peers/rocketmq/proxy.sh"
+const (
+	peerProxy = "../../../scripts/peers/rocketmq/proxy.sh"
+	// peerProxyJars is the name under which compat-v5.sh fetches the proxy, and its directory below target.
+	peerProxyJars = "rocketmq"
+)
 
 // RocketMQ's own proxy finds in these brokers what it needs: clients can do through it all that they can do without.
 func TestBehindRocketMQsProxy(t *testing.T) {
-	jars, err := filepath.Abs("target/rocketmq")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command(peerProxy, "fetch", jars).CombinedOutput(); err != nil {
-		t.Skipf("RocketMQ's proxy cannot be had here: %v: %s", err, out)
-	}
-	port := cluster.ports + 60 // behindProxy has one at 50
-	proxy := exec.Command(peerProxy, fmt.Sprint(port), jars, cluster.namesrv)
-	if err := proxy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = proxy.Process.Signal(syscall.SIGTERM)
-		_ = proxy.Wait()
-	})
+	t.Parallel()
+	build(t, peerProxyJars)
+	port := cluster.ports + peerProxyOffset
+	proxy := exec.Command(peerProxy, fmt.Sprint(port), filepath.Join("target", peerProxyJars), cluster.namesrv)
+	proxy.Env = append(os.Environ(), "PROXY_HEAP=512m", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1") // the optimizing compiler costs more than it saves here
+	serve(t, proxy)
 	awaitPort(t, port)
 	for _, client := range []string{"go", "java"} {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
-			driverOf(t, client) // it is built
-			d, err := startDriver(client, fmt.Sprintf("127.0.0.1:%d", port))
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(d.stop)
+			d := ownDriver(t, client, loopback(port))
+			t.Cleanup(d.kill)
 			d.typed = true
 			topic := d.topic(t, 1)
 			eventually(t, func() error { // it is slow at first

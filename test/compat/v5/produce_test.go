@@ -24,9 +24,23 @@ type stored struct {
 	Body       string            `json:"body"`
 }
 
-// read returns all messages of a topic.
-func (g *group) read(topic string) (all []stored, err error) {
-	out, err := g.raftmq("topic", "consume", topic, "--from", "first", "--timeout", "1s", "-o", "json", "-n", g.namesrv)
+// count returns the number of messages in a topic.
+func (g *group) count(topic string) (n int, err error) {
+	body, err := get(g.admin, "/v1/groups/RaftNode00/topics/"+topic)
+	if err != nil {
+		return 0, err
+	}
+	var view struct{ Queues []struct{ Next int } }
+	err = json.Unmarshal(body, &view)
+	for _, q := range view.Queues {
+		n += q.Next
+	}
+	return n, err
+}
+
+// read returns the messages of a topic, until none has come for the idle time.
+func (g *group) read(topic string, idle time.Duration) (all []stored, err error) {
+	out, err := g.raftmq("topic", "consume", topic, "--from", "first", "--timeout", idle.String(), "-o", "json", "-n", g.namesrv)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, out)
 	}
@@ -44,8 +58,13 @@ func (g *group) read(topic string) (all []stored, err error) {
 func (g *group) awaitStored(t *testing.T, topic string, want ...string) (all []stored) {
 	t.Helper()
 	slices.Sort(want)
+	idle := time.Second
 	eventually(t, func() (err error) {
-		all, err = g.read(topic)
+		if n, err := g.count(topic); err != nil || n < len(want) { // cheaper than a process for each attempt
+			return fmt.Errorf("topic %s has %d messages, want %q: %v", topic, n, want, err)
+		}
+		all, err = g.read(topic, idle)
+		idle += time.Second // a slow machine may need longer for the first message
 		got := make([]string, len(all))
 		for i, m := range all {
 			got[i] = m.Body
@@ -101,16 +120,33 @@ func transactions(t *testing.T, d *driver) {
 }
 
 func recalls(t *testing.T, d *driver) {
+	for delay := 5 * time.Second; delay < settle; delay *= 2 {
+		if d.recallsWithin(t, delay) {
+			return
+		}
+	}
+	t.Fatalf("%s client: no recall was answered before its message was due", d.client)
+}
+
+// recallsWithin recalls a scheduled message. It returns false if the recall failed after the message was due, which says nothing about the brokers.
+func (d *driver) recallsWithin(t *testing.T, delay time.Duration) bool {
 	topic := d.topic(t, 4)
-	sent := d.must(t, "send", o{"topic": topic, "body": "recalled", "after": 5000})
-	if got := d.must(t, "recall", o{"topic": topic, "handle": sent.Handle}); got.ID != sent.ID {
-		t.Errorf("%s client: recalled %q, want %q", d.client, got.ID, sent.ID)
+	due := time.Now().Add(delay)
+	sent := d.must(t, "send", o{"topic": topic, "body": "recalled", "after": delay.Milliseconds()})
+	got, err := d.ask("recall", o{"topic": topic, "handle": sent.Handle})
+	if err != nil && time.Now().After(due) {
+		t.Logf("%s client: the recall took more than %v: %v", d.client, delay, err)
+		return false
+	}
+	if err != nil || got.ID != sent.ID {
+		t.Fatalf("%s client: recalled %q, %v; want %q", d.client, got.ID, err, sent.ID)
 	}
 	if _, err := d.ask("recall", o{"topic": topic, "handle": sent.Handle}); err == nil {
 		t.Errorf("%s client: recalled twice", d.client)
 	}
-	d.must(t, "send", o{"topic": topic, "body": "kept", "after": 6000})
+	d.must(t, "send", o{"topic": topic, "body": "kept", "after": (delay + time.Second).Milliseconds()}) // due after the recalled one
 	cluster.awaitStored(t, topic, "kept")
+	return true
 }
 
 func typedTopics(t *testing.T, d *driver) {

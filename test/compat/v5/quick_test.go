@@ -3,31 +3,26 @@ package v5
 import (
 	"fmt"
 	"os/exec"
-	"syscall"
 	"testing"
 )
 
-// What the quick starts of RocketMQ's documentation do works with one process and another address: the clients keep their settings, the name is localhost, and
-// nobody has made topic or group before.
+// What the quick starts of RocketMQ's documentation do works with one process and another address: the clients keep their settings but for the request
+// timeout, the name is localhost, and nobody has made topic or group before.
 func TestQuickStarts(t *testing.T) {
-	port := cluster.ports + 60
+	t.Parallel()
+	port := cluster.ports + quickStartOffset
 	server := exec.Command(cluster.binary, "server", "--data", t.TempDir(), "--grpc-port", fmt.Sprint(port), "--namesrv-port", fmt.Sprint(port+1),
 		"--port", fmt.Sprint(port+4), "--raft-port", fmt.Sprint(port+5), "--admin-port", fmt.Sprint(port+6)) // a broker also has the port two below its own
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = server.Process.Signal(syscall.SIGTERM)
-		_ = server.Wait()
+	serve(t, server)
+	eventually(t, func() error {
+		_, err := get(loopback(port+6), "/readyz")
+		return err
 	})
 	awaitPort(t, port)
 	for _, client := range clients {
 		t.Run(client, func(t *testing.T) {
-			driverOf(t, client) // it is built
-			d, err := startDriver(client, fmt.Sprintf("localhost:%d", port))
-			if err != nil {
-				t.Fatal(err)
-			}
+			t.Parallel()
+			d := ownDriver(t, client, fmt.Sprintf("localhost:%d", port))
 			t.Cleanup(d.stop)
 			topic, pushed, received := unique("TestTopic"), unique("YourConsumerGroup"), unique("SimpleConsumerGroup")
 			want := numbered("hello", 3)

@@ -34,6 +34,7 @@ func (d *driver) push(r *request) error {
 	config, filter := d.subscription(r)
 	c, err := rmq.NewPushConsumer(config, rmq.WithPushSubscriptionExpressions(filter), rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: listener}))
 	if err == nil {
+		c.SetRequestTimeout(d.timeout)
 		err = c.Start()
 	}
 	if err != nil {
@@ -50,6 +51,7 @@ func (d *driver) start(r *request) error {
 	config, filter := d.subscription(r)
 	c, err := rmq.NewSimpleConsumer(config, rmq.WithSimpleSubscriptionExpressions(filter), rmq.WithSimpleAwaitDuration(time.Duration(r.Wait)*time.Millisecond))
 	if err == nil {
+		c.SetRequestTimeout(d.timeout)
 		err = c.Start()
 	}
 	if err != nil {

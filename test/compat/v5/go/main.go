@@ -59,7 +59,8 @@ type message struct {
 }
 
 type driver struct {
-	config rmq.Config
+	config  rmq.Config
+	timeout time.Duration // of a request
 
 	mu       sync.Mutex
 	out      *json.Encoder
@@ -76,8 +77,12 @@ type reference struct {
 }
 
 func main() {
+	timeout, err := time.ParseDuration(os.Getenv("REQUEST_TIMEOUT") + "s")
+	if err != nil {
+		panic(err)
+	}
 	d := &driver{out: json.NewEncoder(os.Stdout), simple: map[string]rmq.SimpleConsumer{}, stops: map[string]func() error{},
-		config: rmq.Config{Endpoint: os.Args[1], Credentials: &credentials.SessionCredentials{}}}
+		timeout: timeout, config: rmq.Config{Endpoint: os.Args[1], Credentials: &credentials.SessionCredentials{}}}
 	var working sync.WaitGroup
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 		var r request
@@ -93,6 +98,7 @@ func main() {
 		})
 	}
 	working.Wait()
+	time.AfterFunc(20*time.Second, func() { os.Exit(0) }) // a push consumer may wait for the whole request timeout
 	for _, stop := range d.stops {
 		working.Go(func() { _ = stop() })
 	}

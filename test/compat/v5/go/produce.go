@@ -19,6 +19,7 @@ func (d *driver) started(topic string) (rmq.Producer, error) {
 	}
 	p, err := rmq.NewProducer(&d.config, rmq.WithTopics(topic), rmq.WithTransactionChecker(&rmq.TransactionChecker{Check: check}))
 	if err == nil {
+		p.SetRequestTimeout(d.timeout)
 		err = p.Start()
 	}
 	if err != nil {

@@ -5,9 +5,10 @@ const readline = require('readline');
 const { ConsumeResult, FilterExpression, Producer, PushConsumer, SimpleConsumer } = require('rocketmq-client-nodejs');
 
 const endpoints = process.argv[2];
+const requestTimeout = 1000 * Number(process.env.REQUEST_TIMEOUT);
 const quiet = { info() {}, debug() {}, warn() {}, error() {} };
 const COMMIT = 1, ROLLBACK = 2, SQL = 2, TAG = 1; // the numbers of TransactionResolution and FilterType
-const options = { endpoints, namespace: '', logger: process.env.VERBOSE ? console : quiet };
+const options = { endpoints, requestTimeout, namespace: '', logger: process.env.VERBOSE ? console : quiet };
 const clients = new Map();
 const held = [];
 

@@ -36,7 +36,7 @@ def view(group, m):
 
 
 def configuration():
-    return ClientConfiguration(endpoint, Credentials())
+    return ClientConfiguration(endpoint, Credentials(), request_timeout=int(os.environ["REQUEST_TIMEOUT"]))
 
 
 class Checker(TransactionChecker):

@@ -5,6 +5,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -23,7 +24,8 @@ public final class Driver {
     private final Consuming consuming = new Consuming(this);
 
     private Driver(String endpoint) {
-        configuration = ClientConfiguration.newBuilder().setEndpoints(endpoint).build();
+        Duration timeout = Duration.ofSeconds(Long.parseLong(System.getenv("REQUEST_TIMEOUT")));
+        configuration = ClientConfiguration.newBuilder().setEndpoints(endpoint).setRequestTimeout(timeout).build();
     }
 
     public static void main(String[] args) throws Exception {

@@ -1,0 +1,126 @@
+package v5
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+// participant is a client that both sends and consumes while the leader dies.
+type participant struct {
+	*driver
+	group string
+}
+
+// The leader dies under load: every acknowledged message is delivered, and none twice. The node is started again before the other tests run.
+func TestLeaderDies(t *testing.T) {
+	topic := cluster.topic(t, 8)
+	all := startParticipants(t, topic)
+	want := sendAcrossKill(t, all, topic)
+
+	t.Parallel() // a message whose delivery was lost with the leader comes again after a minute
+	for _, p := range all {
+		eventually(t, func() error {
+			if got := slices.Compact(bodies(p.got(p.group))); !slices.Equal(got, want) {
+				return fmt.Errorf("%s client was given %d of %d messages", p.client, len(got), len(want))
+			}
+			return nil
+		})
+	}
+	for _, p := range all {
+		ids := map[string]int{}
+		for _, m := range p.got(p.group) {
+			if ids[m.ID]++; ids[m.ID] > 1 {
+				t.Errorf("%s client was given %s %d times", p.client, m.Body, ids[m.ID])
+			}
+		}
+	}
+}
+
+// startParticipants starts a push consumer and a producer of each client, and of a Go client that reaches the brokers through "raftmq proxy".
+func startParticipants(t *testing.T, topic string) (all []participant) {
+	port, warmUp := cluster.ports+ownProxyOffset, cluster.topic(t, 1)
+	serve(t, exec.Command(cluster.binary, "proxy", "--namesrv", cluster.namesrv, "--listen", loopback(port)))
+	var (
+		mu       sync.Mutex
+		starting sync.WaitGroup // the subtests overlap without t.Parallel, which would hold them until this test returns
+	)
+	start := func(name string, driverFor func(*testing.T) *driver) {
+		starting.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				p := participant{driverFor(t), cluster.consumers(t)}
+				p.must(t, "push", o{"group": p.group, "topic": topic, "filter": "*"})
+				p.must(t, "send", o{"topic": warmUp, "body": "first"})
+				mu.Lock()
+				defer mu.Unlock()
+				all = append(all, p)
+			})
+		})
+	}
+	for _, client := range clients {
+		start(client, func(t *testing.T) *driver { return driverOf(t, client) })
+	}
+	start("behind a proxy", func(sub *testing.T) *driver {
+		awaitPort(sub, port)
+		d := ownDriver(sub, "go", loopback(port))
+		t.Cleanup(d.kill)
+		return d
+	})
+	starting.Wait()
+	if len(all) == 0 {
+		t.Skip("no client is here")
+	}
+	return all
+}
+
+// sendAcrossKill sends messages before, while and after the leader is killed, and starts its node again. It returns their bodies, sorted.
+func sendAcrossKill(t *testing.T, producers []participant, topic string) (sent []string) {
+	const before, after, inFlightMax = 200, 400, 100
+	leader := cluster.leader(t)
+	pace := time.NewTicker(10 * time.Millisecond)
+	defer pace.Stop()
+	inFlight := make(chan struct{}, inFlightMax)
+	var sending sync.WaitGroup
+	send := func() {
+		<-pace.C
+		inFlight <- struct{}{}
+		p, body := producers[len(sent)%len(producers)], fmt.Sprintf("message-%06d", len(sent))
+		sent = append(sent, body)
+		sending.Go(func() {
+			defer func() { <-inFlight }()
+			var err error
+			for range 10 {
+				if _, err = p.ask("send", o{"topic": topic, "body": body}); err == nil || t.Failed() {
+					return
+				}
+			}
+			t.Errorf("%s client, send of %s: %v", p.client, body, err)
+		})
+	}
+
+	for range before {
+		send()
+	}
+	killed := make(chan struct{}, 1)
+	go func() {
+		if out, err := cluster.raftmq("dev", "kill", leader.ID, "--dir", cluster.dir); err != nil {
+			t.Errorf("raftmq dev kill: %v: %s", err, out)
+		}
+		killed <- struct{}{}
+	}()
+	for len(killed) == 0 {
+		send()
+	}
+	for range after {
+		send()
+	}
+	sending.Wait()
+	cluster.revive(t, leader)
+	if t.Failed() {
+		t.FailNow()
+	}
+	return sent
+}
