@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -63,6 +64,7 @@ func readHook(fs *vfs.Mem, f func()) (remove func()) {
 }
 
 func TestConsumerAtTheTailNeedsNoDisk(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "the first", protocol.Success)
 		g.drain(0, "T", 0) // makes the group

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -58,6 +59,7 @@ const boundedTable = "member.registrar.topics.changes"
 
 // TestWhatWasDeletedIsForgotten: topics, groups and clients come and go, and nothing of them stays in the memory of the leader.
 func TestWhatWasDeletedIsForgotten(t *testing.T) {
+	race.SkipSlow(t)
 	const many = 50
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -46,6 +47,7 @@ func (g *testGroup) copies(i int, body string) (n int) {
 
 // A send that meets the end of the leader gets through with three attempts, under whichever name it begins, and is stored once.
 func TestASendOutlivesItsLeader(t *testing.T) {
+	race.SkipSlow(t)
 	for fault, ends := range map[string]func(g *testGroup, leader int){
 		"killed":    func(g *testGroup, leader int) { g.kill(leader) },
 		"restarted": func(g *testGroup, leader int) { g.kill(leader); g.start(leader) },

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -367,6 +368,7 @@ func TestPopFilters(t *testing.T) {
 
 // TestAPopThatWaitsFindsARareMessage: more messages that its filter refuses lie before it than one answer may span.
 func TestAPopThatWaitsFindsARareMessage(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for range popSpan + 2*scanChunk {
 			g.send(0, "T", 0, "TAGS\x01no\x02", "x", protocol.Success)

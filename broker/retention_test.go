@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -163,6 +164,7 @@ func TestRetentionByAgePassesOverDamage(t *testing.T) {
 
 // TestRetentionGoesOnWithoutAnImage loses the image of one boundary, with which a log of one member can then never begin.
 func TestRetentionGoesOnWithoutAnImage(t *testing.T) {
+	race.SkipSlow(t)
 	const size = 1 << 20
 	for name, limit := range map[string]func(*Options){
 		"by age":       func(o *Options) { o.Retention = 4 * time.Minute },

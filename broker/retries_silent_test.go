@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -15,6 +16,7 @@ import (
 
 // TestARetryAfterALinkIsCut: the answer to a send is on its way when the link is cut. The client gives up, and sends again through another member.
 func TestARetryAfterALinkIsCut(t *testing.T) {
+	race.SkipSlow(t)
 	oneWay := func(g *testGroup, member string) { g.net.CutOneWay(member, "other") }
 	bothWays := func(g *testGroup, member string) { g.net.Cut(member, "other") }
 	for name, tt := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -88,6 +89,7 @@ func (g *testGroup) stored(i int) (n int) {
 
 // TestWhatCountsAsARetry: the next leader knows from its log which sends may have no answer, and compares.
 func TestWhatCountsAsARetry(t *testing.T) {
+	race.SkipSlow(t)
 	for name, tt := range map[string]struct {
 		first, second attempt
 		retry         bool

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -78,6 +79,7 @@ func (c *slowConsumer) consume(queues int, from int64, size int) {
 // no request times out, although all of them together take longer than clients wait. So it is with messages that were there, in memory or on disk, and with
 // those that come while it waits.
 func TestAConsumerBehindASlowLinkCatchesUp(t *testing.T) {
+	race.SkipSlow(t)
 	const queues, size = 40, 1 << 20
 	for _, seconds := range []int{5, 100} { // for all
 		for _, hot := range []int64{1 << 20, 1 << 30} {
@@ -135,6 +137,7 @@ func TestParkedPullsHoldUpNoRequest(t *testing.T) {
 // TestLargeSendsThroughAFollower: after a hand-over producers go on sending to the former leader, which forwards. However much is under way, each send is
 // answered as if the leader had been asked.
 func TestLargeSendsThroughAFollower(t *testing.T) {
+	race.SkipSlow(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		follower := (leader + 1) % 3
 		g.send(follower, "T", 0, "", "x", protocol.Success)

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -101,6 +102,7 @@ func TestTimedMessagesAreRecalled(t *testing.T) {
 
 // Timed messages that wait do not keep the log, and come all the same, once.
 func TestTheLogIsNotKeptForTimedMessages(t *testing.T) {
+	race.SkipSlow(t)
 	const size = 1 << 20
 	one(t, func(o *Options) {
 		o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = size, size, size
@@ -132,6 +134,7 @@ func TestTheLogIsNotKeptForTimedMessages(t *testing.T) {
 
 // Large timed messages do not keep the log, either.
 func TestTheLogIsNotKeptForLargeTimedMessages(t *testing.T) {
+	race.SkipSlow(t)
 	const size = 1 << 20
 	one(t, func(o *Options) {
 		o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = 80*size, 16*size, size
@@ -189,6 +192,7 @@ func TestTimedMessagesAcrossFailOvers(t *testing.T) {
 
 // What is due at once needs several entries, which are under way together when the leader dies.
 func TestManyTimedMessagesAreDueAtOnce(t *testing.T) {
+	race.SkipSlow(t)
 	const count = 60
 	for _, alive := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, time.Minute} { // after the messages are due
 		t.Run(alive.String(), func(t *testing.T) {
@@ -241,6 +245,7 @@ func TestTimedMessagesBeyondTheLimitOfTheLog(t *testing.T) {
 
 // What came at its time once does not wait again: a consumer that gives it up sends it with all its properties.
 func TestATimedMessageWaitsOnce(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		g.send(0, "T", 1, "TIMER_DELAY_SEC\x013600\x02", "x", protocol.Success)
@@ -304,6 +309,7 @@ func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
 
 // A wall clock that is an hour ahead delivers nothing an hour early: whether it jumps while its member leads, or was wrong before that one had to lead.
 func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
+	race.SkipSlow(t)
 	const delay, ahead, within = 30 * time.Minute, time.Hour, 2 * timelineSlack
 	send := func(g *testGroup, i int, due time.Time) {
 		g.send(i, "T", 1, fmt.Sprintf("TIMER_DELAY_MS\x01%d\x02", time.Until(due).Milliseconds()), "relative", protocol.Success)
@@ -395,6 +401,7 @@ func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
 // A clock that was ahead when messages came keeps none of those waiting that are to come after a time, nor transactions: it may have been set right since, or
 // its member may be dead. What is to come at a time waits for that.
 func TestMessagesThatWaitAfterAClockThatWasAhead(t *testing.T) {
+	race.SkipSlow(t)
 	for _, dies := range []bool{false, true} {
 		t.Run(fmt.Sprint("its member dies: ", dies), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -275,6 +276,7 @@ func TestADamagedHalfMessageIsGivenUp(t *testing.T) {
 
 // Many transactions that are due at once are asked about as fast as their producer answers, and not faster.
 func TestManyTransactionsAreDueAtOnce(t *testing.T) {
+	race.SkipSlow(t)
 	const count = 12 * checksAtOnce
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
@@ -305,6 +307,7 @@ func TestManyTransactionsAreDueAtOnce(t *testing.T) {
 
 // A transaction whose producer never knows is given up after 15 checks; one whose producers are gone waits two hours for them.
 func TestTransactionsThatNobodyEnds(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		p := newTransactional(g, 0)
@@ -444,6 +447,7 @@ func TestHalfMessagesThatCannotBeCommitted(t *testing.T) {
 
 // A producer that asks for more time than a transaction may have is asked when that is over, and not given up unheard.
 func TestTransactionsWithALongTime(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		p := newTransactional(g, 0)

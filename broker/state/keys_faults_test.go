@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
@@ -20,6 +21,7 @@ import (
 // TestNewKeysAreFoundAfterAnyFailure: each operation that changes files of the key index fails in turn, once or with all from then on. Who looks whether a message was
 // stored before finds it all the same, and once.
 func TestNewKeysAreFoundAfterAnyFailure(t *testing.T) {
+	race.SkipSlow(t)
 	for name, lasts := range map[string]bool{"once": false, "from then on": true} {
 		t.Run(name, func(t *testing.T) {
 			for n, fired := 0, true; fired && !t.Failed(); n++ {

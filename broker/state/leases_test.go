@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -272,6 +273,7 @@ func (l *leasesModel) check(t *rapid.T) {
 }
 
 func TestLeasesAgainstModel(t *testing.T) {
+	race.SkipSlow(t)
 	base := vfs.MemDir(t)
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {

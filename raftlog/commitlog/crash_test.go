@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -105,6 +106,7 @@ func play(fsys vfs.FS, o Options, before func(transition)) (transition, error) {
 // TestCrashAfterEveryOperation cuts the power before each file operation of the scenario, several times with
 // different luck, and kills the process there. Always the log must come back as it was before or after the step.
 func TestCrashAfterEveryOperation(t *testing.T) {
+	race.SkipSlow(t)
 	rng := rand.New(rand.NewPCG(11, 0))
 	states := 0
 	var mu sync.Mutex

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -21,7 +22,7 @@ import (
 // bubble runs a test with a cluster in virtual time and checks everything at its end.
 func bubble(t *testing.T, test func(t *testing.T, c *Cluster), opts ...Option) {
 	t.Helper()
-	slowWithRace(t)
+	race.SkipSlow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, opts...)

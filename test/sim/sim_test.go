@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 var (
@@ -18,7 +20,6 @@ var (
 	times     = flag.Int("times", 10, "how often TestReplay plays its schedule")
 	keep      = flag.String("keep", "", "directory for what failures leave [the system's for temporary files]")
 	shrinkFor = flag.Duration("shrink", 0, "how long a failed schedule may be shrunk")
-	thorough  = flag.Bool("thorough", false, "with the race detector, run what takes long with it, too")
 )
 
 const (
@@ -35,13 +36,6 @@ func historyOf(seed uint64) Schedule {
 		class = Class(*only)
 	}
 	return NewSchedule(class, seed, historyLength, historyFaults)
-}
-
-// slowWithRace leaves a test out that takes long with the race detector; scripts/sim.sh runs all without it.
-func slowWithRace(t *testing.T) {
-	if raceDetector && !*thorough {
-		t.Skip("takes long with the race detector: run it without, or with -thorough")
-	}
 }
 
 // total sums what histories did.
@@ -81,7 +75,7 @@ func TestHistories(t *testing.T) {
 
 // TestPowerCuts is short histories of little else.
 func TestPowerCuts(t *testing.T) {
-	slowWithRace(t)
+	race.SkipSlow(t)
 	const each = 24
 	var sum total
 	t.Run("all", func(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 // The death detector takes a refused dial for the death of the leader's process (design D19). Each wrong guess here costs at most one
@@ -12,7 +14,7 @@ import (
 // needless runs a test of a guess and checks how many leaders it made and for how long nothing was acknowledged.
 func needless(t *testing.T, leadersMax int, guess func(c *Cluster, leader string, followers []string)) {
 	t.Helper()
-	slowWithRace(t)
+	race.SkipSlow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t)

@@ -12,13 +12,14 @@ import (
 
 	"github.com/raftmq/raftmq/internal/awake"
 	_ "github.com/raftmq/raftmq/internal/bubble"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
 // TestNoDamageOfTheStoreIsAVote flips bits of bytes that are not zero, clears every page, and cuts the file at every page and
 // in the middle of each: the store is quarantined, or has the term and the vote that were stored.
 func TestNoDamageOfTheStoreIsAVote(t *testing.T) {
-	if raceDetector {
+	if race.Enabled {
 		t.Skip("a race build ends the process, beyond recovery, where bbolt follows an offset of a damaged page")
 	}
 	dir := t.TempDir()

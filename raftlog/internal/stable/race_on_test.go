@@ -1,5 +1,0 @@
-//go:build race
-
-package stable
-
-const raceDetector = true
