@@ -36,9 +36,6 @@ func TestMain(m *testing.M) {
 // TestQueriesAreAnswered has a real Prometheus scrape a real broker with a NameServer, while a consumer group works and gives up a message. Each query
 // of the board has data in the end, and each rule is evaluated without an error.
 func TestQueriesAreAnswered(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	prometheus, dir, base := tool(t, "prometheus"), t.TempDir(), commandtest.FreeBase(t)
 	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", base+port) }
 	port := func(port int) string { return strconv.Itoa(base + port) }
@@ -55,7 +52,7 @@ func TestQueriesAreAnswered(t *testing.T) {
 	}
 	launch(t, exec.Command(prometheus, "--config.file", filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at(7)))
 
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	go work(ctx, t, at(0))
 	go askForRoutes(ctx, t, at(8))

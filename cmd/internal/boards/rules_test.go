@@ -15,6 +15,9 @@ import (
 // tool is the path of a program of Prometheus. The test is left out where it is not installed.
 func tool(t *testing.T, name string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
 	path, err := exec.LookPath(name)
 	if err != nil {
 		t.Skipf("%s is not installed: Debian's package prometheus has it", name)

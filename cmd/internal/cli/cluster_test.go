@@ -35,11 +35,8 @@ func roles(s dev.Status) map[string]int {
 	return count
 }
 
-// TestClusterOutlivesItsLeader is the README's fail-over with real processes.
+// TestClusterOutlivesItsLeader is the README's fail-over with real processes. It runs with -short, too, so that "make test" kills a real leader.
 func TestClusterOutlivesItsLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	dir := filepath.Join(t.TempDir(), "dev")
 	t.Cleanup(func() { keepLogs(t, dir) })
 	up := commandtest.MustRun(t, "dev", "up", "--dir", dir, "--port-base", fmt.Sprint(commandtest.FreeBase(t)))

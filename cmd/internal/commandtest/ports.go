@@ -14,7 +14,7 @@ import (
 func FreeBase(t *testing.T) int {
 	t.Helper()
 	for range 100 {
-		base := 10000 + rand.IntN(200)*dev.PortSpan
+		base := 10000 + rand.IntN(130)*dev.PortSpan // the suites under test/ have the ports from 23000 on
 		mark, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", base)) // is in no server's way: they use TCP
 		if err != nil {
 			continue

@@ -25,6 +25,9 @@ func Clean() { os.RemoveAll(programDir) }
 
 // builtProgram is the file of raftmq as users get it, without the race detector: that makes the start of a process take longer than most commands.
 var builtProgram = sync.OnceValues(func() (string, error) {
+	if file := os.Getenv("TEST_BINARY"); file != "" {
+		return file, nil
+	}
 	var err error
 	if programDir, err = os.MkdirTemp("", "raftmq-cli"); err != nil {
 		return "", err
@@ -38,7 +41,7 @@ var builtProgram = sync.OnceValues(func() (string, error) {
 	return file, nil
 })
 
-// Program returns the file of raftmq, which the first test that asks builds.
+// Program returns the file of raftmq, which the first test that asks builds unless TEST_BINARY names it.
 func Program(t *testing.T) string {
 	t.Helper()
 	file, err := builtProgram()
