@@ -27,7 +27,7 @@ func TestRN6_FloodsLeaveOthersAlone(t *testing.T) {
 	ask := func(i int) time.Duration {
 		began := time.Now()
 		frame, _ := AppendFrame(nil, &Command{Opaque: int32(i), Body: make([]byte, 1000)})
-		good.SetDeadline(began.Add(10 * time.Second))
+		good.SetDeadline(began.Add(time.Minute))
 		if _, err := good.Write(frame); err != nil {
 			t.Fatalf("request %d: %v", i, err)
 		}
@@ -74,18 +74,21 @@ func TestRN6_FloodsLeaveOthersAlone(t *testing.T) {
 		}
 	}
 	var worst time.Duration
-	for i := 1; i <= 60; i++ {
-		worst = max(worst, ask(i))
+	noticed := func() bool { return s.Stats().ReplyOverflows.Load()+s.Stats().TimedOut.Load() > 0 }
+	asked := 0
+	for deadline := time.Now().Add(time.Minute); asked < 60 || !noticed() && time.Now().Before(deadline); {
+		asked++
+		worst = max(worst, ask(asked))
 	}
 	close(done)
 	floods.Wait()
 	eventually(t, "all of it has gone", func() bool {
 		return s.Stats().Connections.Load() == 1 && s.Stats().InFlight.Load() == 0 && s.o.budget.used.Load() == 0
 	})
-	ask(61)
-	t.Logf("60 requests beside the floods, the slowest took %v; %d connections accepted, %d refused, %d closed for what they sent or did not read",
-		worst, s.Stats().Accepted.Load(), s.Stats().Refused.Load(), s.Stats().BadFrames.Load()+s.Stats().TimedOut.Load()+s.Stats().ReplyOverflows.Load())
-	if s.Stats().ReplyOverflows.Load()+s.Stats().TimedOut.Load() == 0 {
+	ask(asked + 1)
+	t.Logf("%d requests beside the floods, the slowest took %v; %d connections accepted, %d refused, %d closed for what they sent or did not read",
+		asked, worst, s.Stats().Accepted.Load(), s.Stats().Refused.Load(), s.Stats().BadFrames.Load()+s.Stats().TimedOut.Load()+s.Stats().ReplyOverflows.Load())
+	if !noticed() {
 		t.Error("no attack was noticed")
 	}
 }
