@@ -37,9 +37,15 @@ func root(t *testing.T) string {
 	return dir
 }
 
+// parsed is what sources has returned. The tests run one after the other and do not change it.
+var parsed []source
+
 // sources parses every Go file of this module; nested modules and testdata are left out.
 func sources(t *testing.T) []source {
 	t.Helper()
+	if parsed != nil {
+		return parsed
+	}
 	base := root(t)
 	var all []source
 	err := filepath.WalkDir(base, func(path string, d fs.DirEntry, err error) error {
@@ -68,6 +74,7 @@ func sources(t *testing.T) []source {
 	if len(all) < 20 {
 		t.Fatalf("found only %d Go files under %s", len(all), base)
 	}
+	parsed = all
 	return all
 }
 
