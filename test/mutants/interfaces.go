@@ -8,6 +8,11 @@ var interfaceMutants = []mutant{
 		pkg: "cmd/internal/cli", test: "TestReleasedCommands",
 	},
 	{
+		name: "column-inserted", what: "a table gains a column in the middle, which shifts the fields that scripts cut out",
+		file: "cmd/internal/cli/dev_status.go", is: `"NODE", "PID", "ROLE",`, becomes: `"NODE", "PID", "HOST", "ROLE",`,
+		pkg: "cmd/internal/cli", test: "TestReleasedOutput",
+	},
+	{
 		name: "exit-code-changed", what: "an unhealthy cluster has a different exit code",
 		file: "cmd/internal/command/exit.go", is: "ExitUnhealthy   = 3", becomes: "ExitUnhealthy   = 5",
 		pkg: "cmd/internal/cli", test: "TestReleasedServer/ExitCodes",

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// limit is for the build and test of one mutant.
+// limit ends a test that its own timeout does not end.
 const limit = 5 * time.Minute
 
 func main() {
@@ -93,15 +93,19 @@ func (m *mutant) try(verbose bool) (found string, took time.Duration, err error)
 	if err != nil {
 		return "", 0, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
 	binary := filepath.Join(dir, "mutant.test")
-	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-overlay", overlay, "-o", binary, "./"+m.pkg).CombinedOutput(); err != nil {
+	// Building takes longer than most of the tests, so it leaves out go vet and the debug information.
+	build := exec.Command("go", "test", "-c", "-vet=off", "-gcflags=-dwarf=false", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./"+m.pkg)
+	if out, err := build.CombinedOutput(); err != nil {
 		return "", 0, fmt.Errorf("does not compile: %w\n%s", err, out)
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
 	args := append([]string{"-test.run", m.test, "-test.timeout", "3m"}, m.args...)
 	test := exec.CommandContext(ctx, binary, args...)
 	test.Dir = m.pkg
+	// A test that builds the program, or reads its source, has to get the mutant, too.
+	test.Env = append(os.Environ(), "TEST_BINARY=", "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay)
 	began := time.Now()
 	out, err := test.CombinedOutput()
 	took = time.Since(began)
