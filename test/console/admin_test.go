@@ -32,6 +32,8 @@ func (p *page) within(row, label string) {
 
 // A person makes users whose names could be taken for markup and formulas, has requests checked, and sees who may read a topic. No password stays anywhere.
 func TestUsersAreMadeAndChecked(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	const rootSecret, shopSecret = "canary-of-root", "canary-of-shop"
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
@@ -55,9 +57,7 @@ func TestUsersAreMadeAndChecked(t *testing.T) {
 	p.fill("Only from", "10.0.0.0/8")
 	p.does()
 	p.reads("Allow Pub, Sub · Topic:orders · from 10.0.0.0/8")
-	if out, err := cluster.raftmq("topic", "produce", "orders", "-m", "without a user"); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "topic", "produce", "orders", "-m", "without a user")
 	p.reads("Would have been refused in the last 15 minutes", "SEND_MESSAGE_V2")
 
 	p.press("Have requests checked…")
@@ -114,6 +114,8 @@ func (g *group) holding(t *testing.T, text string) (found string) {
 
 // The values of all nodes and the routes of all NameServers are there, and what is wrong with them is said.
 func TestConfigurationAndNameServers(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	leader, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/nameservers")
@@ -129,25 +131,22 @@ func TestConfigurationAndNameServers(t *testing.T) {
 	p.press("Read the file again…")
 	p.press("Do it")
 	p.reads("Changed: nothing. Wait for a restart: nothing.")
-	if out, err := cluster.raftmq("mqadmin", "updateBrokerConfig", "-c", "DefaultCluster", "-k", "fileReservedTime", "-v", "48"); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "mqadmin", "updateBrokerConfig", "-c", "DefaultCluster", "-k", "fileReservedTime", "-v", "48")
+	cluster.nodes(t)
 	p.visit("/configuration")
 	p.reads("Changed over the wire, for all nodes of a broker group", "fileReservedTime", "48")
 	p.visit("/changes")
 	p.reads("changed settings: fileReservedTime=48", "read its configuration again (node="+followers[0].ID+")")
 
-	if out, err := cluster.raftmq("dev", "kill", leader.ID, "--dir", cluster.dir); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
 	p.visit("/configuration")
 	p.reads(strings.TrimPrefix(leader.Admin, "http://"), "connection refused")
-	if out, err := cluster.raftmq("dev", "start", leader.ID, "--dir", cluster.dir); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
 }
 
 func TestAdministrationInChinese(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "zh-CN")
 	for path, texts := range map[string][]string{

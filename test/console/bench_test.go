@@ -10,13 +10,13 @@ import (
 
 // A person opens two reports of raftmq bench, reads and compares them. A file that is none is named, and what stands in reports stays text.
 func TestBenchReportsAreOpened(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	dir := t.TempDir()
 	files := []string{}
 	for _, label := range []string{markup, formula} {
 		file := filepath.Join(dir, string(rune('a'+len(files)))+".json")
-		if out, err := cluster.raftmq("bench", "produce", "--duration", "3s", "--warmup", "0s", "--concurrency", "4", "--label", label, "--out", file, "--no-progress"); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		cluster.must(t, "bench", "produce", "--duration", "3s", "--warmup", "0s", "--rate", "50", "--label", label, "--out", file, "--no-progress")
 		files = append(files, file)
 	}
 	none := filepath.Join(dir, bold[1:2]+"none.json")

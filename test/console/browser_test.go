@@ -4,18 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 )
-
-// patience is how long a page may take to show something on a busy machine.
-const patience = 2 * time.Minute
 
 // page is an open page of a browser.
 type page struct {
@@ -24,14 +28,74 @@ type page struct {
 	admin string // address of the node that serves it
 }
 
-// open starts a browser in a language. What a page complains of fails the test.
+// headlessShell is Chromium without its own user interface, as Debian installs it. It needs much less CPU time, so it is used if it is there.
+// The wrapper script on the PATH would not do: killing the script leaves the browser running.
+const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
+
+// closeBrowser ends Chromium if a test has started it.
+var closeBrowser = func() {}
+
+// browser returns the one Chromium of all tests, and starts it on the first call.
+var browser = sync.OnceValues(func() (context.Context, error) {
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(patience),
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+		chromedp.UserDataDir(filepath.Join(work, "chromium")), chromedp.Env("TMPDIR="+work))
+	if _, err := os.Stat(headlessShell); err == nil {
+		options = append(options, chromedp.ExecPath(headlessShell))
+	}
+	allocated, cancel := chromedp.NewExecAllocator(context.Background(), options...)
+	closeBrowser = cancel
+	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(patience)), chromedp.WithErrorf(logError)) // it ends with the allocator
+	return ctx, chromedp.Run(ctx)
+})
+
+// logError prints the driver's errors, except its complaints about events that a newer Chromium sends for every dialog.
+func logError(format string, args ...any) {
+	if !strings.HasPrefix(format, "unhandled node event") {
+		fmt.Printf("chromedp: "+format+"\n", args...)
+	}
+}
+
+// needBrowser returns the browser's context, or ends the test if Chromium is not installed.
+func needBrowser(t *testing.T) context.Context {
+	t.Helper()
+	ctx, err := browser()
+	if errors.Is(err, exec.ErrNotFound) {
+		missing(t, fmt.Errorf("there is no Chromium: %w", err))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ctx
+}
+
+// newWindow opens a window that shares neither storage nor connections with others. It is not a tab, because hidden pages do not refresh.
+func newWindow(t *testing.T) context.Context {
+	t.Helper()
+	parent := needBrowser(t)
+	executor := cdp.WithExecutor(parent, chromedp.FromContext(parent).Browser)
+	profile, err := target.CreateBrowserContext().Do(executor)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := target.DisposeBrowserContext(profile).Do(executor); err != nil {
+			t.Error(err)
+		}
+	})
+	window, err := target.CreateTarget("about:blank").WithBrowserContextID(profile).WithNewWindow(true).WithWidth(1300).WithHeight(900).Do(executor)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := chromedp.NewContext(parent, chromedp.WithTargetID(window))
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// open opens a window in a language. An exception or a security violation in the page fails the test.
 func open(t *testing.T, admin, language string) *page {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.Flag("lang", language), chromedp.Flag("accept-lang", language), chromedp.WindowSize(1300, 900), chromedp.WSURLReadTimeout(patience))
-	allocated, cancel := chromedp.NewExecAllocator(t.Context(), options...)
-	t.Cleanup(cancel)
-	ctx, cancel := chromedp.NewContext(allocated)
-	t.Cleanup(cancel)
+	ctx := newWindow(t)
 	chromedp.ListenTarget(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
@@ -42,7 +106,7 @@ func open(t *testing.T, admin, language string) *page {
 			}
 		}
 	})
-	if err := chromedp.Run(ctx, log.Enable()); err != nil { // the browser lives as long as the context of the first call
+	if err := chromedp.Run(ctx, log.Enable(), emulation.SetFocusEmulationEnabled(true), emulation.SetUserAgentOverride("Chromium").WithAcceptLanguage(language)); err != nil { // the window lives as long as the context of the first call
 		t.Fatal(err)
 	}
 	return &page{t: t, ctx: ctx, admin: admin}
@@ -69,9 +133,12 @@ func replaced(err error) bool {
 }
 
 func (p *page) text() (shown string) {
-	ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second)
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
-	chromedp.Run(ctx, chromedp.Evaluate("document.body?.innerText ?? ''", &shown))
+	if err := chromedp.Run(ctx, chromedp.Evaluate("document.body?.innerText ?? ''", &shown)); err != nil {
+		p.t.Fatalf("reading the page: %v", err)
+	}
 	return shown
 }
 
@@ -80,20 +147,15 @@ func (p *page) visit(path string) { p.t.Helper(); p.do(chromedp.Navigate("http:/
 // reads waits until all of some texts are on the screen.
 func (p *page) reads(texts ...string) {
 	p.t.Helper()
-	shown := ""
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		shown = p.text()
-		missing := ""
+	eventually(p.t, func() error {
+		shown := p.text()
 		for _, text := range texts {
 			if !strings.Contains(shown, text) {
-				missing = text
+				return fmt.Errorf("%q is not on the page:\n%s", text, shown)
 			}
 		}
-		if missing == "" {
-			return
-		}
-	}
-	p.t.Fatalf("not all of %q is on the page:\n%s", texts, shown)
+		return nil
+	})
 }
 
 // gone waits until a selector finds nothing.
@@ -108,6 +170,13 @@ const still = `(() => {
 	window.before = height;
 	return (window.quiet = rests ? (window.quiet ?? 0) + 1 : 0) >= 3;
 })()`
+
+// rests waits until the page is still.
+func (p *page) rests() {
+	p.t.Helper()
+	p.do(chromedp.Evaluate(`window.quiet = 0`, nil))
+	p.do(chromedp.Poll(still, nil, chromedp.WithPollingTimeout(0)))
+}
 
 // aim is where to click on the first element that XPath finds, once the page is still and nothing lies over it. The page may be drawn again before the mouse is
 // there: a click that meets anything else is kept from the page, and hit says so.
@@ -167,7 +236,7 @@ func (p *page) fill(label, text string) {
 // holds waits until an expression is true in the page.
 func (p *page) holds(expression string) {
 	p.t.Helper()
-	p.do(chromedp.Poll(expression, nil, chromedp.WithPollingTimeout(0)))
+	p.do(chromedp.Poll(expression, nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
 // literal is a string of XPath, which has no escapes.

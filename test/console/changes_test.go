@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 )
 
 // changing are all requests of the API that change something, in an order in which each of them can, with what the group remembers of it.
@@ -41,6 +40,8 @@ const groupPath = "/v1/groups/{group}"
 
 // Whatever people change by the API is remembered by the group. A request that this test does not know fails it.
 func TestEveryChangeIsRemembered(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	leader, followers := cluster.nodes(t)
 	admin, other := followers[0].Admin, followers[len(followers)-1].ID
 	for _, args := range [][]string{
@@ -48,10 +49,9 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 		{"mqadmin", "updateTopic", "-c", "DefaultCluster", "-t", "%DLQ%auditors", "-r", "1", "-w", "1", "-p", "6"},
 		{"topic", "produce", "%DLQ%auditors", "-m", "dead", "--property", "RETRY_TOPIC=orders"},
 	} {
-		if out, err := cluster.raftmq(args...); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		cluster.must(t, args...)
 	}
+	cluster.nodes(t)
 	var api struct {
 		Paths map[string]map[string]json.RawMessage `json:"paths"`
 	}
@@ -99,16 +99,16 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 // remembers waits until the changes that a node shows have a text.
 func remembers(t *testing.T, admin, text string) {
 	t.Helper()
-	var events []struct{ Text string }
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	eventually(t, func() error {
+		var events []struct{ Text string }
 		read(t, admin, "/v1/groups/RaftNode00/events?kind="+url.QueryEscape("changes"), &events)
 		for _, e := range events {
 			if strings.Contains(e.Text, text) {
-				return
+				return nil
 			}
 		}
-	}
-	t.Errorf("%q is not among the changes: %s", text, fmt.Sprint(events))
+		return fmt.Errorf("%q is not among the changes: %v", text, events)
+	})
 }
 
 func read(t *testing.T, admin, path string, to any) {

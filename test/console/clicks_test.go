@@ -9,6 +9,7 @@ import (
 
 // Two buttons change places while the mouse is pressed on one of them: it is clicked all the same, and the other one never.
 func TestClicksFollowWhatMoves(t *testing.T) {
+	t.Parallel()
 	p := open(t, "", "en")
 	p.do(chromedp.Navigate(`data:text/html,<div id="all"><p><button>right</button></p><p><button>wrong</button></p></div><script>
 		window.clicked = [];

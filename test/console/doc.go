@@ -6,7 +6,14 @@
 //
 // # Flow
 //
-// group_test.go starts a group with messages that were written to break pages, and a load; browser_test.go drives the browser; the other files are tests.
+// Each test starts a group of its own (group_test.go), with messages that were written to break pages, and opens a window of the one shared browser
+// (browser_test.go). The tests run in parallel.
 //
 // It is a module of its own, so that the driver of the browser stays out of the project's. It needs Chromium, and npm for one test.
+//
+// # Environment
+//
+//	TEST_BINARY  the program under test; default: it is built
+//	PORT_BASE    the first of 500 loopback ports; default 28000
+//	REQUIRE      if not empty, a missing Chromium or npm fails the tests instead of skipping them
 package console

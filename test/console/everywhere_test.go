@@ -1,22 +1,20 @@
 package console
 
 import (
-	"path/filepath"
 	"strconv"
 	"testing"
 )
 
 // A cluster of two broker groups has the same users in both. Where one does not answer, the page says which, and the same again does the rest.
 func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
-	two := group{binary: cluster.binary, dir: filepath.Join(t.TempDir(), "dev")}
+	t.Parallel()
+	needBrowser(t)
+	two := newGroup(t)
 	must := func(args ...string) {
 		t.Helper()
-		if out, err := two.raftmq(append(args, "--dir", two.dir)...); err != nil {
-			t.Fatalf("raftmq %q: %v: %s", args, err, out)
-		}
+		two.must(t, append(args, "--dir", two.dir)...)
 	}
-	t.Cleanup(func() { must("dev", "down", "--wipe") })
-	must("dev", "up", "--groups", "2", "--nodes", "1", "--port-base", strconv.Itoa(portBase()+400))
+	must("dev", "up", "--groups", "2", "--nodes", "1", "--port-base", strconv.Itoa(portBase()+twoGroupsOffset))
 	first := two.all(t)[0]
 	p := open(t, first.Admin, "en")
 	p.visit("/users")

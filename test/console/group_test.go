@@ -3,23 +3,16 @@ package console
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
+	"strings"
 	"testing"
-	"time"
 )
 
-// group is the three-node group of all tests. Its program is built, unless RAFTMQ names one.
+// group is a cluster that "raftmq dev" runs for one test.
 type group struct{ binary, dir, namesrv string }
-
-var cluster group
-
-// ownPorts are used when no PORT_BASE says where the range of the tests' clusters lies; these take the fourth and fifth hundred.
-const ownPorts = 23400
 
 // Texts that a page, a shell or a spreadsheet could take for something else.
 const (
@@ -30,51 +23,97 @@ const (
 	bold    = `<b>bold</b>`
 )
 
-func TestMain(m *testing.M) { os.Exit(run(m)) }
+// configuration takes the NameServer's address and the peer blocks. The Raft timeouts are long so that a busy machine causes no election.
+// Followers notice a killed leader by its closed connections, without a timeout.
+const configuration = `
+namesrv {
+  listen = %[1]q
+  addrs  = [%[1]q]
+}
+broker "RaftNode00" {
+  raft {
+    heartbeat_timeout = "20s"
+    election_timeout  = "20s"
+    lease_timeout     = "20s"
+    secret            = "the-secret-of-a-test-cluster-on-loopback"
+  }
+  store { commitlog_file_size = "16MiB" }
+  topic { auto_create = true }
+  limits { forward_budget = "30s" }
+%[2]s}
+`
 
-func run(m *testing.M) int {
-	work, err := os.MkdirTemp("", "console")
+const peerBlock = `  peer "n%d" {
+    raft   = "127.0.0.1:%d"
+    client = "127.0.0.1:%d"
+    admin  = "127.0.0.1:%d"
+    grpc   = "127.0.0.1:%d"
+  }
+`
+
+// newGroup returns a cluster that is not started yet, and removes it when the test ends.
+func newGroup(t *testing.T) *group {
+	t.Helper()
+	binary, err := program()
 	if err != nil {
-		panic(err)
+		t.Fatal(err)
 	}
-	defer os.RemoveAll(work)
-	base := portBase()
-	cluster = group{binary: os.Getenv("RAFTMQ"), dir: filepath.Join(work, "dev"), namesrv: fmt.Sprintf("127.0.0.1:%d", base+300)}
-	if cluster.binary == "" {
-		cluster.binary = filepath.Join(work, "raftmq")
-		build := exec.Command("go", "build", "-trimpath", "-o", cluster.binary, "./cmd/raftmq")
-		build.Dir = filepath.Join("..", "..")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Printf("%v: %s\n", err, out)
-			return 1
+	g := &group{binary: binary, dir: filepath.Join(t.TempDir(), "dev")}
+	t.Cleanup(func() {
+		if t.Failed() {
+			g.showLogs(t)
 		}
-	}
-	defer exec.Command(cluster.binary, "dev", "down", "--wipe", "--dir", cluster.dir).Run()
-	for _, args := range [][]string{
-		{"dev", "up", "--nodes", "3", "--dir", cluster.dir, "--port-base", strconv.Itoa(base + 300)},
-		{"topic", "create", "orders", "--queues", "4"},
-		{"topic", "create", "busy", "--queues", "4"}, // a consumer that comes before its topic would end
-		{"topic", "produce", "orders", "-m", markup, "--key", "first", "--tag", formula, "--property", "note=" + quotes},
-		{"topic", "produce", "orders", "-m", turned, "--key", bold},
-		{"topic", "consume", "orders", "--group", "billing", "--from", "first", "--count", "1"},
-	} {
-		if out, err := cluster.raftmq(args...); err != nil {
-			fmt.Printf("raftmq %q: %v: %s\n", args, err, out)
-			return 1
+		// A leader that is stopped together with its followers may wait for an election timeout to hand over.
+		for _, id := range []string{"n0", "n1", "n2"} {
+			g.raftmq("dev", "kill", id, "--dir", g.dir) // fails if the node does not run
 		}
-	}
-	return m.Run()
+		if out, err := g.raftmq("dev", "down", "--wipe", "--dir", g.dir); err != nil {
+			t.Errorf("raftmq dev down: %v: %s", err, out)
+		}
+	})
+	return g
 }
 
-// portBase is where the range of the tests' clusters begins.
-func portBase() int {
-	if n, err := strconv.Atoi(os.Getenv("PORT_BASE")); err == nil {
-		return n
+// startGroup starts a three-node broker group with two messages in the topic orders. The consumer group billing has consumed one of them.
+func startGroup(t *testing.T) *group {
+	t.Helper()
+	needBrowser(t)
+	base := reservePorts(t)
+	g := newGroup(t)
+	g.namesrv = fmt.Sprintf("127.0.0.1:%d", base)
+	var peers strings.Builder
+	for i := range 3 {
+		vip := base + 1 + 5*i // a broker also listens two ports below its client port
+		fmt.Fprintf(&peers, peerBlock, i, vip+1, vip+2, vip+3, vip+4)
 	}
-	return ownPorts
+	file := filepath.Join(filepath.Dir(g.dir), "cluster.hcl")
+	if err := os.WriteFile(file, fmt.Appendf(nil, configuration, g.namesrv, &peers), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.must(t, "dev", "up", "-c", file, "--dir", g.dir)
+	g.must(t, "topic", "create", "orders", "--queues", "4")
+	g.must(t, "topic", "produce", "orders", "-m", markup, "--key", "first", "--tag", formula, "--property", "note="+quotes)
+	g.must(t, "topic", "produce", "orders", "-m", turned, "--key", bold)
+	g.must(t, "topic", "consume", "orders", "--group", "billing", "--from", "first", "--count", "1")
+	return g
 }
+
+func (g *group) showLogs(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join(g.dir, "log", "*.log"))
+	for _, file := range files {
+		if text, err := os.ReadFile(file); err == nil {
+			t.Logf("end of %s:\n%s", file, text[max(0, len(text)-2000):])
+		}
+	}
+}
+
+// impatient are the commands whose default timeout is too short for a busy machine.
+var impatient = []string{"dev up", "dev start", "topic create", "topic produce", "topic consume", "group describe", "user create", "user delete", "acl allow", "bench produce", "bench e2e"}
 
 func (g *group) command(args ...string) *exec.Cmd {
+	if len(args) >= 2 && slices.Contains(impatient, args[0]+" "+args[1]) && !slices.Contains(args, "--timeout") {
+		args = slices.Concat(args[:2], []string{"--timeout", patience.String()}, args[2:])
+	}
 	c := exec.Command(g.binary, args...)
 	c.Env = append(os.Environ(), "NAMESRV_ADDR="+g.namesrv)
 	return c
@@ -85,28 +124,47 @@ func (g *group) raftmq(args ...string) (string, error) {
 	return string(out), err
 }
 
-// node is one as dev status shows it.
-type node struct {
-	ID    string `json:"id"`
-	Alive bool   `json:"alive"`
-	Role  string `json:"role"`
-	Admin string `json:"admin"`
+// must runs a command that has to succeed, and returns its output.
+func (g *group) must(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := g.raftmq(args...)
+	if err != nil {
+		t.Fatalf("raftmq %q: %v: %s", args, err, out)
+	}
+	return out
 }
 
-// nodes are the leader and the followers, once there is nothing else: no election is under way, and no node is on its way back from the test before.
+// node is one as dev status shows it.
+type node struct {
+	ID      string `json:"id"`
+	Alive   bool   `json:"alive"`
+	Role    string `json:"role"`
+	Admin   string `json:"admin"`
+	Commit  uint64 `json:"commit_index"`
+	Applied uint64 `json:"applied_index"`
+}
+
+// nodes returns the leader and the followers once all nodes have applied what was committed before the call.
+// A page that a follower serves then shows the effect of every earlier command.
 func (g *group) nodes(t *testing.T) (leader node, followers []node) {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	var committed uint64
+	eventually(t, func() error {
 		nodes := g.all(t)
 		leaders := withRole(nodes, "leader")
 		followers = withRole(nodes, "follower")
-		if len(leaders) == 1 && len(followers) == len(nodes)-1 {
-			return leaders[0], followers
+		if len(leaders) != 1 || len(followers) != len(nodes)-1 {
+			return fmt.Errorf("not all nodes follow a leader: %+v", nodes)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("not all nodes follow a leader: %+v", nodes)
+		if leader = leaders[0]; committed == 0 {
+			committed = leader.Commit
 		}
-	}
+		if slices.ContainsFunc(nodes, func(n node) bool { return n.Applied < committed }) {
+			return fmt.Errorf("not all nodes have applied index %d: %+v", committed, nodes)
+		}
+		return nil
+	})
+	return leader, followers
 }
 
 // withRole are the living nodes with a role.
@@ -117,51 +175,44 @@ func withRole(nodes []node, role string) []node {
 // all are the nodes in their order.
 func (g *group) all(t *testing.T) []node {
 	t.Helper()
-	out, err := g.raftmq("dev", "status", "-o", "json", "--dir", g.dir)
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
 	var status struct{ Nodes []node }
-	if err := json.Unmarshal([]byte(out), &status); err != nil {
+	if err := json.Unmarshal([]byte(g.must(t, "dev", "status", "-o", "json", "--dir", g.dir)), &status); err != nil {
 		t.Fatal(err)
 	}
 	return status.Nodes
 }
 
-// load sends and consumes until the test ends. It returns when messages come.
+// load sends to the topic busy and consumes it until the test ends. It returns when every node has messages of it.
 func (g *group) load(t *testing.T) {
 	t.Helper()
-	g.background(t, "bench", "e2e", "--topic", "busy", "--rate", "200", "--duration", "10m", "--no-progress")
-	g.background(t, "topic", "consume", "busy", "--group", "shipping", "--timeout", "10m")
+	g.must(t, "topic", "create", "busy", "--queues", "4") // a consumer that starts before its topic exists would exit
+	g.background(t, "bench", "e2e", "--topic", "busy", "--rate", "20", "--duration", "30m", "--no-progress")
+	g.background(t, "topic", "consume", "busy", "--group", "shipping", "--timeout", "30m")
 	leader, _ := g.nodes(t)
-	held := func() string {
-		resp, err := http.Get("http://" + leader.Admin + "/v1/groups/RaftNode00/topics/busy")
-		if err != nil {
-			t.Fatal(err)
+	eventually(t, func() error {
+		var topic struct{ Queues []struct{ Next int } }
+		read(t, leader.Admin, "/v1/groups/RaftNode00/topics/busy", &topic)
+		for _, q := range topic.Queues {
+			if q.Next > 0 {
+				return nil
+			}
 		}
-		defer resp.Body.Close()
-		var topic struct{ Queues json.RawMessage }
-		if err := json.NewDecoder(resp.Body).Decode(&topic); err != nil {
-			t.Fatal(err)
-		}
-		return string(topic.Queues)
-	}
-	for before, end := held(), time.Now().Add(patience); held() == before; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("no message comes")
-		}
-	}
+		return fmt.Errorf("the topic busy has no messages: %+v", topic)
+	})
+	g.nodes(t)
 }
 
-// background runs a command until the test ends.
-func (g *group) background(t *testing.T, args ...string) {
+// background runs a command until stop is called or the test ends.
+func (g *group) background(t *testing.T, args ...string) (stop func()) {
 	t.Helper()
 	c := g.command(args...)
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		c.Process.Signal(os.Interrupt)
+	stop = func() { // both calls fail harmlessly the second time
+		c.Process.Kill()
 		c.Wait()
-	})
+	}
+	t.Cleanup(stop)
+	return stop
 }

@@ -12,13 +12,13 @@ import (
 
 // Messages appear as they come, those that somebody looks for, in the form that is asked for.
 func TestMessagesAreFollowed(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	produce := func(args ...string) {
 		t.Helper()
-		if out, err := cluster.raftmq(append([]string{"topic", "produce", "orders"}, args...)...); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		cluster.must(t, append([]string{"topic", "produce", "orders"}, args...)...)
 	}
 	p.visit("/topics/orders")
 	p.clickOn(`//label[contains(., "Follow")]/input`)
@@ -34,16 +34,17 @@ func TestMessagesAreFollowed(t *testing.T) {
 	p.set("Show bodies as", "hex")
 	p.reads("00000000  7b 22 61 6e 69 6d 61 6c")
 	produce("-m", "tomorrow", "--key", "delayed", "--delay-level", "18")
+	cluster.nodes(t)
 	p.visit("/messages")
 	p.reads("Not yet for consumers", "delayed", "Waits until")
 }
 
 // A browser whose clock is hours behind says how long ago something was as any other.
 func TestAgesDoNotNeedTheClockOfTheBrowser(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	for _, args := range [][]string{{"topic", "produce", "orders", "-m", "first"}, {"topic", "consume", "orders", "--group", "patient", "--from", "first", "--count", "1"}} {
-		if out, err := cluster.raftmq(args...); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		cluster.must(t, args...)
 	}
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
@@ -60,6 +61,8 @@ func TestAgesDoNotNeedTheClockOfTheBrowser(t *testing.T) {
 
 // The id that a producer prints finds its message, whose body is read as what it is.
 func TestAMessageIsFoundByTheIDOfItsProducer(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	out, err := cluster.raftmq("topic", "produce", "orders", "-m", "\xb6\xa9\xb5\xa5") // 订单 in GBK
 	_, id, found := strings.Cut(string(out), "msgId=")
 	if err != nil || !found {
@@ -77,9 +80,9 @@ func TestAMessageIsFoundByTheIDOfItsProducer(t *testing.T) {
 
 // What is copied from a page does in a shell what the page would have done, whatever the names and texts are.
 func TestCopiedCommandsWork(t *testing.T) {
-	if out, err := cluster.raftmq("topic", "create", "--queues", "1", "--", "-minus"); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	t.Parallel()
+	cluster := startGroup(t)
+	cluster.must(t, "topic", "create", "--queues", "1", "--", "-minus")
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	first, second, key := `it's \n "quoted" $(touch x)`, `a line's end`, `say,"hi"`
@@ -87,6 +90,7 @@ func TestCopiedCommandsWork(t *testing.T) {
 	p.press("Send a message…")
 	p.fill("Body", first+"\n"+second)
 	p.fill("Keys", key)
+	p.rests() // the command is rendered after the last key
 	var command string
 	p.do(chromedp.Text(`dialog .command code`, &command, chromedp.ByQuery))
 	shell := exec.Command("bash", "-c", strings.Replace(command, "raftmq", cluster.binary, 1))
@@ -94,6 +98,7 @@ func TestCopiedCommandsWork(t *testing.T) {
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
+	cluster.nodes(t)
 	p.visit("/topics/-minus")
 	p.reads(first, second, key)
 }

@@ -7,6 +7,8 @@ import (
 
 // Each page shows what people open it for, in both languages, and takes nothing that users wrote for its own.
 func TestPages(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	cluster.load(t)
 	_, followers := cluster.nodes(t)
 	for language, pages := range map[string]map[string][]string{
@@ -50,6 +52,8 @@ func TestPages(t *testing.T) {
 
 // Two clients of one group want different things: the overview warns, and the page of the group says who wants what, and who pulls which queue.
 func TestContradictingClientsAreNamed(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	for _, tag := range []string{"paid", markup} {
 		cluster.background(t, "topic", "consume", "orders", "--group", "mixed", "--tags", tag, "--timeout", "10m")
 	}
@@ -67,28 +71,28 @@ func TestContradictingClientsAreNamed(t *testing.T) {
 
 // The leader dies while its group is on the screen: the page says so by itself.
 func TestTheLeaderDiesWhileThePageIsOpen(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	cluster.load(t)
 	leader, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/")
 	p.reads("Everything is in order.")
-	if out, err := cluster.raftmq("dev", "kill", leader.ID, "--dir", cluster.dir); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
 	p.reads("To look at", "does not answer", "leader")
 	chinese := open(t, followers[0].Admin, "zh-CN")
 	chinese.visit("/")
 	chinese.reads("需要处理", "无响应：管理端口 "+leader.Admin)
 	chinese.visit("/topics/none")
 	chinese.reads("没有这个名称的主题")
-	if out, err := cluster.raftmq("dev", "start", leader.ID, "--dir", cluster.dir); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
 	p.reads("Everything is in order.", "took over from "+leader.ID+", whose process had died; no send was acknowledged for")
 }
 
 // A person sends a message, finds it, sees why nobody has consumed it, and lets a group go on elsewhere.
 func TestAMessageIsSentFoundAndExplained(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/topics/orders")
@@ -97,6 +101,7 @@ func TestAMessageIsSentFoundAndExplained(t *testing.T) {
 	p.fill("Keys", "K-77")
 	p.press("Send")
 	p.reads("Stored in queue")
+	cluster.nodes(t) // the search below is made once, on a follower
 	p.press("✕")
 	p.fill("Key, or the id that a client or a log shows", "K-77")
 	p.press("Find")

@@ -15,29 +15,24 @@ func TestPictures(t *testing.T) {
 	if dir == "" {
 		t.Skip("PICTURES names no directory")
 	}
-	must := func(args ...string) {
-		t.Helper()
-		if out, err := cluster.raftmq(args...); err != nil {
-			t.Fatalf("raftmq %q: %v: %s", args, err, out)
-		}
-	}
+	cluster := startGroup(t)
 	for _, topic := range []string{"payments", "shipments", "invoices"} {
-		must("topic", "create", topic, "--queues", "4")
+		cluster.must(t, "topic", "create", topic, "--queues", "4")
 	}
 	for i := range 12 {
-		must("topic", "produce", "shipments", "--tag", "express", "--key", fmt.Sprint("S-", 1040+i), "-m", fmt.Sprintf(`{"shipment":%d,"to":"Hamburg","weight":2.50}`, 1040+i))
+		cluster.must(t, "topic", "produce", "shipments", "--tag", "express", "--key", fmt.Sprint("S-", 1040+i), "-m", fmt.Sprintf(`{"shipment":%d,"to":"Hamburg","weight":2.50}`, 1040+i))
 	}
-	must("topic", "consume", "shipments", "--group", "labels", "--from", "first", "--count", "5")
-	must("topic", "consume", "shipments", "--group", "customs", "--from", "first", "--count", "12")
+	cluster.must(t, "topic", "consume", "shipments", "--group", "labels", "--from", "first", "--count", "5")
+	cluster.must(t, "topic", "consume", "shipments", "--group", "customs", "--from", "first", "--count", "12")
 	cluster.background(t, "topic", "consume", "payments", "--group", "ledger", "--timeout", "10m")
 	cluster.background(t, "topic", "consume", "payments", "--group", "fraud-check", "--timeout", "10m")
 	cluster.background(t, "bench", "produce", "--topic", "payments", "--rate", "150", "--duration", "10m", "--no-progress")
 	leader, followers := cluster.nodes(t)
-	must("dev", "kill", leader.ID, "--dir", cluster.dir)
+	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/")
 	p.reads("took over from")
-	must("dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
 	p.reads("Everything is in order.", "labels", "started again")
 	p.holds(`[...document.querySelectorAll("td.number")].some(cell => Number(cell.textContent) > 100)`)
 	p.picture(filepath.Join(dir, "console-overview.png"))

@@ -3,7 +3,6 @@ package console
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -17,23 +16,23 @@ func (p *page) rate(topic string) (shown string) {
 
 // Who looks at a topic after its producers have gone sees that nothing comes any more.
 func TestRatesEndWithTheTraffic(t *testing.T) {
+	t.Parallel()
+	cluster := startGroup(t)
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/topics")
 	p.reads("orders")
-	until := func(what string, done func() bool) {
+	until := func(what string, done func(rate string) bool) {
 		t.Helper()
-		for end := time.Now().Add(patience); !done(); time.Sleep(100 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%s: the rate is %q", what, p.rate("orders"))
+		eventually(t, func() error {
+			if rate := p.rate("orders"); !done(rate) {
+				return fmt.Errorf("%s: the rate is %q", what, rate)
 			}
-		}
+			return nil
+		})
 	}
-	until("while messages come", func() bool {
-		if out, err := cluster.raftmq("topic", "produce", "orders", "-m", "one more"); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return p.rate("orders") != "0"
-	})
-	until("after the last one", func() bool { return p.rate("orders") == "0" })
+	stop := cluster.background(t, "bench", "produce", "--topic", "orders", "--rate", "20", "--duration", "30m", "--no-progress")
+	until("while messages come", func(rate string) bool { return rate != "" && rate != "0" })
+	stop()
+	until("after the last one", func(rate string) bool { return rate == "0" })
 }

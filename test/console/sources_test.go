@@ -2,44 +2,67 @@ package console
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 )
 
-// What is part of the binary is what the sources of the pages make.
-func TestPagesAreMadeOfTheirSources(t *testing.T) {
+// The sources pass the type checker and the linter, and the committed bundle is what they build. The test works on a copy.
+func TestBundleMatchesSources(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("npm"); err != nil {
-		t.Skip("there is no npm")
+		missing(t, err)
 	}
-	sources, work := filepath.Join("..", "..", "console", "web"), t.TempDir()
-	for _, name := range []string{"package.json", "package-lock.json", "tsconfig.json", "src", "dist"} {
-		if out, err := exec.Command("cp", "-r", filepath.Join(sources, name), work).CombinedOutput(); err != nil {
+	sources, copied := filepath.Join("..", "..", "console", "web"), t.TempDir()
+	for _, name := range []string{".npmrc", "package.json", "package-lock.json", "tsconfig.json", "biome.jsonc", "src"} {
+		if out, err := exec.Command("cp", "-r", filepath.Join(sources, name), copied).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	for _, args := range [][]string{{"ci", "--no-audit", "--no-fund", "--fetch-retries=5"}, {"run", "build"}} {
+	steps := [][]string{{"ci", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=5"}, {"run", "check"}, {"run", "build"}}
+	if modules, ok := installedModules(sources); ok {
+		if err := os.Symlink(modules, filepath.Join(copied, "node_modules")); err != nil {
+			t.Fatal(err)
+		}
+		steps = steps[1:]
+	}
+	for _, args := range steps {
 		c := exec.Command("npm", args...)
-		c.Dir = work
+		c.Dir = copied
 		if out, err := c.CombinedOutput(); err != nil {
 			t.Fatalf("npm %q: %v: %s", args, err, out)
 		}
 	}
-	err := fs.WalkDir(os.DirFS(work), "dist", func(name string, d fs.DirEntry, err error) error {
+	assets := filepath.Join("dist", "assets") // dist/index.html is not generated
+	if !maps.Equal(contents(t, filepath.Join(sources, assets)), contents(t, filepath.Join(copied, assets))) {
+		t.Error("console/web/dist/assets differs from what the sources build: run make console and commit the result")
+	}
+}
+
+// installedModules returns the node_modules of a directory if it has the versions that package.json pins. That saves the slow "npm ci".
+func installedModules(dir string) (path string, ok bool) {
+	list := exec.Command("npm", "ls")
+	list.Dir = dir
+	path, err := filepath.Abs(filepath.Join(dir, "node_modules"))
+	return path, err == nil && list.Run() == nil
+}
+
+// contents returns the files below a directory by their relative names.
+func contents(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		made, err := os.ReadFile(filepath.Join(work, name))
-		if err != nil {
-			return err
-		}
-		if kept, err := os.ReadFile(filepath.Join(sources, name)); err != nil || string(kept) != string(made) {
-			t.Errorf("%s is not what its sources make: make console", name)
-		}
-		return nil
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		files[name] = string(text)
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return files
 }

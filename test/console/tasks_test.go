@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/chromedp/chromedp"
 )
 
 // walk is what a person does for a task, from the first page on, and how long the pages take for it: the person needs no time.
@@ -44,53 +42,42 @@ func (w *walk) timed(what func()) {
 	w.t.Helper()
 	began := time.Now()
 	what()
-	w.do(chromedp.Evaluate(`window.quiet = 0`, nil))
-	w.holds(still)
+	w.rests()
 	w.took += time.Since(began)
 }
 
 // set gives a field or a choice another value, as a person leaves it.
 func (p *page) set(label, value string) {
 	p.t.Helper()
-	found := false
-	for end := time.Now().Add(patience); !found && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		p.do(chromedp.Evaluate(fmt.Sprintf(`(() => {
-			const field = [...document.querySelectorAll("label.field")].findLast(l => l.firstElementChild.textContent === %q)?.querySelector("input, select, textarea");
-			if (!field) return false;
-			Object.getOwnPropertyDescriptor(Object.getPrototypeOf(field), "value").set.call(field, %q);
-			for (const type of ["input", "change"]) field.dispatchEvent(new Event(type, { bubbles: true }));
-			return true;
-		})()`, label, value), &found))
-	}
-	if !found {
-		p.t.Fatalf("there is no field %q", label)
-	}
+	p.holds(fmt.Sprintf(`(() => {
+		const field = [...document.querySelectorAll("label.field")].findLast(l => l.firstElementChild.textContent === %q)?.querySelector("input, select, textarea");
+		if (!field) return false;
+		Object.getOwnPropertyDescriptor(Object.getPrototypeOf(field), "value").set.call(field, %q);
+		for (const type of ["input", "change"]) field.dispatchEvent(new Event(type, { bubbles: true }));
+		return true;
+	})()`, label, value))
 }
 
 // The ten things that operators do most are walked through. docs/console.md has their clicks and fields, and the seconds that -v prints.
 func TestTasks(t *testing.T) {
-	must := func(args ...string) {
-		t.Helper()
-		if out, err := cluster.raftmq(args...); err != nil {
-			t.Fatalf("raftmq %q: %v: %s", args, err, out)
-		}
-	}
+	t.Parallel()
+	cluster := startGroup(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("canary-of-auditor"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	must("topic", "create", "parcels", "--queues", "4")
-	must("topic", "produce", "parcels", "-m", "in a parcel", "--key", "P-1", "--count", "5")
-	must("topic", "consume", "parcels", "--group", "carriers", "--from", "first", "--count", "1")
-	must("mqadmin", "updateTopic", "-c", "DefaultCluster", "-t", "%DLQ%carriers", "-r", "1", "-w", "1", "-p", "6")
-	must("topic", "produce", "%DLQ%carriers", "-m", "lost parcel", "--key", "P-0", "--property", "RETRY_TOPIC=parcels")
-	must("user", "create", "auditor", "--password-file", secret)
-	t.Cleanup(func() { must("user", "delete", "auditor") })
-	must("acl", "allow", "auditor", "sub", "Topic:parcels")
-	must("backup", "create", t.TempDir(), "--dir", cluster.dir)
+	cluster.must(t, "topic", "create", "parcels", "--queues", "4")
+	cluster.must(t, "topic", "produce", "parcels", "-m", "in a parcel", "--key", "P-1", "--count", "5")
+	cluster.must(t, "topic", "consume", "parcels", "--group", "carriers", "--from", "first", "--count", "1")
+	cluster.must(t, "mqadmin", "updateTopic", "-c", "DefaultCluster", "-t", "%DLQ%carriers", "-r", "1", "-w", "1", "-p", "6")
+	cluster.must(t, "topic", "produce", "%DLQ%carriers", "-m", "lost parcel", "--key", "P-0", "--property", "RETRY_TOPIC=parcels")
+	cluster.must(t, "user", "create", "auditor", "--password-file", secret)
+	cluster.must(t, "acl", "allow", "auditor", "sub", "Topic:parcels")
+	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.dir)
 	leader, followers := cluster.nodes(t)
-	must("dev", "kill", leader.ID, "--dir", cluster.dir)
-	must("dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
+	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.nodes(t)
 	serving := followers[0] // of the pages
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "console.md"))
 	if err != nil {
@@ -147,11 +134,11 @@ func TestTasks(t *testing.T) {
 			if lost.ID == serving.ID {
 				lost = followers[0]
 			}
-			must("dev", "kill", lost.ID, "--dir", cluster.dir)
+			cluster.must(t, "dev", "kill", lost.ID, "--dir", cluster.dir)
 			if err := os.RemoveAll(filepath.Join(cluster.dir, lost.ID)); err != nil {
 				t.Fatal(err)
 			}
-			must("dev", "start", lost.ID, "--dir", cluster.dir)
+			cluster.must(t, "dev", "start", lost.ID, "--dir", cluster.dir)
 			w.reads("runs with an empty directory") // the cluster sees it, not the person
 			w.click("Nodes")
 			w.click("Take in…")
