@@ -143,15 +143,16 @@ final class Cluster implements AutoCloseable {
         return bodies;
     }
 
-    /** Tries until the attempt does not throw; throws its last failure when the time is over. */
+    /** Tries until the attempt does not throw; throws the failure of the first attempt that begins after the deadline. */
     static void eventually(long millis, Attempt attempt) throws Exception {
         long deadline = System.nanoTime() + millis * 1_000_000;
         for (long pause = 20; ; pause = Math.min(pause * 5 / 4, 500)) {
+            boolean last = System.nanoTime() > deadline;
             try {
                 attempt.run();
                 return;
             } catch (Exception | AssertionError e) {
-                if (System.nanoTime() > deadline) {
+                if (last) {
                     throw e;
                 }
             }

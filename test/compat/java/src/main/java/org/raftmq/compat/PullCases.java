@@ -74,29 +74,45 @@ final class PullCases {
         poll(again, fresh);
     }
 
+    /** Moves a consumer within a queue. */
+    private interface Seek {
+        void run(DefaultLitePullConsumer consumer) throws Exception;
+    }
+
+    /**
+     * Starts a consumer that is assigned one queue, and seeks while the queue is paused. On a running queue the client can lose a seek: the pull task that the
+     * seek cancels may still take the new offset (DefaultLitePullConsumerImpl#nextPullOffset), and its successor continues at the old one.
+     */
+    private static DefaultLitePullConsumer startAt(Cluster c, MessageQueue queue, Seek seek) throws Exception {
+        List<MessageQueue> queues = Collections.singletonList(queue);
+        DefaultLitePullConsumer consumer = lite(c, c.unique("g"));
+        consumer.assign(queues);
+        consumer.pause(queues);
+        consumer.start();
+        seek.run(consumer);
+        consumer.resume(queues);
+        return consumer;
+    }
+
     private static void litePullAssignAndSeek(Cluster c) throws Exception {
         String topic = c.topic(1);
         List<String> want = bodies("seek", 10 * c.leaders());
         MessageQueue queue = c.send(topic, want).get(0).getMessageQueue();
-        DefaultLitePullConsumer consumer = lite(c, c.unique("g"));
-        consumer.start();
+        DefaultLitePullConsumer consumer = startAt(c, queue, paused -> paused.seekToBegin(queue));
         Collection<MessageQueue> queues = consumer.fetchMessageQueues(topic);
         check(queues.size() == c.leaders(), "queues %s", queues);
-        consumer.assign(Collections.singletonList(queue));
-        consumer.seekToBegin(queue);
         List<MessageExt> got = new ArrayList<>();
         Cluster.eventually(SETTLE, () -> {
             got.addAll(consumer.poll(200));
             check(got.size() == 10, "%d messages from the beginning", got.size());
         });
-        consumer.seek(queue, 7);
-        MessageExt next = first(consumer);
+        MessageExt next = first(startAt(c, queue, paused -> paused.seek(queue, 7)));
         check(next.getQueueOffset() == 7, "after seek(7) came %d", next.getQueueOffset());
         long byTime = consumer.offsetForTimestamp(queue, got.get(4).getStoreTimestamp());
         check(byTime >= 0 && byTime <= 4, "offset for the fifth message's time is %d", byTime);
-        consumer.seekToEnd(queue);
+        DefaultLitePullConsumer atEnd = startAt(c, queue, paused -> paused.seekToEnd(queue));
         c.send(topic, bodies("later", c.leaders()));
-        next = first(consumer);
+        next = first(atEnd);
         check(next.getQueueOffset() >= 10, "after seekToEnd came %d", next.getQueueOffset());
     }
 
