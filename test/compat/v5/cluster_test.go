@@ -96,7 +96,7 @@ func run(m *testing.M) error {
 	if cluster.binary, err = program(work); err != nil {
 		return err
 	}
-	defer cluster.raftmq("dev", "down", "--wipe", "--dir", cluster.dir)
+	defer cluster.remove()
 	if err := cluster.start(filepath.Join(work, "cluster.hcl")); err != nil {
 		return err
 	}
@@ -139,6 +139,16 @@ func (g *group) start(file string) error {
 		return fmt.Errorf("raftmq dev up: %w: %s", err, out)
 	}
 	return nil
+}
+
+// remove kills the nodes first: a leader that is stopped together with its followers may wait for an election timeout to hand over.
+func (g *group) remove() {
+	for _, id := range []string{"n0", "n1", "n2"} {
+		g.raftmq("dev", "kill", id, "--dir", g.dir) // fails if the node does not run
+	}
+	if out, err := g.raftmq("dev", "down", "--wipe", "--dir", g.dir); err != nil {
+		fmt.Printf("raftmq dev down: %v: %s\n", err, out)
+	}
 }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
