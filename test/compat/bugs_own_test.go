@@ -30,7 +30,8 @@ func TestReportsUnderKills(t *testing.T) {
 		{"topics and groups outlive their leader", failOverTimeout, topicsAndGroupsOutliveTheirLeader},
 		{"batches stay dense", failOverTimeout, batchesStayDense},
 		{"a member that lags does not win", failOverTimeout, aMemberThatLagsDoesNotWin},
-		{"a removed member leaves the others alone", stableTimeout, aRemovedMemberLeavesTheOthersAlone},
+		{"a member is removed while frozen", stableTimeout, func(c *ownCluster) { aRemovedMemberLeavesTheOthersAlone(c, true) }},
+		{"a member is removed while dead", stableTimeout, func(c *ownCluster) { aRemovedMemberLeavesTheOthersAlone(c, false) }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -305,28 +306,35 @@ func aMemberThatLagsDoesNotWin(c *ownCluster) {
 }
 
 // hashicorp/raft#524: a member that was removed while it was away deposed the leader again and again when it came back.
-func aRemovedMemberLeavesTheOthersAlone(c *ownCluster) {
+// A frozen member may still find its removal in a socket buffer; a dead one cannot.
+func aRemovedMemberLeavesTheOthersAlone(c *ownCluster, frozen bool) {
 	t := c.t
 	var peers []struct{ ID, Node string }
 	if err := json.Unmarshal([]byte(c.raftmq("raft", "list-peers", "-o", "json", "--dir", c.dir)), &peers); err != nil {
 		t.Fatal(err)
 	}
 	leader, removed := c.node(0), c.node(2)
-	// Only the removed member gets short timeouts: it stands for election many times, and no other member has a reason to.
+	// Only the removed member gets short timeouts: it soon stands for election, and no other member has a reason to.
 	const impatient = 100 * time.Millisecond
 	c.kill(removed)
 	if err := c.editFile(raftTimeouts(stableTimeout), raftTimeouts(impatient)); err != nil {
 		t.Fatal(err)
 	}
-	c.raftmq("dev", "start", removed.ID, "--dir", c.dir)
-	c.raftmq("dev", "kill", removed.ID, "--signal", "STOP", "--dir", c.dir)
+	if frozen {
+		c.start(removed)
+		c.raftmq("dev", "kill", removed.ID, "--signal", "STOP", "--dir", c.dir)
+	}
 	for _, p := range peers {
 		if p.Node == removed.ID {
 			c.raftmq("raft", "remove-peer", p.ID, "--dir", c.dir)
 		}
 	}
 	term := c.node(0).Term
-	c.raftmq("dev", "kill", removed.ID, "--signal", "CONT", "--dir", c.dir)
+	if frozen {
+		c.raftmq("dev", "kill", removed.ID, "--signal", "CONT", "--dir", c.dir)
+	} else {
+		c.raftmq("dev", "start", removed.ID, "--dir", c.dir)
+	}
 	topic, r := c.newTopic(t, 1), dialRaw(t, leader.Client)
 	var longest time.Duration
 	for range 500 { // at least 50 of its timeouts

@@ -104,8 +104,11 @@ func TestApplicationsWhileLeadersDie(t *testing.T) {
 	for _, a := range applications {
 		<-a.ended
 		reportJavaCases(t, a.client, a.results.String())
+		if a.stderr.Len() > 0 {
+			t.Logf("%s:\n%s", a.client, a.stderr.String())
+		}
 		if a.err != nil {
-			t.Errorf("%s: %v\n%s", a.client, a.err, a.stderr.String())
+			t.Errorf("%s: %v", a.client, a.err)
 		}
 	}
 }

@@ -97,6 +97,7 @@ final class FailedSends implements SendMessageHook {
             }
             failures.put(body, last);
             bodies.add(body);
+            System.err.printf("the send of %s failed: %s%n", body, last);
             return false;
         }
     }
