@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -13,6 +14,7 @@ import (
 // TestSendsThatWantNoAnswerOutliveTheLeader: they come through a follower while the leader goes, with or without a word. Each is stored once, whether the leader had
 // stored it or not. It runs in a bubble of testing/synctest, as all tests with three members do.
 func TestSendsThatWantNoAnswerOutliveTheLeader(t *testing.T) {
+	race.SkipSlow(t)
 	for name, ends := range map[string]func(g *testGroup, leader, follower int){
 		"it hands over":         func(g *testGroup, leader, _ int) { g.handOver(leader, (leader+1)%3) },
 		"it stops":              func(g *testGroup, leader, _ int) { g.stop(leader) },

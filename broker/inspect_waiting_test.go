@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Every member says which messages wait, and until when, and the same of each by itself.
 func TestMessagesThatNobodyGetsYet(t *testing.T) {
+	race.SkipSlow(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.waitTransactions()
 		g.send(leader, "T", 0, "", "makes the topic", protocol.Success)

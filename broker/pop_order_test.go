@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -69,6 +70,7 @@ func TestAnOrderedGroupGoesBack(t *testing.T) {
 
 // TestALongMessageGroupBlocksNoOther: who has its first message is dead, and thousands wait behind it.
 func TestALongMessageGroupBlocksNoOther(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		send := func(of string, count int) {
 			for range count {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -126,6 +127,7 @@ func TestRegistrationCostsWhatChanged(t *testing.T) {
 
 // What a NameServer has after any mixture of changes and whole tables is the table, whichever versions it was told.
 func TestChangesAddUpToTheTable(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		m := g.members[0].broker.member.Load()
 		log := m.registrar.topics

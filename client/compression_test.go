@@ -9,6 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -34,6 +35,7 @@ func byZstd(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }
 
 // Messages of every kind of compression lie between plain ones. All come; a body that nobody can read is as it was stored, says so, and hides nothing.
 func TestNoBodyHidesItsNeighbours(t *testing.T) {
+	race.SkipSlow(t)
 	body := bytes.Repeat([]byte("large "), 1000)
 	bomb := make([]byte, bodyMax+1)
 	for _, c := range []struct {

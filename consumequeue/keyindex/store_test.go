@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -183,6 +184,7 @@ func filled(t *testing.T, fsys *vfs.Mem) *Store {
 }
 
 func TestEveryFlippedByteIsFound(t *testing.T) {
+	race.SkipSlow(t)
 	fsys := newFS(t)
 	s := filled(t, fsys)
 	f, err := fsys.OpenReadWrite("m/keyindex/00000000000000000251")
