@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-releases=(dbf6e5a 5c03f36)
+releases=(dbf6e5a 5c03f36 0af0824)
 first=${releases[0]}
 for release in "${releases[@]}"; do
   if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
@@ -34,21 +34,23 @@ new_in() {
 
 # api_changes RELEASE prints what is incompatible with it in the packages that are not internal.
 api_changes() {
-  local apidiff module=github.com/raftmq/raftmq
-  apidiff=$(go tool -n apidiff)
   mkdir "$work/$1"
   git archive "$1" | tar -x -C "$work/$1"
-  (cd "$work/$1" && "$apidiff" -m -w "$work/api" "$module")
-  "$apidiff" -m -incompatible "$work/api" "$module" 2>"$work/said" || { cat "$work/said" >&2; return 1; }
+  (cd "$work/$1" && "$apidiff" -m -w "$work/$1.api" "$module")
+  "$apidiff" -m -incompatible "$work/$1.api" "$work/api" 2>"$work/said" || { cat "$work/said" >&2; return 1; }
 }
 
 git ls-files '*.go' | xargs gofmt -l | sed 's/$/: not formatted/' | tee -a "$findings"
-go vet ./... # what follows needs code that compiles
+modules=$(git ls-files '*go.mod' | xargs dirname)
+for dir in $modules; do go vet -C "$dir" ./...; done # what follows needs code that compiles
 
 staticcheck=$(go tool -n staticcheck)
 git diff --no-renames --diff-filter=A --name-only "$first" -- '*.go' >"$work/new"
-for module in $(git ls-files '*go.mod' | xargs dirname); do new_in "$module"; done | tee -a "$findings"
+for dir in $modules; do new_in "$dir"; done | tee -a "$findings"
 
+module=github.com/raftmq/raftmq
+apidiff=$(go tool -n apidiff)
+"$apidiff" -m -w "$work/api" "$module"
 grep '^- ' scripts/api-changes.txt >"$work/known" || true
 for release in "${releases[@]}"; do
   api_changes "$release" >"$work/changes"

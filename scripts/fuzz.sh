@@ -18,16 +18,21 @@ targets() {
 
 # one PACKAGE NAME SECONDS DIR fuzzes one target and writes its line to DIR.
 one() {
-  local log rc=0 execs
+  local log rc execs limit
   log=$4/$(echo "${1#./}.$2" | tr '/' '_')
-  # Go minimizes each input that reaches new code, for up to a minute unless it is told otherwise.
-  go test -vet=off -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -fuzzminimizetime 100x -parallel 1 "$1" >"$log.out" 2>&1 || rc=$?
-  execs=$(grep -oE 'execs: [0-9]+' "$log.out" | tail -1 | grep -oE '[0-9]+' || echo 0)
-  # Go itself reports a worker that is stopped in the middle of an input as a failure; that is no finding of the target.
-  if [ "$rc" -ne 0 ] && ! grep -qE 'Failing input written|panic:|fatal error:' "$log.out" && grep -q 'context deadline exceeded' "$log.out"; then rc=0; fi
+  # On a busy machine, the seconds may be over before Go has run the inputs that it already knows. Then the target runs for a count instead.
+  for limit in "$3s" 2000x; do
+    rc=0
+    # Go minimizes each input that reaches new code, for up to a minute unless it is told otherwise.
+    go test -vet=off -run '^$' -fuzz "^$2\$" -fuzztime "$limit" -fuzzminimizetime 100x -parallel 1 "$1" >"$log.out" 2>&1 || rc=$?
+    execs=$(grep -oE 'execs: [0-9]+' "$log.out" | tail -1 | grep -oE '[0-9]+' || echo 0)
+    # Go itself reports a worker that is stopped in the middle of an input as a failure; that is no finding of the target.
+    if [ "$rc" -ne 0 ] && ! grep -qE 'Failing input written|panic:|fatal error:' "$log.out" && grep -q 'context deadline exceeded' "$log.out"; then rc=0; fi
+    if [ "$rc" -ne 0 ] || [ "$execs" -gt 0 ]; then break; fi
+  done
   printf '%s\t%s\t%s\t%s\n' "$rc" "$execs" "$1" "$2" >"$log.line"
   printf '%12d  %s %s\n' "$execs" "$1" "$2"
-  [ "$rc" -eq 0 ] || { echo "FAILED: $1 $2"; tail -n 40 "$log.out"; }
+  [ "$rc" -eq 0 ] || { echo "FAILED: $1 $2"; tail -n 40 "$log.out"; echo "to repeat it: go test $1 -run '^$2\$'"; }
 }
 export -f one
 

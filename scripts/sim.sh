@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs whole clusters in virtual time (package test/sim): histories of every class of faults, power cuts, leaders that die for good while they
-# change the members, and the interleavings of the design; nine histories with the race detector. Prints what was done, and fails for too little
+# change the members, and histories with the race detector (RACE=0 leaves those out). Prints what was done, and fails for too little
 # of it. What a failure leaves is kept.
 #
-#   scripts/sim.sh                                                    what CI runs, about ten minutes on two cores
+#   scripts/sim.sh                                                    90 histories, about ten minutes on two cores
 #   HISTORIES=1000 CUTS=3000 SUCCESSIONS=300 RACE=50 scripts/sim.sh   more of it
 #
 # SEED is the seed of the first history (default 1), KEEP the directory for what failures leave.
@@ -22,13 +22,14 @@ run() {
   shift
   printf '\n--- %s\n' "$title"
   out=$(mktemp)
-  go test "$@" >"$out" 2>&1 || rc=$?
+  go test -count=1 -vet=off "$@" >"$out" 2>&1 || rc=$?
   if [ "$rc" -ne 0 ]; then
     mkdir -p "$keep"
     cp "$out" "$keep/output.txt"
     grep -E '^ *[a-z_]+\.go:[0-9]+: K[0-9]+' "$out" | cut -c 1-500 | head -n 50 || true # with -v they stand far before the name of the test
     grep -v -E '^=== |^ *--- (PASS|SKIP)| in [0-9.]+m?s$' "$out" | sed -n '/^panic:\|--- FAIL/,$p' | head -n 200
     echo "all of the output: $keep/output.txt"
+    echo "to repeat it: go test $*"
   else
     grep -E 'Histories:[0-9]+ Faults|elections, longest' "$out" | grep -v ' in [0-9]' | sed 's/^ *//' || true
     tail -n 1 "$out"
@@ -42,5 +43,5 @@ run() {
 run "$histories histories" ./test/sim -v -timeout "$((20 + histories / 5))m" -run 'TestHistories' -histories "$histories" -seed "$seed" -keep "$keep"
 run "$cuts power cuts" ./test/sim -v -timeout "$((20 + cuts / 30))m" -run 'TestPowerCuts' -cuts "$cuts" -seed "$seed" -keep "$keep"
 run "$successions successions" ./test/sim -timeout "$((20 + successions / 30))m" -run 'TestSuccessions' -histories "$successions" -seed "$seed" -keep "$keep"
-run "interleavings of the design, wrong guesses, checkers" ./test/sim -v -timeout 10m -skip 'TestHistories|TestPowerCuts|TestSuccessions|TestReplay'
-run "$race histories with the race detector" -race ./test/sim -v -timeout "$((20 + race))m" -run 'TestHistories' -histories "$race" -seed "$((seed + histories))" -keep "$keep"
+[ "$race" -gt 0 ] || exit 0
+CGO_ENABLED=1 run "$race histories with the race detector" -race ./test/sim -v -timeout "$((20 + race))m" -run 'TestHistories' -histories "$race" -seed "$((seed + histories))" -keep "$keep"

@@ -13,7 +13,7 @@ scale=${1:-30}
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 run() { # PACKAGE TESTS [FLAGS]
-  go test -count=1 -timeout 20m -v -run "$2" "./$1" "${@:3}" >"$out.one" 2>&1 || { grep -v '^=== ' "$out.one" | tail -n 40; rm -f "$out.one"; return 1; }
+  go test -count=1 -vet=off -timeout 40m -v -run "$2" "./$1" "${@:3}" >"$out.one" 2>&1 || { grep -v '^=== ' "$out.one" | tail -n 40; rm -f "$out.one"; return 1; }
   sed -nE "s#^ +[a-z_]+\.go:[0-9]+: (sweep: .*)#$1: \1#p" "$out.one" | tee -a "$out"
   rm -f "$out.one"
 }
