@@ -1,6 +1,6 @@
 # The commands of the README, and what they are made of.
 
-.PHONY: build dev test packages console
+.PHONY: build dev test checks ci campaign packages console
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o raftmq ./cmd/raftmq
@@ -8,8 +8,9 @@ build:
 dev: build
 	./raftmq dev up --nodes 3
 
-test:
-	scripts/test.sh
+# See docs/testing.md. "ci" is "test" and then "checks". STAGES="lint fuzz" runs only those stages.
+test checks ci campaign:
+	@CGO_ENABLED=0 go run -trimpath -buildvcs=false ./test/stages $@ $(STAGES)
 
 # Archives, .deb, .rpm, image, chart and checksums in dist/, see deploy/README.md.
 # VERSION=0.1.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.

@@ -1,0 +1,159 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+const module = "github.com/raftmq/raftmq"
+
+// goTest is a "go test" command. The fields are words for the shell.
+type goTest struct {
+	env      string // variables
+	dir      string // of a module other than the main one
+	flags    string // of "go test"
+	packages string
+	args     string // flags that the tests declare
+}
+
+func (g *goTest) command() string {
+	dir := ""
+	if g.dir != "" {
+		dir = "-C " + g.dir
+	}
+	// The lint stage runs go vet.
+	return strings.Join(strings.Fields(strings.Join([]string{g.env, "go test", dir, "-count=1 -vet=off", g.flags, g.packages, g.args}, " ")), " ")
+}
+
+// repeatCommands returns a command for each package that failed. It runs the failed tests, or the whole package if no test is to blame.
+func (g *goTest) repeatCommands(results []testResult) []string {
+	failed := map[string][]string{}
+	for _, t := range results {
+		if t.outcome == "fail" {
+			failed[t.pkg] = append(failed[t.pkg], t.name)
+		}
+	}
+	var commands []string
+	for _, pkg := range slices.Sorted(maps.Keys(failed)) {
+		one := *g
+		one.packages = "." + strings.TrimPrefix(pkg, path.Join(module, g.dir))
+		if names := slices.DeleteFunc(failed[pkg], func(name string) bool { return name == "" }); len(names) > 0 {
+			one.flags += " -run '^(" + strings.Join(names, "|") + ")$'"
+		}
+		commands = append(commands, one.command())
+	}
+	return commands
+}
+
+// testID names a top-level test, or a package if name is empty.
+type testID struct{ pkg, name string }
+
+// testResult is how a top-level test or a package ended.
+type testResult struct {
+	testID
+	outcome string // "pass", "fail" or "skip"
+	took    time.Duration
+}
+
+// event is a line of "go test -json"; see "go doc test2json".
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
+}
+
+// eventReader takes the output of "go test -json" and prints what plain "go test" would: a line for each package, and the output of failed tests.
+type eventReader struct {
+	out     io.Writer
+	partial []byte                   // the last line, until its newline arrives
+	output  map[testID]*bytes.Buffer // of the tests and packages that have not ended
+	results []testResult
+}
+
+func newEventReader(out io.Writer) *eventReader {
+	return &eventReader{out: out, output: map[testID]*bytes.Buffer{}}
+}
+
+func (r *eventReader) Write(p []byte) (int, error) {
+	r.partial = append(r.partial, p...)
+	for {
+		line, rest, whole := bytes.Cut(r.partial, []byte("\n"))
+		if !whole {
+			return len(p), nil
+		}
+		r.partial = rest
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Action: "build-output", Output: string(line) + "\n"} // the go command's own messages
+		}
+		r.handle(e)
+	}
+}
+
+func (r *eventReader) handle(e event) {
+	name, _, subtest := strings.Cut(e.Test, "/")
+	id := testID{e.Package, name}
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case "output":
+		if r.output[id] == nil {
+			r.output[id] = new(bytes.Buffer)
+		}
+		if !strings.HasPrefix(e.Output, "=== ") {
+			r.output[id].WriteString(e.Output)
+		}
+	case "pass", "fail", "skip":
+		if subtest {
+			return
+		}
+		if name == "" {
+			r.endUnfinished(func(test testID) bool { return test.pkg == id.pkg && test != id }, e.Action)
+		}
+		r.end(testResult{id, e.Action, time.Duration(e.Elapsed * float64(time.Second))})
+	}
+}
+
+func (r *eventReader) end(t testResult) {
+	output := cmp.Or(r.output[t.testID], new(bytes.Buffer)).String()
+	delete(r.output, t.testID)
+	r.results = append(r.results, t)
+	switch {
+	case t.outcome == "fail":
+		fmt.Fprint(r.out, shorten(output))
+	case t.outcome == "pass" && t.name == "":
+		fmt.Fprint(r.out, lastLines(output, 1))
+	}
+}
+
+// endUnfinished ends tests that have no event of their own for that, as after a timeout or a crash. They share the outcome of their package.
+func (r *eventReader) endUnfinished(matches func(testID) bool, outcome string) {
+	for _, id := range slices.SortedFunc(maps.Keys(r.output), func(a, b testID) int { return strings.Compare(a.name, b.name) }) {
+		if matches(id) {
+			r.end(testResult{testID: id, outcome: outcome})
+		}
+	}
+}
+
+// finish returns the results once the command has ended. Whatever was still running has failed.
+func (r *eventReader) finish() []testResult {
+	r.endUnfinished(func(testID) bool { return true }, "fail")
+	return r.results
+}
+
+// shorten keeps the two ends of a long output: a panic has its cause at the beginning, and most tests have theirs at the end.
+func shorten(output string) string {
+	lines := strings.SplitAfter(output, "\n")
+	const keep = linesAfterFailure / 2
+	if len(lines) <= 2*keep+1 {
+		return output
+	}
+	return strings.Join(lines[:keep], "") + "[more lines are in the log of the stage]\n" + lastLines(output, keep)
+}

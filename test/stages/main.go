@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const usage = `usage: go run ./test/stages [-list] [-logs DIR] TARGET [STAGE ...]
+
+TARGET is test, checks, ci (test, then checks) or campaign. With names of stages, only those run. Start it in the project's root.
+
+`
+
+func main() {
+	list := flag.Bool("list", false, "print the stages and their commands instead of running them")
+	logs := flag.String("logs", "", "directory for the output of each stage (default: a temporary one, kept only after a failure)")
+	flag.Usage = func() {
+		fmt.Fprint(flag.CommandLine.Output(), usage)
+		flag.PrintDefaults()
+	}
+	flag.Parse()
+	if flag.NArg() == 0 {
+		flag.Usage()
+		os.Exit(2)
+	}
+	phases, err := plan(flag.Arg(0), flag.Args()[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(2)
+	}
+	if *list {
+		printPlan(os.Stdout, phases)
+		return
+	}
+	if err := run(phases, *logs); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(phases []phase, logs string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	work, err := os.MkdirTemp("", "raftmq-stages-")
+	if err != nil {
+		return err
+	}
+	if logs == "" {
+		logs = work
+	}
+	program := filepath.Join(work, "raftmq")
+	if err := errors.Join(os.MkdirAll(logs, 0o755), setEnvironment(program)); err != nil {
+		return err
+	}
+
+	r := runner{out: os.Stdout, logs: logs, began: time.Now()}
+	results := r.runPhases(ctx, phases)
+	passed := report(os.Stdout, results, time.Since(r.began))
+	if !passed {
+		os.Remove(program)
+		return fmt.Errorf("the whole output of each stage is in %s", logs)
+	}
+	return os.RemoveAll(work)
+}
+
+// setEnvironment gives all stages the same build flags (invariant 3), and tells them where the build stage puts the program. With -trimpath,
+// clones in different directories share the build cache, too.
+func setEnvironment(program string) error {
+	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
+	if err != nil {
+		return fmt.Errorf("go env: %w", err)
+	}
+	return errors.Join(
+		os.Setenv("GOFLAGS", strings.TrimSpace(string(flags))+" -trimpath -buildvcs=false"),
+		os.Setenv("CGO_ENABLED", "0"),
+		os.Setenv("TEST_BINARY", program),
+		os.Unsetenv("NAMESRV_ADDR"), // "make dev" tells users to export it, and no stage may reach that cluster
+		os.Unsetenv("PORT_BASE"),    // suites that run side by side need their own default ranges
+	)
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// plan returns the phases of a target. With names it keeps only those stages, and the build of the program.
+func plan(target string, names []string) ([]phase, error) {
+	var phases []phase
+	switch target {
+	case "test":
+		phases = quick()
+	case "checks":
+		phases = checks(false)
+	case "ci":
+		phases = slices.Concat(quick(), checks(false))
+	case "campaign":
+		phases = slices.Concat(quick(), checks(true), search())
+	default:
+		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci or campaign", target)
+	}
+	phases = slices.Concat([]phase{{lanes: 1, stages: []stage{build}}}, phases)
+	if len(names) == 0 {
+		return phases, nil
+	}
+	return only(phases, names)
+}
+
+func only(phases []phase, names []string) ([]phase, error) {
+	var known []string
+	unwanted := func(s stage) bool {
+		known = append(known, s.name)
+		return s.name != build.name && !slices.Contains(names, s.name)
+	}
+	for i, p := range phases {
+		phases[i].stages, phases[i].background = slices.DeleteFunc(p.stages, unwanted), slices.DeleteFunc(p.background, unwanted)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("unknown stage %q: this target has %s", name, strings.Join(known, ", "))
+		}
+	}
+	return phases, nil
+}
+
+// build makes the program that all stages with real processes run.
+var build = stage{name: "build", script: `go build -o "${TEST_BINARY:-raftmq}" ./cmd/raftmq`}
+
+// quick is "make test". It needs nothing but Go.
+func quick() []phase {
+	return []phase{{lanes: 1, stages: []stage{
+		{name: "test", tests: &goTest{flags: "-short", packages: "./..."}},
+	}}}
+}
+
+// checks is every other kind of check: with the counts of CI, or with those of the campaign.
+func checks(campaign bool) []phase {
+	pick := func(inCI, inCampaign string) string {
+		if campaign {
+			return inCampaign
+		}
+		return inCI
+	}
+	raceEnv := "CGO_ENABLED=1 " + pick("", "RACE_SLOW=1")
+	busy := phase{lanes: 2, stages: []stage{
+		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane to itself.
+		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
+		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
+			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade)"}},
+		{name: "clients", script: "scripts/clients.sh"},
+		{name: "fuzz", script: "scripts/fuzz.sh " + pick("2", "20")},
+	}}
+	// These stages mostly wait. Each has its own range of ports.
+	realTime := phase{lanes: 3, stages: []stage{
+		{name: "commands", tests: &goTest{env: raceEnv, flags: "-race -p 3 -timeout 20m", packages: "./cmd/..."}},
+		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
+			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
+		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
+			args: "-scripted " + pick("-histories 5 -length 20s -rot 6 -rate 160", "-histories 10 -length 30s -rot 12")}},
+		{name: "upgrade", tests: &goTest{flags: "-parallel 4 -timeout 30m", packages: "./test/upgrade", args: pick("", "-all-releases")}},
+		{name: "failover", script: "scripts/failover.sh " + pick("count=2 pause=1 last=5 rate=50", "count=5 pause=3 last=20 rate=100") +
+			" down=2 port=27000 clients=go,java-4.9.8,java-5.5.0,cpp,node out=/dev/null kill dead-leader"},
+		{name: "grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: "."}},
+		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
+	}, background: []stage{
+		{name: "lint", script: "scripts/form.sh"},
+		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
+		{name: "release", script: "scripts/packages.sh"},
+		{name: "sweeps", script: "scripts/sweeps.sh"},
+		{name: "sim", script: pick("HISTORIES=33 CUTS=144 SUCCESSIONS=15 RACE=0 ", "") + "scripts/sim.sh"},
+	}}
+	return []phase{busy, realTime}
+}
+
+// search is the rest of the campaign. It measures latency while nothing else runs, looks for rare faults with fresh seeds, and shows that the
+// tests find the known ones.
+func search() []phase {
+	return []phase{{lanes: 1, stages: []stage{
+		{name: "latency", script: "scripts/availability.sh 5"},
+		{name: "rounds", script: `scripts/campaign.sh "${HOURS:-1}"`},
+		{name: "mutants", script: "scripts/mutants.sh"},
+	}}}
+}

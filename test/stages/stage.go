@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Values for nice(1).
+const (
+	normalPriority = 0
+	lowestPriority = 19
+)
+
+// How many of the last lines of a script's output are printed.
+const (
+	linesAfterPass    = 15
+	linesAfterFailure = 200
+)
+
+// A stage is one shell command. Either script or tests is set.
+type stage struct {
+	name   string
+	script string
+	tests  *goTest
+}
+
+func (s stage) command() string {
+	if s.tests != nil {
+		return s.tests.command()
+	}
+	return s.script
+}
+
+// result is what became of a stage.
+type result struct {
+	stage     stage
+	err       error
+	wall, cpu time.Duration // cpu leaves out daemons, such as the nodes of "raftmq dev up"
+	tests     []testResult
+	repeat    []string // after a failure: the commands that repeat it
+}
+
+func (r runner) runStage(ctx context.Context, s stage, nice int) result {
+	r.announce(s, "begins")
+	began := time.Now()
+	res := result{stage: s}
+	log := filepath.Join(r.logs, s.name+".log")
+	if s.tests != nil {
+		events := newEventReader(r.out)
+		res.cpu, res.err = execute(ctx, s.command()+" -json", nice, log, events)
+		res.tests = events.finish()
+		res.repeat = s.tests.repeatCommands(res.tests)
+	} else {
+		res.cpu, res.err = execute(ctx, s.command(), nice, log, io.Discard)
+		output, _ := os.ReadFile(log) // if there is none, res.err says why
+		lines := linesAfterPass
+		if res.err != nil {
+			lines = linesAfterFailure
+		}
+		fmt.Fprint(r.out, lastLines(string(output), lines))
+	}
+	res.wall = time.Since(began)
+	if res.err == nil {
+		r.announce(s, "passed in "+clock(res.wall))
+		return res
+	}
+	if len(res.repeat) == 0 {
+		res.repeat = []string{s.command()}
+	}
+	r.announce(s, "FAILED: "+res.err.Error())
+	return res
+}
+
+func (r runner) announce(s stage, what string) {
+	fmt.Fprintf(r.out, "=== %s %s %s\n", clock(time.Since(r.began)), s.name, what)
+}
+
+// execute runs a shell command, writes its output to the file log and to out, and returns the CPU time that it used.
+func execute(ctx context.Context, command string, nice int, log string, out io.Writer) (time.Duration, error) {
+	file, err := os.Create(log)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	cmd := exec.CommandContext(ctx, "nice", "-n", strconv.Itoa(nice), "sh", "-c", command)
+	cmd.Stdout = io.MultiWriter(file, out)
+	cmd.Stderr = cmd.Stdout
+	// An interrupt has to reach all processes of the stage, so that they take their clusters down.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.WaitDelay = time.Minute
+	err = cmd.Run()
+	if cmd.ProcessState == nil {
+		return 0, err
+	}
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
+}
+
+// lastLines returns at most n lines from the end of text, each with its newline.
+func lastLines(text string, n int) string {
+	if text == "" {
+		return ""
+	}
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "\n") + "\n"
+}
