@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -92,16 +91,10 @@ func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) 
 	}
 }
 
-// stamp is the linker flag that sets a variable of package release.
-const stamp = " -X github.com/raftmq/raftmq/internal/release."
-
-// buildPresent takes the present program from TEST_BINARY, or builds it.
+// buildPresent builds the present program. TEST_BINARY would not do: it names no commit, by which raftmq upgrade tells builds of one version apart.
 var buildPresent = sync.OnceValue(func() error {
-	if present = os.Getenv("TEST_BINARY"); present != "" {
-		return nil
-	}
 	present = filepath.Join(programs, "present")
-	return buildProgram(root, present, stamp+"commit=present")
+	return buildProgram(root, present, "present")
 })
 
 var errNoCommit = errors.New("the repository does not have the released commit")
@@ -113,10 +106,6 @@ func (r *release) build() error {
 	}
 	if _, err := run(root, "git", "cat-file", "-e", r.commit+"^{commit}"); err != nil {
 		return fmt.Errorf("%w %s", errNoCommit, r.commit)
-	}
-	stamps, err := r.stamps()
-	if err != nil {
-		return err
 	}
 	source, err := os.MkdirTemp(programs, "source-")
 	if err != nil {
@@ -130,35 +119,18 @@ func (r *release) build() error {
 	if _, err := run(source, "tar", "-xf", archive); err != nil {
 		return err
 	}
-	if err := buildProgram(source, program, stamps); err != nil {
+	if err := buildProgram(source, program, r.commit); err != nil {
 		return err
 	}
 	r.program = program
 	return nil
 }
 
-// stamps are the linker flags by which raftmq upgrade tells a release from the present program. The commit is enough, unless the present
-// program names no commit: then it matches every build of its version.
-func (r *release) stamps() (string, error) {
-	out, err := run("", present, "version", "-o", "json")
-	if err != nil {
-		return "", err
-	}
-	var v struct{ Commit string }
-	if err := json.Unmarshal(out, &v); err != nil {
-		return "", err
-	}
-	stamps := stamp + "commit=" + r.commit
-	if v.Commit == "" {
-		stamps += stamp + "version=0.0.0"
-	}
-	return stamps, nil
-}
-
 // buildProgram builds with the flags of all other builds. With -trimpath the build cache does not depend on the directory of the source,
 // so a release is compiled only once. Linking is faster without debug information.
-func buildProgram(source, program, stamps string) error {
-	_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-w"+stamps, "-o", program, "./cmd/raftmq")
+func buildProgram(source, program, commit string) error {
+	flags := "-w -X github.com/raftmq/raftmq/internal/release.commit=" + commit
+	_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", program, "./cmd/raftmq")
 	return err
 }
 
