@@ -34,6 +34,9 @@ final class FailedSends implements SendMessageHook {
         }
     }
 
+    /** A surviving member fails what it had forwarded to the leader that died. It must not go on refusing sends while that member is missing. */
+    private static final int PINNED_FAILURES_MAX = 5;
+
     private final ThreadLocal<Attempt> current = new ThreadLocal<>();
     /** By address: when the latest attempt began, if that attempt succeeded. */
     private final Map<String, Long> answered = new ConcurrentHashMap<>();
@@ -108,6 +111,9 @@ final class FailedSends implements SendMessageHook {
             "the send of %s failed, and not by waiting for a killed process: %s; outages: %s", body, a, outages));
         pinned.forEach((body, a) -> Case.check(outages.stream().anyMatch(o -> wasWrittenToKilledProcess(a, o) || o.overlaps(a.began, a.ended)),
             "the send of %s failed while all members ran: %s; outages: %s", body, a, outages));
+        long atSurvivors = pinned.values().stream().filter(a -> outages.stream().noneMatch(o -> o.address.equals(a.address) && o.overlaps(a.began, a.ended)
+            || wasWrittenToKilledProcess(a, o))).count();
+        Case.check(atSurvivors <= PINNED_FAILURES_MAX, "%d sends to a given queue failed at members that were alive: %s", atSurvivors, pinned);
         return bodies;
     }
 

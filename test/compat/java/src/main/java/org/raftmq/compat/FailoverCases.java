@@ -146,6 +146,7 @@ final class FailoverCases {
             Cluster.eventually(Cluster.FAIL_OVER, () -> check(want.contains(round + 30), "messages are not taken back: %s", refused));
             moments.meet();
             recalls.end();
+            check(kill > 0 || refusedEarly.size() < 10, "%d messages were taken back, the others were not: %s", recalled.size(), refused);
         }
         List<Outage> outages = moments.outages();
         refusedEarly.forEach((body, time) -> check(outages.stream().anyMatch(o -> o.overlaps(time[0], time[1])),
