@@ -45,9 +45,7 @@ func TestClusterOutlivesItsLeader(t *testing.T) {
 	if namesrv = strings.TrimSpace(namesrv); !found {
 		t.Fatalf("dev up printed\n%s", up)
 	}
-	if s := statusOf(t, dir); roles(s)["leader"] != 1 || roles(s)["follower"] != 2 {
-		t.Fatalf("after up: %+v", s)
-	}
+	commandtest.Eventually(t, "one leads and two follow", func() bool { r := roles(statusOf(t, dir)); return r["leader"] == 1 && r["follower"] == 2 })
 	commandtest.MustRun(t, "topic", "create", "orders", "--queues", "4", "-n", namesrv)
 	commandtest.MustRun(t, "topic", "produce", "orders", "-m", "before", "-n", namesrv)
 
@@ -59,9 +57,7 @@ func TestClusterOutlivesItsLeader(t *testing.T) {
 
 	killed := strings.Fields(commandtest.MustRun(t, "dev", "kill", "leader", "--dir", dir))[0]
 	commandtest.MustRun(t, "topic", "produce", "orders", "-m", "after", "-n", namesrv)
-	if s := statusOf(t, dir); roles(s)["dead"] != 1 || roles(s)["leader"] != 1 {
-		t.Errorf("after kill leader: %+v", s)
-	}
+	commandtest.Eventually(t, "one is dead and another leads", func() bool { r := roles(statusOf(t, dir)); return r["dead"] == 1 && r["leader"] == 1 })
 	out := commandtest.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", "2", "--timeout", "20s", "-n", namesrv)
 	if !strings.Contains(out, "before\n") || !strings.Contains(out, "after\n") {
 		t.Errorf("consumed %q", out)

@@ -14,7 +14,9 @@ import (
 func FreeBase(t *testing.T) int {
 	t.Helper()
 	for range 100 {
-		base := 10000 + rand.IntN(130)*dev.PortSpan // the suites under test/ have the ports from 23000 on
+		// The suites under test/ have the ports from 23000 on.
+		base := 10000 + rand.IntN(130)*dev.PortSpan
+
 		mark, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", base)) // is in no server's way: they use TCP
 		if err != nil {
 			continue
