@@ -13,7 +13,7 @@
 // # Invariants
 //
 //  1. A failed stage does not stop the others, so one run shows every failure. No stage is ever run a second time.
-//  2. Work that keeps a core busy runs beside tests in real time only at the lowest priority, and only if it has no deadline in real time.
+//  2. Work that keeps a core busy runs beside the suites of real processes only at the lowest priority, and only if it has no deadline in real time.
 //  3. All stages build with the same flags, except for the race detector and the fuzzer, so they share the build cache.
 //
 // # Concurrency

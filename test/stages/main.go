@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -64,12 +65,24 @@ func run(phases []phase, logs string) error {
 
 	r := runner{out: os.Stdout, logs: logs, began: time.Now()}
 	results := r.runPhases(ctx, phases)
-	passed := report(os.Stdout, results, time.Since(r.began))
-	if !passed {
-		os.Remove(program)
+	killProcessesOf(program)
+	if !report(os.Stdout, results, time.Since(r.began)) {
 		return fmt.Errorf("the whole output of each stage is in %s", logs)
 	}
 	return os.RemoveAll(work)
+}
+
+// killProcessesOf ends the nodes that an interrupted or crashed suite has left behind. They are daemons, and would keep the ports of the next run.
+// Only this run knows the path of the program. Without /proc it does nothing.
+func killProcessesOf(program string) {
+	links, _ := filepath.Glob("/proc/[0-9]*/exe")
+	for _, link := range links {
+		if target, _ := os.Readlink(link); target == program {
+			if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(link))); err == nil {
+				syscall.Kill(pid, syscall.SIGKILL)
+			}
+		}
+	}
 }
 
 // setEnvironment gives all stages the same build flags (invariant 3), and tells them where the build stage puts the program. With -trimpath,

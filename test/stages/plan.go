@@ -99,6 +99,7 @@ func checks(campaign bool) []phase {
 func search() []phase {
 	return []phase{{lanes: 1, stages: []stage{
 		{name: "latency", script: "scripts/availability.sh 5"},
+		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s"}},
 		{name: "rounds", script: `scripts/campaign.sh "${HOURS:-1}"`},
 		{name: "mutants", script: "scripts/mutants.sh"},
 	}}}

@@ -1,6 +1,11 @@
 package main
 
 import (
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -62,6 +67,34 @@ func TestLanesRunSideBySide(t *testing.T) {
 	}
 	if output, passed := runAndReport(t, phase{lanes: 2, stages: []stage{meet("a"), meet("b")}, background: []stage{meet("c")}}); !passed {
 		t.Error(output)
+	}
+}
+
+func TestProcessesOfTheProgramAreKilled(t *testing.T) {
+	shell, err := os.ReadFile("/bin/sh")
+	if _, noProc := os.Stat("/proc/self/exe"); err != nil || noProc != nil {
+		t.Skip("needs /bin/sh and /proc")
+	}
+	program := filepath.Join(t.TempDir(), "sh")
+	if err := os.WriteFile(program, shell, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	// start returns a shell that runs until its input is closed.
+	start := func(path string) (*exec.Cmd, io.Closer) {
+		cmd := exec.Command(path)
+		input, err := cmd.StdinPipe()
+		if err = errors.Join(err, cmd.Start()); err != nil {
+			t.Fatal(err)
+		}
+		return cmd, input
+	}
+	ours, ourInput := start(program)
+	other, otherInput := start("/bin/sh")
+	killProcessesOf(program)
+	ourInput.Close()
+	otherInput.Close()
+	if ourEnd, otherEnd := ours.Wait(), other.Wait(); ourEnd == nil || otherEnd != nil {
+		t.Errorf("the program ended with %v, the other process with %v", ourEnd, otherEnd)
 	}
 }
 
