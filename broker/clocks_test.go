@@ -111,3 +111,27 @@ func TestWrongClocks(t *testing.T) {
 		})
 	}
 }
+
+// Consumers look messages up by time with a binary search, so the store timestamps of a queue must not go back at a fail-over.
+func TestANewLeaderWhoseClockIsBehindStampsNoEarlier(t *testing.T) {
+	clocks := map[string]*faultyClock{}
+	threeWith(t, func(o *Options) {
+		clocks[o.Node] = &faultyClock{}
+		o.WallClock = clocks[o.Node].now
+	}, func(t *testing.T, g *testGroup, leader int) {
+		clocks[g.members[leader].name].ahead.Store(int64(time.Hour))
+		g.send(leader, "T", 1, "", "shows the member the jump of its clock", protocol.Success)
+		g.pass(2 * clockSettle)
+		g.send(leader, "T", 0, "", "before", protocol.Success)
+		g.kill(leader)
+		next := g.leader(leader)
+		g.send(next, "T", 0, "", "after", protocol.Success)
+		stored := g.drain(next, "T", 0)
+		if len(stored) != 2 || time.Until(time.UnixMilli(stored[0].StoreTimestamp)) < 30*time.Minute {
+			t.Fatalf("want two messages, the first one stamped an hour ahead: %+v", stored)
+		}
+		if back := stored[0].StoreTimestamp - stored[1].StoreTimestamp; back > 0 {
+			t.Errorf("the store timestamp goes back by %d ms", back)
+		}
+	})
+}

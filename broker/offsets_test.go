@@ -129,3 +129,25 @@ func TestALeaderThatStopsHandsOnWhatItGathered(t *testing.T) {
 		}
 	})
 }
+
+// A leader that is cut off still proposes the one-way commits that it has gathered. They fail when it steps down, and must reach its successor.
+func TestACommitThatADeposedLeaderProposedReachesTheNextOne(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		g.send(leader, "T", 0, "", "x", protocol.Success)
+		g.call(leader, 34, nil, consumerHeartbeat("c", "g", "T"))
+		g.pass(time.Second)
+		for _, follower := range []int{(leader + 1) % 3, (leader + 2) % 3} {
+			g.net.Cut(g.members[leader].name, g.members[follower].name)
+		}
+		g.oneway(leader, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
+		next := g.leader(leader)
+		for _, follower := range []int{(leader + 1) % 3, (leader + 2) % 3} {
+			g.net.Reset(g.members[leader].name, g.members[follower].name) // drops the entry that waits in the cut link
+		}
+		g.net.HealAll()
+		g.eventually("the next leader has the offset", func() bool {
+			at, _, _ := g.members[next].broker.State().ConsumerOffset("g", "T", 0)
+			return at == 1
+		})
+	})
+}

@@ -187,3 +187,18 @@ func TestChangesAddUpToTheTable(t *testing.T) {
 		}
 	})
 }
+
+func TestAMissedChangeMakesNameServersGetTheWholeTable(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		m := g.members[0].broker.member.Load()
+		log := newTopicLog(m.state, m.settings.permission) // Apply does not notify this one
+		before := topicLabel(log.version())
+		for _, name := range []string{"missed", "noted"} {
+			g.administer(0, protocol.CodeUpdateAndCreateTopic, topicFields(name, 1, 1, 6))
+		}
+		log.note([]string{"noted"})
+		if changes, _, ok := log.since(before); ok {
+			t.Errorf("%+v is given as all that has changed", changes)
+		}
+	})
+}

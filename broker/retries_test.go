@@ -577,3 +577,35 @@ func TestIDsOfSendsThroughAFollower(t *testing.T) {
 		}
 	})
 }
+
+// Sends wait at both survivors while there is no leader, so one of them waits at the next leader. Their client has gone, and will send elsewhere.
+func TestAWaitingSendIsDroppedWithItsConnection(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		single(unique("0"), "so that T is there").at(g, leader)
+		others := []int{(leader + 1) % 3, (leader + 2) % 3}
+		g.net.Cut(g.members[others[0]].name, g.members[others[1]].name)
+		g.kill(leader)
+		g.pass(10 * time.Millisecond)
+		gone := make(chan error, len(others))
+		for _, i := range others {
+			go func() {
+				a := single(unique(fmt.Sprint("A", i)), "x")
+				_, err := g.try(i, a.code, sendFields("T", a.queue, a.props), a.body)
+				gone <- err
+			}()
+		}
+		g.pass(100 * time.Millisecond)
+		for _, i := range others {
+			g.net.Reset("client", g.members[i].name)
+			if err := <-gone; err == nil {
+				t.Fatal("the answer arrived")
+			}
+		}
+		g.net.HealAll()
+		next := g.leader(leader)
+		g.pass(3 * time.Second)
+		if n := g.stored(next); n != 1 {
+			t.Errorf("%d abandoned sends were stored", n-1)
+		}
+	})
+}

@@ -16,13 +16,13 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "commit-not-replicated", what: "an offset commit is answered by the leader alone",
-		file: "broker/handle_offset.go", is: "\treturn h.gather.propose(c, &answer{r: r, gate: h.gate})\n", becomes: "\th.gather.add(c, false)\n\tr.succeed(nil, nil)\n\treturn nil\n",
+		file: "broker/handle_offset.go", is: "\treturn h.gather.propose(c, &answer{r: r, gate: h.gate})\n", becomes: "\th.gather.add(c, r)\n\tr.succeed(nil, nil)\n\treturn nil\n",
 		pkg: simTests, test: "TestInterleaving07",
 	},
 	{
 		name: "stale-answers", what: "a follower answers as if it had everything",
 		file: "broker/member.go", is: "func (m *member) leads() bool { return m.roles.load().ready && m.node.LeaseValid() }", becomes: "func (m *member) leads() bool { return true }",
-		pkg: simTests, test: "TestInterleaving06",
+		pkg: "broker", test: "TestCutOffFollowerSendsItsReadersHome",
 	},
 	{
 		name: "forward-again", what: "a forwarded request whose answer is lost is forwarded again",
@@ -82,7 +82,7 @@ var brokerMutants = []mutant{
 	{
 		name: "clock-goes-back", what: "a new leader's store timestamps begin before those of the old one",
 		file: "broker/leader.go", is: "\tl.store.raise(l.state.WallTime())\n", becomes: "",
-		pkg: simTests, test: "TestInterleaving09",
+		pkg: "broker", test: "TestANewLeaderWhoseClockIsBehindStampsNoEarlier",
 	},
 	{
 		name: "code-without-class", what: "an admin request is served to anybody",
@@ -137,7 +137,7 @@ var brokerMutants = []mutant{
 	{
 		name: "commits-end-with-reign", what: "commits that were gathered or under way when leadership moved are forgotten",
 		file: "broker/offsets.go", is: "\t\tb.gather.keepLocked(b.commits)\n", becomes: "",
-		pkg: "broker", test: "TestEveryWayOfACommit",
+		pkg: "broker", test: "TestACommitThatADeposedLeaderProposedReachesTheNextOne",
 	},
 	{
 		name: "old-commit-lowers-offset", what: "an old commit that comes through another member lowers an offset",
@@ -257,6 +257,6 @@ var brokerMutants = []mutant{
 	{
 		name: "sent-for-nobody", what: "a send that waited for a leader is stored although its client has gone and tries elsewhere",
 		file: "broker/dispatch.go", is: "\tif !r.abandoned() {\n\t\td.serve(r)\n\t}\n", becomes: "\td.serve(r)\n",
-		pkg: "broker", test: "TestASendWhoseClientHasGone",
+		pkg: "broker", test: "TestAWaitingSendIsDroppedWithItsConnection",
 	},
 }

@@ -35,7 +35,7 @@ var namesrvMutants = []mutant{
 	{
 		name: "changes-without-a-gap", what: "a broker tells what changed although it does not know all changes",
 		file: "broker/register_table.go", is: "\tif version.Counter != l.versionLocked().Counter+int64(len(names)) {\n", becomes: "\tif false {\n",
-		pkg: "broker", test: "TestChangesAddUpToTheTable",
+		pkg: "broker", test: "TestAMissedChangeMakesNameServersGetTheWholeTable",
 	},
 	{
 		name: "topics-without-a-limit", what: "a group makes more topics than the NameServers take",
