@@ -19,7 +19,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "silent-is-lost", what: "a member that does not answer counts as lost when a group is recovered",
-		file: "cmd/internal/cli/raft_recover.go", is: "case errors.Is(err, syscall.ECONNREFUSED):", becomes: "case err != nil:",
+		file: "cmd/internal/cli/raft_recover.go", is: "case errors.Is(err, syscall.ECONNREFUSED):", becomes: "case errors.Is(err, syscall.ECONNREFUSED), err != nil:",
 		pkg: "cmd/internal/cli", test: "TestSilence",
 	},
 	{
@@ -54,7 +54,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "fault-command-waits", what: "a fault command is waited for as long as the processes that it has started",
-		file: "cmd/internal/command/program.go", is: "cmd.Stdout, cmd.Stderr = file, file", becomes: "cmd.Stdout, cmd.WaitDelay = io.MultiWriter(file), time.Millisecond",
+		file: "cmd/internal/command/program.go", is: "cmd.Stdout, cmd.Stderr = file, file", becomes: "cmd.Stdout, cmd.WaitDelay = io.MultiWriter(file), 1e6",
 		pkg: "cmd/internal/cli", test: "TestAFaultCommandMayLeaveAProcessBehind",
 	},
 	{

@@ -95,8 +95,8 @@ func TestARefusedStartLeavesThePidFile(t *testing.T) {
 	for _, ports := range []string{"the same", "others"} {
 		if ports == "others" {
 			moved := string(text)
-			for i := 2; i < 6; i++ { // of n0
-				moved = strings.ReplaceAll(moved, fmt.Sprintf(":%d\"", base+i), fmt.Sprintf(":%d\"", base+50+i))
+			for from, to := range map[int]int{3: 53, 4: 54, 5: 55, 99: 59} { // Raft, client, admin and gRPC port of n0
+				moved = strings.ReplaceAll(moved, fmt.Sprintf(":%d\"", base+from), fmt.Sprintf(":%d\"", base+to))
 			}
 			if err := os.WriteFile(d.ConfigFile, []byte(moved), 0o600); err != nil {
 				t.Fatal(err)
