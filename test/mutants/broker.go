@@ -255,6 +255,11 @@ var brokerMutants = []mutant{
 		pkg: "broker", test: "TestSendsThatWantNoAnswerOutliveTheLeader",
 	},
 	{
+		name: "nothing-unanswered", what: "every send counts as answered, whatever became of its leader and its connection",
+		file: "broker/retries.go", is: "\tif id == 0 {\n", becomes: "\tif true {\n",
+		pkg: "broker", test: "TestAnAnswerThatDiesWithItsLeader",
+	},
+	{
 		name: "sent-for-nobody", what: "a send that waited for a leader is stored although its client has gone and tries elsewhere",
 		file: "broker/dispatch.go", is: "\tif !r.abandoned() {\n\t\td.serve(r)\n\t}\n", becomes: "\td.serve(r)\n",
 		pkg: "broker", test: "TestAWaitingSendIsDroppedWithItsConnection",

@@ -8,11 +8,6 @@ var historyMutants = []mutant{
 		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-net", "-histories", "1", "-seed", "1"},
 	},
 	{
-		name: "nothing-unanswered", what: "every send counts as answered, whatever became of its leader and its connection",
-		file: "broker/retries.go", is: "\tif id == 0 {\n", becomes: "\tif true {\n",
-		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "2", "-seed", "11"},
-	},
-	{
 		name: "forwarded-to-one-queue", what: "a member hands every send on to the same queue, and so parts the messages of a key",
 		file: "broker/forward.go", is: "r.account), Body: r.Body,", becomes: "r.account).Set(\"e\", \"1\"), Body: r.Body,",
 		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "1", "-seed", "11"},
