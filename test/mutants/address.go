@@ -34,7 +34,7 @@ var addressMutants = []mutant{
 	},
 	{
 		name: "ids-name-another-network", what: "message ids name an address that the client does not reach",
-		file: "broker/hosts.go", is: "\tif r.hosts != nil && resp.Code == protocol.Success {", becomes: "\tif false {",
+		file: "broker/hosts.go", is: "\tif r.hosts != nil && resp.Code == protocol.Success {", becomes: "\tif false && resp.Code == protocol.Success {",
 		pkg: "broker", test: "TestMessageIDsNameAHostOfTheClientsNetwork",
 	},
 }

@@ -19,7 +19,7 @@ var filterMutants = []mutant{
 	},
 	{
 		name: "replies-to-own-clients", what: "a reply reaches only clients that are connected to the leader",
-		file: "broker/clients.go", is: "\tc.callers.enter(&ch)\n", becomes: "\tif !ch.isFar() {\n\t\tc.callers.enter(&ch)\n\t}\n",
+		file: "broker/callers.go", is: "enter(ch *channel) {\n", becomes: "enter(ch *channel) {\n\tif ch.isFar() {\n\t\treturn\n\t}\n",
 		pkg: "broker", test: "TestReplies$",
 	},
 }
