@@ -15,10 +15,10 @@ func deaf(t *testing.T, nc net.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nothing := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
 	var failed error
 	if err := raw.Control(func(fd uintptr) {
-		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &nothing})
+		// Packets are sent with a lower TTL than this. Unlike a socket filter, the option needs no privilege on any kernel.
+		failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255)
 	}); err != nil || failed != nil {
 		t.Fatal(err, failed)
 	}
