@@ -12,6 +12,9 @@
 // handle_admin.go (cluster, topic lists, write permission), handle_kv.go. They work on the table (table.go: who may register;
 // liveness.go: who has gone; views.go: what clients see) under the Server's mutex and answer at once. expiry.go runs the clock.
 //
+// No frequent request scans all broker groups. route_index.go finds the broker groups of a topic, and member_index.go the members of a connection and the next
+// expiry. cache.go keeps encoded routes and cluster lists.
+//
 // # Invariants
 //
 //  1. A client never sees two addresses for one id or two ids for one address. Which address of a member it sees depends on its network (client_views.go).
@@ -21,10 +24,12 @@
 //  5. "Not ready" is answered only after an empty start, for topics that are not known or may miss a group, and never again once it has ended.
 //  6. A pause of this process takes nobody out of the routes, and what is read late undoes nothing newer (expiry.go, table.go).
 //  7. With a secret, only a signed request, or an admin request from this machine or from AdminAllow, changes routes or KV entries.
+//  8. A cached response equals the one that a scan of the table would give. Whatever a route depends on is in cacheKey or cacheVersion, or advances a revision of routeIndex.
 //
 // # Concurrency
 //
-// Server.mu guards table and readiness; kvService and authorizer have leaf locks of their own. No lock is held over I/O (Reply queues, it does
+// Server.mu guards table and readiness. Clients' requests share it, and routes are encoded after it is released.
+// kvService, authorizer and responseCache have leaf locks of their own. No lock is held over I/O (Reply queues, it does
 // not write). Server.Run owns the
 // expiry loop and returns after it and all connections have ended. table and kvStore know no locks.
 package namesrv

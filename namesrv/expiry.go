@@ -60,14 +60,14 @@ func (s *Server) departed(gone []departure) {
 // readyLocked reports whether an unknown topic may be called unknown. It asks for s.mu. After an empty start it is false until
 // the leader of every group in Options.Groups has registered or ReadyAfter has passed; it never becomes false again.
 func (s *Server) readyLocked(now time.Time) bool {
-	if s.mu.ready {
+	if s.mu.ready.Load() {
 		return true
 	}
 	named := len(s.opts.Groups) > 0 && s.mu.table.registeredLeaders(s.opts.Groups)
 	if !named && now.Sub(s.mu.started) < s.opts.ReadyAfter {
 		return false
 	}
-	s.mu.ready = true
+	s.mu.ready.Store(true)
 	return true
 }
 
@@ -79,8 +79,8 @@ func (s *Server) wholeLocked(now time.Time) bool {
 
 // Ready returns nil when clients may be sent here, else what the NameServer waits for: after its start it knows no topic until brokers have registered.
 func (s *Server) Ready() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	now := s.clock.Now()
 	switch {
 	case s.mu.started.IsZero():

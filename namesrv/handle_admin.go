@@ -2,6 +2,8 @@ package namesrv
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/remoting"
@@ -30,25 +32,37 @@ func init() {
 
 func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 	r.Conn.SetValue(aTool{})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	info := protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{}, ClusterAddrTable: map[string][]string{}}
-	for _, g := range s.mu.table.live("") {
-		info.BrokerAddrTable[g.name] = brokerData(g, askerOf(r))
-		info.ClusterAddrTable[g.cluster] = append(info.ClusterAddrTable[g.cluster], g.name)
-	}
-	resp := &remoting.Command{Body: info.Encode()}
-	if absent := s.opts.absent(info.BrokerAddrTable); absent != "" {
+	found, absent := findClusterInfo(s, askerOf(r))
+	resp := &remoting.Command{Body: s.cache.encode(found)}
+	if absent != "" {
 		resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
 	}
 	return resp, nil
 }
 
+// findClusterInfo is the part of request 106 that needs s.mu.
+func findClusterInfo(s *Server, asker netip.Addr) (found response, absent string) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	t := s.mu.table
+	groups := t.live("")
+	found = s.cache.find(cacheKey{code: protocol.CodeGetBrokerClusterInfo, network: clientNetwork(groups, asker)}, cacheVersion{revision: t.index.groupsRevision})
+	if found.body == nil {
+		info := protocol.ClusterInfo{BrokerAddrTable: make(map[string]protocol.BrokerData, len(groups)), ClusterAddrTable: map[string][]string{}}
+		for _, g := range groups {
+			info.BrokerAddrTable[g.name] = brokerData(g, asker)
+			info.ClusterAddrTable[g.cluster] = append(info.ClusterAddrTable[g.cluster], g.name)
+		}
+		found.data = info
+	}
+	return found, s.opts.absent(t)
+}
+
 // absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them.
-func (o *Options) absent(live map[string]protocol.BrokerData) string {
+func (o *Options) absent(t *table) string {
 	var absent []string
 	for _, name := range o.Groups {
-		if _, ok := live[name]; !ok {
+		if g := t.groups[name]; g == nil || len(g.members) == 0 {
 			absent = append(absent, o.Cluster+"/"+name)
 		}
 	}
@@ -61,8 +75,8 @@ func (s *Server) memberGroup(r *remoting.Request) (*remoting.Command, error) {
 	if err := h.Decode(r.Ext); err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	group := protocol.BrokerMemberGroup{Cluster: h.ClusterName, BrokerName: h.BrokerName, BrokerAddrs: map[int64]string{}}
 	if g := s.mu.table.groups[protocol.GroupOf(h.BrokerName)]; g != nil && g.cluster == h.ClusterName {
 		group.BrokerAddrs = brokerData(g, askerOf(r)).BrokerAddrs
@@ -92,16 +106,17 @@ func unitTopics(keep func(queues) bool) func(*Server, *remoting.Request) (*remot
 }
 
 func (s *Server) topicList(cluster string, keep func(queues) bool) *remoting.Command {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.mu.RLock()
 	list := protocol.TopicList{TopicList: s.mu.table.topicNames(cluster, keep)}
+	s.mu.RUnlock()
+	slices.Sort(list.TopicList)
 	return &remoting.Command{Body: list.Encode()}
 }
 
 // systemTopics lists the topics that every broker makes of names: its cluster's and its own.
 func (s *Server) systemTopics(r *remoting.Request) (*remoting.Command, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	list := protocol.TopicList{TopicList: []string{}}
 	seen := map[string]bool{}
 	for _, g := range s.mu.table.live("") {

@@ -35,9 +35,16 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", protocol.RemarkRegister, err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out, err := s.mu.table.register(s.clock.Now(), reg)
+	var doors int
+	out, err := func() (registered, error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		out, err := s.mu.table.register(s.clock.Now(), reg)
+		if err == nil {
+			doors = s.mu.table.groups[reg.broker].doors(s.opts.Doors)
+		}
+		return out, err
+	}()
 	if err != nil {
 		if !errors.Is(err, errNeedFull) {
 			s.logger.Warn("registration refused", "brokerName", reg.broker, "brokerId", reg.id, "address", reg.addr, "term", reg.version.state, "error", err)
@@ -51,7 +58,7 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 		s.logger.Warn("route table is full, new topics refused", "brokerName", reg.broker, "topics", out.refusedTopics)
 	}
 	resp := &remoting.Command{Ext: (&protocol.RegisterBrokerResponseHeader{HAServerAddr: out.leaderHA, MasterAddr: out.leaderAddr}).AppendFields(nil)}
-	if doors := s.mu.table.groups[reg.broker].doors(s.opts.Doors); doors > 0 {
+	if doors > 0 {
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
 	}
 	if order := s.kv.orderConfs(); order != nil {

@@ -23,24 +23,42 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 	if err := h.Decode(r.Ext); err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	groups := s.mu.table.route(protocol.GroupOf(h.Topic))
+	found, err := findRoute(s, h.Topic, askerOf(r), s.opts.doorsFor(r, h.Topic))
+	if err != nil {
+		return nil, err
+	}
+	return &remoting.Command{Body: s.cache.encode(found)}, nil
+}
+
+// findRoute is the part of a route request that needs s.mu. A cached route needs no check of readiness: it passed one, and readiness never ends.
+func findRoute(s *Server, topic string, asker netip.Addr, doors int) (response, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	t, name := s.mu.table, protocol.GroupOf(topic)
+	key := cacheKey{code: protocol.CodeGetRouteInfoByTopic, topic: topic, network: clientNetwork(t.index.groupsOf(name), asker), doors: doors}
+	version := cacheVersion{revision: t.index.revisionOf(name)}
+	if s.opts.OrderTopicConf {
+		version.orderConf = s.kv.orderConf(topic)
+	}
+	found := s.cache.find(key, version)
+	if found.body != nil {
+		return found, nil
+	}
+	groups := t.route(name)
 	now := s.clock.Now()
 	switch {
 	case len(groups) == 0 && s.readyLocked(now):
-		return nil, noRoute(h.Topic)
+		return response{}, noRoute(topic)
 	case len(groups) == 0 || !s.wholeLocked(now):
-		return nil, errNotReady
+		return response{}, errNotReady
 	}
-	data := routeData(h.Topic, groups, askerOf(r), s.opts.doorsFor(r, h.Topic))
+	data := routeData(topic, groups, asker, doors)
 	if len(data.BrokerDatas) == 0 {
-		return nil, noRoute(h.Topic)
+		return response{}, noRoute(topic)
 	}
-	if s.opts.OrderTopicConf {
-		data.OrderTopicConf = s.kv.orderConf(h.Topic)
-	}
-	return &remoting.Command{Body: data.Encode()}, nil
+	data.OrderTopicConf = version.orderConf
+	found.data = data
+	return found, nil
 }
 
 // routeData is the route of a topic that the groups have for a client at asker, with up to so many doors for each. Tools take the first broker for a group.

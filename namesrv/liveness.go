@@ -25,10 +25,10 @@ func (t *table) heartbeat(now time.Time, broker, key string, id int64, timeout t
 	if m == nil || id >= 0 && m.id != id {
 		return false
 	}
-	m.seen, m.conn = now, max(m.conn, conn)
 	if timeout > 0 {
 		m.timeout = timeout
 	}
+	t.liveness.renew(now, m, conn)
 	return true
 }
 
@@ -43,43 +43,38 @@ func (t *table) unregister(now time.Time, broker, key string, id int64, conn uin
 	if m == nil || m.id != id || m.conn != conn {
 		return departure{}, false
 	}
-	return g.remove(now, m, "unregistered"), true
+	return t.remove(now, m, "unregistered"), true
 }
 
 // connClosed removes the registrations that the closed connection still owns: the broker may have registered anew on another one.
 func (t *table) connClosed(now time.Time, conn uint64) []departure {
-	return t.removeIf(now, "connection closed", func(m *member) bool { return m.conn == conn })
+	var gone []departure
+	for m := range t.liveness.byConn[conn] {
+		gone = append(gone, t.remove(now, m, "connection closed"))
+	}
+	return gone
 }
 
 // expire removes members that have been silent for their timeout, and forgets groups that have long been empty.
 func (t *table) expire(now time.Time) []departure {
-	gone := t.removeIf(now, "expired", func(m *member) bool { return now.Sub(m.seen) >= m.timeout })
-	for _, g := range t.groups {
-		if len(g.members) == 0 && now.Sub(g.emptySince) >= forgetAfter {
-			t.dropGroup(g)
-		}
-	}
-	return gone
-}
-
-func (t *table) removeIf(now time.Time, cause string, leaves func(*member) bool) []departure {
 	var gone []departure
-	for _, name := range t.names {
-		g := t.groups[name]
-		for _, m := range g.members {
-			if leaves(m) {
-				gone = append(gone, g.remove(now, m, cause))
-			}
+	for d := t.liveness.deadlines.due(now); d != nil; d = t.liveness.deadlines.due(now) {
+		if d.member != nil {
+			gone = append(gone, t.remove(now, d.member, "expired"))
+		} else {
+			t.dropGroup(d.group)
 		}
 	}
 	return gone
 }
 
-func (g *group) remove(now time.Time, m *member, cause string) departure {
-	delete(g.members, m.key)
+func (t *table) remove(now time.Time, m *member, cause string) departure {
+	g := m.group
+	t.liveness.delete(m)
 	if len(g.members) == 0 {
-		g.emptySince = now
+		t.liveness.deadlines.schedule(&g.forget, now.Add(forgetAfter))
 		g.writeWiped = false
 	}
+	t.index.groupChanged(g)
 	return departure{g.name, m.addr, m.id, cause}
 }

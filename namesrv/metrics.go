@@ -37,8 +37,8 @@ func newMetrics(registry prometheus.Registerer, s *Server) (*metrics, error) {
 	}
 	gauge := func(m metric.Info, value func(*table) int) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: m.Name, Help: m.Help}, func() float64 {
-			s.mu.Lock()
-			defer s.mu.Unlock()
+			s.mu.RLock()
+			defer s.mu.RUnlock()
 			return float64(value(s.mu.table))
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -21,12 +22,13 @@ type Server struct {
 	auth    authorizer
 	kv      kvService
 	clock   *awake.Clock
+	cache   *responseCache
 
 	mu struct {
-		sync.Mutex
+		sync.RWMutex
 		table   *table
-		started time.Time // of Run, by clock
-		ready   bool      // never false again: a NameServer can be new only once
+		started time.Time   // of Run, by clock
+		ready   atomic.Bool // never false again: a NameServer can be new only once. Readers set it
 	}
 }
 
@@ -45,7 +47,8 @@ func New(o Options) (*Server, error) {
 	s.auth.sequences, s.auth.sequencesMax = map[string]uint64{}, o.Caps.Groups*o.Caps.Members
 	s.mu.table = newTable(o.Caps)
 	s.kv.logger, s.kv.store = s.logger, newKVStore(o.Caps)
-	s.mu.ready = o.ReadyAfter < 0
+	s.cache = newResponseCache(cacheBytesMax)
+	s.mu.ready.Store(o.ReadyAfter < 0)
 	m, err := newMetrics(o.Metrics, s)
 	if err != nil {
 		return nil, fmt.Errorf("namesrv metrics: %w", err)

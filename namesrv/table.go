@@ -3,8 +3,9 @@ package namesrv
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,11 +17,16 @@ import (
 //  2. group.term never decreases while the group is remembered; whoever registers as id 0 has at least that term.
 //  3. group.topics changes only by a registration with id 0 or by an admin request.
 //  4. topics == the sum of len(group.topics).
+//  5. index lists exactly the groups that have each topic; liveness has exactly the members and the empty groups.
 type table struct {
 	caps   Caps
 	groups map[string]*group // by broker name
 	names  []string          // keys of groups, sorted
 	topics int
+
+	index    routeIndex // makes all changes of group.topics
+	liveness memberIndex
+	awaited  atomic.Int32 // see registeredLeaders
 }
 
 // group is one broker group. It is remembered after its last member has gone, so that its term outlives expiry
@@ -36,12 +42,15 @@ type group struct {
 	label         string             // of that table, by the group's leaders; "" if topics are not just what a leader said
 	members       map[string]*member // by key
 	topics        map[string]queues
-	writeWiped    bool // by code 205, until 327 or until the group is empty
-	emptySince    time.Time
+	writeWiped    bool           // by code 205, until 327 or until the group is empty
+	forget        deadline       // scheduled while it has no members
+	revision      uint64         // see routeIndex
+	networks      []netip.Prefix // of its members' views
 }
 
 // member is one registered member of a group.
 type member struct {
+	group        *group
 	key          string // see keyOf
 	addr, haAddr string
 	views        []view
@@ -51,6 +60,7 @@ type member struct {
 	seen         time.Time // last 103 or 904
 	timeout      time.Duration
 	conn         uint64 // the newest connection that carried it, which owns the registration
+	expiry       deadline
 }
 
 // version is RocketMQ's DataVersion. Its state part is the Raft term.
@@ -120,7 +130,13 @@ var (
 	errFull = errors.New("route table is full")
 )
 
-func newTable(c Caps) *table { return &table{caps: c, groups: map[string]*group{}} }
+func newTable(c Caps) *table {
+	return &table{
+		caps: c, groups: map[string]*group{},
+		index:    routeIndex{topics: map[string]*indexedTopic{}},
+		liveness: memberIndex{byConn: map[uint64]map[*member]struct{}{}},
+	}
+}
 
 // register enters r or refuses it and changes nothing.
 func (t *table) register(now time.Time, r *registration) (registered, error) {
@@ -134,7 +150,7 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 		t.dropGroup(g) // a new group under the name of a dead one: its terms begin anew
 		g = t.addGroup(r)
 	}
-	out := registered{changed: g.enter(now, r)}
+	out := registered{changed: t.enter(now, g, r)}
 	if r.id == 0 {
 		added, removed, refused := t.setTopics(g, r)
 		out.changed = out.changed || added+removed > 0
@@ -235,7 +251,8 @@ func (g *group) admitTerm(r *registration) error {
 }
 
 // enter puts the sender into the group and reports whether anything but the time changed.
-func (g *group) enter(now time.Time, r *registration) (changed bool) {
+func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
+	routesChanged := r.size > 0 && g.size != r.size
 	g.cluster = r.cluster
 	if r.groupID != "" {
 		g.groupID = r.groupID
@@ -244,18 +261,25 @@ func (g *group) enter(now time.Time, r *registration) (changed bool) {
 		g.size = r.size
 	}
 	if holder := g.byID(r.id); holder != nil && holder.key != r.key() {
-		delete(g.members, holder.key)
+		t.liveness.delete(holder)
 		changed = true
 	}
 	m := g.members[r.key()]
 	if m == nil {
-		m = &member{}
-		g.members[r.key()] = m
+		m = &member{group: g, key: r.key()}
+		m.expiry = deadline{group: g, member: m}
+		g.members[m.key] = m
+		t.liveness.deadlines.cancel(&g.forget)
 		changed = true
 	}
+	// A new member differs in its address, and one that displaced another in its id. The cluster changes only with the first member.
+	routesChanged = routesChanged || m.id != r.id || m.addr != r.addr || !slices.Equal(m.views, r.views)
 	changed = changed || m.id != r.id || m.term != r.version.state
-	*m = member{key: r.key(), addr: r.addr, haAddr: r.haAddr, views: r.views, id: r.id, term: r.version.state, version: r.version,
-		seen: now, timeout: r.timeout, conn: max(m.conn, r.conn)}
+	m.addr, m.haAddr, m.views, m.id, m.term, m.version, m.timeout = r.addr, r.haAddr, r.views, r.id, r.version.state, r.version, r.timeout
+	t.liveness.renew(now, m, r.conn)
+	if routesChanged {
+		t.index.groupChanged(g)
+	}
 	if r.id == 0 {
 		g.term, g.leader, g.version = r.version.state, r.key(), r.version
 	}
@@ -283,14 +307,14 @@ func (t *table) setTopics(g *group, r *registration) (added, removed, refused in
 		if old, ok := g.topics[name]; !ok {
 			fresh = append(fresh, name)
 		} else if old != q {
-			g.topics[strings.Clone(name)] = q // the name is part of a larger text
+			t.index.put(g, name, q)
 		}
 	}
 	slices.Sort(fresh)
 	room := min(t.caps.TopicsPerGroup-len(g.topics), t.caps.Topics-t.topics)
 	added = max(0, min(room, len(fresh)))
 	for _, name := range fresh[:added] {
-		g.topics[strings.Clone(name)] = r.topics[name]
+		t.index.put(g, name, r.topics[name])
 	}
 	t.topics += added
 	if r.scope != scopeChanged || r.since != "" {
@@ -304,12 +328,13 @@ func (t *table) setTopics(g *group, r *registration) (added, removed, refused in
 }
 
 func (t *table) deleteTopic(g *group, name string) {
-	delete(g.topics, name)
+	t.index.delete(g, name)
 	t.topics--
 }
 
 func (t *table) addGroup(r *registration) *group {
 	g := &group{name: r.broker, cluster: r.cluster, tableTerm: -1, members: map[string]*member{}, topics: map[string]queues{}}
+	g.forget.group = g
 	t.groups[g.name] = g
 	at, _ := slices.BinarySearch(t.names, g.name)
 	t.names = slices.Insert(t.names, at, g.name)
@@ -320,7 +345,10 @@ func (t *table) dropGroup(g *group) {
 	delete(t.groups, g.name)
 	at, _ := slices.BinarySearch(t.names, g.name)
 	t.names = slices.Delete(t.names, at, at+1)
-	t.topics -= len(g.topics)
+	t.liveness.deadlines.cancel(&g.forget)
+	for name := range g.topics {
+		t.deleteTopic(g, name)
+	}
 }
 
 // byID returns the member with the id, or nil. A group has few members.

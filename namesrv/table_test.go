@@ -382,4 +382,5 @@ func checkInvariants(t interface{ Fatalf(string, ...any) }, table *table) {
 	if topics != table.topics || !slices.Equal(table.names, slices.Sorted(maps.Keys(table.groups))) {
 		t.Fatalf("counted %d topics, table says %d; names %v", topics, table.topics, table.names)
 	}
+	checkIndexes(t, table)
 }

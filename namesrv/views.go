@@ -51,9 +51,9 @@ type routed struct {
 
 // route returns the live groups that have the topic, by name. Empty: there is no route.
 func (t *table) route(topic string) []routed {
-	var out []routed
-	for _, name := range t.names {
-		g := t.groups[name]
+	groups := t.index.groupsOf(topic)
+	out := make([]routed, 0, len(groups))
+	for _, g := range groups {
 		if len(g.members) == 0 {
 			continue
 		}
@@ -75,28 +75,23 @@ func (t *table) live(cluster string) []*group {
 	return out
 }
 
-// topicNames returns the sorted topics of the live groups of a cluster ("" for all) that keep passes.
+// topicNames returns the topics of the live groups of a cluster ("" for all) that keep passes, in any order.
 func (t *table) topicNames(cluster string, keep func(queues) bool) []string {
-	seen := map[string]bool{}
-	for _, g := range t.live(cluster) {
-		for name, q := range g.topics {
-			if keep == nil || keep(q) {
-				seen[name] = true
-			}
+	out := []string{}
+	for name, topic := range t.index.topics {
+		if slices.ContainsFunc(topic.groups, func(g *group) bool {
+			return len(g.members) > 0 && (cluster == "" || g.cluster == cluster) && (keep == nil || keep(g.topics[name]))
+		}) {
+			out = append(out, name)
 		}
 	}
-	out := make([]string, 0, len(seen))
-	for name := range seen {
-		out = append(out, name)
-	}
-	slices.Sort(out)
 	return out
 }
 
 // removeTopic forgets a topic on all groups of a cluster ("" for all) until a leader registers it again.
 func (t *table) removeTopic(topic, cluster string) (groups int) {
-	for _, g := range t.groups {
-		if _, ok := g.topics[topic]; ok && (cluster == "" || g.cluster == cluster) {
+	for _, g := range slices.Backward(slices.Clone(t.index.groupsOf(topic))) {
+		if cluster == "" || g.cluster == cluster {
 			t.deleteTopic(g, topic)
 			g.label = ""
 			groups++
@@ -119,7 +114,8 @@ func (t *table) addTopic(topic string, brokers []string, q []queues) {
 			t.topics++
 		}
 		q[i].aliasesOff = g.topics[topic].aliasesOff // the request cannot carry attributes
-		g.topics[topic], g.label = q[i], ""
+		t.index.put(g, topic, q[i])
+		g.label = ""
 	}
 }
 
@@ -130,14 +126,21 @@ func (t *table) wipeWrite(broker string, wiped bool) (topics int) {
 	if g == nil || len(g.members) == 0 {
 		return 0
 	}
-	g.writeWiped = wiped
+	if g.writeWiped != wiped {
+		g.writeWiped = wiped
+		t.index.groupChanged(g)
+	}
 	return len(g.topics)
 }
 
-// registeredLeaders reports whether each named group has a leader's topic table.
+// registeredLeaders reports whether each named group has a leader's topic table. Route requests call it until that is so, and therefore it starts at the
+// group that was missing last time.
 func (t *table) registeredLeaders(names []string) bool {
-	for _, name := range names {
-		if g := t.groups[name]; g == nil || g.tableTerm < 0 {
+	first := int(t.awaited.Load())
+	for i := range names {
+		at := (first + i) % len(names)
+		if g := t.groups[names[at]]; g == nil || g.tableTerm < 0 {
+			t.awaited.Store(int32(at))
 			return false
 		}
 	}
