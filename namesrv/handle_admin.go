@@ -168,8 +168,7 @@ func (s *Server) registerTopic(r *remoting.Request) (*remoting.Command, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.table.addTopic(h.Topic, brokers, each)
-	return &remoting.Command{}, nil
+	return &remoting.Command{}, s.mu.table.addTopic(h.Topic, brokers, each)
 }
 
 func (s *Server) wipeWritePerm(r *remoting.Request) (*remoting.Command, error) {

@@ -54,10 +54,11 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	if out.changed {
 		s.logger.Info("broker registered", "brokerName", reg.broker, "brokerId", reg.id, "address", reg.addr, "term", reg.version.state, "topics", len(reg.topics))
 	}
-	if out.refusedTopics > 0 {
-		s.logger.Warn("route table is full, new topics refused", "brokerName", reg.broker, "topics", out.refusedTopics)
-	}
 	resp := &remoting.Command{Ext: (&protocol.RegisterBrokerResponseHeader{HAServerAddr: out.leaderHA, MasterAddr: out.leaderAddr}).AppendFields(nil)}
+	if out.refusedTopics > 0 {
+		s.logger.Warn("route table is full, new topics refused", "brokerName", reg.broker, "topics", out.refusedTopics, "error", out.full)
+		resp.Remark = fmt.Sprintf("%v; new topics refused: %d", out.full, out.refusedTopics)
+	}
 	if doors > 0 {
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
 	}

@@ -21,12 +21,12 @@ func newKVStore(c Caps) *kvStore {
 
 func (k *kvStore) put(namespace, key, value string) error {
 	if size := len(namespace) + len(key) + len(value); size > k.caps.KVBytes {
-		return fmt.Errorf("%w: entry of %d bytes, at most %d", errFull, size, k.caps.KVBytes)
+		return fmt.Errorf("%w: entry of %d bytes, at most %d (namesrv.kv_entry_size_max)", errFull, size, k.caps.KVBytes)
 	}
 	entries := k.namespaces[namespace]
 	if _, known := entries[key]; !known {
 		if k.entries >= k.caps.KVEntries {
-			return fmt.Errorf("%w: %d KV entries", errFull, k.entries)
+			return fmt.Errorf("%w: %d KV entries (namesrv.kv_entries_max)", errFull, k.entries)
 		}
 		k.entries++
 	}

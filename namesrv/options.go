@@ -42,12 +42,13 @@ type Options struct {
 	Logger       hclog.Logger          // nil: none
 }
 
-// Caps bound what registrations can make the NameServer hold. A full table refuses new names and keeps the old ones.
+// Caps bound what registrations can make the NameServer hold. A full table refuses new names and keeps the old ones. A refusal names the cap by its key in the
+// cluster file.
 type Caps struct {
-	Groups         int // broker groups, remembered ones included [1,000]
+	Groups         int // broker groups, remembered ones included [4,000]
 	Members        int // of a group [64]
 	TopicsPerGroup int // [220,000]
-	Topics         int // over all groups [1,000,000]
+	Topics         int // over all groups [2,000,000]
 	KVEntries      int // [10,000]
 	KVBytes        int // of one key and value together [64 KiB]
 }
@@ -59,10 +60,10 @@ func (o *Options) EnsureDefaults() {
 	setDefault(&o.ReadyAfter, 30*time.Second)
 	setDefault(&o.Doors, 2)
 	setDefault(&o.DrainTimeout, 3*time.Second)
-	setDefault(&o.Caps.Groups, 1000)
+	setDefault(&o.Caps.Groups, 4000)
 	setDefault(&o.Caps.Members, 64)
 	setDefault(&o.Caps.TopicsPerGroup, 220_000)
-	setDefault(&o.Caps.Topics, 1_000_000)
+	setDefault(&o.Caps.Topics, 2_000_000)
 	setDefault(&o.Caps.KVEntries, 10_000)
 	setDefault(&o.Caps.KVBytes, 64<<10)
 	if o.Logger == nil {

@@ -115,6 +115,7 @@ type registered struct {
 	leaderAddr, leaderHA string // of the live leader, "" if there is none or it is the sender
 	changed              bool   // a member, an id, a term or a set of names changed
 	refusedTopics        int    // new names over the caps
+	full                 error  // the cap that refused them
 }
 
 var (
@@ -154,7 +155,9 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 	if r.id == 0 {
 		added, removed, refused := t.setTopics(g, r)
 		out.changed = out.changed || added+removed > 0
-		out.refusedTopics = refused
+		if out.refusedTopics = refused; refused > 0 {
+			out.full = t.admitTopic(g)
+		}
 	} else if l := g.byID(0); l != nil {
 		out.leaderAddr, out.leaderHA = l.addr, l.haAddr
 	}
@@ -165,7 +168,7 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 func (t *table) admit(g *group, r *registration) error {
 	if g == nil {
 		if len(t.groups) >= t.caps.Groups {
-			return fmt.Errorf("%w: %d broker groups", errFull, t.caps.Groups)
+			return fmt.Errorf("%w: %d broker groups (namesrv.groups_max)", errFull, t.caps.Groups)
 		}
 		return r.admitFirst()
 	}
@@ -182,7 +185,18 @@ func (t *table) admit(g *group, r *registration) error {
 		return errNeedFull
 	}
 	if g.members[r.key()] == nil && g.byID(r.id) == nil && len(g.members) >= t.caps.Members {
-		return fmt.Errorf("%w: %d members of %s", errFull, t.caps.Members, g.name)
+		return fmt.Errorf("%w: %d members of %s (namesrv.members_max)", errFull, t.caps.Members, g.name)
+	}
+	return nil
+}
+
+// admitTopic returns an error that names the cap if g has no room for another topic.
+func (t *table) admitTopic(g *group) error {
+	if len(g.topics) >= t.caps.TopicsPerGroup {
+		return fmt.Errorf("%w: %d topics of %s (namesrv.group_topics_max)", errFull, t.caps.TopicsPerGroup, g.name)
+	}
+	if t.topics >= t.caps.Topics {
+		return fmt.Errorf("%w: %d topics of all broker groups (namesrv.topics_max)", errFull, t.caps.Topics)
 	}
 	return nil
 }

@@ -100,16 +100,16 @@ func (t *table) removeTopic(topic, cluster string) (groups int) {
 	return groups
 }
 
-// addTopic enters the queues of one topic on known groups (code 217); it stops at the first group that is unknown.
-func (t *table) addTopic(topic string, brokers []string, q []queues) {
+// addTopic enters the queues of one topic on known groups (code 217); it stops at the first group that is unknown, or with an error at the first that is full.
+func (t *table) addTopic(topic string, brokers []string, q []queues) error {
 	for i, name := range brokers {
 		g := t.groups[name]
 		if g == nil {
-			return
+			return nil
 		}
 		if _, known := g.topics[topic]; !known {
-			if len(g.topics) >= t.caps.TopicsPerGroup || t.topics >= t.caps.Topics {
-				return
+			if err := t.admitTopic(g); err != nil {
+				return err
 			}
 			t.topics++
 		}
@@ -117,6 +117,7 @@ func (t *table) addTopic(topic string, brokers []string, q []queues) {
 		t.index.put(g, topic, q[i])
 		g.label = ""
 	}
+	return nil
 }
 
 // wipeWrite takes (code 205) or gives back (327) the write permission of a group and returns its number of topics.

@@ -109,6 +109,9 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if err != nil {
 		return err
 	}
+	if resp.Remark != "" {
+		g.logger.Warn("the name server accepted the registration only in part", "nameServer", ns.addr, "remark", rpc.Truncate(resp.Remark))
+	}
 	if ns.registered = time.Now(); id == 0 {
 		ns.table = label
 	}

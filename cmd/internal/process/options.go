@@ -148,5 +148,14 @@ func namesrvOptions(c *config.Config, ln net.Listener, logger hclog.Logger) (nam
 		Groups:        groups,
 		AdminAllow:    c.Admin.Allow,
 		Logger:        logger,
+		Limits:        remoting.Limits{Connections: c.Namesrv.ConnectionsMax},
+		Caps: namesrv.Caps{
+			Groups:         c.Namesrv.GroupsMax,
+			Members:        c.Namesrv.MembersMax,
+			Topics:         c.Namesrv.TopicsMax,
+			TopicsPerGroup: c.Namesrv.GroupTopicsMax,
+			KVEntries:      c.Namesrv.KVEntriesMax,
+			KVBytes:        int(c.Namesrv.KVEntrySizeMax),
+		},
 	}, nil
 }

@@ -65,6 +65,9 @@ func TestDefaultsAgree(t *testing.T) {
 	var l commitlog.Options
 	l.EnsureDefaults()
 	compared := sameDefaults(t, configured, b) + sameDefaults(t, configured.Raft, b.Raft) + sameDefaults(t, configured.Raft, l) + sameDefaults(t, nameServer, n)
+	if nameServer.Caps != n.Caps || nameServer.Limits.Connections != c.Namesrv.ConnectionsMax {
+		t.Errorf("the configuration gives a NameServer %+v and %d connections, EnsureDefaults %+v", nameServer.Caps, nameServer.Limits.Connections, n.Caps)
+	}
 	if compared < 20 {
 		t.Errorf("only %d defaults were compared", compared)
 	}
