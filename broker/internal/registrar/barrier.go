@@ -15,9 +15,9 @@ const BarrierTimeout = time.Second
 // once, and if it is not there, looks again only 30 s later. RocketMQ's broker registers before it answers, too.
 type barrier struct {
 	mu      sync.Mutex
-	changes uint64   // made so far
-	heard   []uint64 // by NameServer: changes that it was told, or that it could not be told
-	waiting []barrierWaiter
+	changes uint64          // made so far
+	heard   []uint64        // by NameServer: changes that it was told, or that it could not be told
+	waiting []barrierWaiter // in order of arrival, so neither change nor deadline decreases
 	closed  bool
 	wake    wait.Bell // signals a new waiter
 }
@@ -74,20 +74,22 @@ func (b *barrier) allHeardLocked(change uint64) bool {
 // release lets go what was told or has waited long enough, and returns how long until the next has.
 func (b *barrier) release(now time.Time) time.Duration {
 	next := time.Hour
-	var ready []func()
 	b.mu.Lock()
-	b.waiting = slices.DeleteFunc(b.waiting, func(w barrierWaiter) bool {
+	n := 0
+	for _, w := range b.waiting {
 		if !b.closed && !b.allHeardLocked(w.change) && now.Before(w.deadline) {
-			next = min(next, w.deadline.Sub(now))
-			return false
+			next = w.deadline.Sub(now)
+			break
 		}
-		ready = append(ready, w.then)
-		return true
-	})
-	b.mu.Unlock()
-	for _, then := range ready {
-		then()
+		n++
 	}
+	ready := b.waiting[:n]
+	b.waiting = b.waiting[n:]
+	b.mu.Unlock()
+	for _, w := range ready {
+		w.then()
+	}
+	clear(ready) // the array can outlive the requests
 	return next
 }
 

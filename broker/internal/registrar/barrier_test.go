@@ -1,6 +1,7 @@
 package registrar
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,5 +43,24 @@ func TestWaitingForNameServers(t *testing.T) {
 		told.change()
 		told.after(then)
 		expect("after the end", 5)
+	})
+}
+
+func TestWaitersAreReleasedInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, start := newBarrier(1), time.Now()
+		var released []int
+		for i := range 4 {
+			b.change()
+			b.after(func() { released = append(released, i) })
+			time.Sleep(BarrierTimeout / 10)
+		}
+		if b.tell(0, 2); !slices.Equal(released, []int{0, 1}) {
+			t.Errorf("released %v after two changes were sent", released)
+		}
+		next := b.release(start.Add(BarrierTimeout + BarrierTimeout/5))
+		if !slices.Equal(released, []int{0, 1, 2}) || next != BarrierTimeout/10 {
+			t.Errorf("released %v at the third deadline, and the next is in %v", released, next)
+		}
 	})
 }
