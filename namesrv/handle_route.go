@@ -57,13 +57,14 @@ func findRoute(s *Server, topic string, asker netip.Addr, doors int) (response, 
 		return response{}, noRoute(topic)
 	}
 	data.OrderTopicConf = version.orderConf
-	found.data = data
+	found.data = routeJSON(data)
 	return found, nil
 }
 
 // routeData is the route of a topic that the groups have for a client at asker, with up to so many doors for each. Tools take the first broker for a group.
 func routeData(topic string, groups []routed, asker netip.Addr, doors int) protocol.TopicRouteData {
-	data := protocol.TopicRouteData{}
+	usual := len(groups) * (1 + min(max(doors, 0), 2))
+	data := protocol.TopicRouteData{BrokerDatas: make([]protocol.BrokerData, 0, usual), QueueDatas: make([]protocol.QueueData, 0, usual)}
 	for _, g := range groups {
 		data.BrokerDatas = append(data.BrokerDatas, brokerData(g.group, asker))
 		data.QueueDatas = append(data.QueueDatas, queueData(g.group.name, g.queues))
