@@ -13,6 +13,21 @@
 //	calm.go           when a request may fail
 //	saved.go          a history as lines of JSON, and back
 //
+// # Saved histories
+//
+// Each line of history.jsonl is an object with one key:
+//
+//	setting                      conditions of the whole run
+//	send, read                   a message (Value) with its Queue and Offset; a read from a Node or by a consumer Group
+//	ask                          an offset commit or query, or a failed large pull (Kind)
+//	subscription, holding, list  a subscription's start; a period of holding a lock; a consumer list
+//	content                      a member's final copy of a queue
+//	fault, trouble               a fault; a period in which requests may fail
+//	event, problem               a line of faults.txt; a finding that cannot be recomputed, such as a corrupt file
+//
+// Further keys mark pop leases, the start of each leader's term, restores and their consumers; saved.go defines them all. Begin and End are sequence
+// numbers that show which calls overlap; BeginAt and EndAt are nanoseconds since the start. Outcome is "ok", "fail" (no effect) or "unknown".
+//
 // # Invariants
 //
 //  1. A call whose effect is not certain is Unknown. Fail is only what certainly had no effect.
