@@ -7,7 +7,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Stock clients that take an error for an answer, and what keeps them from it. docs/failover.md has the list.
+// Stock clients that take an error for an answer, and what keeps them from it. The delay for Java's offset query is errorDelayForOldJava in package offsets.
 
 // ReplyError sends an error. A client that would take it for something else is told only when it no longer waits, which it takes for an error.
 func (r *Request) ReplyError(resp *remoting.Command) {
