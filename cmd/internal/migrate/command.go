@@ -144,6 +144,9 @@ func connect(flag, addresses string, l *command.Login, dial func(context.Context
 	return c, nil
 }
 
+// reason prepares an error text of the report for a terminal.
+func reason(text string) string { return command.Plain(command.Readable(text)) }
+
 // line is the report in one line.
 func (r *Report) line() string {
 	text := fmt.Sprintf("copied %d, left %d, came to the old cluster %d, delayed there %d", r.Copied, r.Left, r.Arrived, r.Delayed)
@@ -151,7 +154,7 @@ func (r *Report) line() string {
 		text += "; " + wrong[0]
 	}
 	if len(r.Unknown) > 0 {
-		text += "; unknown: " + command.Plain(r.Unknown[0])
+		text += "; unknown: " + reason(r.Unknown[0])
 	}
 	if more := len(r.Unknown) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
@@ -172,11 +175,11 @@ func (r *Report) waitingLine() string {
 func (r *Report) wrong() (all []string) {
 	for _, t := range r.Topics {
 		if t.Error != "" {
-			all = append(all, command.Plain("topic "+t.Topic+": "+t.Error))
+			all = append(all, reason("topic "+t.Topic+": "+t.Error))
 		}
 	}
 	if r.Error != "" {
-		all = append(all, command.Plain(r.Error))
+		all = append(all, reason(r.Error))
 	}
 	if r.Removed > 0 {
 		all = append(all, fmt.Sprintf("%d messages were removed by the old cluster's retention before they were copied", r.Removed))
@@ -210,7 +213,7 @@ func (r *Report) print(out io.Writer) {
 		fmt.Fprintln(out, r.waitingLine())
 	}
 	for _, unknown := range r.Unknown {
-		fmt.Fprintln(out, "unknown:", command.Plain(unknown))
+		fmt.Fprintln(out, "unknown:", reason(unknown))
 	}
 	for _, wrong := range r.wrong() {
 		fmt.Fprintln(out, wrong)
@@ -222,7 +225,7 @@ func (r *Report) verdict() error {
 	wrong := r.wrong()
 	switch {
 	case r.leftUnknown != "":
-		return command.Unhealthyf("it is unknown whether everything was migrated: %s", command.Plain(r.leftUnknown))
+		return command.Unhealthyf("it is unknown whether everything was migrated: %s", reason(r.leftUnknown))
 	case r.Left > 0 && !r.complete:
 		return command.Unhealthyf("%d messages are not copied yet: run the same command again", r.Left)
 	case len(wrong) > 0:

@@ -1,0 +1,23 @@
+package migrate
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestReportShowsErrorsWithoutGoInternals(t *testing.T) {
+	const cause, want = "request 28 to a:1: no response in time: context deadline exceeded", "request to a:1: no response in time"
+	for name, r := range map[string]*Report{
+		"an unknown count":   {Unknown: []string{cause}, leftUnknown: cause},
+		"a failed topic":     {Topics: []TopicReport{{Topic: "T", Error: cause}}},
+		"a failed migration": {Error: cause},
+	} {
+		var tables strings.Builder
+		r.print(&tables)
+		for _, text := range []string{r.line(), tables.String(), r.verdict().Error()} {
+			if !strings.HasSuffix(strings.TrimSpace(text), want) {
+				t.Errorf("%s: %q does not end with %q", name, text, want)
+			}
+		}
+	}
+}
