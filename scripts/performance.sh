@@ -7,7 +7,7 @@
 # PEERS="jetstream rocketmq" adds NATS JetStream, with and without fsync, and Apache RocketMQ with DLedger: scripts/peers has their versions, settings
 # and what they need. OTHER=HOST:PORT adds a cluster that speaks RocketMQ's protocol and runs already, by its NameServer.
 # CONCURRENCY (1,16,128,1024), SECONDS_EACH (4). TMPDIR is where the data lies: it has to be on the disk that is meant. PORT (25000) to PORT+299 are used.
-# `go test -run xxx -bench Propose/sync ./raftlog` is the limit: the same log, replicated by the same means, without a broker.
+# `go test -run xxx -bench 'Propose/^sync' ./raftlog` is the limit: the same log, replicated by the same means, without a broker.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
