@@ -80,7 +80,7 @@ func TestProbes(t *testing.T) {
 		}), "/readyz?verbose", 503, "[-] RaftNode00 recovered: it waits for its group: member n1 is not reachable\n"},
 		{"no leader", change(func(s *broker.Status) { s.Raft.Leader = "" }), "/readyz", 503, "[-] RaftNode00 leader known: no leader in term 7\n"},
 		{"not serving", change(func(s *broker.Status) { s.Serving = false }), "/readyz", 503, "[-] RaftNode00 serving: leader, applied 11 of commit 12\n"},
-		{"registered nowhere", change(func(s *broker.Status) { s.NameServers = map[string]string{"a:1": "refused"} }), "/readyz", 503, "[-] RaftNode00 registered: at none of 1 NameServers: map[a:1:refused]\n"},
+		{"registered nowhere", change(func(s *broker.Status) { s.NameServers = map[string]string{"b:1": "timed out", "a:1": "refused"} }), "/readyz", 503, "[-] RaftNode00 registered: at none of 2 NameServers: a:1: refused; b:1: timed out\n"},
 		{"damaged log", change(func(s *broker.Status) { s.Raft.Damage = "damaged at position 7 in f" }), "/readyz", 503, "[-] RaftNode00 log: damaged at position 7 in f\n"},
 		{"damaged and alive", change(func(s *broker.Status) { s.Raft.Damage = "damaged at position 7 in f" }), "/healthz?verbose", 200, "[+] RaftNode00 log: DAMAGED: damaged at position 7 in f\n"},
 		{"scrubbing", change(func(s *broker.Status) {

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -83,17 +84,18 @@ func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 }
 
 func readiness(st broker.Status, role string) []check {
-	registered := 0
-	for _, result := range st.NameServers {
-		if result == "ok" {
-			registered++
+	var failures []string
+	for address, result := range st.NameServers {
+		if result != "ok" {
+			failures = append(failures, address+": "+result)
 		}
 	}
+	slices.Sort(failures)
 	checks := []check{
 		{st.Name + " recovered", st.Recovered, recovers(st.Raft)},
 		{st.Name + " leader known", st.Raft.Leader != "", fmt.Sprintf("no leader in term %d", st.Raft.Term)},
 		{st.Name + " serving", st.Serving, fmt.Sprintf("%s, applied %d of commit %d", st.Raft.State, st.Raft.AppliedIndex, st.Raft.LeaderCommit)},
-		{st.Name + " registered", registered > 0, fmt.Sprintf("at none of %d NameServers: %v", len(st.NameServers), st.NameServers)},
+		{st.Name + " registered", len(failures) < len(st.NameServers), fmt.Sprintf("at none of %d NameServers: %s", len(st.NameServers), strings.Join(failures, "; "))},
 		{st.Name + " log", st.Raft.Damage == "", st.Raft.Damage},
 		{st.Name + " disk", st.Raft.Stalled < stalledMax, "a storage call has been running for " + st.Raft.Stalled.String()},
 	}
