@@ -22,21 +22,21 @@ var features = []feature{
 		return produce.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
 			Workers: m.workers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
-			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics,
+			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas,
 		}
 	}),
 	newFeature(pull.Feature, func(m *member) pull.Deps {
 		return pull.Deps{
 			Replicated: m.Replicated, Settings: m.settings, Self: m.self, Replicas: m.replicas, Node: m.node, Workers: m.workers,
 			Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Committer: m.committer, LongPolls: m.longPolls,
-			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics,
+			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics, Quotas: m.quotas,
 		}
 	}),
 	newFeature(pop.Feature, func(m *member) pop.Deps {
 		return pop.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
 			Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Writer: m.writer, InitialOffsets: m.initialOffsets, Metrics: m.metrics,
-			Logger: m.logger,
+			Logger: m.logger, Quotas: m.quotas,
 		}
 	}),
 	newFeature(txn.Feature, func(m *member) txn.Deps {

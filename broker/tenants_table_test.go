@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/produce"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -120,6 +121,10 @@ var probes = map[int32]probe{
 	protocol.CodeUpdateBrokerConfig:           {body: "authorizationEnabled=false"},
 	protocol.CodeControllerElectMaster:        {fields: "clusterName=TestCluster;brokerName=RaftNode00;brokerId=$brokerId"},
 	protocol.CodeControllerGetSyncStateData:   {body: `["RaftNode00"]`},
+
+	admin.CodeSetQuota:    {fields: "subject=User:$user;sendMessages=1000000"},
+	admin.CodeDeleteQuota: {fields: "subject=User:$user"},
+	admin.CodeListQuotas:  {},
 
 	protocol.CodeAuthListUser: {}, protocol.CodeAuthListACL: {}, protocol.CodeGetBrokerClusterACLInfo: {}, protocol.CodeGetBrokerClusterACLConfig: {},
 	protocol.CodeGetBrokerConfig: {}, protocol.CodeGetBrokerRuntimeInfo: {}, protocol.CodeGetBrokerHAStatus: {}, protocol.CodeGetBrokerEpochCache: {},

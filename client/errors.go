@@ -128,7 +128,7 @@ func (a *attempts) outcome(err error) error {
 	return &doubtful{err, a.unknown}
 }
 
-// OutcomeOf classes the error of a request. Answers that refuse the request for its content, its target or the sender's rights
+// OutcomeOf classes the error of a request. Answers that refuse the request for its content, its target or the sender's rights or quota
 // are NotSent; answers that speak of the server's state (1, 2, 14 …) are Unknown, because a leader that loses office in the
 // middle of a write answers so. Of a request that was tried more than once, one attempt with an unknown outcome makes it Unknown.
 func OutcomeOf(err error) Outcome {
@@ -143,7 +143,7 @@ func OutcomeOf(err error) Outcome {
 	case errors.As(err, &route):
 		return NotSent
 	case errors.As(err, &answer):
-		if refusals[answer.Code] {
+		if refusals[answer.Code] || answer.Code == protocol.FlowControl {
 			return NotSent
 		}
 		return Unknown

@@ -18,7 +18,8 @@
 // # Flow
 //
 // lag.go reports a consumer group's lag per queue. target.go parses the target of an offset reset, and reset.go plans the reset. leaders.go runs an operation
-// on the leader of every broker group. Package deadletter reads and resends dead letters.
+// on the leader of every broker group. Package deadletter reads and resends dead letters. quota.go has the quota requests, which the broker
+// shares with the command.
 //
 // # Invariants
 //

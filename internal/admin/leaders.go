@@ -147,7 +147,7 @@ func (p Policy) limit(ctx context.Context, last bool) (context.Context, context.
 // readOnly has the queries that operations send. Every other request counts as a change.
 var readOnly = map[int32]bool{
 	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
-	protocol.CodeGetSubscriptionGroupConfig: true,
+	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true,
 }
 
 // run runs an operation in one broker group. It observes the requests of all attempts, because the last error alone does not show whether an earlier attempt

@@ -39,4 +39,5 @@ var mutants = slices.Concat(
 	interfaceMutants,
 	rollbackMutants,
 	migrateMutants,
+	quotaMutants,
 )

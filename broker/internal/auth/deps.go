@@ -13,4 +13,4 @@ type Deps struct {
 }
 
 // Feature lists the handlers of this package.
-var Feature = rpc.Feature[Deps]{rpc.Factory(newAccessAdmin), rpc.Factory(newPlainAdmin)}
+var Feature = rpc.Feature[Deps]{rpc.Factory(newAccessAdmin), rpc.Factory(newPlainAdmin), rpc.Factory(newQuotaAdmin)}

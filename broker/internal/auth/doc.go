@@ -13,6 +13,7 @@
 // (refusals.go).
 //
 // handle_access.go serves RocketMQ 5's requests for users and rules. handle_access_plain.go maps the accounts of RocketMQ 4 to the same records.
+// handle_quota.go stores quotas beside them; package quota enforces those.
 //
 // # Invariants
 //

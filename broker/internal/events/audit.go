@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -60,7 +62,7 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if !changes {
 		return
 	}
-	c := Change{Request: strconv.Itoa(int(r.Code)), On: strings.Join(on, " "), With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r)), From: r.Origin()}
+	c := Change{Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))), On: strings.Join(on, " "), With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r)), From: r.Origin()}
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}
@@ -74,6 +76,7 @@ const auditedResourcesMax = 20
 // auditedFields are the extFields that describe what a request changed. No other field is recorded, since some hold secrets.
 var auditedFields = []string{
 	"username", "accessKey", "subject", "resource", "policyType", "srcGroup", "destGroup", "readQueueNums", "writeQueueNums", "perm", "order", "attributes", "timestamp", "msgId", "brokerId",
+	admin.LimitSendMessages, admin.LimitSendBytes, admin.LimitConsumeMessages, admin.LimitConsumeBytes,
 }
 
 func formatFields(ext protocol.Fields) string {

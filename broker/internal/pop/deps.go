@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -33,6 +34,7 @@ type Deps struct {
 	Writer         *ingest.Writer
 	InitialOffsets *offsets.Initial
 	Metrics        *stats.Metrics
+	Quotas         *quota.Limiter
 	Logger         hclog.Logger
 }
 

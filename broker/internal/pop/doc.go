@@ -18,6 +18,7 @@
 // proposed, and the response follows when they are applied (response.go). A pop that finds nothing is parked (long_polls.go) until a message is
 // appended, settled or released, or a lease expires. A lease ends with an acknowledgement (ack.go) or, after the last retry, as a dead letter
 // (dead_letters.go). Leased messages hold back retention (retention.go). Peeks and notifications scan without leasing (peek.go).
+// A pop that is over quota waits in package quota before it scans (quota.go).
 //
 // # Invariants
 //

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -23,6 +24,7 @@ type longPolls struct {
 	gate       *rpc.Gate
 	settings   *settings.Settings
 	auth       *auth.Authorizer
+	quotas     *quota.Limiter
 	groupTime  func() int64 // group time, ms
 	queueTable *queueTable
 	validate   func(*request) error
@@ -323,6 +325,11 @@ func (lp *longPolls) serveWaiter(req *request) (served bool) {
 		req.rpc.Discard()
 		return true
 	}
+	return lp.serveAgain(req)
+}
+
+// serveAgain is serveWaiter for a request that is in no wait queue.
+func (lp *longPolls) serveAgain(req *request) (served bool) {
 	next := &request{rpc: req.rpc, header: req.header, notify: req.notify}
 	err := lp.auth.Reauthorize(req.rpc)
 	if err == nil {

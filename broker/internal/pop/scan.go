@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/state"
@@ -51,6 +52,7 @@ type batch struct {
 	blockedByRetention bool   // retention is removing messages that the scan selected
 	released           bool   // reservations were released, so requests that scanned meanwhile have to be woken
 	started            time.Time
+	grant              *quota.Grant // nil if no quota applies
 	body               []byte
 	parts              []*batchPart
 	units              []consumequeue.Unit
@@ -80,6 +82,13 @@ type candidate struct {
 
 func (b *batch) hasRoom() bool { return !b.bodyFull && b.remaining > 0 }
 
+func (b *batch) messageCount() (count int) {
+	for _, part := range b.parts {
+		count += len(part.Messages)
+	}
+	return count
+}
+
 // timeSliceOver reports whether the scan has used up scanTimeSlice.
 func (b *batch) timeSliceOver() bool { return time.Since(b.started) > scanTimeSlice }
 
@@ -90,7 +99,11 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	if handled, err = h.ensureOffsets(req, queues); handled || err != nil {
 		return handled, err
 	}
-	b := &batch{request: req, now: h.groupTime(), retryLane: nameHash(req.topic.Name), remaining: int(req.header.MaxMsgNums), started: time.Now()}
+	grant, deferred := h.polls.deferForQuota(req)
+	if deferred {
+		return true, nil
+	}
+	b := &batch{request: req, now: h.groupTime(), retryLane: nameHash(req.topic.Name), grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
 	filter := req.filter
 	if req.notify {
 		req.filter, _ = selector.Parse("", "") // see nothingMatches
@@ -107,6 +120,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 			h.polls.wakeQueue(q.GroupQueue)
 		}
 	}
+	grant.Settle(b.messageCount(), len(b.body))
 	found := len(b.body) > 0
 	switch {
 	case found && req.notify:
@@ -359,7 +373,7 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 			return !rejected[len(rejected)-1]
 		}
 	}
-	body, n, taken, err := sc.state.AppendWanted(b.body, part.queue.key, first, run, responseBytesMax, accept)
+	body, n, taken, err := sc.state.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(responseBytesMax), accept)
 	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
 	for i := range n {
 		at := first + offset.Queue(i)

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -34,6 +35,7 @@ type Deps struct {
 	Scheduled  ingest.Pending
 	Events     *events.Recorder
 	Metrics    *stats.Metrics
+	Quotas     *quota.Limiter
 }
 
 // Feature lists the handlers of this package.

@@ -52,6 +52,7 @@ type sender struct {
 	events          *events.Recorder
 	producers       clients.Producers
 	auth            *auth.Authorizer
+	quotas          *sendQuotas
 
 	proposed     proposedSends
 	ids          message.UniqueIDs
@@ -62,12 +63,14 @@ type sender struct {
 }
 
 func newSender(d *Deps) *sender {
-	return &sender{
+	s := &sender{
 		Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, brokerProps: newBrokerProperties(d.Config.Cluster),
 		consumesInOrder: func(group string) bool { return d.State.HasLocks(group, d.GroupClock.Now()) },
 		scheduled:       d.Scheduled,
 		router:          d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
 	}
+	s.quotas = newSendQuotas(s, d.Quotas)
+	return s
 }
 
 func (s *sender) Rules() []rpc.Rule {
@@ -128,6 +131,9 @@ func (s *sender) serve(r *rpc.Request) error {
 	}
 	if d.props.ReplyTo != "" {
 		s.producers.Requesters.Add(parseReplyAddress(d.props.ReplyTo).client)
+	}
+	if done, err := s.quotas.charge(d); done || err != nil {
+		return err
 	}
 	if !d.SendKey.IsZero() {
 		if done, err := s.deduplicate(d); done || err != nil {

@@ -4,6 +4,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -29,6 +30,7 @@ type Deps struct {
 	Owners     *clients.QueueOwners
 	HasAliases func() bool // reports whether routes list follower aliases
 	Metrics    *stats.Metrics
+	Quotas     *quota.Limiter
 }
 
 // Feature lists the handlers of this package.

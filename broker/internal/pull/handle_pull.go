@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
+	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -55,6 +56,7 @@ type puller struct {
 	workers    *rpc.Workers
 	metrics    *stats.Metrics
 	auth       *auth.Authorizer
+	quotas     *quota.Limiter
 	units      sync.Pool // *[]consumequeue.Unit
 	buffers    bufferPool
 }
@@ -63,6 +65,7 @@ func newPuller(d *Deps) *puller {
 	p := &puller{
 		Replicated: d.Replicated, topics: d.Topics, consumers: d.Consumers, owners: d.Owners, offsets: d.Committer, replicas: d.Replicas, longPolls: d.LongPolls, leads: d.Self.HasLease,
 		confirm: d.Node.ConfirmLeader, forward: d.Forward, hasAliases: d.HasAliases, settings: d.Settings, workers: d.Workers, metrics: d.Metrics, auth: d.Auth,
+		quotas: d.Quotas,
 	}
 	p.longPolls.grown, p.longPolls.look = p.grown, p.look
 	return p
@@ -86,6 +89,7 @@ type pull struct {
 	group   *state.Group
 	topic   *state.Topic
 	filter  selector.Selector
+	grant   *quota.Grant // limits the next read; nil if no quota applies
 	tags    string       // what the group was subscribed to when it was checked last; "" if that was not known, or the request says it itself
 	leads   bool         // we answered as the leader when it was checked last
 	pinned  bool         // a client redirected to broker id 0 would reach this member again, see isPinned
@@ -142,6 +146,9 @@ func (p *puller) isPinned(r *rpc.Request) bool {
 // first answers a pull that just came, parks it, or hands it to the leader if only that one can say where the client should go on.
 func (p *puller) first(r *rpc.Request, q *pull) {
 	if p.State.Range(q.key).Max > q.from && p.deferForBackpressure(r, q) {
+		return
+	}
+	if p.deferForQuota(r, q) {
 		return
 	}
 	res := p.read(q)
@@ -281,6 +288,9 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 		return true
 	}
 	if why != wakeDeadline && p.deferForBackpressure(w.r, q) {
+		return true
+	}
+	if p.deferForQuota(w.r, q) {
 		return true
 	}
 	res := p.read(q)

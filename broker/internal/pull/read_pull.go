@@ -70,6 +70,7 @@ func homeResult(q *pull) pullResult {
 // read reads for q, which was checked. An offset outside the queue becomes what DefaultMessageStore#getMessage makes of it.
 func (p *puller) read(q *pull) pullResult {
 	if !q.leads && p.replicas.View().Stale {
+		q.grant.Settle(0, 0)
 		return homeResult(q)
 	}
 	res := pullResult{held: p.State.Range(q.key)}
@@ -88,6 +89,7 @@ func (p *puller) read(q *pull) pullResult {
 	default:
 		p.scan(q, &res)
 	}
+	q.grant.Settle(res.count, len(res.body))
 	return res
 }
 
@@ -103,7 +105,7 @@ func (p *puller) unitBuffer() *[]consumequeue.Unit {
 func (p *puller) scan(q *pull, res *pullResult) {
 	buf := p.unitBuffer()
 	defer p.units.Put(buf)
-	b := batchReader{puller: p, q: q, accept: q.filter.StoredFilter(), res: res, left: q.max, began: time.Now()}
+	b := batchReader{puller: p, q: q, accept: q.filter.StoredFilter(), res: res, left: q.grant.Messages(q.max), began: time.Now()}
 	res.next = q.from
 	chunk := min(q.max, UnitsPerRead) // enough unless the filter drops some
 	for scanned := 0; scanned < ScanUnitsMax && b.open(); chunk = UnitsPerRead {
@@ -180,7 +182,7 @@ func (b *batchReader) read(run []consumequeue.Unit) {
 	}
 	for len(run) > 0 && !b.full {
 		part := run[:min(len(run), MessagesPerTimeCheck)]
-		body, n, taken, err := b.puller.State.AppendWanted(b.res.body, b.q.key, b.res.next, part, BytesMax, b.accept)
+		body, n, taken, err := b.puller.State.AppendWanted(b.res.body, b.q.key, b.res.next, part, b.q.grant.Bytes(BytesMax), b.accept)
 		b.res.body = body
 		b.res.count += taken
 		b.left -= taken
@@ -199,7 +201,7 @@ func (b *batchReader) grow(run []consumequeue.Unit) {
 	for i := range run {
 		total += int(run[i].Size)
 	}
-	total = min(total, max(BytesMax-len(b.res.body), int(run[0].Size)))
+	total = min(total, max(b.q.grant.Bytes(BytesMax)-len(b.res.body), int(run[0].Size)))
 	if b.res.body == nil {
 		b.res.body = b.puller.buffers.get(total)
 	} else {

@@ -27,6 +27,7 @@ type AppendListener interface {
 // Rule describes how the requests with one code are served. docs/compat.md is generated from all rules.
 type Rule struct {
 	Code             int32
+	Name             string         // for the audit log; only for a code that RocketMQ does not define
 	Class            protocol.Class // who may send it; a rule without a class serves nobody (invariant 6 of package broker; R-A1 in docs/threats.md)
 	Needs            Permissions    // the permissions that the client must have (permissions.go)
 	Follower         followerRule

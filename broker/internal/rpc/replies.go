@@ -18,6 +18,7 @@ var replies = []struct {
 }{
 	{ErrNotSupported, protocol.RequestCodeNotSupported},
 	{ErrBusy, protocol.SystemBusy},
+	{ErrOverQuota, protocol.FlowControl},
 	{ErrIllegalMessage, protocol.MessageIllegal},
 	{ErrUnavailable, protocol.ServiceNotAvailable},
 	{ErrNotLeader, protocol.ServiceNotAvailable},

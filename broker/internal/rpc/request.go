@@ -66,6 +66,8 @@ type Request struct {
 	OnLeaderResponse      func(*remoting.Command) bool      // inspects the leader's response; true keeps the request waiting here
 	OnSuccess             func()                            // called when the request succeeds on this member; may be nil
 	LeaderConfirmed       bool                              // a quorum has confirmed since it came that this member leads; good for one attempt
+	QuotaCharged          bool                              // the send has been charged to its quotas on this member
+	QuotaTurns            uint8                             // the quotas for which a pull or pop has already waited, as bits that package quota defines
 }
 
 // Succeed replies with code 0.

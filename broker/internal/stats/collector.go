@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -27,6 +28,14 @@ type Sources struct {
 	LastBackup  func() time.Time
 	Denied      func() map[string]int64 // refused requests by reason
 	Now         func() time.Time
+	Throttled   func() []Throttled
+}
+
+// Throttled counts the requests that one quota has delayed or refused in one direction.
+type Throttled struct {
+	Subject          string // empty for all subjects without counts of their own
+	Direction        string
+	Delayed, Refused int64
 }
 
 // collector exports metrics and gauges.
@@ -65,6 +74,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for reason, count := range c.sources.Denied() {
 		out.put(metricDenied, float64(count), reason)
+	}
+	for _, t := range c.sources.Throttled() {
+		out.put(metricQuotaDelayed, float64(t.Delayed), cmp.Or(t.Subject, othersLabel), t.Direction)
+		out.put(metricQuotaRefused, float64(t.Refused), cmp.Or(t.Subject, othersLabel), t.Direction)
 	}
 	entries, evicted := c.sources.State.DedupEntries()
 	out.put(metricDuplicates, float64(c.counts.Duplicates.Load()))

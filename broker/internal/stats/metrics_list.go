@@ -47,6 +47,9 @@ var (
 	metricDedupEntries = gauge("raftmq_dedup_entries", "Idempotent sends in the de-duplication index.")
 	metricDedupEvicted = counter("raftmq_dedup_evicted_total", "Entries evicted from the de-duplication index before their window ended, because limits.dedup_entries was reached. Retries of these sends are stored again.")
 
+	metricQuotaDelayed = counter("raftmq_quota_delayed_total", "Sends, pulls and pops that waited because of the subject's quota.", "subject", "direction")
+	metricQuotaRefused = counter("raftmq_quota_refused_total", "Requests that were refused with code 215 because of the subject's quota, including dropped one-way sends.", "subject", "direction")
+
 	metricTopicIn        = counter("raftmq_topic_messages_in_total", "Messages stored in the topic. A delayed message counts when it is released.", "topic")
 	metricTopicInBytes   = counter("raftmq_topic_bytes_in_total", "Bytes of message bodies stored in the topic.", "topic")
 	metricOut            = counter("raftmq_consumer_messages_out_total", "Messages of the topic delivered to the consumer group.", "consumer_group", "topic")

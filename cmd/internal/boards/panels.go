@@ -50,6 +50,8 @@ var board = []row{
 		lines("Client connections", "raftmq_connections"),
 		lines("Long polls", "raftmq_parked_pulls"),
 		lines("Denied requests", "raftmq_requests_denied_total"),
+		lines("Requests delayed by quotas", "raftmq_quota_delayed_total"),
+		lines("Requests refused by quotas", "raftmq_quota_refused_total"),
 	}},
 	{"Topics", []panel{
 		lines("Messages in, busiest topics", "raftmq_topic_messages_in_total"),

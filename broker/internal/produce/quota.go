@@ -1,0 +1,69 @@
+package produce
+
+import (
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
+	"github.com/raftmq/raftmq/broker/internal/quota"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
+)
+
+// sendQuotas connects a sender with the quota limiter.
+type sendQuotas struct {
+	sender  *sender
+	limiter *quota.Limiter
+	resume  func(*rpc.Request) // serveAgain, bound once because each use of a method value allocates
+}
+
+func newSendQuotas(s *sender, limiter *quota.Limiter) *sendQuotas {
+	q := &sendQuotas{sender: s, limiter: limiter}
+	q.resume = q.serveAgain
+	return q
+}
+
+// charge charges a valid send to its quotas. done means that the send was answered, or will be served again later.
+//
+// The retry of a send that is already stored is neither charged nor refused. A send to a retry or dead-letter topic is exempt, because that is how consumers hand
+// back a message when a send-back has failed.
+func (q *sendQuotas) charge(d *draft) (done bool, err error) {
+	if !q.limiter.Active() || d.r.QuotaCharged || msginfo.IsGroupTopic(d.header.Topic) {
+		return false, nil
+	}
+	s := q.sender
+	if q.mayBeStored(d.SendKey) {
+		if done, err := s.deduplicate(d); done || err != nil {
+			return done, err
+		}
+		s.proposed.end(d.SendKey, s.Gate) // it is no duplicate, but it is not proposed yet
+	}
+	topic := s.State.Topic(d.header.Topic) // d.Topic may be a staging topic
+	if topic == nil {
+		topic = d.Topic
+	}
+	send := quota.Send{
+		Topic: d.header.Topic, Queue: consumequeue.Key{Topic: topic.ID, Queue: d.header.QueueID},
+		Messages: d.Count(), Bytes: len(d.r.Body) + len(d.header.Properties), Resume: q.resume,
+	}
+	return !q.limiter.AdmitSend(d.r, send), nil
+}
+
+// mayBeStored reports whether the de-duplication index has a candidate for a send.
+func (q *sendQuotas) mayBeStored(key state.SendKey) bool {
+	if key.IsZero() {
+		return false
+	}
+	_, found := q.sender.State.FindSend(key)
+	return found
+}
+
+// serveAgain serves a send that has waited for its quota.
+func (q *sendQuotas) serveAgain(r *rpc.Request) {
+	s := q.sender
+	err := s.auth.Reauthorize(r)
+	if err == nil {
+		err = s.serve(r)
+	}
+	if err != nil {
+		s.Gate.RetryOrFail(r, err)
+	}
+}

@@ -1,0 +1,32 @@
+package pull
+
+import (
+	"github.com/raftmq/raftmq/broker/internal/quota"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// statusOverQuota tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole queue.
+var statusOverQuota = pullStatus{remark: "[QUOTA]the consume quota is exceeded", code: protocol.PullRetryImmediately, corrects: true}
+
+// deferForQuota reports whether the pull is over quota and has messages to read. If so, it is served again when its turn comes. Otherwise q.grant limits the read
+// that follows.
+func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
+	if q.grant = nil; !p.quotas.Active() {
+		return false
+	}
+	read := quota.Read{
+		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
+		Messages: q.max, Bytes: BytesMax, Idle: p.State.Range(q.key).Max <= q.from,
+		Resume: func() { p.look(&parked{r: r, pull: q, key: q.key}, wakeDeadline) },
+		Expire: func() { p.answer(r, q, pullResult{status: statusOverQuota, next: q.from, held: p.State.Range(q.key)}) },
+	}
+	if q.header.SysFlag&protocol.PullSuspend != 0 {
+		read.PollTime = q.suspendTime()
+	}
+	grant, admitted := p.quotas.AdmitRead(r, read)
+	if admitted { // otherwise q belongs to another goroutine
+		q.grant = grant
+	}
+	return !admitted
+}
