@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/events"
 	"github.com/raftmq/raftmq/cmd/internal/group"
 	"github.com/raftmq/raftmq/cmd/internal/migrate"
+	"github.com/raftmq/raftmq/cmd/internal/quota"
 	"github.com/raftmq/raftmq/cmd/internal/raft"
 	"github.com/raftmq/raftmq/cmd/internal/server"
 	"github.com/raftmq/raftmq/cmd/internal/topic"
@@ -63,6 +64,7 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"use", dlq.New(env)},
 		{"use", benchcmd.New(env)},
 		{"operate", access.NewUser(env)}, {"operate", access.NewACL(env)},
+		{"operate", quota.New(env)},
 		{"operate", contextcmd.New(env)},
 		{"operate", doctor.New(env)},
 		{"operate", upgrade.NewNode(env)},
