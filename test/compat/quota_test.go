@@ -1,0 +1,120 @@
+package compat
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+	"github.com/apache/rocketmq-client-go/v2/producer"
+)
+
+func isOverQuota(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "CODE: 215, DESC: [QUOTA]")
+}
+
+// The leader dies while sends wait for their user's quota. Each send makes one attempt, so its error says whether it may have been stored.
+func TestQuotasWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	c := newOwnCluster(t, clusterOptions{raftTimeout: failOverTimeout, credentials: true})
+	busy, closed := c.newTopic(t, 1), c.newTopic(t, 1)
+	quota := func(args ...string) {
+		c.mustRun(t, append([]string{"quota", "--timeout", settle.String()}, args...)...)
+	}
+	quota("set", "User:"+c.publisher.user, "--send-messages", "20")
+	quota("set", "Topic:"+busy, "--consume-messages", "100")
+	quota("set", "Topic:"+closed, "--send-bytes", "1") // each leader stores one message, and then none for the rest of the test
+	p := c.newProducer(t, producer.WithRetry(0))
+	var got sink
+	c.startConsumer(t, unique(t, "cg"), busy, "*", &got, fromFirst())
+
+	refusesClosedTopic := func() {
+		t.Helper()
+		eventually(t, settle, func() error {
+			_, err := p.SendSync(t.Context(), primitive.NewMessage(closed, []byte(strings.Repeat(rand.Text(), 100))))
+			if !isOverQuota(err) || !strings.Contains(err.Error(), "Topic:"+closed) {
+				return fmt.Errorf("the send is not refused by the topic's quota: %v", err)
+			}
+			return nil
+		})
+	}
+	var mu sync.Mutex
+	results, acknowledged := map[string]error{}, 0
+	awaitAcknowledgements := func() {
+		t.Helper()
+		mu.Lock()
+		acknowledged = 0
+		mu.Unlock()
+		eventually(t, settle, func() error {
+			mu.Lock()
+			defer mu.Unlock()
+			if acknowledged < 30 { // more than a full bucket
+				return fmt.Errorf("%d sends are acknowledged", acknowledged)
+			}
+			return nil
+		})
+	}
+
+	refusesClosedTopic()
+	sending, stop := context.WithCancel(t.Context())
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	defer stop()
+	for range 16 {
+		senders.Go(func() {
+			for pace := time.Tick(20 * time.Millisecond); sending.Err() == nil; <-pace {
+				body := rand.Text()
+				_, err := p.SendSync(t.Context(), primitive.NewMessage(busy, []byte(body)))
+				mu.Lock()
+				if results[body] = err; err == nil {
+					acknowledged++
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	awaitAcknowledgements()
+	c.kill(c.node(0))
+	awaitAcknowledgements()
+	stop()
+	senders.Wait()
+	refusesClosedTopic()
+
+	var last *primitive.SendResult
+	eventually(t, settle, func() (err error) {
+		last, err = p.SendSync(t.Context(), primitive.NewMessage(busy, []byte("last")))
+		return err
+	})
+	copies := map[string]int{}
+	eventually(t, catchUp, func() error {
+		clear(copies)
+		missing := last.QueueOffset + 1
+		for _, d := range got.byOffset() {
+			if copies[d.body]++; d.queueOffset <= last.QueueOffset {
+				missing--
+			}
+		}
+		if missing > 0 {
+			return fmt.Errorf("%d messages have not come", missing)
+		}
+		return nil
+	})
+	for body, err := range results {
+		if n := copies[body]; n > 1 || err == nil && n == 0 || isOverQuota(err) && n > 0 {
+			t.Errorf("%s is stored %d times, and its send returned %v", body, n, err)
+		}
+	}
+}
+
+// byOffset returns one delivery for each offset of a topic with one queue.
+func (s *sink) byOffset() map[int64]delivery {
+	all := map[int64]delivery{}
+	for _, d := range s.deliveries() {
+		all[d.queueOffset] = d
+	}
+	return all
+}
