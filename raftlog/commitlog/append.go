@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // directBytes is the size from which data is written from where it is instead of being copied into the buffer:
@@ -14,7 +15,8 @@ const directBytes = 32 << 10
 // pageBytes is what the page cache reads from the disk if only a part of it is written.
 const pageBytes = 4 << 10
 
-var zeroPage [pageBytes]byte
+// zeroBytes is shared by all logs and never written to.
+var zeroBytes [1 << 20]byte
 
 // startBytes is the size up to which the disk begins with an append before the flusher does.
 const startBytes = 32 << 10
@@ -37,7 +39,7 @@ type writer struct {
 
 	zeros []byte // what is written ahead of small appends; none in FlushAsync, where few fsyncs carry much
 
-	needs  []int64  // of the active segment and of the ones after it: file bytes
+	limit  int64    // the size at which this Append ends the active segment
 	spares []*spare // for the rolls of this Append
 }
 
@@ -121,29 +123,52 @@ func (l *Log) checkSequence(entries []Entry) error {
 
 // reserve makes sure that every byte of the append has disk space before the first is written (design D12).
 func (l *Log) reserve(entries []Entry) error {
-	l.plan(entries)
-	active := l.w.active
-	if need := l.w.needs[0]; need > active.allocated {
-		if err := active.file.Preallocate(need); err != nil {
-			return fullError(err)
-		}
-		active.allocated = need
-	}
-	if err := l.zeroAhead(l.w.needs[0]); err != nil {
-		return err
-	}
-	for _, need := range l.w.needs[1:] {
-		s, err := l.takeSpare()
-		if err != nil {
-			return err
-		}
-		l.w.spares = append(l.w.spares, s)
-		if err := s.reserve(need); err != nil {
-			return err
+	entries, err := l.reserveActive(entries)
+	for err == nil && len(entries) > 0 {
+		var s *spare
+		if s, err = l.takeSpare(); err == nil {
+			l.w.spares = append(l.w.spares, s)
+			n, size := fillSegment(entries, 0, s.limit)
+			entries, err = entries[n:], s.reserve(SegmentHeaderSize+size)
 		}
 	}
-	return nil
+	return err
 }
+
+// reserveActive reserves space for the entries that go into the active segment, and returns the others. The last record of a segment reaches beyond what was
+// preallocated. If the disk has no space for that, the segment ends before this record, so that a full disk does not keep the log from using its spare.
+func (l *Log) reserveActive(entries []Entry) (rest []Entry, err error) {
+	active := l.w.active
+	l.w.limit = active.limit
+	n, size := fillSegment(entries, active.size, active.limit)
+	if need := SegmentHeaderSize + size; need > active.allocated {
+		switch err := active.file.Preallocate(need); {
+		case err == nil:
+			active.allocated = need
+		case !vfs.IsFull(err):
+			return nil, err
+		default:
+			for ; n > 0 && SegmentHeaderSize+size > active.allocated; n-- {
+				size -= entries[n-1].recordSize()
+			}
+			if size == 0 { // the next segment would have the same name
+				return nil, fullError(err)
+			}
+			l.w.limit = size
+		}
+	}
+	return entries[n:], l.zeroAhead(SegmentHeaderSize + size)
+}
+
+// fillSegment returns how many of entries go into a segment that holds size bytes and is full at limit, and its size with them.
+func fillSegment(entries []Entry, size, limit int64) (n int, filled int64) {
+	for ; n < len(entries) && size < limit; n++ {
+		size += entries[n].recordSize()
+	}
+	return n, size
+}
+
+func (e *Entry) recordSize() int64 { return RecordHeaderSize + int64(len(e.Data)) }
 
 // zeroAhead writes zeros where a small append, which ends at need, and those after it will stand. Preallocated space counts as empty until something
 // is written there, and the fsync of the first bytes has to make that change of metadata durable, too. Done ahead, this happens once for
@@ -162,21 +187,6 @@ func (l *Log) zeroAhead(need int64) error {
 	return nil
 }
 
-// plan computes how long the active segment and the ones after it become.
-func (l *Log) plan(entries []Entry) {
-	w := &l.w
-	w.needs = w.needs[:0]
-	size := l.w.active.size
-	for i := range entries {
-		if size >= l.opts.SegmentBytes {
-			w.needs = append(w.needs, SegmentHeaderSize+size)
-			size = 0
-		}
-		size += RecordHeaderSize + int64(len(entries[i].Data))
-	}
-	w.needs = append(w.needs, SegmentHeaderSize+size)
-}
-
 // write writes the records, fsyncs and publishes: once for all, or where a segment ends, or where more than W
 // bytes would be unsynced (design D10).
 func (l *Log) write(entries []Entry) error {
@@ -187,7 +197,7 @@ func (l *Log) write(entries []Entry) error {
 				return err
 			}
 		}
-		size := RecordHeaderSize + int64(len(entries[i].Data))
+		size := entries[i].recordSize()
 		if err := l.boundUnsynced(size); err != nil {
 			return err
 		}
@@ -212,7 +222,7 @@ func (l *Log) begin(entries []Entry) {
 }
 
 func (l *Log) segmentFull() bool {
-	return int64(l.w.end.position-l.w.active.first.position) >= l.opts.SegmentBytes
+	return int64(l.w.end.position-l.w.active.first.position) >= l.w.limit
 }
 
 // boundUnsynced makes room for a record of size in the W bytes that may be unsynced.
@@ -268,7 +278,7 @@ func (l *Log) fillPage() int64 {
 	}
 	end := w.at + int64(len(w.buf))
 	n := min(-end&(pageBytes-1), max(0, w.active.allocated-end))
-	w.buf = append(w.buf, zeroPage[:n]...)
+	w.buf = append(w.buf, zeroBytes[:n]...)
 	return n
 }
 

@@ -58,6 +58,38 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
+// BenchmarkAppendRetaining appends to a log with the default segment size, of which retention keeps 1 to 2 GiB. "new" begins with an empty log, "steady" with
+// one that has reused a segment of the full size. It needs 5 GiB of disk.
+func BenchmarkAppendRetaining(b *testing.B) {
+	large, small := bigBatch(1024), batchOf(string(make([]byte, 1024)))
+	for _, c := range []struct {
+		name   string
+		before offset.Physical
+		data   []byte
+	}{{"new/1MiB", 0, large}, {"new/1KiB", 0, small}, {"steady/1MiB", 6 << 30, large}, {"steady/1KiB", 6 << 30, small}} {
+		b.Run(c.name, func(b *testing.B) {
+			o := benchOptions(b, FlushSync)
+			o.SegmentBytes = defaultSegmentBytes
+			l := mustOpen(b, o)
+			boundary, due := offset.Index(1), offset.Physical(1<<30)
+			add := func(data []byte) {
+				must(b, l.Append([]Entry{{Index: l.NextIndex(), Term: 1, Data: data}}))
+				if l.NextPosition() >= due {
+					must(b, l.Retain(boundary))
+					boundary, due = l.LastIndex(), l.NextPosition()+1<<30
+				}
+			}
+			for l.NextPosition() < c.before {
+				add(large)
+			}
+			b.SetBytes(int64(len(c.data)))
+			for b.Loop() {
+				add(c.data)
+			}
+		})
+	}
+}
+
 func BenchmarkRead(b *testing.B) {
 	data := bigBatch(1024)
 	for _, cached := range []bool{true, false} {

@@ -80,9 +80,41 @@ var scenario = []step{
 	stepClose,
 }
 
-// play runs the scenario on fsys until a step fails, telling before what is under way. It returns what the log may
+// growthScenario takes a log through every segment size and back. It truncates into a small segment that was sealed before a start, retention shrinks a spare
+// and a reused segment, and a start shortens the newest segment.
+var growthScenario = []step{
+	stepOpen,
+	stepAppend(1, 1, 300, 300),
+	stepAppend(3, 1, 300, 300, 300, 300),
+	stepClose,
+	stepOpen,
+	stepTruncate(4),
+	stepAppend(4, 2, 900, 900, 900),
+	stepAppend(7, 2, 900, 900, 900),
+	stepAppend(10, 2, 1900, 1900, 1900),
+	stepAppend(13, 2, 1900, 1900, 100),
+	stepRetain(15),
+	stepClose,
+	stepOpen,
+	stepAppend(16, 2, 300, 300, 300, 300),
+	stepClose,
+}
+
+// forEachScenario runs test on each scenario, with the options that it is written for.
+func forEachScenario(t *testing.T, test func(t *testing.T, steps []step, options func(vfs.FS) Options)) {
+	t.Run("full-size segments", func(t *testing.T) { test(t, scenario, small) })
+	t.Run("growing segments", func(t *testing.T) {
+		test(t, growthScenario, func(fsys vfs.FS) Options {
+			o := small(fsys)
+			o.segmentBytesMin, o.SegmentBytes = 500, 4000
+			return o
+		})
+	})
+}
+
+// play runs a scenario on fsys until a step fails, telling before what is under way. It returns what the log may
 // hold: the last transition if it failed, else the final state twice.
-func play(fsys vfs.FS, o Options, before func(transition)) (transition, error) {
+func play(steps []step, fsys vfs.FS, o Options, before func(transition)) (transition, error) {
 	o.FS = fsys
 	m := newModel()
 	var l *Log
@@ -91,7 +123,7 @@ func play(fsys vfs.FS, o Options, before func(transition)) (transition, error) {
 			l.Close()
 		}
 	}()
-	for _, s := range scenario {
+	for _, s := range steps {
 		t := transition{m, s.model(m), s.prefixes}
 		before(t)
 		got, err := s.do(o, l)
@@ -105,14 +137,16 @@ func play(fsys vfs.FS, o Options, before func(transition)) (transition, error) {
 
 // TestCrashAfterEveryOperation cuts the power before each file operation of the scenario, several times with
 // different luck, and kills the process there. Always the log must come back as it was before or after the step.
-func TestCrashAfterEveryOperation(t *testing.T) {
+func TestCrashAfterEveryOperation(t *testing.T) { forEachScenario(t, crashAfterEveryOperation) }
+
+func crashAfterEveryOperation(t *testing.T, steps []step, options func(vfs.FS) Options) {
 	race.SkipSlow(t)
 	rng := rand.New(rand.NewPCG(11, 0))
 	states := 0
 	var mu sync.Mutex
 	var now transition
 	m := vfs.NewMem()
-	o := small(m)
+	o := options(m)
 	m.AddHook(func(op *vfs.Op) error {
 		if !op.Changes() {
 			return nil
@@ -131,7 +165,7 @@ func TestCrashAfterEveryOperation(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := play(m, o, func(tr transition) {
+	if _, err := play(steps, m, o, func(tr transition) {
 		mu.Lock()
 		defer mu.Unlock()
 		now = tr
@@ -146,7 +180,9 @@ func TestCrashAfterEveryOperation(t *testing.T) {
 
 // TestCrashDuringRecovery starts from crash states of the scenario and cuts the power again before each file
 // operation of Open; and fails each of these operations once.
-func TestCrashDuringRecovery(t *testing.T) {
+func TestCrashDuringRecovery(t *testing.T) { forEachScenario(t, crashDuringRecovery) }
+
+func crashDuringRecovery(t *testing.T, steps []step, options func(vfs.FS) Options) {
 	rng := rand.New(rand.NewPCG(17, 0))
 	type state struct {
 		fs  *vfs.Mem
@@ -156,7 +192,7 @@ func TestCrashDuringRecovery(t *testing.T) {
 	var now transition
 	var states []state
 	m := vfs.NewMem()
-	o := small(m)
+	o := options(m)
 	m.AddHook(func(op *vfs.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -165,7 +201,7 @@ func TestCrashDuringRecovery(t *testing.T) {
 		}
 		return nil
 	})
-	_, err := play(m, o, func(tr transition) {
+	_, err := play(steps, m, o, func(tr transition) {
 		mu.Lock()
 		defer mu.Unlock()
 		now = tr
@@ -212,7 +248,9 @@ func TestCrashDuringRecovery(t *testing.T) {
 
 // TestFailEveryOperation fails file operation 0, then 1, and so on until a run meets no fault. Each run ends in
 // success or a clean error; what was acknowledged is there after a kill, after a power cut, and stays there.
-func TestFailEveryOperation(t *testing.T) {
+func TestFailEveryOperation(t *testing.T) { forEachScenario(t, failEveryOperation) }
+
+func failEveryOperation(t *testing.T, steps []step, options func(vfs.FS) Options) {
 	every := func(*vfs.Op) bool { return true }
 	needsSpace := func(op *vfs.Op) bool {
 		return op.Kind == vfs.OpWrite || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpCreate || op.Kind == vfs.OpRename || op.Kind == vfs.OpMkdirAll || op.Kind == vfs.OpRemoveAll
@@ -232,7 +270,7 @@ func TestFailEveryOperation(t *testing.T) {
 			for n := int64(0); ; n++ {
 				m := vfs.NewMem()
 				fired := failNth(m, n, f.match, f.fault)
-				end, err := play(m, small(m), func(transition) {})
+				end, err := play(steps, m, options(m), func(transition) {})
 				if !fired() {
 					must(t, err)
 					break
@@ -241,7 +279,7 @@ func TestFailEveryOperation(t *testing.T) {
 					t.Fatalf("operation %d failed and was taken for damage: %v", n, err)
 				}
 				for i, c := range []*vfs.Mem{m.KillClone(), m.CrashClone(nil), m.CrashClone(rng)} {
-					if _, err := end.reopened(small(nil), c); err != nil {
+					if _, err := end.reopened(options(nil), c); err != nil {
 						t.Fatalf("operation %d failed, clone %d: %v", n, i, err)
 					}
 				}

@@ -123,10 +123,10 @@ func (l *Log) updateSide(both bool, change func(*sideState)) error {
 
 // refillSpare preallocates the next segment if none is ready, and reports whether one is.
 func (l *Log) refillSpare() bool {
-	if len(l.spares) > 0 {
+	if l.spare.Load() != nil {
 		return true
 	}
-	s, err := l.makeSpare()
+	s, err := l.makeSpare(l.nextSegmentSize())
 	if err != nil {
 		l.opts.Logger.Debug("next segment not preallocated", "dir", l.opts.Dir, "error", err)
 		return false

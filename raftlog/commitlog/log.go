@@ -61,7 +61,7 @@ type Log struct {
 
 	stretches stretches // what readers of old messages share
 
-	spares      chan *spare // at most one, ready for the next roll
+	spare       atomic.Pointer[spare] // ready for the next roll, or nil; whoever swaps it out owns it
 	spareNumber atomic.Int64
 	space       spaceCheck
 	calls       storageCalls

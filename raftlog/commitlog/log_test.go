@@ -145,7 +145,7 @@ func appendReadReopen(t *testing.T, o Options) {
 func TestScenarioOnEveryFileSystem(t *testing.T) {
 	for name, o := range fileSystems(t) {
 		t.Run(name, func(t *testing.T) {
-			end, err := play(o.FS, o, func(transition) {})
+			end, err := play(scenario, o.FS, o, func(transition) {})
 			must(t, err)
 			l := mustOpen(t, o)
 			must(t, end.after.differs(l))

@@ -141,9 +141,13 @@ func (r *recovery) act(o Options) error {
 	return r.fs.SyncDir(r.dir) // also for a segment that was named just before the process was killed
 }
 
-// cutTail removes what stands behind the end and gives the segment its preallocated zeros back.
+// cutTail removes what stands behind the end and gives the segment its preallocated zeros back. A short log frees those that it does not need.
 func (r *recovery) cutTail(o Options) error {
 	seg := r.segments[len(r.segments)-1]
+	length, err := seg.file.Size()
+	if err != nil {
+		return err
+	}
 	if r.torn {
 		if r.tornAppend() {
 			o.Logger.Warn("discarded an incomplete write at the end of the log", "file", seg.name, "position", int64(r.end.position), "reason", r.bad)
@@ -155,7 +159,13 @@ func (r *recovery) cutTail(o Options) error {
 			return err
 		}
 	}
-	size := SegmentHeaderSize + max(o.SegmentBytes, seg.size)
+	seg.limit = o.resumedSegmentSize(int64(r.end.position-r.side.first.position), seg.size, length-SegmentHeaderSize)
+	size := SegmentHeaderSize + max(seg.limit, seg.size)
+	if !r.torn && length > size && seg.limit < o.SegmentBytes {
+		if err := seg.file.Truncate(size); err != nil && !vfs.IsFull(err) {
+			return err
+		}
+	}
 	if err := seg.file.Preallocate(size); vfs.IsFull(err) {
 		size = seg.fileOffset(r.end.position) // the next append asks again
 	} else if err != nil {
@@ -229,7 +239,6 @@ func newLog(o Options, side *sideFile, r *recovery) *Log {
 		calls:    storageCalls{clock: awake.New(StallGap)},
 		setAside: slices.Clone(r.files.setAside),
 		failed:   make(chan struct{}),
-		spares:   make(chan *spare, 1),
 		dirty:    wait.NewBell(),
 		filling:  wait.NewBell(),
 		progress: make(chan struct{}),
@@ -237,7 +246,7 @@ func newLog(o Options, side *sideFile, r *recovery) *Log {
 	}
 	l.w.scratch = newScratch()
 	if o.Flush == FlushSync {
-		l.w.zeros = make([]byte, min(1<<20, o.UnsyncedBytesMax/8))
+		l.w.zeros = zeroBytes[:min(int64(len(zeroBytes)), o.UnsyncedBytesMax/8)]
 	}
 	l.w.active, l.w.lastTerm = r.segments[len(r.segments)-1], r.lastTerm
 	if first := r.segments[0]; first.indexed {
@@ -302,9 +311,7 @@ func (l *Log) seal() error {
 }
 
 func (l *Log) dropSpare() {
-	select {
-	case s := <-l.spares:
+	if s := l.spare.Swap(nil); s != nil {
 		s.discard(l.fs)
-	default:
 	}
 }

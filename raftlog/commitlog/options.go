@@ -45,7 +45,8 @@ type Options struct {
 	Dir      string
 	Group    UUID // seeds record checksums, in every segment header
 	Instance UUID // in every segment header
-	// SegmentBytes ends a segment after the record that passes it. Default 1 GiB, at most 2 GiB. Local; may change.
+	// SegmentBytes is the full size of a segment, which ends with the record that passes its size. While the log is shorter than this, segments are smaller,
+	// from 16 MiB on. Default 1 GiB, at most 2 GiB. Local; may change.
 	SegmentBytes int64
 	// UnsyncedBytesMax is W of design D10. Default 8 MiB.
 	UnsyncedBytesMax int64
@@ -59,6 +60,8 @@ type Options struct {
 	// once more. It must not block for long. Optional.
 	OnDamage func(*DamageError)
 	Logger   hclog.Logger
+
+	segmentBytesMin int64 // replaces defaultSegmentBytesMin in tests
 }
 
 // EnsureDefaults fills in the zero values.

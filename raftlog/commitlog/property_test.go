@@ -63,6 +63,7 @@ func TestLogProperty(t *testing.T) {
 		x := &machine{fs: vfs.NewMem(), m: newModel()}
 		x.o = small(nil)
 		x.o.SegmentBytes = rapid.SampledFrom([]int64{1, 500, 3000, 100_000}).Draw(t, "segment")
+		x.o.segmentBytesMin = rapid.SampledFrom([]int64{0, 100, 5000}).Draw(t, "smallest segment")
 		x.o.UnsyncedBytesMax = rapid.SampledFrom([]int64{1, 2000, 50_000}).Draw(t, "window")
 		x.o.TailCacheBytes = rapid.SampledFrom([]int64{1, 1500, 1 << 20}).Draw(t, "cache")
 		x.o.Flush = rapid.SampledFrom([]Flush{FlushSync, FlushAsync}).Draw(t, "flush")
@@ -82,6 +83,17 @@ func TestLogProperty(t *testing.T) {
 				x.m = x.m.append(entries)
 				if x.o.Flush == FlushSync {
 					x.durable = x.m.next() - 1
+				}
+			},
+			"append to a full disk": func(t *rapid.T) {
+				entries := entriesFrom(x.m.next(), x.m.lastTerm(), rapid.SliceOfN(size, 1, 6).Draw(t, "sizes")...)
+				leaveFree(x.fs, rapid.SampledFrom([]int64{0, 4096, 50_000}).Draw(t, "free"))
+				err := x.log.Append(entries)
+				leaveFree(x.fs, 1<<40)
+				if err == nil {
+					x.m = x.m.append(entries)
+				} else if !errors.Is(err, ErrFull) || x.log.Err() != nil {
+					t.Fatal(err)
 				}
 			},
 			"truncate": func(t *rapid.T) {

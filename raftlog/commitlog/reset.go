@@ -53,10 +53,12 @@ func (l *Log) firstSegment(need int64) (*spare, error) {
 	s, err := l.takeSpare()
 	if err == nil && s.written > 0 { // the log may go back to the positions whose records are in there
 		s.discard(l.fs)
-		s, err = l.makeSpare()
+		s, err = l.makeSpare(l.opts.smallestSegment())
 	}
 	if errors.Is(err, ErrFull) { // the old segments have the space; until they are gone appends ask for what they need
-		s, err = newSpare(l.fs, l.opts.Dir, l.spareNumber.Add(1), max(need, min(firstBytes, l.opts.SegmentBytes)))
+		if s, err = l.makeSpare(max(need, min(firstBytes, l.opts.SegmentBytes))); err == nil {
+			s.limit = l.opts.smallestSegment()
+		}
 	}
 	if err == nil {
 		if err = s.reserve(SegmentHeaderSize + need); err != nil {

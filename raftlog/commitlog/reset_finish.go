@@ -26,7 +26,7 @@ func finishReset(o Options, target place, isNew bool) error {
 	if err != nil {
 		return err
 	}
-	spare, err := newSpare(o.FS, o.Dir, 0, o.SegmentBytes)
+	spare, err := newSpare(o.FS, o.Dir, 0, o.smallestSegment())
 	if errors.Is(err, ErrFull) && !isNew {
 		spare, err = newSpare(o.FS, o.Dir, 0, room)
 	}

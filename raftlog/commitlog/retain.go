@@ -24,6 +24,7 @@ func (l *Log) Retain(from offset.Index) error {
 	if err := l.retain(first); err != nil {
 		return l.fail(err)
 	}
+	l.shrinkSpare()
 	return nil
 }
 

@@ -10,7 +10,7 @@ const reachBytes = 32 << 20
 
 // reuse makes a segment that retention has taken off the list, and that nobody reads, the next spare. An fsync takes half as long where a file was
 // written before. What is in there never passes for a record: its header is seeded with another position. The file is removed instead if someone else
-// has it, as a copy made of hard links does. It has its new name first, so that nobody can come to it by the old one.
+// has it, as a copy made of hard links does, or if the log has outgrown its size. It has its new name first, so that nobody can come to it by the old one.
 func (l *Log) reuse(seg *segment) error {
 	s := &spare{file: seg.file, name: spareName(l.opts.Dir, l.spareNumber.Add(1))}
 	switch err := l.fs.Rename(seg.name, s.name); {
@@ -21,7 +21,8 @@ func (l *Log) reuse(seg *segment) error {
 		return err
 	}
 	size, err := s.file.Size()
-	if err != nil || !s.file.Alone() || s.reserve(SegmentHeaderSize+l.opts.SegmentBytes) != nil {
+	s.limit = min(size-SegmentHeaderSize, l.opts.SegmentBytes)
+	if err != nil || !s.file.Alone() || s.limit < l.nextSegmentSize() || s.reserve(SegmentHeaderSize+s.limit) != nil {
 		seg.release()
 		return l.discard(s.name)
 	}

@@ -85,10 +85,8 @@ func TestLinkedSegmentIsNotWrittenOver(t *testing.T) {
 		first := segmentName(o.Dir, 0)
 		must(t, m.Link(first, "/copy"))
 		must(t, l.Retain(2))
-		if s := <-l.spares; s.written != 0 {
+		if l.spare.Load().written != 0 {
 			t.Error("the linked segment is the next one")
-		} else {
-			l.offerSpare(s)
 		}
 		if names := strings.Join(files(t, m, o.Dir), " "); strings.Contains(names, "00000000000000000000") {
 			t.Error("not removed:", names)

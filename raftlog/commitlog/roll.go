@@ -1,5 +1,7 @@
 package commitlog
 
+import "errors"
+
 // roll ends the active segment and begins the next one with a spare that reserve has taken:
 //
 //  1. what was written so far is published and durable, and the file cut to its content;
@@ -37,13 +39,13 @@ func (l *Log) roll() error {
 	l.mu.Lock()
 	l.segments = append(l.segments, seg)
 	l.mu.Unlock()
-	l.w.active = seg
+	l.w.active, l.w.limit = seg, seg.limit
 	l.w.at = SegmentHeaderSize
 	l.keeper.nudge()
 	return nil
 }
 
-// trimActive gives back what was preallocated beyond the last record, if SegmentBytes was larger once.
+// trimActive gives back what was preallocated beyond the last record.
 func (l *Log) trimActive() error {
 	seg := l.w.active
 	if used := SegmentHeaderSize + seg.size; seg.allocated > used {
@@ -53,18 +55,22 @@ func (l *Log) trimActive() error {
 	return nil
 }
 
-// takeSpare returns the file that the keeper has preallocated, or makes one. ErrFull if there is no space.
+// takeSpare returns the file that the keeper has preallocated, or makes one: of the smallest size, if the disk has no space for more. A follower can therefore
+// store what its leader has stored on an equal disk, however their segments are cut. ErrFull if there is no space.
 func (l *Log) takeSpare() (*spare, error) {
-	select {
-	case s := <-l.spares:
+	if s := l.spare.Swap(nil); s != nil {
 		return s, nil
-	default:
-		return l.makeSpare()
 	}
+	size := l.nextSegmentSize()
+	s, err := l.makeSpare(size)
+	if smallest := l.opts.smallestSegment(); errors.Is(err, ErrFull) && size > smallest {
+		return l.makeSpare(smallest)
+	}
+	return s, err
 }
 
-func (l *Log) makeSpare() (*spare, error) {
-	return newSpare(l.fs, l.opts.Dir, l.spareNumber.Add(1), l.opts.SegmentBytes)
+func (l *Log) makeSpare(size int64) (*spare, error) {
+	return newSpare(l.fs, l.opts.Dir, l.spareNumber.Add(1), size)
 }
 
 // returnSpares keeps one of the spares that an append without space has taken and frees the others.
@@ -76,9 +82,7 @@ func (l *Log) returnSpares() {
 }
 
 func (l *Log) offerSpare(s *spare) {
-	select {
-	case l.spares <- s:
-	default:
+	if !l.spare.CompareAndSwap(nil, s) {
 		s.discard(l.fs)
 	}
 }

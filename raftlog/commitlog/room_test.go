@@ -127,7 +127,7 @@ func TestAFullDiskEndsNoLog(t *testing.T) {
 func TestAFullDiskThatRemovesNothing(t *testing.T) {
 	m := vfs.NewMem()
 	m.RefuseRemovals()
-	end, err := play(m, small(m), func(transition) {})
+	end, err := play(scenario, m, small(m), func(transition) {})
 	must(t, err)
 	if _, err := end.reopened(small(nil), m.KillClone()); err != nil {
 		t.Error(err)

@@ -84,7 +84,7 @@ func decodeSegmentHeader(b []byte) (segmentHeader, error) {
 	}, nil
 }
 
-// segment is an open segment file. Log.mu protects offsets, size and indexed; allocated is the writer's; the rest does
+// segment is an open segment file. Log.mu protects offsets, size, limit and indexed; allocated is the writer's; the rest does
 // not change.
 type segment struct {
 	first place
@@ -98,6 +98,7 @@ type segment struct {
 	offsets []uint32
 	asleep  int
 	size    int64 // bytes of records
+	limit   int64 // the size at which the segment is full; 0 if it was sealed before Open
 
 	allocated int64 // bytes of the file that certainly have disk space
 	written   int64 // where the space ends that was written once, with zeros ahead or by a segment before; the writer's

@@ -36,8 +36,8 @@ func (l *Log) checkSpace() (ok bool, remark string) {
 		return false, fmt.Sprintf("free space of %s is unknown: %v", l.opts.Dir, err)
 	}
 	need := l.opts.ReserveBytes
-	if len(l.spares) == 0 {
-		need += l.opts.SegmentBytes
+	if l.spare.Load() == nil {
+		need += l.opts.segmentSize(l.retainedBytes(), available)
 	}
 	if available < need {
 		return false, fmt.Sprintf("%s has %d MiB free, %d MiB are needed", l.opts.Dir, available>>20, need>>20)
@@ -50,26 +50,32 @@ type Space struct {
 	Preallocated int64           // the rest of the active segment, and the spare
 	Free         int64           // of the disk; 0 if it cannot be determined
 	Oldest       offset.Physical // where the oldest segment file begins; FirstPosition may be later
-	SegmentBytes int64
+	Newest       offset.Physical // where the active segment begins; retention can free only what lies before
+	SegmentBytes int64           // the full size of a segment
 	ReserveBytes int64
 }
 
-// Room is how much may be appended without allocating any of the last keep bytes of the disk. The log takes disk space in whole segments.
+// Room is how much may be appended without needing any of the last keep bytes of the disk. The log takes disk space in whole segments, of the smallest size if
+// no other fits.
 func (s Space) Room(keep int64) int64 {
-	if s.SegmentBytes == 0 {
+	step := min(s.SegmentBytes, defaultSegmentBytesMin)
+	if step == 0 {
 		return s.Preallocated
 	}
-	return s.Preallocated + max(s.Free-keep, 0)/s.SegmentBytes*s.SegmentBytes
+	return s.Preallocated + max(s.Free-keep, 0)/step*step
 }
 
 // Space asks the file system on each call.
 func (l *Log) Space() Space {
 	s := Space{SegmentBytes: l.opts.SegmentBytes, ReserveBytes: l.opts.ReserveBytes}
 	l.mu.RLock()
-	s.Oldest = l.segments[0].first.position
-	used := int64(l.next.position - l.segments[len(l.segments)-1].first.position)
+	active := l.activeLocked()
+	s.Oldest, s.Newest = l.segments[0].first.position, active.first.position
+	s.Preallocated = max(active.limit-active.size, 0)
 	l.mu.RUnlock()
-	s.Preallocated = max(s.SegmentBytes-used, 0) + int64(len(l.spares))*s.SegmentBytes
+	if spare := l.spare.Load(); spare != nil {
+		s.Preallocated += spare.limit
+	}
 	if _, available, err := l.fs.Usage(l.opts.Dir); err == nil {
 		s.Free = available
 	}

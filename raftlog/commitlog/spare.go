@@ -11,6 +11,7 @@ import (
 type spare struct {
 	file      vfs.File
 	name      string
+	limit     int64 // of the segment; it does not change once the spare was offered
 	allocated int64
 	written   int64 // by the segment that the file was before, see reuse
 }
@@ -29,7 +30,7 @@ func newSpare(fsys vfs.FS, dir string, number int64, segmentBytes int64) (*spare
 	if err != nil {
 		return nil, fullError(err)
 	}
-	s := &spare{file: file, name: name}
+	s := &spare{file: file, name: name, limit: segmentBytes}
 	if err := s.reserve(SegmentHeaderSize + segmentBytes); err != nil {
 		s.discard(fsys)
 		return nil, err
@@ -70,7 +71,7 @@ func (s *spare) become(fsys vfs.FS, dir string, h segmentHeader) (*segment, erro
 		return nil, err
 	}
 	seg := newSegment(s.file, name, h.first)
-	seg.allocated, seg.written = s.allocated, s.written
+	seg.limit, seg.allocated, seg.written = s.limit, s.allocated, s.written
 	if s.written > 0 {
 		seg.reach = h.first.position + reachBytes
 	}

@@ -91,6 +91,9 @@ func (l *Log) cutSegments(target place, offsets []uint32) {
 	l.forgetLocked()
 	seg := l.activeLocked()
 	l.w.active = seg
+	if seg.limit == 0 { // it gets back the space that it had
+		seg.limit = min(max(seg.size, l.opts.smallestSegment()), l.opts.SegmentBytes)
+	}
 	seg.offsets, seg.asleep = offsets[:target.index-seg.first.index], 0
 	seg.size = int64(target.position - seg.first.position)
 	seg.indexed = false
@@ -105,7 +108,7 @@ func (l *Log) cutSegments(target place, offsets []uint32) {
 
 // reallocate gives a segment that was cut its space back. Without space the next append asks again.
 func (l *Log) reallocate(seg *segment) error {
-	size := SegmentHeaderSize + l.opts.SegmentBytes
+	size := SegmentHeaderSize + seg.limit
 	if size <= seg.allocated {
 		return nil
 	}

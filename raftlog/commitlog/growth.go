@@ -1,0 +1,72 @@
+package commitlog
+
+import (
+	"cmp"
+	"math"
+)
+
+// defaultSegmentBytesMin is the size of the first segments. The spare is at least this large, so this much can still be appended after another process has
+// filled the disk: elections, offsets, and the entries with which retention frees space.
+const defaultSegmentBytesMin = 16 << 20
+
+// smallestSegment returns the size of the first segments of a log.
+func (o *Options) smallestSegment() int64 {
+	return min(cmp.Or(o.segmentBytesMin, defaultSegmentBytesMin), o.SegmentBytes)
+}
+
+// segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant 9).
+//
+// A log of at least SegmentBytes gets segments of that size. A shorter log gets the smallest size, doubled as often as the result exceeds neither the log nor
+// half of the free space above the reserve. The first bound keeps preallocated space in proportion to the log, and gives retention sealed segments to remove.
+// The second leaves the reserve, and room to grow, to the other logs on the disk. Doubling makes the sizes repeat, so that removed segments can be reused.
+func (o *Options) segmentSize(logBytes, freeBytes int64) int64 {
+	if logBytes >= o.SegmentBytes {
+		return o.SegmentBytes
+	}
+	size := o.smallestSegment()
+	for 2*size <= min(logBytes, (freeBytes-o.ReserveBytes)/2) {
+		size *= 2
+	}
+	return size
+}
+
+// segmentSizeNow is segmentSize for the present free space. If that is unknown it sets no bound, and the preallocation decides.
+func (o *Options) segmentSizeNow(logBytes int64) int64 {
+	_, free, err := o.FS.Usage(o.Dir)
+	if err != nil {
+		free = math.MaxInt64
+	}
+	return o.segmentSize(logBytes, free)
+}
+
+// resumedSegmentSize returns the size of the newest segment after a start. It holds usedBytes, and its file has room for fileBytes of records. Of that room it
+// keeps at least as much as the smallest segment has, because the disk may have no space for a spare.
+func (o *Options) resumedSegmentSize(logBytes, usedBytes, fileBytes int64) int64 {
+	kept := min(fileBytes, usedBytes+o.smallestSegment())
+	return min(max(o.segmentSizeNow(logBytes), kept), o.SegmentBytes)
+}
+
+// retainedBytes returns the size of the log from its first retained record on.
+func (l *Log) retainedBytes() int64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return int64(l.next.position - l.first.position)
+}
+
+// nextSegmentSize returns the size that a spare would get now.
+func (l *Log) nextSegmentSize() int64 { return l.opts.segmentSizeNow(l.retainedBytes()) }
+
+// shrinkSpare frees the part of the spare that the log no longer needs after retention.
+func (l *Log) shrinkSpare() {
+	s, limit := l.spare.Load(), l.nextSegmentSize()
+	if s == nil || s.limit <= limit || !l.spare.CompareAndSwap(s, nil) {
+		return
+	}
+	size := SegmentHeaderSize + limit
+	if err := s.file.Truncate(size); err != nil {
+		s.discard(l.fs)
+		l.keeper.nudge()
+		return
+	}
+	l.offerSpare(&spare{file: s.file, name: s.name, limit: limit, allocated: min(s.allocated, size), written: min(s.written, size)})
+}

@@ -1,0 +1,272 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/vfs"
+)
+
+// The sizes of a growingLog. Its disk has pages of 4 KiB, so they cannot be as small as in other tests.
+const (
+	smallestBytes = 32 << 10
+	fullBytes     = 4 * smallestBytes
+	payloadBytes  = 7000 // a record that ends a segment needs more than the rest of its last page
+	recordBytes   = payloadBytes + 200
+)
+
+// growingLog is a log with its model, for use in a synctest bubble.
+type growingLog struct {
+	*Log
+	t    *testing.T
+	want model
+}
+
+func growing(m *vfs.Mem, dir string) Options {
+	o := small(m)
+	o.Dir, o.segmentBytesMin, o.SegmentBytes, o.ReserveBytes = dir, smallestBytes, fullBytes, 1
+	return o
+}
+
+func openGrowing(t *testing.T, o Options, want model) *growingLog {
+	l := &growingLog{mustOpen(t, o), t, want}
+	synctest.Wait()
+	return l
+}
+
+// add appends one record and lets the keeper do its work.
+func (l *growingLog) add() error {
+	entries := entriesFrom(l.want.next(), 1, payloadBytes)
+	err := l.Append(entries)
+	if err == nil {
+		l.want = l.want.append(entries)
+	}
+	synctest.Wait()
+	return err
+}
+
+func (l *growingLog) growTo(bytes int64) {
+	for l.retainedBytes() < bytes {
+		must(l.t, l.add())
+	}
+}
+
+// fillUp appends until the disk is full, and returns how many bytes that were.
+func (l *growingLog) fillUp() int64 {
+	l.t.Helper()
+	before, err := l.NextPosition(), l.add()
+	for err == nil {
+		err = l.add()
+	}
+	if !errors.Is(err, ErrFull) || l.Err() != nil {
+		l.t.Fatalf("the full disk is reported as %v, and then as %v", err, l.Err())
+	}
+	must(l.t, l.want.differs(l.Log))
+	return int64(l.NextPosition() - before)
+}
+
+// keep removes all but the newest records.
+func (l *growingLog) keep(bytes int64) {
+	first := l.want.next() - 1
+	for first > l.want.first && int64(l.NextPosition()-l.want.position(first)) < bytes {
+		first--
+	}
+	must(l.t, l.Retain(first))
+	l.want = l.want.retain(first)
+	synctest.Wait()
+}
+
+func usedBytes(m *vfs.Mem) int64 {
+	total, free, _ := m.Usage("/") // no hook fails it
+	return total - free
+}
+
+// leaveFree sets the capacity of a disk, as if another process had filled or freed it.
+func leaveFree(m *vfs.Mem, bytes int64) {
+	m.SetCapacity(1 << 50)
+	m.SetCapacity(usedBytes(m) + bytes)
+}
+
+func TestSegmentSize(t *testing.T) {
+	const mib, plenty = 1 << 20, 1 << 40
+	for _, tt := range []struct {
+		name                  string
+		full, log, free, want int64
+	}{
+		{"an empty log has the smallest size", 1024 * mib, 0, plenty, 16 * mib},
+		{"the size does not exceed the log", 1024 * mib, 32*mib - 1, plenty, 16 * mib},
+		{"it doubles", 1024 * mib, 32 * mib, plenty, 32 * mib},
+		{"up to the full size", 1024 * mib, 1024 * mib, plenty, 1024 * mib},
+		{"which need not be a power of two", 100 * mib, 100 * mib, plenty, 100 * mib},
+		{"a small full size applies from the start", mib, 0, plenty, mib},
+		{"a short log takes half of the space above the reserve", 1024 * mib, 600 * mib, 512 * mib, 128 * mib},
+		{"and no more", 1024 * mib, 600 * mib, 512*mib - 1, 64 * mib},
+		{"on a full disk it asks for the smallest size", 1024 * mib, 600 * mib, 0, 16 * mib},
+		{"a long log keeps its size on a full disk", 1024 * mib, 1024 * mib, 0, 1024 * mib},
+	} {
+		o := Options{SegmentBytes: tt.full, ReserveBytes: 256 * mib}
+		if got := o.segmentSize(tt.log, tt.free); got != tt.want {
+			t.Errorf("%s: %d bytes, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestNineIdleLogsFitOnASmallDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		m.SetCapacity(DefaultReserveBytes + 9*33<<20)
+		for i := range 9 {
+			l := openGrowing(t, Options{FS: m, Dir: fmt.Sprint("/log", i), Group: testGroup, Instance: testInstance}, newModel())
+			must(t, l.add())
+			if ok, remark := l.HasSpace(); !ok || l.spare.Load() == nil {
+				t.Errorf("log %d has no room or no spare: %s", i, remark)
+			}
+		}
+	})
+}
+
+// Preallocated space stays in proportion to the log, while it grows to full-size segments and after retention has made it short again.
+func TestPreallocationFollowsTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := growing(m, "/log")
+		l := openGrowing(t, o, newModel())
+		for l.w.active.limit < fullBytes {
+			must(t, l.add())
+			if used, log := usedBytes(m), l.retainedBytes(); used > 3*log+3*smallestBytes || log > 3*fullBytes {
+				t.Fatalf("a log of %d bytes takes %d, in a segment of %d", log, used, l.w.active.limit)
+			}
+		}
+		l.keep(0)
+		if size := fileSize(t, m, l.spare.Load().name); size != SegmentHeaderSize+smallestBytes {
+			t.Errorf("the spare of a short log has %d bytes", size)
+		}
+		must(t, l.Close())
+		l = openGrowing(t, o, l.want)
+		if used := usedBytes(m); used > 3*smallestBytes {
+			t.Errorf("a log of one record takes %d bytes after a start", used)
+		}
+		must(t, l.want.differs(l.Log))
+	})
+}
+
+// A log of constant length settles on one segment size, and writes over the segments that retention removes.
+func TestASteadyLogReusesItsSegments(t *testing.T) {
+	for retained, size := range map[int64]int64{2 * smallestBytes: 2 * smallestBytes, fullBytes: fullBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			l := openGrowing(t, growing(vfs.NewMem(), "/log"), newModel())
+			for int64(l.NextPosition()) < 8*size {
+				must(t, l.add())
+				l.keep(retained)
+				if seg := l.w.active; int64(seg.first.position) > 6*size && (seg.reach == 0 || seg.limit != size) {
+					t.Fatalf("with %d bytes retained, segment %s has size %d and reach %d", retained, seg.name, seg.limit, seg.reach)
+				}
+			}
+		})
+	}
+}
+
+// Restarts do not put off the end of a segment, which retention waits for.
+func TestSegmentsEndDespiteRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, want := growing(vfs.NewMem(), "/log"), newModel()
+		for range 2 * smallestBytes / payloadBytes {
+			l := openGrowing(t, o, want)
+			must(t, l.add())
+			must(t, l.Close())
+			want = l.want
+		}
+		if openGrowing(t, o, want).Space().Newest == 0 {
+			t.Error("the first segment is still appended to")
+		}
+	})
+}
+
+// Another process fills the disk to its last byte after each append of a growing log, which then goes on or is killed and started again. The log takes what
+// it has preallocated, refuses the rest without failing, frees space through retention, and goes on.
+func TestDiskFillsAtEachPointOfGrowth(t *testing.T) {
+	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
+		for _, restart := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				m := vfs.NewMem()
+				o := growing(m, "/log")
+				l := openGrowing(t, o, newModel())
+				l.growTo(bytes)
+				room := int64(smallestBytes)
+				if restart {
+					m = m.KillClone()
+					leaveFree(m, 0)
+					o.FS = m
+					l = openGrowing(t, o, l.want)
+				} else {
+					leaveFree(m, 0)
+					room = max(room, l.Space().Room(0))
+				}
+				if got := l.fillUp(); got < room-2*recordBytes { // each of two segments may end one record early
+					t.Fatalf("full at %d, restart %t: %d of %d preallocated bytes were usable", bytes, restart, got, room)
+				}
+				if _, err := (transition{before: l.want, after: l.want}).reopened(o, m.CrashClone(nil)); err != nil {
+					t.Fatalf("full at %d, restart %t, after a power cut: %v", bytes, restart, err)
+				}
+				l.keep(0)
+				if l.fillUp() == 0 {
+					t.Fatalf("full at %d, restart %t: retention has freed nothing", bytes, restart)
+				}
+				leaveFree(m, 1<<30)
+				must(t, l.add())
+			})
+		}
+	}
+}
+
+// A follower appends whatever the free space. It uses the disk up to the last small segment, even if its next one should be large.
+func TestALogUsesTheWholeDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		l := openGrowing(t, growing(m, "/log"), newModel())
+		l.growTo(3 * fullBytes)
+		leaveFree(m, fullBytes/2)
+		l.fillUp()
+		if free := l.Space().Free; free > smallestBytes+recordBytes {
+			t.Errorf("an append was refused with %d bytes free", free)
+		}
+	})
+}
+
+// Short logs share a disk and take proposals while HasSpace allows it. They leave the reserve but for a smallest segment, and retention ends the refusal.
+func TestShortLogsShareADisk(t *testing.T) {
+	const reserve = 4 * smallestBytes
+	for free := int64(reserve + smallestBytes); free < 32*smallestBytes; free += smallestBytes {
+		synctest.Test(t, func(t *testing.T) {
+			m := vfs.NewMem()
+			var logs []*growingLog
+			for i := range 3 {
+				o := growing(m, fmt.Sprint("/log", i))
+				o.SegmentBytes, o.ReserveBytes = 1<<30, reserve
+				logs = append(logs, openGrowing(t, o, newModel()))
+				must(t, logs[i].add())
+			}
+			leaveFree(m, free)
+			accepts := func(l *growingLog) bool {
+				<-time.After(spaceInterval) // virtual time
+				ok, _ := l.HasSpace()
+				return ok
+			}
+			for i := 0; accepts(logs[i%4%3]); i++ { // the first log gets half of the traffic
+				must(t, logs[i%4%3].add())
+			}
+			if left := logs[0].Space().Free; left < reserve-smallestBytes-2*recordBytes {
+				t.Errorf("with %d bytes free at first, %d of the reserve are left", free, left)
+			}
+			for _, l := range logs {
+				l.keep(0)
+			}
+			if !accepts(logs[0]) {
+				t.Errorf("with %d bytes free at first, retention has not freed the reserve", free)
+			}
+		})
+	}
+}
