@@ -58,6 +58,8 @@ func (l *Log) nextSegmentSize() int64 { return l.opts.segmentSizeNow(l.retainedB
 
 // shrinkSpare frees the part of the spare that the log no longer needs after retention.
 func (l *Log) shrinkSpare() {
+	l.preparing.Lock()
+	defer l.preparing.Unlock()
 	s, limit := l.spare.Load(), l.nextSegmentSize()
 	if s == nil || s.limit <= limit || !l.spare.CompareAndSwap(s, nil) {
 		return

@@ -222,6 +222,22 @@ func TestDiskFillsAtEachPointOfGrowth(t *testing.T) {
 	}
 }
 
+// The keeper has taken the last free space for a spare that is not ready yet. An append waits for it and is not refused.
+func TestAnAppendWaitsForTheSpareBeingMade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		hung, release := m.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpSync && op.Path == spareName("/log", 1) })
+		l := mustOpen(t, growing(m, "/log"))
+		<-hung
+		leaveFree(m, 0)
+		done := make(chan error, 1)
+		go func() { done <- l.Append(entriesFrom(1, 1, smallestBytes, 100)) }()
+		synctest.Wait()
+		release()
+		must(t, <-done)
+	})
+}
+
 // A follower appends whatever the free space. It uses the disk up to the last small segment, even if its next one should be large.
 func TestALogUsesTheWholeDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -123,6 +123,8 @@ func (l *Log) updateSide(both bool, change func(*sideState)) error {
 
 // refillSpare preallocates the next segment if none is ready, and reports whether one is.
 func (l *Log) refillSpare() bool {
+	l.preparing.Lock()
+	defer l.preparing.Unlock()
 	if l.spare.Load() != nil {
 		return true
 	}

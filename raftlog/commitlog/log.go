@@ -41,7 +41,10 @@ type Log struct {
 	// syncing lets one fdatasync of the newest segment run at a time.
 	syncing ioLock
 
-	// Order of locks: writing, housekeeping, syncing, side.mu, mu. Only mu is never held over I/O.
+	// preparing is held while a spare is made or shrunk. A writer waits for that spare, which may have taken the last free space.
+	preparing ioLock
+
+	// Order of locks: writing, housekeeping, syncing or preparing, side.mu, mu. Only mu is never held over I/O.
 	mu sync.RWMutex
 	// segments, oldest first. The last one is appended to; there always is one.
 	segments []*segment

@@ -61,6 +61,11 @@ func (l *Log) takeSpare() (*spare, error) {
 	if s := l.spare.Swap(nil); s != nil {
 		return s, nil
 	}
+	l.preparing.Lock()
+	defer l.preparing.Unlock()
+	if s := l.spare.Swap(nil); s != nil {
+		return s, nil
+	}
 	size := l.nextSegmentSize()
 	s, err := l.makeSpare(size)
 	if smallest := l.opts.smallestSegment(); errors.Is(err, ErrFull) && size > smallest {
