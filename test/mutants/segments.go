@@ -1,0 +1,45 @@
+package main
+
+// segmentMutants are faults in how the log takes and frees disk space.
+var segmentMutants = []mutant{
+	{
+		name: "segments-ignore-log-size", what: "an idle log preallocates large segments",
+		file: "raftlog/commitlog/growth.go", is: "min(logBytes, (freeBytes-o.ReserveBytes)/2)", becomes: "min(o.SegmentBytes, (freeBytes-o.ReserveBytes)/2)",
+		pkg: commitlogTests, test: "TestPreallocationFollowsTheLog",
+	},
+	{
+		name: "growth-takes-reserve", what: "a short log preallocates the reserve that other logs on the disk need",
+		file: "raftlog/commitlog/growth.go", is: "min(logBytes, (freeBytes-o.ReserveBytes)/2)", becomes: "logBytes",
+		pkg: commitlogTests, test: "TestShortLogsShareADisk",
+	},
+	{
+		name: "spare-out-of-reach", what: "a full disk refuses the last record of a segment, so the spare is never used",
+		file: "raftlog/commitlog/append.go", is: "if size == 0 {", becomes: "if true {",
+		pkg: commitlogTests, test: "TestDiskFillsAtEachPointOfGrowth",
+	},
+	{
+		name: "no-smaller-segment", what: "a follower refuses entries although a small segment would fit",
+		file: "raftlog/commitlog/roll.go", is: "return l.makeSpare(smallest)", becomes: "return nil, err",
+		pkg: commitlogTests, test: "TestALogUsesTheWholeDisk",
+	},
+	{
+		name: "spare-not-awaited", what: "an append is refused while the last free space is being made into its spare",
+		file: "raftlog/commitlog/keeper.go", is: "\tl.preparing.Lock()\n\tdefer l.preparing.Unlock()\n", becomes: "",
+		pkg: commitlogTests, test: "TestAnAppendWaitsForTheSpareBeingMade",
+	},
+	{
+		name: "spare-stays-large", what: "retention does not free the spare of a log that has become short",
+		file: "raftlog/commitlog/retain.go", is: "\tl.shrinkSpare()\n", becomes: "",
+		pkg: commitlogTests, test: "TestPreallocationFollowsTheLog",
+	},
+	{
+		name: "restarts-extend-segment", what: "each start extends the newest segment, so that it is never sealed",
+		file: "raftlog/commitlog/growth.go", is: "min(fileBytes, usedBytes+o.smallestSegment())", becomes: "usedBytes + o.smallestSegment()",
+		pkg: commitlogTests, test: "TestSegmentsEndDespiteRestarts",
+	},
+	{
+		name: "no-early-boundary", what: "a disk that fills before the first snapshot interval stays full",
+		file: "broker/internal/retention/retention.go", is: " || l.needsBoundaryToFreeDisk(v) {", becomes: " {",
+		pkg: "broker", test: "TestRetentionFreesADiskThatIsSmallerThanAnInterval",
+	},
+}
