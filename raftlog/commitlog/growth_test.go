@@ -179,7 +179,7 @@ func TestSegmentsEndDespiteRestarts(t *testing.T) {
 			must(t, l.Close())
 			want = l.want
 		}
-		if openGrowing(t, o, want).Space().Newest == 0 {
+		if len(openGrowing(t, o, want).segments) == 1 {
 			t.Error("the first segment is still appended to")
 		}
 	})

@@ -50,7 +50,6 @@ type Space struct {
 	Preallocated int64           // the rest of the active segment, and the spare
 	Free         int64           // of the disk; 0 if it cannot be determined
 	Oldest       offset.Physical // where the oldest segment file begins; FirstPosition may be later
-	Newest       offset.Physical // where the active segment begins; retention can free only what lies before
 	SegmentBytes int64           // the full size of a segment
 	ReserveBytes int64
 }
@@ -70,7 +69,7 @@ func (l *Log) Space() Space {
 	s := Space{SegmentBytes: l.opts.SegmentBytes, ReserveBytes: l.opts.ReserveBytes}
 	l.mu.RLock()
 	active := l.activeLocked()
-	s.Oldest, s.Newest = l.segments[0].first.position, active.first.position
+	s.Oldest = l.segments[0].first.position
 	s.Preallocated = max(active.limit-active.size, 0)
 	l.mu.RUnlock()
 	if spare := l.spare.Load(); spare != nil {

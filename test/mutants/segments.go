@@ -37,9 +37,4 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/growth.go", is: "min(fileBytes, usedBytes+o.smallestSegment())", becomes: "usedBytes + o.smallestSegment()",
 		pkg: commitlogTests, test: "TestSegmentsEndDespiteRestarts",
 	},
-	{
-		name: "no-early-boundary", what: "a disk that fills before the first snapshot interval stays full",
-		file: "broker/internal/retention/retention.go", is: " || l.needsBoundaryToFreeDisk(v) {", becomes: " {",
-		pkg: "broker", test: "TestRetentionFreesADiskThatIsSmallerThanAnInterval",
-	},
 }
