@@ -11,11 +11,8 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -34,7 +31,7 @@ type Moved struct {
 }
 
 func (h *consumerHandler) resetConsumer() http.HandlerFunc {
-	return serveChange(h.router, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, to Reset) (*Moved, error) {
+	return serveChange(h.router, func(_ context.Context, o *operator, i *broker.Inspector, r *http.Request, to Reset) (*Moved, error) {
 		group := r.PathValue("consumer")
 		target, err := to.target(time.Now())
 		if err != nil {
@@ -51,11 +48,10 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 		case to.Topic != "" && i.Topic(to.Topic) == nil:
 			return nil, badParameter{"topic", errNoTopic}
 		}
-		plan, err := planReset(ctx, i, h.local.state(r.PathValue("group")), group, to.Topic, target)
+		moved, err := planReset(i, group, to.Topic, target)
 		if err != nil {
 			return nil, err
 		}
-		moved := newMoved(plan)
 		for _, m := range moved.Moves { // a dry run sends no request that the broker would check
 			if err := callerOf(r).may(topicResource(m.Topic), access.Update); err != nil {
 				return nil, err
@@ -125,60 +121,19 @@ func (to *Reset) target(now time.Time) (admin.Target, error) {
 }
 
 // planReset plans a reset from the state of a local member, so that a dry run needs no leader. An offset that no queue contains gives an empty plan.
-func planReset(ctx context.Context, i *broker.Inspector, st *state.State, group, topic string, to admin.Target) ([]admin.Move, error) {
-	if st == nil {
-		return nil, errRecovering
+func planReset(i *broker.Inspector, group, topic string, to admin.Target) (*Moved, error) {
+	place := broker.Place{Offset: -1, Time: to.Time}
+	if to.ByOffset {
+		place.Offset = int64(to.Offset)
 	}
-	queues, err := i.Moves(group, topic, broker.Place{Offset: -1}) // only for the current offsets, also of a topic that the group has not consumed
+	moves, err := i.Moves(group, topic, place)
 	if err != nil {
 		return nil, err
 	}
-	current := make([]admin.Position, len(queues))
-	for n, q := range queues {
-		current[n] = admin.Position{Queue: client.Queue{Topic: q.Topic, ID: q.Queue}, Offset: offset.Queue(q.Before)}
+	moved := &Moved{Moves: moves}
+	for _, m := range moves {
+		moved.Again += max(0, m.Before-m.After)
+		moved.LeftOut += max(0, m.After-m.Before)
 	}
-	plan, err := admin.PlanReset(ctx, localQueues{st}, current, admin.Scope{Topic: topic, QueueID: admin.AllQueues}, to)
-	if errors.Is(err, admin.ErrNoOffset) {
-		return nil, nil
-	}
-	return plan, err
-}
-
-func newMoved(plan []admin.Move) *Moved {
-	moved := &Moved{Moves: make([]broker.Move, len(plan))}
-	for n, m := range plan {
-		moved.Moves[n] = broker.Move{Topic: m.Queue.Topic, Queue: m.Queue.ID, Before: int64(m.Before), After: int64(m.After)}
-		moved.Again += m.Redelivered()
-		moved.LeftOut += m.Skipped()
-	}
-	return moved
-}
-
-// localQueues is the admin.QueueIndex of a local member.
-type localQueues struct{ state *state.State }
-
-func (l localQueues) key(q client.Queue) (consumequeue.Key, error) {
-	t := l.state.Topic(q.Topic)
-	if t == nil { // deleted since its queues were listed
-		return consumequeue.Key{}, badParameter{"topic", errNoTopic}
-	}
-	return consumequeue.Key{Topic: t.ID, Queue: q.ID}, nil
-}
-
-func (l localQueues) MinOffset(_ context.Context, q client.Queue) (offset.Queue, error) {
-	k, err := l.key(q)
-	return l.state.Range(k).Min, err
-}
-
-func (l localQueues) MaxOffset(_ context.Context, q client.Queue) (offset.Queue, error) {
-	k, err := l.key(q)
-	return l.state.Range(k).Max, err
-}
-
-func (l localQueues) OffsetAt(_ context.Context, q client.Queue, t time.Time) (offset.Queue, error) {
-	k, err := l.key(q)
-	if err != nil {
-		return 0, err
-	}
-	return l.state.OffsetByTime(k, t.UnixMilli(), false)
+	return moved, nil
 }
