@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
@@ -256,12 +257,25 @@ func TestExcerptDoesNotRetainTheBody(t *testing.T) {
 }
 
 // The broker stores whatever time a producer states, and JSON has no years beyond 9999.
-func TestDeadLetterWithSendTimeInMicroseconds(t *testing.T) {
+func TestSendTimeInMicroseconds(t *testing.T) {
 	c := startCluster(t, "", "g")
 	c.addDeadLetter(1_800_000_000_000_000)
-	for _, path := range []string{"", "/export?format=jsonl"} {
-		if answer := c.must(c.nodes[0], anonymous, "GET", "/v1/groups/g/consumers/billing/dead-letters"+path, ""); !strings.Contains(answer, `"body":"dead"`) {
-			t.Fatalf("dead-letters%s: %q", path, answer)
+	const list = "/topics/%25DLQ%25billing/messages"
+	id := fetch[[]Message](c, c.nodes[0], anonymous, "/v1/groups/g"+list)[0].ID
+	for _, path := range []string{"/consumers/billing/dead-letters", "/consumers/billing/dead-letters/export?format=jsonl", list, "/messages/" + id} {
+		if answer := c.must(c.nodes[0], anonymous, "GET", "/v1/groups/g"+path, ""); !strings.Contains(answer, `"body":"dead"`) {
+			t.Errorf("%s: %q", path, answer)
 		}
+	}
+}
+
+func TestResponseThatCannotBeEncodedIsAnError(t *testing.T) {
+	w := httptest.NewRecorder()
+	if reply(w, http.StatusOK, time.UnixMilli(1<<60)); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "year") {
+		t.Errorf("%d %q", w.Code, w.Body)
+	}
+	older := &watchHandler{handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "application/json") })}
+	if line := older.render(httptest.NewRequest("GET", "/v1/groups/g/topics/t/messages", nil)); string(line) != `{"status":502,"body":null}` {
+		t.Errorf("a stream has %s", line)
 	}
 }

@@ -60,6 +60,9 @@ func viewMessage(m *message.Message, limit int) Message {
 		UniqueID: p[message.PropertyUniqueKey], Keys: p[message.PropertyKeys], Tag: p[message.PropertyTags], Sent: time.UnixMilli(m.BornTimestamp), Sender: m.BornHost.String(),
 		Stored: time.UnixMilli(m.StoreTimestamp), Deliveries: m.ReconsumeTimes, Properties: p, Size: len(m.Body), Encoding: "text",
 	}
+	if year := v.Sent.Year(); year < 0 || year > 9999 { // the producer states this time, and JSON could not encode it
+		v.Sent = time.UnixMilli(0)
+	}
 	body := m.Body
 	if len(body) > limit {
 		body, v.Cut = message.Beginning(body, limit), true

@@ -14,9 +14,14 @@ import (
 )
 
 func reply(w http.ResponseWriter, status int, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		status = http.StatusInternalServerError
+		body, _ = json.Marshal(failure(err)) // it has only strings
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(v) // an error means that the client has gone
+	w.Write(append(body, '\n')) // an error means that the client has gone
 }
 
 // replyRaftError answers with an error of a member: who leads if that is what is missing, and whether the change may still come.
