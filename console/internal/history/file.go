@@ -13,10 +13,14 @@ import (
 
 // The file is a gzip stream, whose checksum detects corruption. All numbers are little-endian. It holds fileMagic, store.lossyUntil (i64) and, for each
 // series: kind (u8), length of the name (u16), name, and the fields of the series in their order. Any change of the ranges or columns needs a new fileMagic.
-const fileMagic = "raftmq history 1\n"
+const fileMagic = "raftmq history 2\n"
+
+// fileMagicWithoutIDs begins a file of release 0.4, whose series lack topicID.
+const fileMagicWithoutIDs = "raftmq history 1\n"
 
 const (
-	encodedSeriesBytes = 8 + 8 + len(ranges)*width*2 + pointsPerSeries*width*4
+	topicIDBytes       = 8
+	encodedSeriesBytes = 8 + 8 + topicIDBytes + len(ranges)*width*2 + pointsPerSeries*width*4
 	// nodeSeriesMax bounds the series that a file may have besides those of topics and consumer groups.
 	nodeSeriesMax = 256
 )
@@ -67,6 +71,7 @@ func (st *store) encode(to io.Writer) error {
 	for k, s := range st.series {
 		b = append(le.AppendUint16(append(b[:0], byte(k.kind)), uint16(len(k.name))), k.name...)
 		b = le.AppendUint64(le.AppendUint64(b, uint64(s.updated)), uint64(s.active))
+		b = le.AppendUint64(b, s.topicID)
 		for _, counts := range s.counts {
 			for _, n := range counts {
 				b = le.AppendUint16(b, n)
@@ -88,12 +93,14 @@ func (st *store) decode(from io.Reader) error {
 		return err
 	}
 	head := make([]byte, len(fileMagic)+8)
-	if _, err := io.ReadFull(z, head); err != nil || string(head[:len(fileMagic)]) != fileMagic {
+	_, err = io.ReadFull(z, head)
+	magic := string(head[:len(fileMagic)])
+	if err != nil || magic != fileMagic && magic != fileMagicWithoutIDs {
 		return errBadFile
 	}
 	all, tracked, buffer := map[key]*series{}, 0, make([]byte, math.MaxUint16+encodedSeriesBytes)
 	for {
-		k, s, err := decodeSeries(z, buffer)
+		k, s, err := decodeSeries(z, buffer, magic == fileMagic)
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -115,19 +122,24 @@ func (st *store) decode(from io.Reader) error {
 }
 
 // decodeSeries reads one series. It returns io.EOF at the end of a valid stream.
-func decodeSeries(from io.Reader, buffer []byte) (key, *series, error) {
+func decodeSeries(from io.Reader, buffer []byte, hasID bool) (key, *series, error) {
 	le := binary.LittleEndian
 	if _, err := io.ReadFull(from, buffer[:3]); err != nil {
 		return key{}, nil, err
 	}
 	k, nameBytes := key{kind: kind(buffer[0])}, int(le.Uint16(buffer[1:]))
 	b := buffer[:nameBytes+encodedSeriesBytes]
+	if !hasID {
+		b = b[:len(b)-topicIDBytes]
+	}
 	if _, err := io.ReadFull(from, b); err != nil || k.kind >= kindCount {
 		return key{}, nil, errBadFile
 	}
 	k.name, b = string(b[:nameBytes]), b[nameBytes:]
 	s := &series{updated: int64(le.Uint64(b)), active: int64(le.Uint64(b[8:]))}
-	b = b[16:]
+	if b = b[16:]; hasID {
+		s.topicID, b = le.Uint64(b), b[topicIDBytes:]
+	}
 	for tier := range s.counts {
 		for c := range width {
 			s.counts[tier][c], b = le.Uint16(b), b[2:]

@@ -1,7 +1,10 @@
 package history
 
 import (
+	"bytes"
+	"compress/gzip"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -247,4 +250,42 @@ func heapBytes() int64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
+}
+
+func TestRecreatedTopicHasANewChart(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		f, fsys := newFixture(), vfs.NewMem()
+		f.run(2*Interval, 10, 10)
+		if restart {
+			_, err := f.Save(fsys, "/charts")
+			f.Recorder = New()
+			expect(t, "errors", []error{err, f.Load(fsys, "/charts")}, "[<nil> <nil>]")
+		}
+		f.now = f.now.Add(Interval)
+		f.Record(f.now, broker.Sample{Topics: []broker.TopicSample{{Name: "t", ID: 2}}}, true)
+		expect(t, "the topic", f.Topic("t", ranges[0], f.now).Values["in"][177:179], "[0 0]")
+		expect(t, "the total", f.Total(ranges[0], f.now).Values["in"][177:179], "[10 10]")
+	}
+}
+
+func TestFileWithoutTopicIDsIsLoaded(t *testing.T) {
+	f := newFixture()
+	f.run(2*Interval, 10, 10)
+	topic := key{kindTopic, "t"}
+	var file bytes.Buffer
+	expect(t, "encoding", (&store{series: map[key]*series{topic: f.store.series[topic]}}).encode(&file), nil)
+	z, err := gzip.NewReader(&file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plain, err := io.ReadAll(z)
+	expect(t, "reading", err, nil)
+	id := len(plain) - encodedSeriesBytes + 16
+	w := gzip.NewWriter(&file)
+	w.Write(slices.Concat([]byte(fileMagicWithoutIDs), plain[len(fileMagic):id], plain[id+topicIDBytes:]))
+	w.Close()
+	f.Recorder = New()
+	expect(t, "decoding", f.store.decode(&file), nil)
+	f.run(2*Interval, 4, 4)
+	expect(t, "in", tail(f.Topic("t", ranges[0], f.now), "in", 4), "[10 10 NaN 4]")
 }

@@ -71,6 +71,7 @@ func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
 	stored := make(map[uint32]broker.TopicSample, len(s.Topics))
 	progress := make(map[subscription]broker.TopicProgress, len(r.progress))
 	rows := make(map[key]row, len(s.Topics)+len(s.Consumers)+1)
+	topicIDs := make(map[key]uint64, len(s.Topics))
 	seconds := unknown // which makes all rates unknown
 	if elapsed := now.Sub(r.sampled); current && !r.sampled.IsZero() && elapsed > 0 {
 		seconds = float32(elapsed.Seconds())
@@ -78,7 +79,7 @@ func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
 	empty := row{columnIn: 0 / seconds, columnOut: 0 / seconds}
 	total := empty
 	for _, t := range s.Topics {
-		stored[t.ID] = t
+		stored[t.ID], topicIDs[key{kindTopic, t.Name}] = t, uint64(t.ID)
 		values := empty
 		values[columnIn] = float32(storedBetween(r.stored[t.ID], t)) / seconds
 		rows[key{kindTopic, t.Name}] = values
@@ -104,7 +105,7 @@ func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
 		rows[key{kindConsumer, c.Name}] = values
 	}
 	if current {
-		r.store.recordTraffic(now.Unix(), total, rows)
+		r.store.recordTraffic(now.Unix(), total, rows, topicIDs)
 		r.sampled, r.stored, r.progress = now, stored, progress
 	}
 	rows[key{kind: kindTotal}] = total

@@ -108,6 +108,7 @@ func (k key) isLimited() bool { return k.kind == kindTopic || k.kind == kindCons
 type series struct {
 	updated int64                      // Unix time of the newest sample
 	active  int64                      // Unix time of the newest sample that was not idle
+	topicID uint64                     // of a topic's series; 0 if unknown
 	counts  [len(ranges)][width]uint16 // the number of samples in the newest point of each range
 	points  [pointsPerSeries]row
 }
@@ -190,8 +191,9 @@ type store struct {
 	lossyUntil int64
 }
 
-// recordTraffic records the total, and the rows of all existing topics and consumer groups. The series of deleted ones are dropped.
-func (st *store) recordTraffic(unix int64, total row, rows map[key]row) {
+// recordTraffic records the total, and the rows of all existing topics and consumer groups. The series of deleted ones are dropped, also if a new topic has
+// taken the name: topicIDs has the current id for the key of each topic.
+func (st *store) recordTraffic(unix int64, total row, rows map[key]row, topicIDs map[key]uint64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	var evictable []key
@@ -199,7 +201,7 @@ func (st *store) recordTraffic(unix int64, total row, rows map[key]row) {
 		values, exists := rows[k]
 		switch idle := time.Duration(unix-s.active) * time.Second; {
 		case !k.isLimited():
-		case !exists, values.isIdle() && idle > ranges[len(ranges)-1].length():
+		case !exists, s.topicID != 0 && s.topicID != topicIDs[k], values.isIdle() && idle > ranges[len(ranges)-1].length():
 			st.drop(k)
 		case values.isIdle() && idle > evictableAfter:
 			evictable = append(evictable, k)
@@ -223,6 +225,7 @@ func (st *store) recordTraffic(unix int64, total row, rows map[key]row) {
 	}
 	for k, values := range rows {
 		if s := st.series[k]; s != nil {
+			s.topicID = topicIDs[k]
 			s.addSince(unix, values, &trafficColumns)
 		}
 	}
