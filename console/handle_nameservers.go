@@ -214,41 +214,62 @@ func rootCause(err error) error {
 
 // lookupLeaders returns the leader addresses of a cluster's broker groups, merged from all NameServers that answer. One NameServer is not enough: it lacks
 // broker groups after a restart, and names a former leader if the new one cannot reach it.
-func lookupLeaders(ctx context.Context, c *client.Client, cluster string) (map[string][]string, error) {
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	var failed []error
-	at, servers := map[string][]string{}, c.NameServers()
-	for _, server := range servers {
-		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-			defer cancel()
-			resp, err := c.Invoke(ctx, server, protocol.CodeGetBrokerClusterInfo, nil, nil)
-			var info protocol.ClusterInfo
-			if err == nil {
-				err = info.Decode(resp.Body)
+func (l localMembers) lookupLeaders(ctx context.Context, c *client.Client) (map[string][]string, error) {
+	answers, err := askNameServers(ctx, l.registrations(), func(ctx context.Context, server string) (info protocol.ClusterInfo, err error) {
+		resp, err := c.Invoke(ctx, server, protocol.CodeGetBrokerClusterInfo, nil, nil)
+		if err == nil {
+			err = info.Decode(resp.Body)
+		}
+		return info, err
+	})
+	at, cluster := map[string][]string{}, l.cluster()
+	for _, info := range answers {
+		for group, b := range info.BrokerAddrTable {
+			if b.Cluster != cluster && cluster != "" {
+				continue
 			}
+			known := at[group]
+			if leader := b.BrokerAddrs[0]; leader != "" && !slices.Contains(known, leader) {
+				known = append(known, leader)
+			}
+			at[group] = known
+		}
+	}
+	return at, err
+}
+
+// askNameServers queries all NameServers in parallel, and fails if none answers. It waits for each one at which a local member is registered. It waits for the
+// others only until one of those has answered, because their machines may be down.
+func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(ctx context.Context, server string) (T, error)) (answers []T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var registered, others sync.WaitGroup
+	var failed []error
+	enough := false
+	for _, server := range servers {
+		asking := &others
+		if slices.Contains(slices.Collect(maps.Values(server.Registered)), "ok") {
+			asking = &registered
+		}
+		asking.Go(func() {
+			answer, err := ask(ctx, server.Address)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				failed = append(failed, err)
 				return
 			}
-			for group, b := range info.BrokerAddrTable {
-				if b.Cluster != cluster && cluster != "" {
-					continue
-				}
-				known := at[group]
-				if leader := b.BrokerAddrs[0]; leader != "" && !slices.Contains(known, leader) {
-					known = append(known, leader)
-				}
-				at[group] = known
+			if answers = append(answers, answer); asking == &registered {
+				enough = true
 			}
 		})
 	}
-	asking.Wait()
-	if len(failed) == len(servers) {
+	if registered.Wait(); enough {
+		cancel()
+	}
+	if others.Wait(); len(answers) == 0 {
 		return nil, errors.Join(failed...)
 	}
-	return at, nil
+	return answers, nil
 }

@@ -53,7 +53,7 @@ func (l *leaders) apply(r *http.Request, names []string, change groupChange) (ad
 	defer c.Close()
 	var known map[string][]string
 	if len(nameServers) > 0 {
-		if known, err = lookupLeaders(r.Context(), c, l.local.cluster()); err != nil {
+		if known, err = l.local.lookupLeaders(r.Context(), c); err != nil {
 			return nil, say("groups_unknown", "nothing was changed, because no NameServer could list the broker groups: {why}", "why", err.Error())
 		}
 	}
@@ -94,7 +94,7 @@ func (l *leaders) apply(r *http.Request, names []string, change groupChange) (ad
 // remoteTarget returns the target for a broker group without a local member. Requests carry the caller's host for the audit log.
 func (l *leaders) remoteTarget(r *http.Request, c *client.Client, group string, known []string) target {
 	leader := admin.LeaderOf(c, group, known, func(ctx context.Context) ([]string, error) {
-		found, err := lookupLeaders(ctx, c, l.local.cluster())
+		found, err := l.local.lookupLeaders(ctx, c)
 		if err == nil && len(found[group]) == 0 {
 			err = errNoLeader(group)
 		}

@@ -8,9 +8,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
@@ -67,7 +70,11 @@ func TestAllNameServersAreAskedForTheGroups(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		known, err := lookupLeaders(t.Context(), c, "A")
+		here := &member{status: broker.Status{Cluster: "A", NameServers: map[string]string{}}}
+		for _, server := range tt.servers {
+			here.status.NameServers[server] = "ok"
+		}
+		known, err := localMembers{here}.lookupLeaders(t.Context(), c)
 		c.Close()
 		got := fmt.Sprint(err)
 		if err == nil {
@@ -80,6 +87,37 @@ func TestAllNameServersAreAskedForTheGroups(t *testing.T) {
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
 		}
+	}
+}
+
+func TestUnreachableNameServerIsNotWaitedFor(t *testing.T) {
+	for name, tt := range map[string]struct {
+		registered, unregistered []string // how long each takes to answer
+		want                     string
+	}{
+		"one is known to be down":       {[]string{"1ms", "1s"}, []string{"1h"}, "[1ms 1s] after 1s"},
+		"one is not yet known as down":  {[]string{"1ms", "1h"}, nil, "[1ms] after 2s"},
+		"only an unregistered one runs": {[]string{"1h"}, []string{"1s"}, "[1s] after 2s"},
+		"none is registered yet":        {nil, []string{"1ms", "1s"}, "[1ms 1s] after 1s"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var servers []NameServer
+			for i, address := range slices.Concat(tt.registered, tt.unregistered) {
+				servers = append(servers, NameServer{Address: address, Registered: map[string]string{"g": "timeout"}})
+				if i < len(tt.registered) {
+					servers[i].Registered["h"] = "ok"
+				}
+			}
+			began := time.Now()
+			answers, err := askNameServers(t.Context(), servers, func(ctx context.Context, server string) (string, error) {
+				takes, _ := time.ParseDuration(server)
+				pause(ctx, takes)
+				return server, ctx.Err()
+			})
+			if got := fmt.Sprint(answers, " after ", time.Since(began)); got != tt.want || err != nil {
+				t.Errorf("%s: %s, %v; want %s", name, got, err, tt.want)
+			}
+		})
 	}
 }
 
