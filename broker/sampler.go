@@ -32,6 +32,8 @@ type ConsumerSample struct {
 	Contradicts    bool            // its clients have inconsistent subscriptions
 	LastDeadLetter time.Time       // store time of its newest dead letter; zero if it has none
 	Topics         []TopicProgress // without retry topics
+	Retries        int64           // messages not yet consumed in its retry topics
+	OldestRetry    time.Time       // store time of the oldest of those; zero if there is none
 }
 
 // TopicProgress is the progress of a consumer group in one topic, summed over the queues.
@@ -81,7 +83,8 @@ func (s *Sampler) Sample() Sample {
 	lags := make(map[stats.GroupTopic]stats.Lag, len(s.lags))
 	for n, g := range groups {
 		c := &sample.Consumers[n]
-		c.Name, c.Topics = g.Name, s.progress(m, g.Name, lags)
+		c.Name = g.Name
+		s.addProgress(c, m, lags)
 		c.Clients, c.Broadcasts = m.clients.Consumers.Count(g.Name)
 		c.Contradicts = c.Clients > 1 && len(m.clients.Consumers.Contradictions(g.Name)) > 0
 		if t := m.State.Topic(message.DLQTopic(g.Name)); t != nil {
@@ -101,9 +104,22 @@ func IsSystemTopic(topic, cluster, brokerGroup string) bool {
 	return message.IsSystemTopic(topic) || message.IsRetryTopic(topic) || message.IsDLQTopic(topic)
 }
 
-// progress returns the progress of a consumer group in each topic that it consumes, and adds the measurements to lags.
-func (s *Sampler) progress(m *member, group string, lags map[stats.GroupTopic]stats.Lag) (all []TopicProgress) {
-	for commits := m.State.ConsumerOffsets(group); len(commits) > 0; { // sorted by topic
+// addProgress fills in the retries of a consumer group and its progress in each topic that it consumes, and adds the measurements to lags.
+func (s *Sampler) addProgress(c *ConsumerSample, m *member, lags map[stats.GroupTopic]stats.Lag) {
+	measure := func(t *state.Topic) (lag stats.Lag, oldest time.Time) {
+		k := stats.GroupTopic{Group: c.Name, Topic: t.ID}
+		lag = m.lagMonitor.Measure(k, t, s.lags[k])
+		if lags[k] = lag; lag.OldestStored > 0 {
+			oldest = time.UnixMilli(lag.OldestStored)
+		}
+		return lag, oldest
+	}
+	retryTopic := message.RetryTopic(c.Name)
+	if t := m.State.Topic(retryTopic); t != nil { // retries count even before the first commit
+		lag, oldest := measure(t)
+		c.Retries, c.OldestRetry = lag.Messages, oldest
+	}
+	for commits := m.State.ConsumerOffsets(c.Name); len(commits) > 0; { // sorted by topic
 		p := TopicProgress{Topic: commits[0].Topic}
 		for ; len(commits) > 0 && commits[0].Topic == p.Topic; commits = commits[1:] {
 			if commits[0].Queue != state.WholeTopic {
@@ -112,19 +128,17 @@ func (s *Sampler) progress(m *member, group string, lags map[stats.GroupTopic]st
 			}
 		}
 		t := m.State.Topic(p.Topic)
-		if t == nil || message.IsRetryTopic(t.Name) || m.clients.Consumers.HasUnsubscribed(group, t.Name) {
+		if t == nil || t.Name == retryTopic || m.clients.Consumers.HasUnsubscribed(c.Name, t.Name) {
 			continue
 		}
-		k := stats.GroupTopic{Group: group, Topic: t.ID}
-		lag := m.lagMonitor.Measure(k, t, s.lags[k])
-		lags[k] = lag
-		p.TopicID, p.Position, p.Lag, p.InFlight = t.ID, p.Position+lag.Acked, lag.Messages, lag.InFlight
-		if lag.OldestStored > 0 {
-			p.Oldest = time.UnixMilli(lag.OldestStored)
+		lag, oldest := measure(t)
+		if message.IsRetryTopic(t.Name) {
+			c.Retries, c.OldestRetry = c.Retries+lag.Messages, earlier(c.OldestRetry, oldest)
+			continue
 		}
-		all = append(all, p)
+		p.TopicID, p.Position, p.Lag, p.InFlight, p.Oldest = t.ID, p.Position+lag.Acked, lag.Messages, lag.InFlight, oldest
+		c.Topics = append(c.Topics, p)
 	}
-	return all
 }
 
 func (s *Sampler) newestDeadLetter(st *state.State, t *state.Topic) newestMessage {

@@ -165,11 +165,11 @@ func (c *Nodes) Unseen() []string {
 	return slices.Compact(all)
 }
 
-// Leader is the serving leader of a group with the highest term, nil if none was found.
+// Leader is the serving leader of a group with the highest term, nil if none was found. Of separate copies in the same term, it is the one that c.Raft describes.
 func (c *Nodes) Leader(group string) *NodeMember {
 	var best *NodeMember
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Group == group && m.Role == "leader" && (best == nil || m.Term > best.Term) {
+		if m := &c.Members[i]; m.Group == group && m.Role == "leader" && (best == nil || m.Term > best.Term || m.Term == best.Term && !c.InGroup(group, best.ID)) {
 			best = m
 		}
 	}

@@ -55,63 +55,93 @@ func parseThresholds(query url.Values) (health.Thresholds, error) {
 	return t, nil
 }
 
-// getHealth answers with the findings about the nodes and about every broker group. A broker group without a local member is asked for its own.
+// getHealth answers with the findings about the nodes and about every broker group, or with ?consumer= only about that consumer group. A broker group without a
+// local member is asked for its own.
 func (h *findingsHandler) getHealth(w http.ResponseWriter, r *http.Request) {
-	limits, err := parseThresholds(r.URL.Query())
+	query := r.URL.Query()
+	limits, err := parseThresholds(query)
 	if err != nil {
 		reply(w, http.StatusBadRequest, failure(err))
 		return
 	}
-	seen := h.peers.discover(r)
-	found, groups := seen.healthFindings(), h.topology.groups()
+	var found []health.Finding
+	if query.Get("consumer") == "" {
+		found = h.peers.discover(r).healthFindings()
+	}
+	groups := h.topology.groups()
 	remote := make([]health.Report, len(groups))
 	var asking sync.WaitGroup
 	for n, group := range groups {
 		if m := h.local.recovered(group); m != nil {
-			found = append(found, h.checkGroup(m, callerOf(r), limits)...)
-		} else if at := seen.adminOfGroup(group); at != "" {
-			asking.Go(func() {
-				ctx, cancel := context.WithTimeout(r.Context(), peerTimeout)
-				defer cancel()
-				var err error
-				if remote[n], err = fetchGroupHealth(ctx, h.peers.onBehalfOf(r).Client(at), group, r.URL.Query()); err != nil {
-					remote[n] = health.NewReport(seen.unchecked(group, at, err))
-				}
-			})
-		} else if h.isDown(group, seen) {
-			found = append(found, health.GroupDown.Find("group", group))
+			found = append(found, h.checkGroup(m, r, limits)...)
+		} else {
+			asking.Go(func() { remote[n] = h.askGroup(r, group) })
 		}
 	}
 	asking.Wait()
+	if query.Get("merge") == "true" {
+		for n := range remote {
+			found, remote[n].Findings = append(found, remote[n].Findings...), nil
+		}
+		found = health.Merge(found)
+	}
 	reply(w, http.StatusOK, health.NewReport(found, remote...))
 }
 
-// unchecked returns the finding for a broker group whose admin port failed to report its health. There is none for an older release, which lacks the route,
-// or for a member that is recovering, which the rules about nodes report.
+// askGroup returns the report of a broker group without a local member, or a report that says why there is none.
+func (h *findingsHandler) askGroup(r *http.Request, group string) health.Report {
+	seen := h.peers.discover(r)
+	at := seen.adminOfGroup(group)
+	if at == "" {
+		return health.NewReport(h.unseen(group, seen))
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), peerTimeout)
+	defer cancel()
+	report, err := fetchGroupHealth(ctx, h.peers.onBehalfOf(r).Client(at), group, r.URL.Query())
+	if err != nil {
+		return health.NewReport(seen.unchecked(group, at, err))
+	}
+	return report
+}
+
+// unchecked returns the finding for a broker group whose admin port failed to report its health. There is none for a member that is recovering, which the rules
+// about nodes report.
 func (c *Nodes) unchecked(group, admin string, err error) []health.Finding {
-	var refused *RefusedError
+	node := c.Members[slices.IndexFunc(c.Members, func(m NodeMember) bool { return m.Group == group && m.Admin == admin })].Node
 	switch {
 	case IsDenied(err):
 		return []health.Finding{health.AdminDenied.Find("address", admin)}
-	case errors.As(err, &refused) && (refused.Status == http.StatusNotFound || refused.Status == http.StatusServiceUnavailable):
+	case hasStatus(err, http.StatusNotFound):
+		return []health.Finding{health.OlderRelease.Find("node", node, "group", group)}
+	case hasStatus(err, http.StatusServiceUnavailable):
 		return nil
 	}
-	at := slices.IndexFunc(c.Members, func(m NodeMember) bool { return m.Group == group && m.Admin == admin })
-	f := health.AdminUnreachable.Find("node", c.Members[at].Node, "group", group, "address", admin)
+	f := health.AdminUnreachable.Find("node", node, "group", group, "address", admin)
 	f.Detail = err.Error()
 	return []health.Finding{f}
 }
 
-// isDown reports whether every node of a broker group was asked and has not responded. Admin ports that listen on loopback cannot be asked.
-func (h *findingsHandler) isDown(group string, seen *Nodes) bool {
-	if h.topology.nodeNames == nil {
-		return false
+func hasStatus(err error, status int) bool {
+	var refused *RefusedError
+	return errors.As(err, &refused) && refused.Status == status
+}
+
+// unseen returns the finding for a broker group of which no member has answered. It is down only if all its nodes were asked: admin ports that listen on loopback
+// cannot be. A node that refuses the caller has a finding already.
+func (h *findingsHandler) unseen(group string, seen *Nodes) []health.Finding {
+	var failures []error
+	if h.topology.nodeNames != nil {
+		for _, node := range h.topology.nodeNames(group) {
+			failures = append(failures, seen.failures[h.topology.adminOf(group, node)])
+		}
 	}
-	nodes := h.topology.nodeNames(group)
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(node string) bool {
-		err := seen.failures[h.topology.adminOf(group, node)]
-		return err == nil || IsDenied(err)
-	})
+	switch {
+	case slices.ContainsFunc(failures, IsDenied):
+		return nil
+	case len(failures) == 0 || slices.Contains(failures, nil):
+		return []health.Finding{health.GroupUnreachable.Find("group", group)}
+	}
+	return []health.Finding{health.GroupDown.Find("group", group)}
 }
 
 func (h *findingsHandler) getGroupHealth() http.HandlerFunc {
@@ -120,21 +150,27 @@ func (h *findingsHandler) getGroupHealth() http.HandlerFunc {
 		if err != nil {
 			return health.Report{}, false, err
 		}
-		return health.NewReport(h.checkGroup(h.local.recovered(r.PathValue("group")), callerOf(r), limits)), true, nil
+		return health.NewReport(h.checkGroup(h.local.recovered(r.PathValue("group")), r, limits)), true, nil
 	})
 }
 
-// checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest sample.
-func (h *findingsHandler) checkGroup(m Member, c *caller, limits health.Thresholds) (found []health.Finding) {
+// checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest sample. With ?consumer= it
+// judges only that consumer group.
+func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Thresholds) (found []health.Finding) {
 	group, now, st := m.Status().Name, time.Now(), m.State()
-	recorder := h.recorders[group]
+	recorder, c, only := h.recorders[group], callerOf(r), r.URL.Query().Get("consumer")
 	latest, counted := recorder.Latest(), 0
 	for i := range latest.Consumers {
 		sample := &latest.Consumers[i]
-		if message.IsSystemGroup(sample.Name) || !c.seesGroup(sample.Name) || st.Group(sample.Name) == nil {
+		if only != "" && sample.Name != only {
+			continue
+		}
+		settings := st.Group(sample.Name)
+		if settings == nil || message.IsSystemGroup(sample.Name) || !c.seesGroup(sample.Name) {
 			continue
 		}
 		facts := consumerFacts(sample, latest)
+		facts.Paused = !settings.ConsumeEnable
 		facts.LagHistory = func() []float64 { return recorder.Lag(sample.Name, limits.GrowthWindow, now) }
 		if since := now.Add(-limits.DeadLetterWindow); sample.LastDeadLetter.After(since) {
 			facts.NewDeadLetters = 1
@@ -144,7 +180,7 @@ func (h *findingsHandler) checkGroup(m Member, c *caller, limits health.Threshol
 		}
 		found = limits.CheckConsumer(found, group, &facts)
 	}
-	if !c.seesCluster() {
+	if only != "" || !c.seesCluster() {
 		return found
 	}
 	if backup := st.LastEvent(broker.EventBackup); backup != nil {
@@ -165,6 +201,9 @@ func consumerFacts(sample *broker.ConsumerSample, latest *history.Snapshot) heal
 	facts := health.Consumer{Name: sample.Name, Active: sample.Clients > 0 || current.Out > 0, Inconsistent: sample.Contradicts}
 	if sample.Broadcasts {
 		return facts
+	}
+	if facts.Retries = sample.Retries; !sample.OldestRetry.IsZero() {
+		facts.RetryAge = time.Since(sample.OldestRetry)
 	}
 	for _, p := range sample.Topics {
 		facts.Lag += p.Lag
@@ -190,21 +229,27 @@ func countSince(st *state.State, topic string, since time.Time) (n int64) {
 	return n
 }
 
-func fetchGroupHealth(ctx context.Context, c Client, group string, thresholds url.Values) (report health.Report, err error) {
-	err = c.call(ctx, http.MethodGet, groupPath(group, "health")+"?"+thresholds.Encode(), nil, &report)
+func fetchGroupHealth(ctx context.Context, c Client, group string, query url.Values) (report health.Report, err error) {
+	err = c.call(ctx, http.MethodGet, groupPath(group, "health")+"?"+query.Encode(), nil, &report)
 	return report, err
 }
 
-// Health judges the nodes, and asks a member of each broker group for its findings. It leaves out the broker groups of older releases, which have none.
+// Health judges the nodes, and asks a member of each broker group for its findings. A broker group that cannot be asked, or runs an older release, is a finding too.
 func (c *Nodes) Health(ctx context.Context) (health.Report, error) {
 	var reports []health.Report
 	var failures []error
+	found := c.healthFindings()
 	for _, group := range c.Groups() {
-		report, err := fetchGroupHealth(ctx, c.Client(c.adminOfGroup(group)), group, nil)
-		if refused := (*RefusedError)(nil); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+		at := c.adminOfGroup(group)
+		report, err := fetchGroupHealth(ctx, c.Client(at), group, nil)
+		if hasStatus(err, http.StatusNotFound) {
+			found = append(found, c.unchecked(group, at, err)...)
 			continue
 		}
 		reports, failures = append(reports, report), append(failures, err)
 	}
-	return health.NewReport(c.healthFindings(), reports...), errors.Join(failures...)
+	for _, group := range c.Unseen() {
+		found = append(found, health.GroupUnreachable.Find("group", group))
+	}
+	return health.NewReport(found, reports...), errors.Join(failures...)
 }

@@ -114,6 +114,13 @@ func TestEveryMemberHasTheChartsAndFindings(t *testing.T) {
 	if c.sample(); !hasNoConsumer() {
 		t.Error("a backlog without a consumer is not reported")
 	}
+	for consumer, want := range map[string]int{"billing": 1, "other": 0} {
+		for _, path := range []string{healthPath, "/v1/groups/g/health"} {
+			if found := fetch[health.Report](c, nodes[1], anonymous, path+"?idle=1ns&consumer="+consumer).Findings; len(found) != want {
+				t.Errorf("%s of %s: %+v", path, consumer, found)
+			}
+		}
+	}
 	for path, want := range map[string]int{"/series?range=2h": 400, "/topics/none/series": 404, "/consumers/none/series": 404, "/health?idle=soon": 400} {
 		if status, answer := c.ask(nodes[1], anonymous, "GET", "/v1/groups/g"+path, ""); status != want {
 			t.Errorf("%s: %d %s", path, status, answer)
@@ -267,7 +274,7 @@ func TestMissingNodeIsExplained(t *testing.T) {
 }
 
 func TestBrokerGroupThatCannotBeCheckedIsNotHealthy(t *testing.T) {
-	for status, want := range map[int]string{http.StatusInternalServerError: health.AdminUnreachable.ID, http.StatusForbidden: health.AdminDenied.ID, http.StatusNotFound: ""} {
+	for status, want := range map[int]string{http.StatusInternalServerError: health.AdminUnreachable.ID, http.StatusForbidden: health.AdminDenied.ID, http.StatusNotFound: health.OlderRelease.ID} {
 		port := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/v1/cluster":
@@ -286,9 +293,6 @@ func TestBrokerGroupThatCannotBeCheckedIsNotHealthy(t *testing.T) {
 		(&testCluster{t: t}).eventually(fmt.Sprintf("status %d gives the finding %q", status, want), func() bool {
 			w := httptest.NewRecorder()
 			h.getHealth(w, httptest.NewRequest("GET", healthPath, nil))
-			if want == "" { // an older release
-				return strings.Contains(w.Body.String(), `"status":"ok"`)
-			}
 			return strings.Contains(w.Body.String(), `"id":"`+want+`"`)
 		})
 		port.Close()

@@ -9,15 +9,18 @@ import (
 type Consumer struct {
 	Name           string
 	Active         bool          // it has a connected client, or is consuming without heartbeats
+	Paused         bool          // consumption is disabled
 	Inconsistent   bool          // its clients have different subscriptions
 	Lag            int64         // without retries
 	LagAge         time.Duration // of the oldest message of Lag
+	Retries        int64         // messages that are due for a retry
+	RetryAge       time.Duration // of the oldest of those
 	NewDeadLetters int64         // within Thresholds.DeadLetterWindow
 	// LagHistory returns the lag during Thresholds.GrowthWindow, oldest first and evenly spaced, with NaN where it is unknown.
 	LagHistory func() []float64
 }
 
-// CheckConsumer appends the findings about a consumer group. Of the rules about lag, only the most specific one fires.
+// CheckConsumer appends the findings about a consumer group. Of the rules about its backlog, only the most specific one fires.
 func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) []Finding {
 	find := func(r *Rule, weight int64, more ...string) {
 		found = append(found, r.Find(append(more, "group", group, "consumer", c.Name)...).withWeight(weight))
@@ -26,14 +29,23 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 	if c.Active && c.Lag >= t.Growth {
 		growth = sustainedGrowth(c.LagHistory())
 	}
+	ageMax := t.Behind
+	if !c.Active {
+		ageMax = min(t.Idle, t.Behind)
+	}
+	oldLag, oldRetries := c.Lag > 0 && c.LagAge > ageMax, c.Retries > 0 && c.RetryAge > ageMax
 	switch {
-	case c.Lag == 0:
-	case !c.Active && c.LagAge > t.Idle:
+	case !oldLag && !oldRetries && growth < t.Growth:
+	case c.Paused:
+		find(ConsumerPaused, c.Lag+c.Retries, "lag", number(c.Lag+c.Retries), "seconds", number(max(c.LagAge, c.RetryAge)/time.Second))
+	case oldLag && !c.Active && c.LagAge > t.Idle:
 		find(NoConsumer, c.Lag, "lag", number(c.Lag), "seconds", number(c.LagAge/time.Second))
 	case growth >= t.Growth:
 		find(LagGrowing, growth, "lag", number(c.Lag), "growth", number(growth), "seconds", number(t.GrowthWindow/time.Second))
-	case c.LagAge > t.Behind:
+	case oldLag:
 		find(ConsumerBehind, int64(c.LagAge), "lag", number(c.Lag), "seconds", number(c.LagAge/time.Second))
+	default:
+		find(RetryBacklog, c.Retries, "count", number(c.Retries), "seconds", number(c.RetryAge/time.Second))
 	}
 	if c.NewDeadLetters > 0 {
 		find(DeadLetters, c.NewDeadLetters, "count", number(c.NewDeadLetters), "seconds", number(t.DeadLetterWindow/time.Second))

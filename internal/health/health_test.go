@@ -89,6 +89,13 @@ func TestConsumers(t *testing.T) {
 		{Consumer{Active: true, Lag: 600}, []float64{0, 500, 0, 550, 0, 600}, ""},       // batches
 		{Consumer{Active: true, Lag: 600}, []float64{nan, nan, 300, 400, 500, 600}, ""}, // too short a history
 		{Consumer{Active: true, Lag: 600}, nil, ""},
+		{Consumer{Retries: 2, RetryAge: 30 * time.Second}, nil, ""},
+		{Consumer{Retries: 2, RetryAge: 7 * time.Minute}, nil, "c has 2 messages due for a retry. The oldest has waited 7 minutes."},
+		{Consumer{Active: true, Retries: 2, RetryAge: 7 * time.Minute}, nil, ""},
+		{Consumer{Active: true, Lag: 5, Retries: 1, RetryAge: time.Hour}, nil, "c has 1 message due for a retry. The oldest has waited 1 hour."},
+		{Consumer{Paused: true}, nil, ""},
+		{Consumer{Paused: true, Lag: 5, LagAge: time.Hour, Retries: 1}, nil, "c is paused, and has a backlog of 6 messages. The oldest has waited 1 hour."},
+		{Consumer{Paused: true, Active: true, Lag: 600, LagAge: time.Minute}, []float64{100, 300, 600}, "c is paused, and has a backlog of 600 messages. The oldest has waited 1 minute."},
 		{Consumer{NewDeadLetters: 1}, nil, "c failed to process 1 message in the last 10 minutes. See its dead letters."},
 		{Consumer{Inconsistent: true}, nil, "The clients of c have different subscriptions, so some messages are never consumed."},
 	} {
@@ -145,5 +152,21 @@ func TestReportKeepsTheWorst(t *testing.T) {
 	}
 	if status := NewReport(nil).Status; status != OK {
 		t.Errorf("the status without findings is %s", status)
+	}
+}
+
+func TestMerge(t *testing.T) {
+	limits := Defaults()
+	var found []Finding
+	for i, group := range []string{"b", "a"} {
+		found = limits.CheckConsumer(found, group, &Consumer{Name: "c", Lag: 10, LagAge: time.Duration(3-i) * time.Minute})
+		found = append(found, NoLeader.Find("group", group), NodeDown.Find("node", "n2", "group", group), NodeDown.Find("node", group+"1", "group", group))
+	}
+	want := "b has no leader, so it accepts no messages. | a has no leader, so it accepts no messages. | n2 is down. One more failure stops writes to a, b. | " +
+		"b1 is down. One more failure stops writes to b. | a1 is down. One more failure stops writes to a. | c has a backlog of 20 messages and no consumer. The oldest has waited 3 minutes."
+	for _, findings := range [][]Finding{found, NewReport(found).Findings} { // those of another node already have their texts
+		if got := summaries(t, Merge(findings)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

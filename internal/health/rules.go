@@ -101,6 +101,10 @@ var (
 		"NameServer {address} does not know the leader of {group}. Clients that ask only this NameServer cannot find it.", "Check that the NameServer is running and that the brokers can reach it.")
 	AdminUnreachable = rule("admin_unreachable", Warning, "RaftmqNodeDown",
 		"{node} takes part in {group}, but its admin port {address} does not respond, so its status is unknown.", "Check admin.listen on {node}, and the firewall.")
+	GroupUnreachable = rule("group_unreachable", Warning, "",
+		"The health of {group} is unknown, because none of its admin ports can be reached from here.", "Check it on one of its own nodes, or set admin.listen there to an address other than loopback.")
+	OlderRelease = rule("older_release", Warning, "",
+		"The consumer groups, backups and disk trends of {group} were not checked, because {node} runs an older release.", "Upgrade {node}.")
 	AdminDenied = rule("admin_denied", Warning, "",
 		"The admin port {address} refuses your credentials, so the status of that node is unknown.", "Use the same admin token and the same users on all nodes.")
 	DiskLow = rule("disk_low", Warning, "RaftmqDiskLow",
@@ -116,6 +120,10 @@ var (
 		"{consumer} is falling behind: its lag grew by {growth} in {seconds}, to {lag}.", checkGroup)
 	ConsumerBehind = rule("consumer_behind", Warning, "RaftmqConsumerBehind",
 		"{consumer} is {seconds} behind, with a lag of {lag}.", checkGroup)
+	RetryBacklog = rule("retry_backlog", Warning, "RaftmqNoConsumer",
+		"{consumer} has {count} due for a retry. The oldest has waited {seconds}.", "Start its consumers, or find out why they do not take retries. raftmq group lag {consumer} shows the retry queues.")
+	ConsumerPaused = rule("consumer_paused", Warning, "RaftmqConsumerBehind",
+		"{consumer} is paused, and has a backlog of {lag}. The oldest has waited {seconds}.", "Resume it in the console or with raftmq group resume {consumer}.")
 	DeadLetters = rule("dead_letters", Warning, "RaftmqDeadLetters",
 		"{consumer} failed to process {count} in the last {seconds}. See its dead letters.", "Fix the consumer, then resend the dead letters in the console or with raftmq dlq resend {consumer}.")
 	InconsistentSubscriptions = rule("inconsistent_subscriptions", Warning, "",

@@ -36,7 +36,7 @@ func period(d time.Duration) string {
 	return fmt.Sprintf("%dm", d/time.Minute)
 }
 
-// withoutRetries selects the lag series that the console counts.
+// withoutRetries selects the lag series whose growth the console follows.
 const withoutRetries = `{topic!~"%RETRY%.*"}`
 
 // diskLow is true for a disk with little free space.
@@ -103,15 +103,15 @@ var alerts = []alert{
 	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`, limits.BackupAge.Hours()), "5m",
 		fmt.Sprintf("The last complete backup of broker group {{ $labels.broker_group }} is more than %g hours old", limits.BackupAge.Hours()),
 		"Check the job that runs raftmq backup create. The rule expects a daily backup, and is silent for a broker group that never had one."},
-	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds%s > %g and ignoring (topic) raftmq_consumer_clients == 0`, withoutRetries, limits.Idle.Seconds()), "5m",
+	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g and ignoring (topic) raftmq_consumer_clients == 0`, limits.Idle.Seconds()), "5m",
 		"Consumer group {{ $labels.consumer_group }} has a backlog on topic {{ $labels.topic }} and no consumer",
 		"Start its consumers, or delete the consumer group if it is no longer used."},
 	{"RaftmqLagGrowing", "warning", lagGrowing(), "5m",
 		"The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing",
-		"Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail."},
+		"Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers, or find out why they are slow or fail."},
 	{"RaftmqConsumerBehind", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g`, limits.Behind.Seconds()), "5m",
 		fmt.Sprintf("Consumer group {{ $labels.consumer_group }} lags more than %g minutes on topic {{ $labels.topic }}", limits.Behind.Minutes()),
-		"Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers or find out why they fail. Delete the consumer group if it is no longer used."},
+		"Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers or find out why they fail. Delete the consumer group if it is no longer used."},
 	{"RaftmqDeadLetters", "warning", fmt.Sprintf(`increase(%[1]s[%[2]s]) > 0 or (%[1]s unless %[1]s offset %[2]s) > 0`, "rocketmq_send_to_dlq_messages_total", period(limits.DeadLetterWindow)), "0s",
 		"Consumer group {{ $labels.consumer_group }} has new dead letters",
 		"List the dead letters with raftmq dlq list {{ $labels.consumer_group }}. Fix the consumer, then resend them with raftmq dlq resend."},

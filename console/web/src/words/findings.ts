@@ -21,6 +21,8 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   not_serving: ["{node} 正在运行，但尚未为 {group} 的客户端提供服务。", "刚启动时属于正常现象。请求它管理端口的 /readyz?verbose 可以查看它在等待什么。"],
   nameserver_missing_leader: ["NameServer {address} 没有 {group} 的 Leader 信息，只使用该 NameServer 的客户端找不到它。", "请检查该 NameServer 是否在运行，以及 Broker 能否连接它。"],
   admin_unreachable: ["{node} 仍在参与 {group}，但它的管理端口 {address} 无响应，状态未知。", "请检查 {node} 的 admin.listen 和防火墙。"],
+  group_unreachable: ["无法从这里连接 {group} 的任何管理端口，它的健康状态未知。", "请在它自己的节点上检查，或将那些节点的 admin.listen 设为非回环地址。"],
+  older_release: ["{node} 运行的是旧版本，因此未检查 {group} 的消费者组、备份和磁盘趋势。", "请升级 {node}。"],
   admin_denied: ["管理端口 {address} 拒绝了您的凭据，该节点状态未知。", "请在所有节点上使用相同的管理令牌和用户。"],
   disk_low: ["{node} 的磁盘即将写满，剩余 {free_bytes}。低于 store.disk_reserve 时发送会被拒绝。", freeDisk],
   disk_filling: ["按当前速度，{node} 的磁盘将在 {hours} 小时后写满。届时最早的消息会被提前删除，或发送会被拒绝。", freeDisk],
@@ -28,6 +30,8 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   no_consumer: ["{consumer} 堆积了 {lag} 条消息，且没有消费者。最早的消息已等待 {seconds}。", "请启动它的消费者；如果不再使用，请删除该消费者组。"],
   lag_growing: ["{consumer} 的堆积正在增长：{seconds}内增加了 {growth} 条，达到 {lag} 条。", checkGroup],
   consumer_behind: ["{consumer} 的消费延迟为 {seconds}，堆积 {lag} 条消息。", checkGroup],
+  retry_backlog: ["{consumer} 有 {count} 条消息等待重试。最早的消息已等待 {seconds}。", "请启动它的消费者，或排查它们为何不消费重试消息。raftmq group lag {consumer} 会显示重试队列。"],
+  consumer_paused: ["{consumer} 已暂停，堆积了 {lag} 条消息。最早的消息已等待 {seconds}。", "请在控制台或用 raftmq group resume {consumer} 恢复消费。"],
   dead_letters: ["{consumer} 在最近 {seconds}内产生了 {count} 条死信。", "请修复消费者，然后在控制台或用 raftmq dlq resend {consumer} 重发死信。"],
   inconsistent_subscriptions: ["{consumer} 的客户端订阅关系不一致，部分消息不会被消费。", "请让所有客户端使用相同的订阅关系。raftmq group describe {consumer} 会列出它们。"],
 };

@@ -1,0 +1,50 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// perNode are the rules about a node whose texts also fit several of its broker groups.
+var perNode = []*Rule{DiskFull, NodeDown, AdminUnreachable, DiskLow, DiskFilling, OlderRelease}
+
+// Merge makes one finding of those that differ only in their broker group: a node runs members of several, and a consumer group reads from several. In a
+// merged finding, the parameter "group" lists the broker groups, counts of messages are sums, and the other numbers are the worst.
+func Merge(findings []Finding) (merged []Finding) {
+	type subject struct{ rule, node, consumer string }
+	index := map[subject]int{}
+	for _, f := range findings {
+		s := subject{f.ID, f.Params["node"], f.Params["consumer"]}
+		if at, seen := index[s]; seen {
+			merged[at].add(f)
+			continue
+		}
+		known := slices.IndexFunc(rules, func(r *Rule) bool { return r.ID == f.ID }) // a rule of a newer release has no text to write again
+		if known >= 0 && (s.consumer != "" || slices.Contains(perNode, rules[known])) {
+			index[s] = len(merged)
+		}
+		merged = append(merged, f)
+	}
+	return merged
+}
+
+func (f *Finding) add(other Finding) {
+	f.Params, f.Summary, f.weight = maps.Clone(f.Params), "", f.weight+other.weight
+	for name, text := range other.Params {
+		a, _ := strconv.ParseInt(f.Params[name], 10, 64) // 0 for a name
+		b, _ := strconv.ParseInt(text, 10, 64)
+		switch name {
+		case "group":
+			groups := slices.Sorted(slices.Values(append(strings.Split(f.Params[name], ", "), text)))
+			f.Params[name] = strings.Join(slices.Compact(groups), ", ")
+		case "lag", "growth", "count":
+			f.Params[name] = number(a + b)
+		case "seconds":
+			f.Params[name] = number(max(a, b))
+		case "hours", "free_bytes":
+			f.Params[name] = number(min(a, b))
+		}
+	}
+}
