@@ -84,8 +84,9 @@ func startCluster(t testing.TB, token string, groups ...string) *testCluster {
 		}
 		n.server = New(c.options(n, token, secret, groups))
 		own, stop := context.WithCancel(ctx)
-		n.stop = stop
-		running.Go(func() { n.broker.Run(own) })
+		stopped := make(chan struct{})
+		n.stop = func() { stop(); <-stopped } // a member that is stopping still votes
+		running.Go(func() { defer close(stopped); n.broker.Run(own) })
 		clear(n.server.handlers.series.samplers) // tests take the samples, see sample
 		running.Go(func() { n.server.Run(ctx) })
 	}
