@@ -46,7 +46,7 @@ func BenchmarkPages(b *testing.B) {
 		return protocol.CodeSendMessageV2, &protocol.SendMessageHeader{ProducerGroup: "p", Topic: topic(i), QueueID: int32(i / 1000), MaxReconsumeTimes: -1}, []byte("x")
 	})
 	c.sample()
-	for _, path := range []string{"topics", "topics/topic-1", "consumers", "consumers/group-1", "series", "consumers/group-1/series", "health?idle=1ns", "search?q=1"} {
+	for _, path := range []string{"topics", "topics/topic-1", "consumers", "consumers/group-1", "series", "consumers/group-1/series", "health?idle=1ns", "health?consumer=group-1", "summary", "search?q=1"} {
 		b.Run(path, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

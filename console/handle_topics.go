@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -28,15 +29,22 @@ func (h *topicHandler) getTopics(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	st := m.State()
-	if st == nil {
+	if m.State() == nil {
 		reply(w, http.StatusServiceUnavailable, failure(errRecovering))
 		return
 	}
+	reply(w, http.StatusOK, listTopics(m, h.recorders.of(r).Latest(), callerOf(r), true))
+}
+
+// listTopics returns the topics of a recovered member that the caller may see.
+func listTopics(m Member, latest *history.Snapshot, c *caller, withSystem bool) []Topic {
+	st, of, seesConsumers := m.State(), m.Status(), c.seesCluster()
 	topics, _ := st.Topics()
 	out := make([]Topic, 0, len(topics))
-	of, latest, seesConsumers := m.Status(), h.recorders.of(r).Latest(), callerOf(r).seesCluster()
 	for _, t := range topics {
+		if !withSystem && isSystemTopic(t.Name, of) {
+			continue
+		}
 		v := viewTopic(st, t, of)
 		if !v.System { // system topics are not sampled
 			current := latest.Topic(t.Name)
@@ -46,7 +54,7 @@ func (h *topicHandler) getTopics(w http.ResponseWriter, r *http.Request) {
 		}
 		out = append(out, v)
 	}
-	reply(w, http.StatusOK, callerOf(r).visibleTopics(out))
+	return c.visibleTopics(out)
 }
 
 // roundRate rounds messages per second to hundredths.

@@ -20,6 +20,7 @@ type handlers struct {
 	findings    *findingsHandler
 	series      *seriesHandler
 	search      *searchHandler
+	summary     *summaryHandler
 	health      *healthHandler
 	session     *sessionHandler
 	nodes       *nodeHandler
@@ -54,6 +55,7 @@ func newHandlers(o Options) *handlers {
 		findings:    &findingsHandler{local: local, topology: topo, peers: others, router: rt, recorders: histories},
 		series:      &seriesHandler{local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local), recorders: histories, file: o.HistoryFile, fs: vfs.OS(), logger: o.Logger},
 		search:      &searchHandler{local: local, router: rt},
+		summary:     &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
 		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady},
 		session:     &sessionHandler{local: local, topology: topo},
 		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer},

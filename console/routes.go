@@ -30,6 +30,7 @@ func (h *handlers) api() []route {
 		{method: get, path: "/v1/cluster", requires: view.diagnose(), serve: h.nodes.getProcess, summary: "List the members that this node runs", answer: Process{}},
 		{method: get, path: nodesPath, requires: view.diagnose(), serve: h.nodes.getNodes, summary: "The members of all processes whose admin ports answer", answer: Nodes{}},
 		{method: get, path: healthPath, requires: view.diagnose(), serve: h.findings.getHealth, summary: "List the problems of the nodes and of all broker groups; parameters override thresholds. With consumer= only those of a consumer group; with merge=true one finding for all broker groups that share it", answer: health.Report{}, query: append([]string{"consumer", "merge"}, thresholdParameters...)},
+		{method: get, path: "/v1/summary", requires: filtered(), serve: h.summary.getSummary, summary: "Count the topics and consumer groups of all broker groups, and list the busiest and those with the largest lag", answer: summary{}},
 		{method: get, path: "/v1/nameservers", requires: view.diagnose(), serve: h.nameServers.getNameServers, summary: "Compare the routes of all NameServers, for a topic or for all broker groups", answer: NameServers{}, query: []string{"topic"}},
 		{method: get, path: "/v1/configuration", requires: view.protect().diagnose(), serve: h.config.getConfiguration, summary: "Get this node's effective configuration, with the source of each value", answer: Configuration{}},
 		{method: get, path: "/v1/configurations", requires: view.protect().diagnose(), serve: h.config.getConfigurations, summary: "Get the effective configuration of all nodes", answer: []NodeConfiguration{}},
@@ -54,6 +55,7 @@ func (h *handlers) api() []route {
 
 		{method: get, path: "/v1/groups/{group}/health", requires: filtered(), serve: h.findings.getGroupHealth(), summary: "List the problems of a broker group's consumer groups, backups and disk trends", answer: health.Report{}, query: append([]string{"consumer"}, thresholdParameters...)},
 		{method: get, path: "/v1/groups/{group}/series", requires: view, serve: h.series.getGroupSeries(), summary: "Get the history of a broker group, or of one of its nodes", answer: Series{}, query: []string{"range", "node"}},
+		{method: get, path: "/v1/groups/{group}/summary", requires: filtered(), serve: h.summary.getSummary, summary: "Count the topics and consumer groups, and list the busiest and those with the largest lag", answer: summary{}},
 		{method: get, path: "/v1/groups/{group}/search", requires: filtered(), serve: h.search.getMatches(), summary: "Find topics and consumer groups by a part of their name", answer: Matches{}, query: []string{"q"}},
 		{method: get, path: "/v1/groups/{group}/raft", requires: view.diagnose(), serve: h.members.getRaft, summary: "Get the Raft status of this node's member", answer: Raft{}},
 		{method: get, path: "/v1/groups/{group}/reach", requires: view.diagnose(), serve: h.members.getReach, summary: "Check which other members this one can connect to", answer: []Reach{}},

@@ -6,6 +6,9 @@
 # The first table has the time until all that a page asks for is there. The second has sends at full speed while pages are open, and between them without one:
 # medians of all rounds. Let nothing else run meanwhile.
 #
+# With SECONDS 0 there are no sends. PROGRAM names a binary to measure instead of this tree's: this release, or one from before the charts. ONLY limits the first
+# table to some pages, such as "/ /groups/NAME".
+#
 # TMPDIR is where the data lies, 4 GB at most. PORT (25500) to PORT+99 are used; TOPICS (1000), CONSUMER_GROUPS (2000), CLIENTS (200) and PAGES (20) are counts.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -35,7 +38,7 @@ medians() {
   done
 }
 
-build "$raftmq"
+if [[ -n ${PROGRAM:-} ]]; then cp "$PROGRAM" "$raftmq"; else build "$raftmq"; fi
 go build -trimpath -o "$work/pages" ./test/pages
 group "$raftmq"
 say "$topics topics, $groups consumer groups"
@@ -45,7 +48,7 @@ connected=$!
 until grep -q connected "$work/connected"; do sleep 0.1; done
 say "pages"
 loaded=$("$work/pages" time "$(admin)" "$rounds")
-for ((i = 0; i < rounds; i++)); do
+for ((i = 0; i < rounds && lasts > 0; i++)); do
   say "sends, round $((i + 1))"
   send "$work/closed"
   "$work/pages" open "$(admin)" "$pages" $((lasts + 30)) &
@@ -63,6 +66,9 @@ $topics topics, $groups consumer groups, $clients clients:
 | Page | p50 in ms | Longest | KiB |
 |---|---|---|---|
 $loaded
+END
+((lasts > 0)) || exit 0
+cat <<END
 
 | Open pages | msg/s | p50 in µs | CPU of the leader, µs a message |
 |---|---|---|---|

@@ -8,7 +8,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,26 +34,28 @@ func pages(ctx context.Context, admin string) ([]page, error) {
 	const series = "/series?range=15m"
 	at := "/v1/groups/" + broker
 	oneTopic, oneGroup := at+"/topics/"+topic(0), at+"/consumers/"+group(0)
+	groupHealth := at + "/health?consumer=" + group(0)
 	all := []page{
 		{
 			"/",
-			[]string{"/v1/nodes", at + "/consumers", at + "/topics", at + "/events?limit=5&kind=-change", at + "/events?limit=1&kind=backup"},
-			[]string{"/v1/health", at + "/health", at + series},
+			[]string{"/v1/nodes", at + "/events?limit=5&kind=-change", at + "/events?limit=1&kind=backup"},
+			[]string{"/v1/health?merge=true", at + "/summary", at + series},
 		},
 		{"/topics", []string{at + "/topics"}, nil},
 		{"/groups", []string{at + "/consumers"}, nil},
 		{"/topics/NAME", []string{oneTopic, oneTopic + "/access", oneTopic + "/messages"}, []string{oneTopic + series}},
-		{"/groups/NAME", []string{oneGroup}, []string{oneGroup + series, at + "/health"}},
-		{"/groups/NAME?tab=dead-letters", nil, []string{oneGroup, oneGroup + series, at + "/health", oneGroup + "/dead-letters?limit=100"}},
+		{"/groups/NAME", []string{oneGroup}, []string{oneGroup + series, groupHealth}},
+		{"/groups/NAME?tab=dead-letters", nil, []string{oneGroup, oneGroup + series, groupHealth, oneGroup + "/dead-letters?limit=100"}},
 		{"/messages", []string{at + "/topics", at + "/waiting"}, nil},
 		{"/events", []string{at + "/events"}, nil},
 		{"/nodes", []string{"/v1/nodes"}, nil},
-		{"/nodes/NAME", nil, []string{"/v1/nodes", at + series + "&node=" + node, "/v1/health"}},
+		{"/nodes/NAME", nil, []string{"/v1/nodes", at + series + "&node=" + node, "/v1/health?merge=true"}},
 		{"/clients", []string{at + "/clients"}, nil},
 		{"quick jump", nil, []string{at + "/search?q=00"}},
 	}
 	_, err := get(ctx, "http://"+admin+"/v1/health", io.Discard)
 	if errors.Is(err, errNotFound) {
+		all[0].paths = append(all[0].paths, at+"/consumers", at+"/topics") // instead of the summary
 		return slices.DeleteFunc(all, func(p page) bool { return len(p.paths) == 0 }), nil
 	}
 	for i, p := range all {
@@ -62,13 +66,17 @@ func pages(ctx context.Context, admin string) ([]page, error) {
 
 var errNotFound = errors.New("404 Not Found")
 
-// measure loads each page some times, with a new connection for each request, as a browser does that opens it.
+// measure loads each page some times, as a browser does that opens it: on a new connection, with one stream for all its requests.
 func measure(ctx context.Context, admin string, times int) error {
 	all, err := pages(ctx, admin)
 	if err != nil {
 		return err
 	}
+	only := strings.Fields(os.Getenv("ONLY"))
 	for _, p := range all {
+		if len(only) > 0 && !slices.Contains(only, p.name) {
+			continue
+		}
 		took, size := make([]time.Duration, times), int64(0)
 		for i := range took {
 			began := time.Now()
@@ -80,44 +88,61 @@ func measure(ctx context.Context, admin string, times int) error {
 			time.Sleep(1100 * time.Millisecond) // what was seen of the nodes is kept for a second
 		}
 		slices.Sort(took)
-		fmt.Printf("| `%s` | %d | %d | %d |\n", p.name, took[times/2].Milliseconds(), took[times-1].Milliseconds(), size>>10)
+		fmt.Printf("| `%s` | %.1f | %.1f | %d |\n", p.name, 1000*took[times/2].Seconds(), 1000*took[times-1].Seconds(), size>>10)
 	}
 	return nil
 }
 
+// load returns when the stream of a page has answered each of its requests.
 func load(ctx context.Context, admin string, p page) (size int64, err error) {
-	sizes := make([]int64, len(p.paths))
-	all, ctx := errgroup.WithContext(ctx)
-	for i, path := range p.paths {
-		all.Go(func() (err error) {
-			sizes[i], err = get(ctx, "http://"+admin+path, io.Discard)
-			return err
-		})
+	body, err := request(ctx, "http://"+admin+"/v1/watch?"+url.Values{"path": p.paths}.Encode())
+	if err != nil {
+		return 0, err
 	}
-	err = all.Wait()
-	for _, n := range sizes {
-		size += n
+	defer body.Close()
+	stream, event, answered := bufio.NewReaderSize(body, 64<<10), "", map[string]bool{}
+	for len(answered) < len(p.paths) {
+		line, err := stream.ReadString('\n')
+		switch {
+		case err != nil:
+			return 0, err
+		case strings.HasPrefix(line, "event: "):
+			event = line
+		case strings.HasPrefix(line, `data: {"status":200,`):
+			answered[event], size = true, size+int64(len(line))
+		case strings.HasPrefix(line, "data: "):
+			return 0, errors.New(event + line)
+		}
 	}
-	return size, err
+	return size, nil
 }
 
 func get(ctx context.Context, address string, to io.Writer) (size int64, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	body, err := request(ctx, address)
 	if err != nil {
 		return 0, err
+	}
+	defer body.Close()
+	return io.Copy(to, bufio.NewReader(body))
+}
+
+func request(ctx context.Context, address string) (io.ReadCloser, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
 	}
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
+	resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return 0, fmt.Errorf("%s answers %w", address, errNotFound)
+		return nil, fmt.Errorf("%s answers %w", address, errNotFound)
 	}
-	if resp.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("%s answers %s", address, resp.Status)
-	}
-	return io.Copy(to, bufio.NewReader(resp.Body))
+	return nil, fmt.Errorf("%s answers %s", address, resp.Status)
 }
 
 // open keeps pages open, each with its stream: the overview, the topics and the groups in turn.
