@@ -4,6 +4,9 @@ import type { Sentence } from "./words/server";
 
 /** Failure is the error of a request. status is 0 without a response. sentence is the message in a form that can be translated. */
 export class Failure extends Error {
+  /** group is the broker group that has failed, if a page combines several. */
+  group?: string;
+
   constructor(readonly status: number, message: string, readonly sentence?: Sentence, readonly offline = false) {
     super(message);
   }
@@ -103,8 +106,9 @@ export async function request<T>(method: string, where: string, body?: unknown):
       body: body === undefined ? undefined : JSON.stringify(body),
     }),
   );
-  const answer = await response.json().catch(() => ({}));
+  const answer = await response.json().catch(() => null);
   if (!response.ok) throw noted(failure(response.status, answer, response.statusText));
+  if (answer === null && method === "GET") throw failure(502, null, "HTTP 502"); // a node of an older release could not encode its response
   if (method !== "GET") dispatchEvent(new Event(changed));
   return answer as T;
 }
@@ -169,24 +173,25 @@ export function useSession(): State<Session> {
   return state;
 }
 
-/** useFetch sends a GET request once, and again after a sign-in. */
-export function useFetch<T>(where: string): State<T> {
-  const [state, set] = useState<State<T>>({ at: 0 });
+/** useFetch sends GET requests once, and again after a sign-in. The previous responses stay until all new ones have arrived. */
+export function useFetch<T>(...paths: string[]): State<T>[] {
+  const [states, set] = useState<State<T>[]>([]);
   useEffect(() => {
     let current = true;
-    const find = () =>
+    const get = (where: string) =>
       request<T>("GET", where).then(
-        (value) => current && set({ value, at: Date.now() }),
-        (e) => current && set({ failure: toFailure(e), at: Date.now() }),
+        (value) => ({ value, at: Date.now() }),
+        (e) => ({ failure: toFailure(e), at: Date.now() }),
       );
+    const find = () => Promise.all(paths.map(get)).then((all) => current && set(all));
     find();
     addEventListener(signedIn, find);
     return () => {
       current = false;
       removeEventListener(signedIn, find);
     };
-  }, [where]);
-  return state;
+  }, [paths.join("\n")]);
+  return paths.map((_, i) => states[i] ?? { at: 0 });
 }
 
 /** State is what a page knows of an answer: nothing yet, the last one, or why there is none. */

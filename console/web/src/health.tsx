@@ -1,7 +1,8 @@
 // Health findings: what is wrong, what it means and what to do. The server applies the rules.
-import { useContext, useState } from "preact/hooks";
+import { useContext, useEffect, useState } from "preact/hooks";
 import type { State } from "./api";
-import { useLink } from "./group";
+import { merged, type Parts, useLink, useShown, useWatchShown } from "./group";
+import { fold } from "./merge";
 import { useAddress, withParameter } from "./route";
 import { CurrentLanguage, fill, useFormat, useText } from "./text";
 import type { Finding, Health } from "./types";
@@ -12,10 +13,31 @@ import { findingsInChinese } from "./words/findings";
 
 const thresholds = ["idle", "behind", "growth", "growth_window", "backup_age", "disk_window", "disk_horizon", "dead_letter_window"];
 
-/** useThresholds returns the query string that passes the thresholds in the page's address on to a health request. */
-export function useThresholds(): string {
-  const given = [...useAddress().searchParams].filter(([name]) => thresholds.includes(name));
-  return given.length > 0 ? "?" + new URLSearchParams(given) : "";
+/**
+ * useHealth watches a page's paths, as useWatchShown does, and before them the health of the cluster or of one consumer group. A user who may not see the cluster
+ * gets the reports of the shown broker groups instead. Thresholds in the page's address are passed on.
+ */
+export function useHealth<T extends unknown[]>(consumer: string, ...paths: string[]): [State<Health> & { groupsOnly: boolean }, ...{ [K in keyof T]: State<T[K]> }] {
+  const [refused, setRefused] = useState(false);
+  const shown = useShown();
+  const query = new URLSearchParams([...useAddress().searchParams].filter(([name]) => thresholds.includes(name)));
+  if (consumer) query.set("consumer", consumer);
+  const groupsOnly = refused || (consumer !== "" && shown.length === 1);
+  const ofCluster = consumer !== "" && shown.length === 1 ? [] : ["/v1/health?merge=true&" + query];
+  const states = useWatchShown<unknown[]>(...paths, ...ofCluster, ...(groupsOnly ? ["/health?" + query] : []));
+  const forbidden = ofCluster.length > 0 && states[paths.length].failure?.status === 403;
+  useEffect(() => setRefused(forbidden), [forbidden]);
+  const last = states[states.length - 1];
+  const health = groupsOnly ? merged(last as State<Parts<Health>>, joinReports) : forbidden ? { at: 0 } : (last as State<Health>);
+  return [{ ...health, groupsOnly }, ...(states.slice(0, paths.length) as { [K in keyof T]: State<T[K]> })];
+}
+
+/** joinReports joins the reports of broker groups, which have no critical findings. */
+function joinReports(parts: Parts<Health>): Health {
+  return fold(parts, (a, b) => ({
+    status: a.status === "ok" ? b.status : a.status, findings: [...a.findings, ...b.findings],
+    omitted: Object.fromEntries(Object.keys({ ...a.omitted, ...b.omitted }).map((id) => [id, (a.omitted?.[id] ?? 0) + (b.omitted?.[id] ?? 0)])),
+  }));
 }
 
 /** HealthBadge shows the status of a current report, and never that of a stale one. groupsOnly is for a report that covers only the user's consumer groups. */
@@ -83,7 +105,8 @@ function FindingItem(props: { of: Finding; linked?: boolean }) {
     seconds: f.duration(Number(params.seconds)), free_bytes: f.bytes(Number(params.free_bytes)),
   };
   const [summary, action] = chinese ? chinese.map((text) => fill(text, values)) : [props.of.summary, props.of.action];
-  const { consumer, node, group } = params;
+  const { consumer, node } = params;
+  const group = params.group?.split(", ")[0]; // a merged finding has several
   return (
     <li class={severity} data-finding={id}>
       <Icon name={severity} />

@@ -1,5 +1,6 @@
 // The charts of the metrics history, with their time range.
 import type { State } from "./api";
+import { useShown } from "./group";
 import { go, useAddress, withParameter } from "./route";
 import { type TextKey, useFormat, useText } from "./text";
 import type { History } from "./types";
@@ -34,17 +35,20 @@ interface ChartSpec {
 
 const samplesMin = 12;
 
-/** HistoryCharts shows the named charts. One without any series in the response is left out: a tenant gets only some series. */
+/**
+ * HistoryCharts shows the named charts. One without any series in the response is left out: a tenant gets only some series. The page itself
+ * names a broker group that does not answer.
+ */
 export function HistoryCharts(props: { of: State<History>; charts: (keyof typeof charts)[] }) {
   const t = useText();
   const f = useFormat();
   const address = useAddress();
   const range = useRange();
-  if (props.of.failure?.status === 403) return null;
-  if (props.of.failure?.status === 404) return <Notice tone="info">{t("chartsNeedUpgrade")}</Notice>;
+  if (props.of.failure?.status === 403 && !props.of.value) return null;
+  if (props.of.failure?.status === 404 && !props.of.failure.group && props.of.failure.sentence?.kind !== "not_here") return <Notice tone="info">{t("chartsNeedUpgrade")}</Notice>;
   const draw = (history: History) => {
     const { times, values } = history;
-    const marks = history.elections.map((e) => ({ x: Date.parse(e.time) / 1000, label: t("electionMark", { node: e.node }) }));
+    const marks = history.elections.map((e) => ({ x: Date.parse(e.time) / 1000, label: t(e.brokerGroup ? "electionMarkOf" : "electionMark", { node: e.node, group: e.brokerGroup ?? "" }) }));
     // A history that is shorter than the range fills the chart, instead of being a sliver at its right edge.
     const first = times.findIndex((_, i) => Object.values(values).some((series) => (series?.[i] ?? null) !== null));
     const from = times[Math.max(0, Math.min(first, times.length - samplesMin))];
@@ -71,7 +75,7 @@ export function HistoryCharts(props: { of: State<History>; charts: (keyof typeof
         </fieldset>
       </div>
       <div class="charts">
-        <Loaded of={props.of}>{(history) => (history.untracked ? <Notice tone="info">{t("untracked")}</Notice> : <div class={props.charts.length === 3 ? "columns three" : "columns"}>{draw(history)}</div>)}</Loaded>
+        <Loaded of={props.of.failure?.group && props.of.value ? { ...props.of, failure: undefined } : props.of}>{(history) => (history.untracked ? <Notice tone="info">{t("untracked")}</Notice> : <div class={props.charts.length === 3 ? "columns three" : "columns"}>{draw(history)}</div>)}</Loaded>
       </div>
     </>
   );
@@ -84,10 +88,11 @@ export function RateTile(props: { label: string; rate?: number; note?: string })
 }
 
 export function LatencyTile(props: { of?: History }) {
+  const several = useShown().length > 1;
   const t = useText();
   const f = useFormat();
   const { send_p50: p50, send_p99: p99 } = props.of?.latest ?? {};
-  return <Tile label={t("sendLatencyP99")} value={f.micros(p99 && p99 * 1000)} note={p50 === undefined ? props.of && t("noRecentSends") : t("median", { value: f.micros(p50 * 1000) })} />;
+  return <Tile label={t("sendLatencyP99")} value={f.micros(p99 && p99 * 1000)} note={p50 === undefined ? props.of && t("noRecentSends") : [t("median", { value: f.micros(p50 * 1000) }), several && <div>{t("slowestGroup")}</div>]} />;
 }
 
 /** diskTone is the colour of a disk that is filled to a fraction. */

@@ -1,7 +1,6 @@
 // The quick jump (Ctrl+K) to a topic, a consumer group, a message or a page.
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { path, useFetch } from "./api";
-import { useGroup, useLink } from "./group";
+import { useFetchFrom, useLink, useShown } from "./group";
 import { go } from "./route";
 import { type TextKey, useText } from "./text";
 import type { Matches } from "./types";
@@ -51,14 +50,14 @@ function Palette(props: { pages: Pages; close: () => void }) {
   const [typed, setTyped] = useState("");
   const [cursor, setCursor] = useState(0);
   const query = typed.trim();
-  const { value: found, failure } = useFetch<Matches>(path("groups", useGroup(), "search") + "?q=" + encodeURIComponent(query));
+  const { value: found, failure } = useFetchFrom<Matches>(useShown(), "/search?q=" + encodeURIComponent(query));
   // While a request is in progress, the previous response is narrowed down, so that Enter never opens a name that does not match.
   const matches = (name: string) => name.toLowerCase().includes(query.toLowerCase());
-  const names = (all: string[] = []) => (query ? all.filter(matches) : []);
+  const names = (kind: keyof Matches) => (query ? [...new Set(found?.flatMap((part) => part.value[kind]))].filter(matches) : []);
   const option = (icon: IconName, kind: TextKey, name: string, href: string) => ({ icon, kind, name, href });
   const options = [
-    ...names(found?.topics).map((name) => option("topics", "topic", name, link("topics", name))),
-    ...names(found?.consumers).map((name) => option("groups", "group", name, link("groups", name))),
+    ...names("topics").map((name) => option("topics", "topic", name, link("topics", name))),
+    ...names("consumers").map((name) => option("groups", "group", name, link("groups", name))),
     ...(messageID.test(query) ? [option("messages", "message", query, link("messages", query))] : []),
     ...props.pages.filter((page) => matches(t(page.label))).map((page) => option(page.label, "page", t(page.label), link(page.path))),
   ].sort((a, b) => rank(a.name, query) - rank(b.name, query));

@@ -3,7 +3,7 @@
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { login, needsLogin, useSession } from "./api";
-import { BrokerGroups, useLink } from "./group";
+import { BrokerGroups, shownMax, useLink } from "./group";
 import { QuickJump } from "./jump";
 import { BenchPage } from "./pages/bench";
 import { ClientsPage } from "./pages/clients";
@@ -20,7 +20,7 @@ import { OverviewPage } from "./pages/overview";
 import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
 import { UsersPage } from "./pages/users";
-import { go, links, parts, useAddress } from "./route";
+import { go, links, parts, useAddress, withParameter } from "./route";
 import { SignIn } from "./signin";
 import { CurrentLanguage, type Language, preferredLanguage, type TextKey, useText } from "./text";
 import { restoreTheme, toggleTheme, useDark } from "./theme";
@@ -93,10 +93,12 @@ function Shell(props: { toggleLanguage: () => void }) {
   useEffect(() => setMenuOpen(false), [address.pathname]);
   const all = session?.groups ?? [];
   const asked = address.searchParams.get("group") ?? "";
-  const chosen = all.includes(asked) ? asked : (all[0] ?? "");
-  const choose = (group: string) => go(address.pathname.replace(/^(\/[^/]*).*/, "$1") + "?group=" + encodeURIComponent(group));
+  const together = all.length > 1 && all.length <= shownMax;
+  const chosen = all.includes(asked) ? asked : together ? "" : (all[0] ?? "");
+  const shown = chosen || !together ? [chosen] : [...all].sort();
+  const choose = (group: string) => go(withParameter(path === "messages" ? "/messages" : address.pathname, "group", group));
   return (
-    <BrokerGroups.Provider value={{ chosen, all }}>
+    <BrokerGroups.Provider value={{ shown, all }}>
       {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: delegates the clicks of links, which the Enter key also fires */}
       <div class="shell" onClick={links}>
         <a class="skip" href="#content">{t("skip")}</a>
@@ -109,7 +111,8 @@ function Shell(props: { toggleLanguage: () => void }) {
           {session && <span class="scope">{[session.cluster, all.length === 1 && chosen].filter((part) => part).join(" / ")}</span>}
           {all.length > 1 && (
             <select aria-label={t("brokerGroup")} value={chosen} onChange={(e) => choose(e.currentTarget.value)}>
-              {all.map((g) => (
+              {together && <option value="">{t("allBrokerGroups")}</option>}
+              {[...all].sort().map((g) => (
                 <option value={g}>{g}</option>
               ))}
             </select>

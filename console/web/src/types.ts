@@ -59,9 +59,14 @@ export interface Ended { kind: string; topic?: string; position?: number }
 export interface Waiting { counts: Record<string, number>; first: Held[] }
 export interface History {
   step: number; times: number[]; values: Record<string, (number | null)[] | undefined>; latest: Record<string, number | undefined>; untracked?: boolean;
-  elections: { time: string; node: string; former?: string }[];
+  elections: { time: string; node: string; former?: string; brokerGroup?: string }[];
 }
 export interface Finding { id: string; severity: "warning" | "critical"; params?: Record<string, string>; summary: string; action: string; detail?: string }
 export interface Health { status: "ok" | "warning" | "critical"; findings: Finding[]; omitted?: Record<string, number> }
+export interface Summary {
+  topics: number; consumers: number; lag: number; missing?: string[];
+  busiest_topics: Pick<Topic, "name" | "messages" | "rate_in" | "rate_out">[]; largest_lag: GroupActivity[];
+}
+export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "contradicts" | "clients" | "lag" | "retries" | "rate_out">;
 export interface Matches { topics: string[]; consumers: string[] }
 export interface Outcomes { results: { group: string; status: "done" | "failed" | "unknown"; failure?: { error: string; sentence?: Sentence } }[] }

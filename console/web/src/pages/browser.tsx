@@ -1,15 +1,17 @@
 // The message browser: lists and searches the messages of a topic.
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Failure, path, useFetch, useWatch } from "../api";
+import type { Failure } from "../api";
 import { type BodyFormat, FormatSelect, formatBody } from "../body";
-import { useGroup, useLink } from "../group";
+import { type Parts, useFetchFrom, useLink, useShown, useWatchShown } from "../group";
+import { type InGroup, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { Message } from "../types";
 import { Command } from "../ui/command";
 import { Checkbox, Field } from "../ui/forms";
 import { Card, Empty, ErrorNotice, Time } from "../ui/layout";
 import { Table } from "../ui/table";
+import { useGroupColumn } from "./columns";
 
 const noFilter = { key: "", tag: "", text: "", until: "" };
 const liveRowsMax = 500;
@@ -20,7 +22,6 @@ const responseMax = 32; // messages in one response
 export function MessageBrowser(props: { topic: string }) {
   const t = useText();
   const f = useFormat();
-  const group = useGroup();
   const [typed, setTyped] = useState(noFilter);
   const [filter, setFilter] = useState(noFilter);
   const [searches, setSearches] = useState(0); // the same search again shows newer messages
@@ -37,7 +38,7 @@ export function MessageBrowser(props: { topic: string }) {
     </Field>
   );
   const query = String(new URLSearchParams(Object.entries(live ? { ...filter, until: "" } : filter).filter(([, v]) => v)));
-  const where = path("groups", group, "topics", props.topic, "messages") + "?" + query;
+  const where = `/topics/${encodeURIComponent(props.topic)}/messages?${query}`;
   const notes = [live && t("liveNote", { n: responseMax }), !filter.key && (filter.tag || filter.text) && t("searchedNote", { n: searchedMax })].filter((note) => note).join(" ");
   const empty = query ? (
     <Empty icon="search" title={t("noMessagesMatch")} />
@@ -76,24 +77,34 @@ interface ResultProps {
   empty: ComponentChildren;
 }
 
+const messageID = (m: InGroup<Message>) => m.brokerGroup + "/" + m.position;
+
+/** newest returns as many of the newest messages as one response has. A longer list would have gaps where a broker group's response ends. */
+function newest(parts: Parts<Message[]>): InGroup<Message>[] {
+  const all = rowsOf(parts, (messages) => messages);
+  return parts.length === 1 ? all : all.sort((a, b) => Date.parse(b.stored) - Date.parse(a.stored)).slice(0, responseMax);
+}
+
 function FetchedResults(props: ResultProps) {
-  const { value, failure } = useFetch<Message[]>(props.where);
-  return <MessageTable {...props} messages={value} failure={failure} />;
+  const { value, failure } = useFetchFrom<Message[]>(useShown(), props.where);
+  return <MessageTable {...props} messages={value && newest(value)} failure={failure} />;
 }
 
 /** LiveResults keeps the messages that arrive while it is on the screen. */
 function LiveResults(props: ResultProps) {
-  const [latest] = useWatch<[Message[]]>(props.where);
-  const [all, set] = useState<Message[]>();
+  const [latest] = useWatchShown<[Parts<Message[]>]>(props.where);
+  const [all, set] = useState<InGroup<Message>[]>();
   useEffect(() => {
-    const newest = latest.value;
-    if (!newest) return;
-    set((before = []) => [...newest, ...before.filter((m) => !newest.some((n) => n.position === m.position))].slice(0, liveRowsMax));
-  }, [latest.value]);
+    if (!latest.value) return;
+    const arrived = newest(latest.value);
+    const ids = new Set(arrived.map(messageID));
+    set((before = []) => [...arrived, ...before.filter((m) => !ids.has(messageID(m)))].slice(0, liveRowsMax));
+  }, latest.value?.map((p) => p.value) ?? []);
   return <MessageTable {...props} messages={all} failure={latest.failure} />;
 }
 
-function MessageTable(props: ResultProps & { messages?: Message[]; failure?: Failure }) {
+function MessageTable(props: ResultProps & { messages?: InGroup<Message>[]; failure?: Failure }) {
+  const brokerGroup = useGroupColumn();
   const t = useText();
   const link = useLink();
   const { messages, format, failure } = props;
@@ -105,12 +116,13 @@ function MessageTable(props: ResultProps & { messages?: Message[]; failure?: Fai
         <Table
           label={t("messages")}
           rows={messages}
-          id={(m) => String(m.position)}
+          id={messageID}
           empty={props.empty}
           footer={props.notes}
           searchable={false}
           columns={[
-            { name: t("storeTime"), value: (m) => m.position, show: (m) => <a href={link("messages", m.position)}><Time of={m.stored} /></a> },
+            { name: t("storeTime"), value: (m) => Date.parse(m.stored), show: (m) => <a href={link("messages", m.position, m.brokerGroup)}><Time of={m.stored} /></a> },
+            ...brokerGroup,
             { name: t("queue"), value: (m) => m.queue, kind: "number" },
             { name: t("offset"), value: (m) => m.offset, kind: "number" },
             { name: t("keys"), value: (m) => m.keys, show: (m) => <span class="clip">{m.keys || "–"}</span> },

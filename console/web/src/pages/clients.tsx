@@ -1,5 +1,5 @@
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { merged, type Parts, useLink, useWatchShown } from "../group";
+import { mergeClients } from "../merge";
 import { useText } from "../text";
 import type { Client } from "../types";
 import { Badge, Empty, Loaded, Page } from "../ui/layout";
@@ -7,7 +7,7 @@ import { Table } from "../ui/table";
 
 export function ClientsPage() {
   const t = useText();
-  const [clients] = useWatch<[Client[]]>(path("groups", useGroup(), "clients"));
+  const clients = merged(useWatchShown<[Parts<Client[]>]>("/clients")[0], (parts) => mergeClients(parts.flatMap((p) => p.value)));
   return (
     <Page title={t("clients")} description={clients.value && t("clientCount", { n: clients.value.length })}>
       <Loaded of={clients}>{(all) => <ClientTable clients={all} empty={t("noClients")} main />}</Loaded>

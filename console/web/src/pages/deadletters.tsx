@@ -1,9 +1,9 @@
 // The dead letters of a consumer group: list, select, export and resend.
 import { useState } from "preact/hooks";
 import { download, path, request, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { type Parts, useLink } from "../group";
 import { useFormat, useText } from "../text";
-import type { DeadLetter, DeadLetters, Resent } from "../types";
+import type { Consumer, DeadLetter, DeadLetters, Resent } from "../types";
 import { Command } from "../ui/command";
 import { Checkbox, DialogButton, Field, FormDialog, useAction } from "../ui/forms";
 import { Icon } from "../ui/icons";
@@ -24,12 +24,31 @@ function useLetterColumns(): Column<DeadLetter>[] {
   ];
 }
 
-export function DeadLetterList(props: { group: string }) {
+/** DeadLetterTab lists the dead letters of one broker group at a time, at first of one that has some. */
+export function DeadLetterTab(props: { of: Parts<Consumer> }) {
+  const t = useText();
+  const f = useFormat();
+  const [chosen, choose] = useState((props.of.find((p) => p.value.dead_letters > 0) ?? props.of[0]).group);
+  return (
+    <>
+      {props.of.length > 1 && (
+        <fieldset class="segmented wrapping" aria-label={t("brokerGroup")}>
+          {props.of.map(({ group, value }) => (
+            <button type="button" aria-pressed={group === chosen} onClick={() => choose(group)}>{group} ({f.number(value.dead_letters)})</button>
+          ))}
+        </fieldset>
+      )}
+      <DeadLetterList key={chosen} broker={chosen} group={props.of[0].value.name} />
+    </>
+  );
+}
+
+function DeadLetterList(props: { broker: string; group: string }) {
   const t = useText();
   const link = useLink();
   const columns = useLetterColumns();
   const action = useAction();
-  const where = path("groups", useGroup(), "consumers", props.group, "dead-letters");
+  const where = path("groups", props.broker, "consumers", props.group, "dead-letters");
   const [newest] = useWatch<[DeadLetters]>(where + "?limit=" + batch);
   const [extended, setExtended] = useState<DeadLetters>(); // once older letters are loaded the list stops following new ones, which could leave a gap
   const [selected, setSelected] = useState(new Set<string>());
@@ -50,7 +69,7 @@ export function DeadLetterList(props: { group: string }) {
       {exportButton("csv", t("exportCSV"))}
       {exportButton("jsonl", t("exportJSON"))}
       <DialogButton class="primary" label={t(offsets.length > 0 ? "resendSelected" : "resendAll")}>
-        {(close) => <Resend group={props.group} offsets={offsets} close={close} />}
+        {(close) => <Resend {...props} offsets={offsets} close={close} />}
       </DialogButton>
     </div>
   );
@@ -58,7 +77,7 @@ export function DeadLetterList(props: { group: string }) {
     return (
       <Notice tone="info">
         <p>{t("lettersNeedUpgrade")}</p>
-        <DialogButton label={t("resendAll")}>{(close) => <Resend group={props.group} offsets={[]} close={close} />}</DialogButton>
+        <DialogButton label={t("resendAll")}>{(close) => <Resend {...props} offsets={[]} close={close} />}</DialogButton>
       </Notice>
     );
   }
@@ -85,7 +104,7 @@ export function DeadLetterList(props: { group: string }) {
                   </>
                 )
               }
-              columns={[{ name: t("deadLetteredAt"), value: (l) => l.offset, show: (l) => <a href={link("messages", l.position)}><Time of={l.died} /></a> }, ...columns]}
+              columns={[{ name: t("deadLetteredAt"), value: (l) => l.offset, show: (l) => <a href={link("messages", l.position, props.broker)}><Time of={l.died} /></a> }, ...columns]}
             />
           </>
         );
@@ -95,10 +114,10 @@ export function DeadLetterList(props: { group: string }) {
 }
 
 /** Resend resends the dead letters at some offsets, or all that match a filter if there are none, after a preview. */
-function Resend(props: { group: string; offsets: number[]; close: () => void }) {
+function Resend(props: { broker: string; group: string; offsets: number[]; close: () => void }) {
   const t = useText();
   const f = useFormat();
-  const broker = useGroup();
+  const { broker } = props;
   const columns = useLetterColumns();
   const [input, set] = useState({ to: "group", key: "", since: "", again: false });
   const [outcome, setOutcome] = useState<Resent & { input: typeof input; applied: boolean }>();

@@ -1,7 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { path, request, useWatch } from "../api";
-import { useGroup } from "../group";
+import { path, request } from "../api";
+import { type Parts, useShown, useWatchShown } from "../group";
+import { type InGroup, rowsOf } from "../merge";
 import { CurrentLanguage, type TextKey, useText } from "../text";
 import type { Event } from "../types";
 import { Command } from "../ui/command";
@@ -9,6 +10,7 @@ import { useAction } from "../ui/forms";
 import { Badge, Empty, ErrorNotice, Loaded, Page, Time, type Tone } from "../ui/layout";
 import { type Column, Table } from "../ui/table";
 import { eventInChinese } from "../words/events";
+import { useGroupColumn } from "./columns";
 
 export function EventsPage() {
   const t = useText();
@@ -23,17 +25,22 @@ export function AuditLogPage() {
 /** EventLog shows the event history and follows new events. With changes it shows only administrative changes. */
 function EventLog(props: { title: string; description: string; changes?: boolean }) {
   const t = useText();
-  const group = useGroup();
+  const shown = useShown();
   const action = useAction();
-  const where = path("groups", group, "events") + "?kind=" + (props.changes ? "changes" : "");
-  const [latest] = useWatch<[Event[]]>(where);
-  const [seen, setSeen] = useState<Event[]>([]); // includes events that no longer fit into the latest response
+  const where = "/events?kind=" + (props.changes ? "changes" : "");
+  const [latest] = useWatchShown<[Parts<Event[]>]>(where);
+  const current = rowsOf(latest.value ?? [], (events) => events);
+  const [seen, setSeen] = useState<InGroup<Event>[]>([]); // includes events that no longer fit into the latest response
   const [complete, setComplete] = useState(false);
-  useEffect(() => setSeen((before) => merge(latest.value ?? [], before)), [latest.value]);
-  const all = merge(latest.value ?? [], seen);
+  useEffect(() => setSeen((before) => merge(current, before)), latest.value?.map((p) => p.value) ?? []);
+  const all = merge(current, seen);
   const loadOlder = async () => {
-    const to = new Date(Date.parse(all[all.length - 1].time) + 1).toISOString(); // other events may have the same time
-    const older = await request<Event[]>("GET", where + "&to=" + encodeURIComponent(to));
+    const oldest = new Map(all.map((e) => [e.brokerGroup, e.time])); // the last event of each broker group
+    const fetchOlder = async ([group, time]: [string, string]) => {
+      const to = new Date(Date.parse(time) + 1).toISOString(); // other events may have the same time
+      return { group, value: await request<Event[]>("GET", path("groups", group) + where + "&to=" + encodeURIComponent(to)) };
+    };
+    const older = rowsOf(await Promise.all([...oldest].map(fetchOlder)), (events) => events);
     setComplete(merge(all, older).length === all.length);
     setSeen((now) => merge(now, older));
   };
@@ -42,16 +49,20 @@ function EventLog(props: { title: string; description: string; changes?: boolean
     <Page title={props.title} description={props.description}>
       <Loaded of={latest}>{() => <EventTable label={props.title} events={all} footer={footer} />}</Loaded>
       <ErrorNotice failure={action.failure} />
-      <Command words={["events", ...(props.changes ? ["--changes"] : []), "--group", group, "--since", "24h"]} />
+      <Command words={["events", ...(props.changes ? ["--changes"] : []), ...(shown.length === 1 ? ["--group", shown[0]] : []), "--since", "24h"]} />
     </Page>
   );
 }
 
 /** merge joins two lists of events, newest first. If both have an event, the one in a is kept: it may have more fields. */
-function merge(a: Event[], b: Event[]): Event[] {
-  const known = new Set(a.map((e) => e.number));
-  return [...a, ...b.filter((e) => !known.has(e.number))].sort((x, y) => Date.parse(y.time) - Date.parse(x.time) || y.number - x.number);
+function merge(a: InGroup<Event>[], b: InGroup<Event>[]): InGroup<Event>[] {
+  const known = new Set(a.map(eventID));
+  return [...a, ...b.filter((e) => !known.has(eventID(e)))].sort(newestFirst);
 }
+
+const eventID = (e: InGroup<Event>) => e.brokerGroup + "/" + e.number;
+
+export const newestFirst = (a: Event, b: Event) => Date.parse(b.time) - Date.parse(a.time) || b.number - a.number;
 
 const categories: Record<string, [TextKey, Tone?] | undefined> = {
   election: ["election", "info"], transferred: ["election", "info"], started: ["node"], stopped: ["node"], drained: ["node"], undrained: ["node"],
@@ -60,9 +71,10 @@ const categories: Record<string, [TextKey, Tone?] | undefined> = {
   level: ["upgrade"], settings: ["change"], change: ["change"], backup: ["backup", "ok"], unread: ["retention", "warning"],
 };
 
-export function EventTable(props: { label: string; events: Event[]; compact?: boolean; tools?: ComponentChildren; footer?: ComponentChildren }) {
+export function EventTable(props: { label: string; events: InGroup<Event>[]; compact?: boolean; tools?: ComponentChildren; footer?: ComponentChildren }) {
   const t = useText();
   const language = useContext(CurrentLanguage);
+  const brokerGroup = useGroupColumn();
   const { compact } = props;
   const category = (e: Event) => {
     const known = categories[e.kind];
@@ -78,11 +90,11 @@ export function EventTable(props: { label: string; events: Event[]; compact?: bo
       main={!compact}
       wraps
       rows={props.events}
-      id={(e) => String(e.number)}
+      id={eventID}
       tools={props.tools}
       footer={props.footer}
       empty={<Empty icon="events" title={t("noEvents")} />}
-      columns={compact ? [time, text] : [time, type, { name: t("node"), value: (e) => e.node }, text]}
+      columns={compact ? [time, ...brokerGroup, text] : [time, type, ...brokerGroup, { name: t("node"), value: (e) => e.node }, text]}
     />
   );
 }

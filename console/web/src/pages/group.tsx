@@ -1,24 +1,27 @@
 import { useState } from "preact/hooks";
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
-import { Findings, useThresholds } from "../health";
+import { merged, type Parts, useLink } from "../group";
+import { Findings, useHealth } from "../health";
 import { HistoryCharts, RateTile, useRange } from "../history";
+import { type InGroup, mergeConsumer, mergeHistories, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
-import type { Consumer, Contradiction, GroupQueue, Health, History } from "../types";
+import type { Consumer, Contradiction, GroupQueue, History } from "../types";
 import { DialogButton } from "../ui/forms";
 import { Badge, Empty, Loaded, Notice, Page, Tabs, Tile, Time } from "../ui/layout";
 import { type Column, Table } from "../ui/table";
 import { ClientTable } from "./clients";
-import { DeadLetterList } from "./deadletters";
+import { useGroupColumn } from "./columns";
+import { DeadLetterTab } from "./deadletters";
 import { DeleteGroup, GroupForm, PauseGroup, ResetOffsets } from "./groupforms";
 import { GroupStatus } from "./groups";
 
 export function GroupPage(props: { name: string }) {
   const t = useText();
   const link = useLink();
-  const base = path("groups", useGroup());
-  const where = base + "/consumers/" + encodeURIComponent(props.name);
-  const [group, history, health] = useWatch<[Consumer, History, Health]>(where, where + "/series?range=" + useRange(), base + "/health" + useThresholds());
+  const where = "/consumers/" + encodeURIComponent(props.name);
+  const [health, groups, histories] = useHealth<[Parts<Consumer>, Parts<History>]>(props.name, where, where + "/series?range=" + useRange());
+  const parts = groups.value ?? [];
+  const group = merged(groups, mergeConsumer);
+  const history = merged(histories, mergeHistories);
   const g = group.value;
   const [deleting, setDeleting] = useState<Consumer>(); // the dialog outlives the consumer group, to report broker groups that still have it
   const badges = g && (
@@ -33,7 +36,7 @@ export function GroupPage(props: { name: string }) {
       <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setDeleting(g)}>{t("deleteGroup")}</button>
       <DialogButton label={t(g.enabled ? "pauseGroup" : "resumeGroup")}>{(close) => <PauseGroup group={g} close={close} />}</DialogButton>
       <DialogButton label={t("editGroup")}>{(close) => <GroupForm old={g} close={close} />}</DialogButton>
-      <DialogButton class="primary" label={t("resetOffsets")}>{(close) => <ResetOffsets group={g} close={close} />}</DialogButton>
+      <DialogButton class="primary" label={t("resetOffsets")}>{(close) => <ResetOffsets of={parts} failed={groups.failure?.group} close={close} />}</DialogButton>
     </>
   );
   // Inconsistent subscriptions have a notice of their own, with more detail than the finding.
@@ -51,10 +54,10 @@ export function GroupPage(props: { name: string }) {
             <Tabs
               label={t("details")}
               tabs={[
-                { id: "queues", label: t("queues"), count: g.queues.length, content: () => <Queues of={g.queues} /> },
+                { id: "queues", label: t("queues"), count: g.queues.length, content: () => <Queues of={rowsOf(parts, (c) => c.queues)} /> },
                 { id: "consumers", label: t("consumers"), count: g.members.length, content: () => <ClientTable clients={g.members} empty={t("noConsumersConnected")} /> },
                 { id: "subscriptions", label: t("subscriptions"), count: g.subscriptions.length, content: () => <Subscriptions of={g} /> },
-                { id: "dead-letters", label: t("deadLetters"), count: g.dead_letters, content: () => <DeadLetterList group={g.name} /> },
+                { id: "dead-letters", label: t("deadLetters"), count: g.dead_letters, content: () => <DeadLetterTab of={parts} /> },
               ]}
             />
           </>
@@ -74,26 +77,28 @@ function Tiles(props: { of: Consumer; history?: History }) {
     <dl class="tiles">
       <Tile label={t("lag")} value={f.number(g.lag)} note={g.lag > 0 && g.oldest ? t("oldestStored", { when: f.relative(g.oldest) }) : t(g.lag > 0 ? "unconsumed" : "caughtUp")} />
       <RateTile label={t("consumeRate")} rate={props.history?.latest.out} note={incoming === undefined ? undefined : t("incomingRate", { n: incoming })} />
-      <Tile label={t("consumers")} value={f.number(g.clients)} tone={g.clients === 0 && g.lag > 0 && "warning"} note={t(g.clients === 0 ? "noneConnected" : "connected")} />
+      <Tile label={t("consumers")} value={f.number(g.clients)} tone={g.clients === 0 && g.lag + g.retries > 0 && "warning"} note={t(g.clients === 0 ? "noneConnected" : "connected")} />
       <Tile label={t("retrying")} value={f.number(g.retries)} note={g.retries > 0 && g.oldest_retry ? t("oldestStored", { when: f.relative(g.oldest_retry) }) : t("retryLimit", { n: g.retry_max })} />
       <Tile label={t("deadLetters")} value={f.number(g.dead_letters)} tone={g.dead_letters > 0 && "critical"} note={t("deadLettersNote")} />
     </dl>
   );
 }
 
-function Queues(props: { of: GroupQueue[] }) {
+function Queues(props: { of: InGroup<GroupQueue>[] }) {
   const t = useText();
+  const brokerGroup = useGroupColumn();
   const link = useLink();
   /** A column that only some kinds of consumer fill is shown only if a queue has a value for it. */
   const optional = (column: Column<GroupQueue>) => (props.of.some((q) => column.value?.(q)) ? [column] : []);
   return (
     <Table
       label={t("queues")}
-      rows={[...props.of].sort((a, b) => Number(!!a.retry) - Number(!!b.retry))}
-      id={(q) => q.topic + "/" + q.queue}
+      rows={[...props.of].sort((a, b) => Number(!!a.retry) - Number(!!b.retry) || a.topic.localeCompare(b.topic))}
+      id={(q) => [q.topic, q.brokerGroup, q.queue].join("/")}
       empty={<Empty title={t("noOffsets")} />}
       columns={[
         { name: t("topic"), value: (q) => q.topic, show: (q) => [<a class="clip" href={link("topics", q.topic)}>{q.topic}</a>, " ", q.retry && <Badge>{t("retryQueue")}</Badge>] },
+        ...brokerGroup,
         { name: t("queue"), value: (q) => q.queue, kind: "number" },
         { name: t("consumerOffset"), value: (q) => q.offset, kind: "number" },
         { name: t("maxOffset"), value: (q) => q.next, kind: "number" },

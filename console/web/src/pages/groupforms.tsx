@@ -1,7 +1,7 @@
 // The dialogs that create, edit and delete a consumer group, and reset its offsets.
 import { useContext, useState } from "preact/hooks";
 import { path, request } from "../api";
-import { BrokerGroups, useChangeEverywhere, useGroup, useLink, useNameCheck } from "../group";
+import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { useFormat, useText } from "../text";
 import type { Consumer, ConsumerGroup, Moved } from "../types";
@@ -81,21 +81,25 @@ export function DeleteGroup(props: { group: Consumer; close: () => void }) {
   );
 }
 
-/** ResetOffsets resets the offsets of a consumer group, after a preview of the effect. */
-export function ResetOffsets(props: { group: Consumer; close: () => void }) {
+/** ResetOffsets resets the offsets of a consumer group, after a preview of the effect. failed is a broker group that does not answer, and may have offsets too. */
+export function ResetOffsets(props: { of: Parts<Consumer>; failed?: string; close: () => void }) {
   const t = useText();
   const f = useFormat();
-  const broker = useGroup();
+  const changeEach = useChangeEach();
+  const { name } = props.of[0].value;
   const [input, set] = useState({ topic: "", to: "first", time: "" });
   const [outcome, setOutcome] = useState<Moved & { input: typeof input; applied: boolean }>();
   const current = outcome?.input === input ? outcome : undefined; // a preview is valid only for the input that it was made for
   const { topic } = input;
   const to = input.to === "time" ? input.time && new Date(input.time).toISOString() : input.to;
+  const groups = props.of.filter((p) => !topic || p.value.queues.some((q) => q.topic === topic)).map((p) => p.group);
+  if (props.failed && !groups.includes(props.failed)) groups.push(props.failed); // so that a partial reset is not reported as complete
   const reset = async (dry_run: boolean) => {
-    const moved = await request<Moved>("POST", path("groups", broker, "consumers", props.group.name, "reset"), { to, topic, dry_run });
+    const all = await changeEach(groups, (group) => request<Moved>("POST", path("groups", group, "consumers", name, "reset"), { to, topic, dry_run }), dry_run);
+    const moved = all.reduce((a, b) => ({ moves: [...a.moves, ...b.moves], again: a.again + b.again, left_out: a.left_out + b.left_out }), { moves: [], again: 0, left_out: 0 });
     setOutcome({ ...moved, input, applied: !dry_run });
   };
-  const topics = [...new Set(props.group.queues.map((q) => q.topic))].filter((name) => !name.startsWith("%RETRY%"));
+  const topics = [...new Set(props.of.flatMap((p) => p.value.queues.map((q) => q.topic)))].filter((name) => !name.startsWith("%RETRY%"));
   const result = current ? (
     <Notice tone={current.applied ? "ok" : "info"} title={t(current.applied ? "offsetsReset" : "previewOnly")}>
       {current.again > 0 && <p>{t(current.applied ? "willRedeliver" : "wouldRedeliver", { n: current.again })}</p>}
@@ -107,8 +111,8 @@ export function ResetOffsets(props: { group: Consumer; close: () => void }) {
   );
   return (
     <FormDialog
-      title={t("resetOffsets") + ": " + props.group.name} verb={t("resetOffsets")} submit={() => reset(false)} preview={() => reset(true)} close={props.close} disabled={!current || current.applied} result={result}
-      command={<Command words={["group", "reset", "--broker", broker, "--to", to, ...(topic ? ["--topic", topic] : [])]} names={[props.group.name]} />}
+      title={t("resetOffsets") + ": " + name} verb={t("resetOffsets")} submit={() => reset(false)} preview={() => reset(true)} close={props.close} disabled={!current || current.applied} result={result}
+      command={<Command words={["group", "reset", ...(groups.length === 1 ? ["--broker", groups[0]] : []), "--to", to, ...(topic ? ["--topic", topic] : [])]} names={[name]} />}
     >
       <p class="muted">{t("resetHelp")}</p>
       <Field label={t("topic")}>

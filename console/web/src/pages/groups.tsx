@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { merged, type Parts, useLink, useWatchShown } from "../group";
+import { mergeGroups } from "../merge";
 import { withParameter } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
-import type { ConsumerGroup } from "../types";
+import type { ConsumerGroup, GroupActivity } from "../types";
 import { Command } from "../ui/command";
 import { Checkbox, DialogButton } from "../ui/forms";
 import { Icon } from "../ui/icons";
@@ -15,7 +15,7 @@ export function GroupsPage() {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const [groups] = useWatch<[ConsumerGroup[]]>(path("groups", useGroup(), "consumers"));
+  const groups = merged(useWatchShown<[Parts<ConsumerGroup[]>]>("/consumers")[0], mergeGroups);
   const [system, setSystem] = useState(false);
   const create = groups.value && (
     <DialogButton class="primary" icon={<Icon name="plus" />} label={t("createGroup")}>
@@ -60,14 +60,14 @@ export function GroupsPage() {
   );
 }
 
-function status(g: ConsumerGroup): [TextKey, Tone?] {
+function status(g: GroupActivity): [TextKey, Tone?] {
   if (!g.enabled) return ["paused", "warning"];
   if (g.contradicts) return ["inconsistent", "critical"];
   if (g.clients > 0 || g.rate_out) return ["active", "ok"];
-  return g.lag > 0 ? ["noConsumers", "warning"] : ["idle"];
+  return g.lag + g.retries > 0 ? ["noConsumers", "warning"] : ["idle"];
 }
 
-export function GroupStatus(props: { of: ConsumerGroup }) {
+export function GroupStatus(props: { of: GroupActivity }) {
   const t = useText();
   const [label, tone] = status(props.of);
   return <Badge tone={tone}>{t(label)}</Badge>;

@@ -34,6 +34,6 @@ export function MemberActions(props: { row: MemberRow; nodes: Nodes }) {
   if (member?.role === "waiting") return action(t("rejoin"), t("rejoinHelp", { node, group }), ["rejoin", node], rejoin);
   if (member?.role === "follower")
     return action(t("makeLeader"), t("makeLeaderHelp", { node, group }), ["transfer-leader", "--to", node], () => request("POST", path("groups", group, "raft", "transfer"), { to: node }));
-  if (!member && peer && !peer.leader) return action(t("removeMember"), t("removeMemberHelp", { node, group }), ["remove-peer", peer.id], () => request("DELETE", members(peer.id)), true);
+  if (peer && props.row.role === "unreachable") return action(t("removeMember"), t("removeMemberHelp", { node, group }), ["remove-peer", peer.id], () => request("DELETE", members(peer.id)), true);
   return null;
 }

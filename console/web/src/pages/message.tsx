@@ -1,6 +1,6 @@
-import { path, useFetch } from "../api";
 import { Body } from "../body";
-import { useGroup, useLink } from "../group";
+import { merged, useFetchFrom, useLink, useShown } from "../group";
+import { useAddress } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
 import type { Ended, Fate, Held, Message } from "../types";
 import { Badge, Card, Empty, Facts, Loaded, Notice, Page, Time, type Tone } from "../ui/layout";
@@ -19,17 +19,31 @@ export function MessagePage(props: { name: string }) {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const story = useFetch<Story>(path("groups", useGroup(), "messages", props.name));
+  const shown = useShown();
+  const named = useAddress().searchParams.get("in");
+  // A broker group finds a message by the position in its id, so another one may answer with a message of its own.
+  const found = merged(useFetchFrom<Story>(named ? [named] : shown, "/messages/" + encodeURIComponent(props.name)), (all) => {
+    const exact = all.filter(({ value: { message } }) => [message.id, message.unique_id].includes(props.name.toUpperCase()));
+    return exact.length > 0 ? exact : all;
+  });
+  const [{ group } = { group: "" }, ...others] = found.value ?? [];
+  const story = merged(found, (all) => all[0].value);
   const m = story.value?.message;
   return (
     <Page title={t("message")} parent={{ label: t("messages"), href: link("messages") }} description={<code class="breakable">{m ? m.unique_id || m.id : props.name}</code>}>
       <Loaded of={story}>
         {({ message: m, ...delivery }) => (
           <>
+            {others.length > 0 && (
+              <Notice tone="info">
+                {t("samePosition")} {others.map((o) => [<a href={link("messages", o.value.message.position, o.group)}>{o.group}</a>, " "])}
+              </Notice>
+            )}
             <Card>
               <Facts
                 of={[
                   [t("topic"), <a href={link("topics", m.topic)}>{m.topic}</a>],
+                  [t("brokerGroup"), group],
                   [t("queue"), m.queue],
                   [t("offset"), f.number(m.offset)],
                   [t("keys"), m.keys || "–"],
@@ -41,7 +55,7 @@ export function MessagePage(props: { name: string }) {
                 ]}
               />
             </Card>
-            <Delivery {...delivery} />
+            <Delivery {...delivery} brokerGroup={group} />
             <div class="columns">
               <Body of={m} />
               <Table
@@ -67,7 +81,7 @@ const statuses: Record<string, [TextKey, Tone?] | undefined> = {
   retry: ["retrying", "warning"], dead: ["deadLetter", "critical"], broadcast: ["broadcasting"],
 };
 
-function Delivery(props: Omit<Story, "message">) {
+function Delivery(props: Omit<Story, "message"> & { brokerGroup: string }) {
   const t = useText();
   const f = useFormat();
   const link = useLink();
@@ -84,7 +98,7 @@ function Delivery(props: Omit<Story, "message">) {
     return (
       <Notice tone="ok">
         <p>
-          {t("deliveredAs")} <a href={link("messages", ended.position ?? 0)}>{ended.topic}</a>
+          {t("deliveredAs")} <a href={link("messages", ended.position ?? 0, props.brokerGroup)}>{ended.topic}</a>
         </p>
       </Notice>
     );

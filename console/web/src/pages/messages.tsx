@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { merged, type Parts, useLink, useWatchShown } from "../group";
+import { mergeTopics, rowsOf } from "../merge";
 import { go, useAddress, withParameter } from "../route";
 import { useFormat, useText } from "../text";
 import type { Held, Topic, Waiting } from "../types";
@@ -14,7 +14,7 @@ export function MessagesPage() {
   const t = useText();
   const link = useLink();
   const topic = useAddress().searchParams.get("topic") ?? "";
-  const [topics] = useWatch<[Topic[]]>(path("groups", useGroup(), "topics"));
+  const topics = merged(useWatchShown<[Parts<Topic[]>]>("/topics")[0], mergeTopics);
   const [id, setID] = useState("");
   const findByID = (e: Event) => {
     e.preventDefault();
@@ -55,24 +55,25 @@ function PendingMessages() {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const [pending] = useWatch<[Waiting]>(path("groups", useGroup(), "waiting"));
+  const [pending] = useWatchShown<[Parts<Waiting>]>("/waiting");
+  const count = (kind: string) => f.number(pending.value?.reduce((sum, p) => sum + (p.value.counts[kind] ?? 0), 0) ?? 0);
   return (
     <Loaded of={pending}>
-      {({ counts, first }) => (
+      {(parts) => (
         <>
           <dl class="tiles">
-            <Tile label={t("delayedMessages")} value={f.number(counts.delay ?? 0)} note={t("delayedNote")} />
-            <Tile label={t("scheduledMessages")} value={f.number(counts.time ?? 0)} note={t("scheduledNote")} />
-            <Tile label={t("halfMessages")} value={f.number(counts.transaction ?? 0)} note={t("halfNote")} />
+            <Tile label={t("delayedMessages")} value={count("delay")} note={t("delayedNote")} />
+            <Tile label={t("scheduledMessages")} value={count("time")} note={t("scheduledNote")} />
+            <Tile label={t("halfMessages")} value={count("transaction")} note={t("halfNote")} />
           </dl>
           <Table
             label={t("pendingMessages")}
             titled
-            rows={first}
-            id={(m) => String(m.position)}
+            rows={rowsOf(parts, (w) => w.first)}
+            id={(m) => m.brokerGroup + "/" + m.position}
             empty={<Empty title={t("noPending")} />}
             columns={[
-              { name: t("storeTime"), value: (m) => m.position, show: (m) => <a href={link("messages", m.position)}><Time of={m.stored} /></a> },
+              { name: t("storeTime"), value: (m) => Date.parse(m.stored), show: (m) => <a href={link("messages", m.position, m.brokerGroup)}><Time of={m.stored} /></a> },
               { name: t("topic"), value: (m) => m.topic, show: (m) => <a href={link("topics", m.topic)}>{m.topic}</a> },
               { name: t("keys"), value: (m) => m.keys },
               { name: t("deliveryTime"), value: (m) => m.due, show: (m) => <DeliveryTime of={m} />, kind: "prose" },

@@ -1,41 +1,49 @@
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
-import { Findings, useThresholds } from "../health";
+import { merged, type Parts, useLink, useShown } from "../group";
+import { Findings, useHealth } from "../health";
 import { DiskTile, HistoryCharts, LatencyTile, RateTile, useRange } from "../history";
+import { mergeHistories } from "../merge";
 import { useFormat, useText } from "../text";
-import type { Health, History, Member, Nodes } from "../types";
+import type { History, Member, Nodes } from "../types";
 import { Badge, Card, Facts, Loaded, Notice, Page, Tile, Time } from "../ui/layout";
 import { MemberActions } from "./membership";
+import { MemberTable } from "./nodes";
 import { memberRows, RoleBadge } from "./topology";
 
-/** NodePage shows the member of the chosen broker group that runs on a node. */
+/** NodePage shows the members of the shown broker groups that run on a node. */
 export function NodePage(props: { name: string }) {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const group = useGroup();
-  const series = path("groups", group, "series") + "?" + new URLSearchParams({ range: useRange(), node: props.name });
-  const [nodes, history, health] = useWatch<[Nodes, History, Health]>("/v1/nodes", series, "/v1/health" + useThresholds());
-  const row = nodes.value && memberRows(nodes.value).find((r) => r.group === group && r.node === props.name);
-  const member = row?.member;
+  const shown = useShown();
+  const [health, nodes, histories] = useHealth<[Nodes, Parts<History>]>("", "/v1/nodes", "/series?" + new URLSearchParams({ range: useRange(), node: props.name }));
+  const rows = nodes.value ? memberRows(nodes.value).filter((r) => shown.includes(r.group) && r.node === props.name) : [];
+  const only = rows.length === 1 && rows[0];
+  const members = rows.flatMap((r) => r.member ?? []);
+  const history = merged(histories, (all) => {
+    const own = all.filter((p) => rows.some((r) => r.group === p.group));
+    return mergeHistories(own.length > 0 ? own : all);
+  });
   const latest = history.value?.latest ?? {};
   return (
-    <Page title={props.name} parent={{ label: t("nodes"), href: link("nodes") }} badges={row && <RoleBadge of={row} />} actions={row && nodes.value && <MemberActions row={row} nodes={nodes.value} />}>
+    <Page title={props.name} parent={{ label: t("nodes"), href: link("nodes") }} badges={only && <RoleBadge of={only} />} actions={only && nodes.value && <MemberActions row={only} nodes={nodes.value} />}>
       <Findings of={health.value?.findings.filter((x) => x.params?.node === props.name) ?? []} />
-      <Loaded of={nodes}>{() => !row && <Notice tone="critical">{t("noSuchNode", { group })}</Notice>}</Loaded>
-      {member && (
+      <Loaded of={nodes}>{() => rows.length === 0 && <Notice tone="critical">{t("noSuchNode", { group: shown.join(", ") })}</Notice>}</Loaded>
+      {members.length > 0 && (
         <>
           <dl class="tiles">
             <RateTile label={t("messagesIn")} rate={latest.in} note={t("storedAsLeader")} />
             <RateTile label={t("messagesOut")} rate={latest.out} note={t("deliveredByNode")} />
             <LatencyTile of={history.value} />
-            <Tile label={t("connections")} value={f.number(member.connections)} />
-            <DiskTile label={t("diskUsage")} used={(member.disk_total_bytes ?? 0) - (member.disk_free_bytes ?? 0)} total={member.disk_total_bytes} />
+            <Tile label={t("connections")} value={f.number(members.reduce((sum, m) => sum + m.connections, 0))} />
+            <DiskTile label={t("diskUsage")} used={(members[0].disk_total_bytes ?? 0) - (members[0].disk_free_bytes ?? 0)} total={members[0].disk_total_bytes} />
           </dl>
           <HistoryCharts of={history} charts={["throughput", "latency", "disk", "connections"]} />
-          <Details of={member} />
         </>
       )}
+      {rows.length > 1 && nodes.value && <MemberTable rows={rows} nodes={nodes.value} />}
+      {members.map((member) => (
+        <Details key={member.group} of={member} />
+      ))}
     </Page>
   );
 }

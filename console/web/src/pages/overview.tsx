@@ -1,56 +1,58 @@
 // The overview answers two questions: is the cluster healthy, and how busy is it?
-import { path, type State, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
-import { Findings, HealthBadge, useThresholds } from "../health";
+import { path, type State } from "../api";
+import { merged, type Parts, useLink, useShown } from "../group";
+import { Findings, HealthBadge, useHealth } from "../health";
 import { DiskTile, HistoryCharts, LatencyTile, RateTile, useRange } from "../history";
+import { mergeHistories, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
-import type { ConsumerGroup, Event, Health, History, Nodes, Topic } from "../types";
-import { Card, Empty, ErrorNotice, Loaded, Page, Tile } from "../ui/layout";
+import type { Event, GroupActivity, History, Nodes, Summary } from "../types";
+import { Card, Empty, ErrorNotice, Loaded, Notice, Page, Tile } from "../ui/layout";
 import { Table } from "../ui/table";
-import { EventTable } from "./events";
+import { EventTable, newestFirst } from "./events";
 import { GroupStatus } from "./groups";
 import { FirstSteps } from "./topics";
 import { Topology } from "./topology";
 
-const topRows = 5;
+const recentEvents = 5;
 
 /** forbidden reports whether the user may not see a part of the page, which is then left out. */
-const forbidden = (state: State<unknown>) => state.failure?.status === 403;
+const forbidden = (state: State<unknown>) => state.failure?.status === 403 && state.value === undefined;
 
 export function OverviewPage() {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const base = path("groups", useGroup());
-  const thresholds = useThresholds();
-  const [clusterHealth, groupHealth, nodes, history, groups, topics, events, backups] = useWatch<[Health, Health, Nodes, History, ConsumerGroup[], Topic[], Event[], Event[]]>(
-    "/v1/health" + thresholds,
-    base + "/health" + thresholds,
+  const shown = useShown();
+  const [health, nodes, totals, histories, events, backups] = useHealth<[Nodes, Summary, Parts<History>, Parts<Event[]>, Parts<Event[]>]>(
+    "",
     "/v1/nodes",
-    base + "/series?range=" + useRange(),
-    base + "/consumers",
-    base + "/topics",
-    base + "/events?limit=5&kind=-change",
-    base + "/events?limit=1&kind=backup",
+    shown.length > 1 ? "/v1/summary" : path("groups", shown[0], "summary"),
+    "/series?range=" + useRange(),
+    `/events?limit=${recentEvents}&kind=-change`,
+    "/events?limit=1&kind=backup",
   );
-  // The cluster's report leaves out a broker group that does not respond in time, so "ok" also needs the report of the chosen one. Older releases have none.
-  const incomplete = !clusterHealth.failure && clusterHealth.value?.status === "ok" && groupHealth.failure && !forbidden(groupHealth) && groupHealth.failure.status !== 404;
-  const health = forbidden(clusterHealth) || incomplete ? groupHealth : clusterHealth;
+  const history = merged(histories, mergeHistories);
   const latest = history.value?.latest ?? {};
-  const ownTopics = topics.value?.filter((x) => !x.system);
-  const ownGroups = groups.value?.filter((g) => !g.system);
-  const backup = backups.value?.[0];
+  const missing = totals.value?.missing;
+  /** lastBackup describes the broker group whose last backup is the oldest. */
+  const lastBackup = (parts: Parts<Event[]>) => {
+    const without = parts.filter((p) => p.value.length === 0).map((p) => p.group);
+    if (without.length > 0) return without.length === parts.length ? t("noBackup") : t("noBackupOf", { groups: without.join(", ") });
+    return t("lastBackup", { when: f.relative(parts.map((p) => p.value[0]).sort(newestFirst)[parts.length - 1].time) });
+  };
   const summary = [
     nodes.value && t("nodeCount", { n: new Set([...nodes.value.members, ...Object.values(nodes.value.raft).flatMap((r) => r.members)].map((m) => m.node)).size }),
-    ownTopics && t("topicCount", { n: ownTopics.length }),
-    ownGroups && t("groupCount", { n: ownGroups.length }),
-    backups.value && (backup ? t("lastBackup", { when: f.relative(backup.time) }) : t("noBackup")),
+    shown.length > 1 && t("brokerGroupCount", { n: shown.length }),
+    totals.value && t("topicCount", { n: totals.value.topics }),
+    totals.value && t("groupCount", { n: totals.value.consumers }),
+    backups.value && lastBackup(backups.value),
   ];
   return (
-    <Page title={t("overview")} badges={<HealthBadge of={health} groupsOnly={forbidden(clusterHealth)} />} description={summary.filter((part) => part).join(" · ") || "\u00a0"}>
+    <Page title={t("overview")} badges={<HealthBadge of={health} groupsOnly={health.groupsOnly} />} description={summary.filter((part) => part).join(" · ") || "\u00a0"}>
       <ErrorNotice failure={health.failure} stale={health.value !== undefined} />
       {health.value && <Findings of={health.value.findings} omitted={health.value.omitted} linked />}
-      {ownTopics?.length === 0 && (
+      {missing && <Notice tone="warning">{t("summaryIncomplete", { groups: missing.join(", ") })}</Notice>}
+      {totals.value?.topics === 0 && !missing && (
         <Card>
           <FirstSteps />
         </Card>
@@ -60,7 +62,7 @@ export function OverviewPage() {
           <RateTile label={t("messagesIn")} rate={latest.in} note={t("messagesInNote")} />
           <RateTile label={t("messagesOut")} rate={latest.out} note={t("messagesOutNote")} />
           <LatencyTile of={history.value} />
-          <Tile label={t("totalLag")} value={ownGroups ? f.number(ownGroups.reduce((sum, g) => sum + g.lag, 0)) : "–"} note={latest.lag_seconds ? t("oldestAge", { t: f.duration(latest.lag_seconds) }) : t("unconsumed")} />
+          <Tile label={t("totalLag")} value={totals.value ? f.number(totals.value.lag) : "–"} note={latest.lag_seconds ? t("oldestAge", { t: f.duration(latest.lag_seconds) }) : t("unconsumed")} />
           <DiskTile label={t("fullestDisk")} used={latest.disk_used} total={latest.disk_total} />
         </dl>
       )}
@@ -72,18 +74,18 @@ export function OverviewPage() {
           </Card>
         )}
         <div class="fill">
-          <Loaded of={groups}>{(all) => <LargestLag groups={all} />}</Loaded>
+          <Loaded of={totals}>{(all) => <LargestLag groups={all.largest_lag} />}</Loaded>
         </div>
         <div class="fill">
-          <Loaded of={topics}>{(all) => <BusiestTopics topics={all} />}</Loaded>
+          {totals.value && <BusiestTopics topics={totals.value.busiest_topics} />}
         </div>
-        {events.value && <EventTable label={t("recentEvents")} events={events.value} compact tools={<a href={link("events")}>{t("viewAll")}</a>} />}
+        {events.value && <EventTable label={t("recentEvents")} events={rowsOf(events.value, (all) => all).sort(newestFirst).slice(0, recentEvents)} compact tools={<a href={link("events")}>{t("viewAll")}</a>} />}
       </div>
     </Page>
   );
 }
 
-function LargestLag(props: { groups: ConsumerGroup[] }) {
+function LargestLag(props: { groups: GroupActivity[] }) {
   const t = useText();
   const link = useLink();
   return (
@@ -91,7 +93,7 @@ function LargestLag(props: { groups: ConsumerGroup[] }) {
       label={t("largestLag")}
       titled
       tools={<a href={link("groups")}>{t("viewAll")}</a>}
-      rows={props.groups.filter((g) => !g.system).sort((a, b) => b.lag + b.retries - a.lag - a.retries).slice(0, topRows)}
+      rows={props.groups}
       id={(g) => g.name}
       empty={<Empty icon="groups" title={t("noGroups")} />}
       columns={[
@@ -104,7 +106,7 @@ function LargestLag(props: { groups: ConsumerGroup[] }) {
   );
 }
 
-function BusiestTopics(props: { topics: Topic[] }) {
+function BusiestTopics(props: { topics: Summary["busiest_topics"] }) {
   const t = useText();
   const link = useLink();
   return (
@@ -112,7 +114,7 @@ function BusiestTopics(props: { topics: Topic[] }) {
       label={t("busiestTopics")}
       titled
       tools={<a href={link("topics")}>{t("viewAll")}</a>}
-      rows={props.topics.filter((x) => !x.system).sort((a, b) => (b.rate_in ?? 0) - (a.rate_in ?? 0) || b.stored - a.stored).slice(0, topRows)}
+      rows={props.topics}
       id={(x) => x.name}
       empty={<Empty icon="topics" title={t("noTopics")} />}
       columns={[

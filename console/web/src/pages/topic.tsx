@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { merged, type Parts, useLink, useWatchShown } from "../group";
 import { HistoryCharts, RateTile, useRange } from "../history";
+import { mergeHistories, mergeTopic, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { History, TopicAccess, TopicDetail } from "../types";
 import { Command } from "../ui/command";
@@ -10,14 +10,19 @@ import { Icon } from "../ui/icons";
 import { Badge, Empty, Loaded, Page, Tabs, Tile, Time } from "../ui/layout";
 import { Table } from "../ui/table";
 import { MessageBrowser } from "./browser";
+import { useGroupColumn } from "./columns";
 import { DeleteTopic, permissionLabel, SendMessage, TopicForm } from "./topicforms";
 import { TopicUsers } from "./topicusers";
 
 export function TopicPage(props: { name: string }) {
   const t = useText();
   const link = useLink();
-  const where = path("groups", useGroup(), "topics", props.name);
-  const [topic, history, access] = useWatch<[TopicDetail, History, TopicAccess]>(where, where + "/series?range=" + useRange(), where + "/access");
+  const where = "/topics/" + encodeURIComponent(props.name);
+  const [topics, histories, accesses] = useWatchShown<[Parts<TopicDetail>, Parts<History>, Parts<TopicAccess>]>(where, where + "/series?range=" + useRange(), where + "/access");
+  const parts = topics.value ?? [];
+  const topic = merged(topics, mergeTopic);
+  const history = merged(histories, mergeHistories);
+  const access = merged(accesses, (all) => all[0].value); // all broker groups have the same users
   const x = topic.value;
   const [deleting, setDeleting] = useState<TopicDetail>(); // the dialog outlives the topic, to report broker groups that still have it
   const badges = x && (
@@ -29,8 +34,8 @@ export function TopicPage(props: { name: string }) {
   const actions = x && (
     <>
       <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setDeleting(x)}>{t("deleteTopic")}</button>
-      <DialogButton label={t("editTopic")}>{(close) => <TopicForm old={x} close={close} />}</DialogButton>
-      <DialogButton class="primary" icon={<Icon name="send" />} label={t("sendMessage")}>{(close) => <SendMessage topic={x.name} close={close} />}</DialogButton>
+      <DialogButton label={t("editTopic")}>{(close) => <TopicForm old={parts} close={close} />}</DialogButton>
+      <DialogButton class="primary" icon={<Icon name="send" />} label={t("sendMessage")}>{(close) => <SendMessage topic={parts} close={close} />}</DialogButton>
     </>
   );
   return (
@@ -45,7 +50,7 @@ export function TopicPage(props: { name: string }) {
               tabs={[
                 { id: "messages", label: t("messages"), content: () => <MessageBrowser topic={x.name} key={x.queues.some((q) => q.next > 0)} /> },
                 { id: "groups", label: t("groups"), count: x.readers.length, content: () => <Readers of={x} /> },
-                { id: "queues", label: t("queues"), count: x.queues.length, content: () => <Queues of={x} /> },
+                { id: "queues", label: t("queues"), count: x.queues.length, content: () => <Queues of={parts} /> },
                 { id: "access", label: t("access"), content: () => <TopicUsers access={access} /> },
               ]}
             />
@@ -97,14 +102,16 @@ function Readers(props: { of: TopicDetail }) {
   );
 }
 
-function Queues(props: { of: TopicDetail }) {
+function Queues(props: { of: Parts<TopicDetail> }) {
   const t = useText();
+  const brokerGroup = useGroupColumn();
   return (
     <Table
       label={t("queues")}
-      rows={props.of.queues}
-      id={(q) => String(q.queue)}
+      rows={rowsOf(props.of, (x) => x.queues)}
+      id={(q) => q.brokerGroup + "/" + q.queue}
       columns={[
+        ...brokerGroup,
         { name: t("queue"), value: (q) => String(q.queue) },
         { name: t("newestMessage"), value: (q) => q.last, show: (q) => <Time of={q.last} /> },
         { name: t("minOffset"), value: (q) => q.first, kind: "number" },

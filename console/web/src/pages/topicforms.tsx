@@ -1,7 +1,7 @@
 // The dialogs that create, edit and delete a topic, and send a message to it.
 import { useContext, useState } from "preact/hooks";
 import { path, request } from "../api";
-import { BrokerGroups, useChangeEverywhere, useGroup, useLink, useNameCheck } from "../group";
+import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { type TextKey, useText } from "../text";
 import type { Topic, TopicDetail } from "../types";
@@ -26,35 +26,43 @@ export function CreateTopicButton(props: { existing: Topic[] }) {
   );
 }
 
-/** TopicForm creates a topic, or edits the one in old. */
-export function TopicForm(props: { old?: TopicDetail; existing?: Topic[]; close: () => void }) {
+/** TopicForm creates a topic, or edits it in the broker groups of old. */
+export function TopicForm(props: { old?: Parts<TopicDetail>; existing?: Topic[]; close: () => void }) {
   const t = useText();
   const link = useLink();
   const changeEverywhere = useChangeEverywhere();
-  const { chosen: group, all } = useContext(BrokerGroups);
-  const { old } = props;
+  const changeEach = useChangeEach();
+  const { shown, all } = useContext(BrokerGroups);
+  const [group] = shown;
+  const old = props.old?.[0]?.value;
   const [name, setName] = useState(old?.name ?? "");
   const checkName = useNameCheck("topics");
   // A field follows the topic until the user touches it, so that saving does not undo what somebody else has changed meanwhile.
-  const [queues = old?.write_queues ?? 8, setQueues] = useState<number>();
-  const [perm = old?.perm ?? 6, setPerm] = useState<number>();
+  const [newQueues, setQueues] = useState<number>();
+  const [newPerm, setPerm] = useState<number>();
+  const [queues, perm] = [newQueues ?? old?.write_queues ?? 8, newPerm ?? old?.perm ?? 6];
   const [type, setType] = useState("NORMAL");
   const [everywhere, setEverywhere] = useState(!old && all.length > 1);
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((x) => x.name === name); // the request would overwrite that topic
   const submit = async () => {
+    if (props.old && shown.length > 1) {
+      const own = new Map(props.old.map((p) => [p.group, p.value])); // each broker group keeps its own value of an untouched field
+      return changeEach([...own.keys()], (g) => request("PUT", path("groups", g, "topics", name), { queues: newQueues ?? own.get(g)?.write_queues, perm: newPerm ?? own.get(g)?.perm }));
+    }
     if (!old) await checkName(name, everywhere ? all : [group]);
     const body = { queues, perm, ...(old ? {} : { type }) };
     await (everywhere ? changeEverywhere("PUT", "topics", name, body) : request("PUT", path("groups", group, "topics", name), body));
     if (!old) go(link("topics", name));
   };
-  const words = ["topic", "create", ...(everywhere ? [] : ["--broker", group])];
+  const groups = everywhere ? all : (props.old?.map((p) => p.group) ?? [group]);
+  const words = ["topic", "create", ...(groups.length > 1 ? [] : ["--broker", groups[0]])];
   if (queues !== old?.write_queues) words.push("--queues", String(queues));
   const flag = permissionFlags[perm];
   if (flag) words.push("--perm", flag);
   if (!old) words.push("--type", type);
   return (
-    <FormDialog title={old ? t("editTopic") + ": " + name : t("createTopic")} verb={t(old ? "saveChanges" : "createTopic")} submit={submit} close={props.close} disabled={!name || taken} command={name && <Command words={words} names={[name]} />}>
+    <FormDialog title={old ? t("editTopic") + ": " + name : t("createTopic")} verb={t(old ? "saveChanges" : "createTopic")} submit={submit} close={props.close} disabled={!name || taken} command={name && (groups.length === 1 || groups.length === all.length) && <Command words={words} names={[name]} />}>
       {!old && (
         <>
           <Field label={t("name")} hint={t("nameHint")}>
@@ -82,7 +90,7 @@ export function TopicForm(props: { old?: TopicDetail; existing?: Topic[]; close:
           {!flag && <option value={perm}>{t(permissionLabel((perm & 4) !== 0, (perm & 2) !== 0))} ({perm})</option>}
         </select>
       </Field>
-      {all.length > 1 && <Checkbox label={t("applyEverywhere")} checked={everywhere} set={setEverywhere} />}
+      {shown.length < all.length && <Checkbox label={t("applyEverywhere")} checked={everywhere} set={setEverywhere} />}
     </FormDialog>
   );
 }
@@ -104,18 +112,19 @@ export function DeleteTopic(props: { topic: TopicDetail; close: () => void }) {
   );
 }
 
-export function SendMessage(props: { topic: string; close: () => void }) {
+/** SendMessage sends to the first broker group in which the topic is writable. */
+export function SendMessage(props: { topic: Parts<TopicDetail>; close: () => void }) {
   const t = useText();
-  const group = useGroup();
+  const { group, value: { name } } = props.topic.find((p) => (p.value.perm & 2) !== 0) ?? props.topic[0];
   const [message, set] = useState({ body: "", tag: "", keys: "" });
   const [sent, setSent] = useState<{ queue: number; offset: number }>();
   const submit = async () => {
     setSent(undefined);
-    setSent(await request("POST", path("groups", group, "topics", props.topic, "messages"), message));
+    setSent(await request("POST", path("groups", group, "topics", name, "messages"), message));
   };
   const words = ["topic", "produce", "--broker", group, "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", csvQuote(message.keys)] : [])];
   return (
-    <FormDialog title={t("sendMessage") + ": " + props.topic} verb={t("sendMessage")} submit={submit} close={props.close} result={sent && <Notice tone="ok">{t("messageSent", sent)}</Notice>} command={<Command words={words} names={[props.topic]} />}>
+    <FormDialog title={t("sendMessage") + ": " + name} verb={t("sendMessage")} submit={submit} close={props.close} result={sent && <Notice tone="ok">{t("messageSent", sent)}</Notice>} command={<Command words={words} names={[name]} />}>
       <Field label={t("body")}>
         <textarea rows={6} required value={message.body} onInput={(e) => set({ ...message, body: e.currentTarget.value })} />
       </Field>

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { path, useWatch } from "../api";
-import { useGroup, useLink } from "../group";
+import { merged, type Parts, useLink, useWatchShown } from "../group";
+import { mergeTopics } from "../merge";
 import { useText } from "../text";
 import type { Topic } from "../types";
 import { Command } from "../ui/command";
@@ -12,7 +12,7 @@ import { CreateTopicButton, permissionLabel } from "./topicforms";
 export function TopicsPage() {
   const t = useText();
   const link = useLink();
-  const [topics] = useWatch<[Topic[]]>(path("groups", useGroup(), "topics"));
+  const topics = merged(useWatchShown<[Parts<Topic[]>]>("/topics")[0], mergeTopics);
   const [system, setSystem] = useState(false);
   const permission = (x: Topic) => t(permissionLabel(x.perm.includes("r"), x.perm.includes("w")));
   return (

@@ -16,6 +16,16 @@ export interface MemberRow {
   behind?: number;
 }
 
+const contactMax = 15_000; // ms
+
+/** absentRole is the role of a member that has not answered. One whose admin port listens on loopback was not asked, and only its leader knows whether it is there. */
+function absentRole(peer: Peer, leaderAnswered: boolean): string {
+  if (peer.leader) return "leader";
+  if (peer.admin) return "unreachable";
+  if (!leaderAnswered) return "unknown";
+  return peer.last_contact_ms >= 0 && peer.last_contact_ms < contactMax ? "follower" : "unreachable";
+}
+
 /** memberRows lists the members of all broker groups, including those that do not respond. */
 export function memberRows(nodes: Nodes): MemberRow[] {
   const rows: MemberRow[] = nodes.members.map((member) => {
@@ -25,12 +35,12 @@ export function memberRows(nodes: Nodes): MemberRow[] {
   });
   for (const [group, raft] of Object.entries(nodes.raft))
     for (const peer of raft.members)
-      if (!rows.some((r) => r.group === group && r.node === peer.node)) rows.push({ group, node: peer.node, role: peer.leader ? "leader" : "unreachable", peer });
+      if (!rows.some((r) => r.group === group && r.node === peer.node)) rows.push({ group, node: peer.node, role: absentRole(peer, rows.some((r) => r.group === group && r.role === "leader" && r.member)), peer });
   return rows.sort((a, b) => a.group.localeCompare(b.group) || a.node.localeCompare(b.node, "en", { numeric: true }));
 }
 
-const roles: Record<string, [TextKey, Tone] | undefined> = {
-  leader: ["leader", "info"], follower: ["follower", "ok"], candidate: ["candidate", "warning"], waiting: ["waitingToJoin", "warning"],
+const roles: Record<string, [TextKey, Tone?] | undefined> = {
+  unknown: ["unknown"], leader: ["leader", "info"], follower: ["follower", "ok"], candidate: ["candidate", "warning"], waiting: ["waitingToJoin", "warning"],
   installing: ["installingSnapshot", "warning"], starting: ["starting", "warning"], stopped: ["stopped", "critical"], unreachable: ["unreachable", "critical"],
 };
 
@@ -52,11 +62,13 @@ export function RoleBadge(props: { of: MemberRow }) {
   );
 }
 
-/** Topology draws each broker group: its leader on top, connected to the other members. */
+/** Topology draws each broker group: its leader on top, connected to the other members. If nodes have members of several, it draws each node with its members. */
 export function Topology(props: { nodes: Nodes }) {
   const t = useText();
   const rows = memberRows(props.nodes);
   const groups = [...new Set(rows.map((r) => r.group))];
+  const nodes = [...new Set(rows.map((r) => r.node))];
+  if (nodes.length < rows.length) return <div class="hosts">{nodes.map((node) => <HostBox key={node} of={rows.filter((r) => r.node === node)} />)}</div>;
   return (
     <div class="topologies">
       {groups.map((group) => {
@@ -89,12 +101,35 @@ function NodeBox(props: { of: MemberRow }) {
   const link = useLink();
   const { group, node, role, member } = props.of;
   return (
-    <a class={"node" + (role === "leader" ? " is-leader" : member ? "" : " is-down")} href={link("nodes", node, group)}>
+    <a class={"node" + (role === "leader" ? " is-leader" : role === "unreachable" ? " is-down" : "")} href={link("nodes", node, group)}>
       <span class="row">
         <strong>{node}</strong>
         <RoleBadge of={props.of} />
       </span>
-      <span class="note">{member ? t("nodeSummary", { n: member.connections, size: f.bytes(member.log_bytes) }) : t("noResponse")}</span>
+      <span class="note">{member ? t("nodeSummary", { n: member.connections, size: f.bytes(member.log_bytes) }) : t(role === "unreachable" || props.of.peer?.admin ? "noResponse" : "adminHidden")}</span>
+    </a>
+  );
+}
+
+/** HostBox shows one node with the role that it has in each of its broker groups. */
+function HostBox(props: { of: MemberRow[] }) {
+  const t = useText();
+  const f = useFormat();
+  const link = useLink();
+  const { node, peer } = props.of[0];
+  const members = props.of.flatMap((r) => r.member ?? []);
+  const down = members.length === 0 && (!!peer?.admin || props.of.every((r) => r.role === "unreachable"));
+  const total = (value: (m: Member) => number) => members.reduce((sum, m) => sum + value(m), 0);
+  return (
+    <a class={down ? "node is-down" : "node"} href={link("nodes", node)}>
+      <strong>{node}</strong>
+      <span class="note">{members.length > 0 ? t("nodeSummary", { n: total((m) => m.connections), size: f.bytes(total((m) => m.log_bytes)) }) : t(down ? "noResponse" : "adminHidden")}</span>
+      {props.of.map((row) => (
+        <span class="row" key={row.group}>
+          <span class="clip">{row.group}</span>
+          <RoleBadge of={row} />
+        </span>
+      ))}
     </a>
   );
 }

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
-import { path, request, useWatch } from "../api";
-import { useGroup } from "../group";
+import { path, request } from "../api";
+import { merged, type Parts, useWatchShown } from "../group";
+import { fold, joined } from "../merge";
 import { useServerText, useText } from "../text";
 import type { Checking, GroupAccess, Rule, User } from "../types";
 import { Command } from "../ui/command";
@@ -15,7 +16,8 @@ type OpenDialog = { kind: "switch" } | { kind: "user"; user?: User } | { kind: "
 /** UsersPage shows and edits users and access control rules, and lists denied requests. */
 export function UsersPage() {
   const t = useText();
-  const [groups, checking] = useWatch<[GroupAccess[], Checking]>("/v1/users", path("groups", useGroup(), "checking"));
+  const [groups, denials] = useWatchShown<[GroupAccess[], Parts<Checking>]>("/v1/users", "/checking");
+  const checking = merged(denials, mergeDenials);
   const [dialog, open] = useState<OpenDialog>();
   const close = () => open(undefined);
   const known = groups.value?.filter((g) => !g.error) ?? [];
@@ -132,6 +134,16 @@ export function RuleText(props: { of: Rule }) {
   );
 }
 
+const denialID = (r: Checking["requests"][number]) => [r.user, r.client, r.request, r.why].join("\n");
+
+/** mergeDenials counts the same request in several broker groups as one row. */
+function mergeDenials(parts: Parts<Checking>): Checking {
+  return fold(parts, (a, b) => ({
+    ...a, silent: [...new Set([...(a.silent ?? []), ...(b.silent ?? [])])],
+    requests: joined([...a.requests, ...b.requests], denialID, (r, s) => ({ ...(Date.parse(r.last) > Date.parse(s.last) ? r : s), count: r.count + s.count })),
+  }));
+}
+
 function DeniedRequests(props: { of: Checking; on: boolean }) {
   const t = useText();
   const translate = useServerText();
@@ -142,7 +154,7 @@ function DeniedRequests(props: { of: Checking; on: boolean }) {
         label={t(props.on ? "deniedRequests" : "wouldBeDenied")}
         titled
         rows={props.of.requests}
-        id={(r) => [r.user, r.client, r.request, r.why].join("\n")}
+        id={denialID}
         empty={<Empty icon="ok" title={t("noDeniedRequests")} />}
         columns={[
           { name: t("lastSeen"), value: (r) => r.last, show: (r) => <Time of={r.last} relative /> },

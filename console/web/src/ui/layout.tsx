@@ -171,5 +171,6 @@ export function ErrorNotice(props: { failure?: Failure; stale?: boolean }) {
   const { failure, stale } = props;
   if (!failure) return null;
   const why = failure.status === 0 && failure.offline ? t("nodeOffline") : translate(failure.message, failure.sentence);
+  if (failure.group) return <Notice tone="warning">{t("groupFailed", { group: failure.group, why })}</Notice>;
   return <Notice tone={stale ? "warning" : "critical"}>{stale ? t("stale", { why }) : why}</Notice>;
 }

@@ -55,6 +55,7 @@ export const common = {
   copied: ["Copied", "已复制"],
   loading: ["Loading…", "加载中…"],
   stale: ["This data may be out of date: {why}", "数据可能已过期：{why}"],
+  groupFailed: ["The data of broker group {group} is missing or out of date: {why}", "Broker 组 {group} 的数据缺失或已过期：{why}"],
   nodeOffline: ["Cannot reach the node that serves this page. Open the console on another node.", "无法连接提供此页面的节点，请在其他节点上打开控制台。"],
 
   search: ["Search", "搜索"],
@@ -72,6 +73,7 @@ export const common = {
   showAll: ["Show all", "显示全部"],
   showFewer: ["Show fewer", "收起"],
 
+  allBrokerGroups: ["All broker groups", "所有 Broker 组"],
   brokerGroup: ["Broker group", "Broker 组"],
   node: ["Node", "节点"],
   topic: ["Topic", "主题"],

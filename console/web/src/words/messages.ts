@@ -31,6 +31,7 @@ export const messages = {
   bodyTruncated: ["The body is truncated.", "消息体已截断。"],
   bodyBinary: ["The body is binary and is shown in hex.", "消息体为二进制，以十六进制显示。"],
   sendMessage: ["Send message", "发送消息"],
+  samePosition: ["Other broker groups have a message with this ID too:", "其他 Broker 组中也有此 ID 的消息："],
   messageSent: ["Message sent: queue {queue}, offset {offset}.", "消息已发送：队列 {queue}，位点 {offset}。"],
 
   deliveryStatus: ["Delivery status", "消费状态"],

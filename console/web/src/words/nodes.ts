@@ -18,7 +18,8 @@ export const nodes = {
   unregistered: ["Not registered", "未注册"],
   storedAsLeader: ["Stored as leader", "作为 Leader 写入的消息"],
   deliveredByNode: ["Delivered by this node", "此节点投递的消息"],
-  noSuchNode: ["Broker group {group} has no node with this name.", "Broker 组 {group} 中没有这个名称的节点。"],
+  noSuchNode: ["There is no node with this name in {group}.", "{group} 中没有这个名称的节点。"],
+  adminHidden: ["Admin port not reachable from here", "无法从这里连接管理端口"],
   noResponse: ["Not responding", "无响应"],
 
   leader: ["Leader", "Leader"],
