@@ -8,7 +8,8 @@ export interface Member {
   disk_total_bytes?: number; disk_free_bytes?: number; flush: string; feature_level?: number;
 }
 export interface Peer { id: string; node: string; address: string; admin?: string; voter: boolean; leader: boolean; match_index: number; last_contact_ms: number }
-export interface Nodes { members: Member[]; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[] }
+/** The members of Nodes are null if no admin port has answered in time. */
+export interface Nodes { members: Member[] | null; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[] }
 export interface Topic {
   name: string; read_queues: number; write_queues: number; perm: string; messages: number; stored: number; type?: string; system?: boolean; rate_in?: number; rate_out?: number;
 }

@@ -11,7 +11,7 @@ import { Table } from "../ui/table";
 import { EventTable, newestFirst } from "./events";
 import { GroupStatus } from "./groups";
 import { FirstSteps } from "./topics";
-import { Topology } from "./topology";
+import { memberRows, Topology } from "./topology";
 
 const recentEvents = 5;
 
@@ -41,7 +41,7 @@ export function OverviewPage() {
     return t("lastBackup", { when: f.relative(parts.map((p) => p.value[0]).sort(newestFirst)[parts.length - 1].time) });
   };
   const summary = [
-    nodes.value && t("nodeCount", { n: new Set([...nodes.value.members, ...Object.values(nodes.value.raft).flatMap((r) => r.members)].map((m) => m.node)).size }),
+    nodes.value?.members && t("nodeCount", { n: new Set(memberRows(nodes.value).map((m) => m.node)).size }),
     shown.length > 1 && t("brokerGroupCount", { n: shown.length }),
     totals.value && t("topicCount", { n: totals.value.topics }),
     totals.value && t("groupCount", { n: totals.value.consumers }),

@@ -28,9 +28,10 @@ function absentRole(peer: Peer, leaderAnswered: boolean): string {
 
 /** memberRows lists the members of all broker groups, including those that do not respond. */
 export function memberRows(nodes: Nodes): MemberRow[] {
-  const rows: MemberRow[] = nodes.members.map((member) => {
+  const members = nodes.members ?? [];
+  const rows: MemberRow[] = members.map((member) => {
     const { group, node, role } = member;
-    const committed = Math.max(...nodes.members.filter((m) => m.group === group).map((m) => m.commit_index));
+    const committed = Math.max(...members.filter((m) => m.group === group).map((m) => m.commit_index));
     return { group, node, role, member, peer: nodes.raft[group]?.members.find((p) => p.id === member.id), behind: Math.max(0, committed - member.applied_index) };
   });
   for (const [group, raft] of Object.entries(nodes.raft))
