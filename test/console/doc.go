@@ -7,7 +7,8 @@
 // # Flow
 //
 // Each test starts a group of its own (group_test.go), with messages that were written to break pages, and opens a window of the one shared browser
-// (browser_test.go). Tests of tables, charts and translations use fixed API responses instead (fake_test.go). The tests run in parallel.
+// (browser_test.go). Tests of tables, charts and translations use fixed API responses instead (fake_test.go). Tests of faults that cannot be
+// caused from outside a process run their cluster inside the test (inprocess_test.go). The tests run in parallel.
 //
 // It is a module of its own, so that the driver of the browser stays out of the project's. It needs Chromium, and npm for one test.
 //

@@ -5,10 +5,12 @@ import (
 	"testing"
 )
 
-// submitUntil submits a dialog again after each error, until an expression is true. A node takes a slow broker group for down, and reports that as an error.
+// submitUntil submits a dialog until an expression is true. It submits again only after an error that says that a request has timed out, or that the node which
+// was just started is not found yet. Any other error stays on the page, and fails the test.
 func (p *page) submitUntil(verb, done string) {
 	p.t.Helper()
-	p.submit(verb, done, `document.querySelector("dialog .notice.critical") !== null`)
+	const notYet = `/deadline exceeded|no member of broker group RaftNode01 here|RaftNode01 has no serving leader/`
+	p.submit(verb, done, notYet+`.test(document.querySelector("dialog .notice.critical")?.innerText)`)
 }
 
 // A cluster of two broker groups has the same users in both. Where one does not answer, the page says which, and the same again does the rest.
@@ -57,7 +59,7 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	p.fill("Name", "shared")
 	p.tick("Apply to all broker groups")
 	p.submitUntil("Create topic", dialogClosed)
-	p.visit("/topics")
+	p.visit("/topics?group=RaftNode00")
 	p.press("Create topic")
 	p.fill("Name", "shared")
 	p.submitUntil("Create topic", showing("shared already exists in RaftNode01. Nothing was changed."))

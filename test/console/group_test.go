@@ -24,14 +24,17 @@ const (
 	bold    = `<b>bold</b>`
 )
 
-// configuration takes the NameServer's address and the peer blocks. The Raft timeouts are long so that a busy machine causes no election.
-// Followers notice a killed leader by its closed connections, without a timeout.
-const configuration = `
+const nameServerBlock = `
 namesrv {
   listen = %[1]q
   addrs  = [%[1]q]
 }
-broker "RaftNode00" {
+`
+
+// brokerBlock takes the number of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine causes no election.
+// Followers notice a killed leader by its closed connections, without a timeout.
+const brokerBlock = `
+broker "RaftNode0%[1]d" {
   raft {
     heartbeat_timeout = "20s"
     election_timeout  = "20s"
@@ -100,23 +103,37 @@ func newGroup(t *testing.T) *group {
 	return g
 }
 
-// startGroup starts a three-node broker group with two messages in the topic orders. The consumer group billing has consumed one of them.
-func startGroup(t *testing.T) *group {
+// startNodes starts three nodes, each with a member of every broker group.
+func startNodes(t *testing.T, brokerGroups int) *group {
 	t.Helper()
 	needBrowser(t)
-	base := reservePorts(t)
+	bases := make([]int, brokerGroups)
+	for n := range bases {
+		bases[n] = reservePorts(t)
+	}
 	g := newGroup(t)
-	g.namesrv = fmt.Sprintf("127.0.0.1:%d", base)
-	var peers strings.Builder
-	for i := range 3 {
-		vip := base + 1 + 5*i // a broker also listens two ports below its client port
-		fmt.Fprintf(&peers, peerBlock, i, vip+1, vip+2, vip+3, vip+4)
+	g.namesrv = fmt.Sprintf("127.0.0.1:%d", bases[0])
+	text := fmt.Appendf(nil, nameServerBlock, g.namesrv)
+	for n, base := range bases {
+		var peers strings.Builder
+		for i := range 3 {
+			vip := base + 1 + 5*i // a broker also listens two ports below its client port
+			fmt.Fprintf(&peers, peerBlock, i, vip+1, vip+2, vip+3-base+bases[0], vip+4)
+		}
+		text = fmt.Appendf(text, brokerBlock, n, &peers)
 	}
 	file := filepath.Join(filepath.Dir(g.dir), "cluster.hcl")
-	if err := os.WriteFile(file, fmt.Appendf(nil, configuration, g.namesrv, &peers), 0o600); err != nil {
+	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	g.must(t, "dev", "up", "-c", file, "--dir", g.dir)
+	return g
+}
+
+// startGroup starts a three-node broker group with two messages in the topic orders. The consumer group billing has consumed one of them.
+func startGroup(t *testing.T) *group {
+	t.Helper()
+	g := startNodes(t, 1)
 	g.must(t, "topic", "create", "orders", "--queues", "4")
 	g.must(t, "topic", "produce", "orders", "-m", markup, "--key", "first", "--tag", formula, "--property", "note="+quotes)
 	g.must(t, "topic", "produce", "orders", "-m", turned, "--key", bold)

@@ -33,27 +33,39 @@ func (p *page) finding(rule string) (text string) {
 // showsFinding waits until the page has a finding of a rule with all of some texts.
 func (p *page) showsFinding(rule string, texts ...string) {
 	p.t.Helper()
-	eventually(p.t, func() error {
-		shown := p.finding(rule)
-		for _, text := range texts {
-			if !strings.Contains(shown, text) {
-				return fmt.Errorf("no finding %s has %q:\n%s", rule, text, p.text())
-			}
-		}
-		return nil
-	})
+	eventually(p.t, func() error { return p.hasFinding(rule, texts...) })
 }
 
-// A backlog without a consumer, a consumer group that is behind, new dead letters and an old backup are named with their remedies. A finding goes away with its cause.
+// hasFinding returns an error unless the page has a finding of a rule with all of some texts now.
+func (p *page) hasFinding(rule string, texts ...string) error {
+	p.t.Helper()
+	shown := p.finding(rule)
+	for _, text := range texts {
+		if !strings.Contains(shown, text) {
+			return fmt.Errorf("no finding %s has %q:\n%s", rule, text, p.text())
+		}
+	}
+	return nil
+}
+
+// A backlog without a consumer or of retries only, a consumer group that is behind or paused, new dead letters and an old backup are named with their remedies. A finding goes away with its cause.
 func TestFindingsAboutConsumersAndBackups(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
 	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.dir)
 	cluster.deadLetters(t, "billing", "lost")
+	for _, name := range []string{"retrying", "resting"} {
+		cluster.must(t, "group", "create", name)
+		cluster.mqadmin(t, "updateTopic", "-c", "DefaultCluster", "-t", "%RETRY%"+name, "-r", "1", "-w", "1", "-p", "6")
+		cluster.must(t, "topic", "produce", "%RETRY%"+name, "-m", "again")
+	}
+	cluster.must(t, "group", "pause", "resting")
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/?idle=1s&backup_age=1s&dead_letter_window=1h")
 	p.showsFinding("no_consumer", "billing has a backlog of 1 message and no consumer", "Start its consumers")
+	p.showsFinding("retry_backlog", "retrying has 1 message due for a retry")
+	p.showsFinding("consumer_paused", "resting is paused, and has a backlog of 1 message", "raftmq group resume resting")
 	p.showsFinding("backup_old", "The last backup of RaftNode00", "raftmq backup create")
 	p.showsFinding("dead_letters", "billing failed to process 1 message", "raftmq dlq resend billing")
 	p.clickOn(`//li[@data-finding="dead_letters"]/a`)
@@ -88,10 +100,7 @@ func TestFindingsAboutTrends(t *testing.T) {
 	shrink := shrinkFreeSpace(t, filepath.Dir(cluster.dir))
 	eventually(t, func() error {
 		shrink()
-		if shown := p.finding("disk_filling"); !strings.Contains(shown, "will be full in") || !strings.Contains(shown, "Free disk space") {
-			return fmt.Errorf("no finding disk_filling:\n%s", p.text())
-		}
-		return nil
+		return p.hasFinding("disk_filling", "will be full in", "Free disk space")
 	})
 }
 
@@ -126,7 +135,7 @@ func shrinkFreeSpace(t *testing.T, dir string) func() {
 	}
 }
 
-// The overview does not say "Healthy" while the node that serves it hangs, or while the chosen broker group does not answer.
+// The overview does not say "Healthy" while the node that serves it hangs, or while the health request fails.
 func TestStaleHealthIsNotShownAsHealthy(t *testing.T) {
 	t.Parallel()
 	healthy := map[string]any{"status": "ok", "findings": []any{}}
@@ -138,7 +147,7 @@ func TestStaleHealthIsNotShownAsHealthy(t *testing.T) {
 	p.reads("Status unknown", "This data may be out of date: Cannot reach the node")
 	p.lacks("Healthy")
 
-	p = open(t, fakeNode(t, map[string]any{"/v1/health": healthy, "/v1/groups/g/health": errorStatus(http.StatusBadGateway)}), "en")
+	p = open(t, fakeNode(t, map[string]any{"/v1/health": errorStatus(http.StatusBadGateway)}), "en")
 	p.visit("/")
 	p.reads("Status unknown", "HTTP 502")
 	p.lacks("Healthy")

@@ -26,7 +26,7 @@ func TestPages(t *testing.T) {
 			"/messages/nonsense":                 {"no message with this id"},
 			"/nodes":                             {"n0", "n1", "n2", "Disk usage", "Make leader"},
 			"/nodes/n1":                          {"free of", "Commit index", "Registered", "Connections"},
-			"/nodes/none":                        {"has no node with this name"},
+			"/nodes/none":                        {"no node with this name"},
 			"/events":                            {"the feature level was raised to", "started, release"},
 			"/clients":                           {"GO", "127.0.0.1:", "shipping", "Producer group", "Plaintext"},
 			"/topics/" + "%3Cb%3Ebold%3C%2Fb%3E": {"<b>bold</b>", "this topic does not exist"},

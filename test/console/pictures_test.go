@@ -1,10 +1,12 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,27 +15,32 @@ import (
 )
 
 // TestPictures makes the pictures of the README, which takes six minutes: PICTURES=$PWD/docs/pictures go test -C test/console -run TestPictures
-// pngquant then shrinks them.
+// pngquant then shrinks them. If SCREENSHOTS names a directory, that gets every page in both languages and themes, and on a phone.
 func TestPictures(t *testing.T) {
 	dir := os.Getenv("PICTURES")
 	if dir == "" {
 		t.Skip("PICTURES names no directory")
 	}
-	cluster := startGroup(t)
+	cluster := startNodes(t, 3)
 	consume := func(topic, group string) (stop func()) {
 		return cluster.background(t, "topic", "consume", topic, "--group", group, "--from", "first", "--timeout", "30m")
 	}
 	for topic, rate := range map[string]float64{"orders": 120, "payments": 80, "shipments": 30} {
-		cluster.must(t, "topic", "create", topic, "--queues", "4")
+		cluster.must(t, "topic", "create", topic, "--queues", "2")
 		cluster.traffic(t, topic, rate)
 	}
 	consume("orders", "billing")
 	consume("payments", "ledger")
 	consume("shipments", "labels")
 	stop := consume("payments", "fraud-check")
-	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.dir)
-	leader, followers := cluster.nodes(t)
-	admin := followers[0].Admin
+	for n := range 3 {
+		cluster.must(t, "backup", "create", t.TempDir(), "--group", fmt.Sprint("RaftNode0", n), "--dir", cluster.dir)
+	}
+	nodes := cluster.all(t)
+	leader, admin := withRole(nodes, "leader")[0], nodes[0].Admin
+	if leader.Admin == admin {
+		admin = nodes[1].Admin
+	}
 
 	// The charts get a consumer that stops and catches up, and a fail-over.
 	samples(t, admin, 16)
@@ -56,6 +63,31 @@ func TestPictures(t *testing.T) {
 	p.visit("/groups/fraud-check")
 	p.reads("Consumer offset", "Throughput")
 	p.picture(filepath.Join(dir, "console-group.png"))
+	if dir := os.Getenv("SCREENSHOTS"); dir != "" {
+		screenshots(t, admin, dir)
+	}
+}
+
+func screenshots(t *testing.T, admin, dir string) {
+	t.Helper()
+	pages := []string{
+		"", "topics", "topics/orders", "groups", "groups/fraud-check", "messages", "messages?topic=orders", "clients", "nodes", "nodes/n0", "nameservers", "events", "configuration",
+		"users", "changes", "bench",
+	}
+	for _, look := range []struct {
+		language, theme string
+		width           int64
+	}{{"en", "light", 1440}, {"zh-CN", "dark", 1440}, {"en", "light", 390}, {"en", "dark", 1440}, {"zh-CN", "light", 1440}} {
+		p := open(t, admin, look.language)
+		p.do(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: look.theme}}))
+		p.do(chromedp.EmulateViewport(look.width, 1100))
+		for _, path := range pages {
+			p.visit("/" + path)
+			p.holds(`document.querySelector("h1") && !document.querySelector(".loading")`)
+			name := strings.NewReplacer("/", "-", "?", "-", "=", "-").Replace(cmp.Or(path, "overview"))
+			p.picture(filepath.Join(dir, fmt.Sprintf("%s-%s-%s-%d.png", name, look.language, look.theme, look.width)))
+		}
+	}
 }
 
 // traffic sends messages to a topic until the test ends, at a rate per second that swings around a mean.
