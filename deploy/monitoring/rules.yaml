@@ -123,7 +123,7 @@ groups:
           description: Check the job that runs raftmq backup create. The rule expects a daily backup, and is silent for a broker group that never had one.
           summary: The last complete backup of broker group {{ $labels.broker_group }} is more than 26 hours old
       - alert: RaftmqNoConsumer
-        expr: raftmq_consumer_lag_seconds{topic!~"%RETRY%.*"} > 60 and ignoring (topic) raftmq_consumer_clients == 0
+        expr: raftmq_consumer_lag_seconds > 60 and ignoring (topic) raftmq_consumer_clients == 0
         for: 5m
         labels:
           severity: warning
@@ -136,7 +136,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
+          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers, or find out why they are slow or fail.
           summary: The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing
       - alert: RaftmqConsumerBehind
         expr: raftmq_consumer_lag_seconds > 900
@@ -144,7 +144,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers or find out why they fail. Delete the consumer group if it is no longer used.
+          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers or find out why they fail. Delete the consumer group if it is no longer used.
           summary: Consumer group {{ $labels.consumer_group }} lags more than 15 minutes on topic {{ $labels.topic }}
       - alert: RaftmqDeadLetters
         expr: increase(rocketmq_send_to_dlq_messages_total[10m]) > 0 or (rocketmq_send_to_dlq_messages_total unless rocketmq_send_to_dlq_messages_total offset 10m) > 0
