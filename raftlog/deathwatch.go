@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ type deathwatch struct {
 	running  func() *instance
 	declines func() bool // this member is about to stop
 	leaders  *successions
+	offset   int // Options.ElectionOffset
 	logger   hclog.Logger
 
 	mu       sync.Mutex
@@ -42,7 +44,7 @@ func (d *deathwatch) broken(member raft.ServerID, process uint64) {
 		return
 	}
 	defer d.end()
-	rank, votes := in.rank(from)
+	rank, votes := electionRank(in.voters(), in.id, from, d.offset)
 	if !votes || !in.peer(from).Gone(process) {
 		return
 	}
@@ -79,17 +81,14 @@ func (d *deathwatch) end() {
 	d.mu.Unlock()
 }
 
-// rank is this member's place among the voters other than the leader, in member order.
-func (in *instance) rank(leader ServerID) (rank int, votes bool) {
-	for _, s := range in.servers() {
-		switch {
-		case ServerID(s.ID) == in.id:
-			return rank, s.Suffrage == raft.Voter
-		case s.Suffrage == raft.Voter && ServerID(s.ID) != leader:
-			rank++
-		}
+// electionRank is the place of self among the voters other than the leader, in member order rotated by offset.
+func electionRank(voters []ServerID, self, leader ServerID, offset int) (rank int, votes bool) {
+	followers := slices.DeleteFunc(slices.Clone(voters), func(id ServerID) bool { return id == leader })
+	at, n := slices.Index(followers, self), len(followers)
+	if at < 0 {
+		return 0, false
 	}
-	return 0, false
+	return (at - offset%n + n) % n, true
 }
 
 func (d *deathwatch) wait(in *instance, t time.Duration) bool {

@@ -38,6 +38,9 @@ type Options struct {
 	HeartbeatTimeout   time.Duration // default 500 ms
 	ElectionTimeout    time.Duration // default 500 ms
 	LeaderLeaseTimeout time.Duration // default 250 ms
+	// ElectionOffset rotates the order in which followers stand for election when the leader's process has died: with 1, the second follower goes first. It
+	// should be the same on all members. Groups that are led by one node get different successors if their offsets differ.
+	ElectionOffset int
 
 	SegmentBytes   int64
 	Flush          commitlog.Flush
