@@ -232,3 +232,33 @@ func TestProgressOnATopicThatIsMadeAnew(t *testing.T) {
 		}
 	})
 }
+
+// A consumer group that is stopped while its topic is extended to this broker group gets all of the topic's messages here, however late it returns.
+func TestSubscribersOfAnExtendedTopicStartAtItsFirstMessage(t *testing.T) {
+	beginnings(t, func(t *testing.T, g *testGroup) {
+		extend := func(body string) int32 {
+			return g.administer(0, protocol.CodeUpdateAndCreateTopic, topicFields("extended", 1, 1, 6).Set(protocol.SubscribersField, "true"), []byte(body)...).Code
+		}
+		for _, bad := range []string{"[", `{"groupList":["no good"]}`} {
+			if extend(bad) == protocol.Success || g.members[0].broker.State().Topic("extended") != nil {
+				t.Errorf("the body %s was accepted", bad)
+			}
+		}
+		if code := extend(`{"groupList":["stopped"]}`); code != protocol.Success {
+			t.Fatalf("code %d", code)
+		}
+		g.send(0, "extended", 0, "", "old", protocol.Success)
+		g.pass((offsets.NewQueueAge + 1000) * time.Millisecond)
+		g.send(0, "extended", 0, "", "new", protocol.Success)
+		for group, want := range map[string]int64{"stopped": 0, "newcomer": 2} {
+			g.subscribe("client-of-"+group, group, "extended", "CONSUME_FROM_LAST_OFFSET")
+			if at := g.startOf(0, group, "extended", 0, false); int64(at) != want {
+				t.Errorf("%s begins at %d, want %d", group, at, want)
+			}
+		}
+		resp := g.administer(0, protocol.CodeQueryTopicConsumeByWho, fields("topic", "extended", protocol.SubscribersField, "true"))
+		if string(resp.Body) != `{"groupList":["newcomer","stopped"]}` {
+			t.Errorf("subscribers: %s", resp.Body)
+		}
+	})
+}

@@ -33,6 +33,10 @@ const (
 // by ";".
 const AbsentGroupsField = "raftmqAbsent"
 
+// SubscribersField, in request 300, restricts the answer to the consumer groups whose subscription the broker has recorded. In request 17, it says that the
+// body is a GroupList of consumer groups that subscribe to the topic in other broker groups.
+const SubscribersField = "raftmqSubscribers"
+
 // RegisterRefusedField says in the answer of a NameServer of ours why 103 or 904 was refused with code 1.
 const (
 	RegisterRefusedField = "raftmqRefused"
