@@ -80,7 +80,7 @@ func (a *Admin) Everywhere(ctx context.Context, cluster string, do func() error)
 	return errors.Join(append(failures, errors.New("the other broker groups are done; run the same command again when raftmq cluster status shows a leader"))...)
 }
 
-// Absent are the broker groups of a cluster, of all for "", that NameServers expect and that are not registered.
+// Absent are the broker groups of a cluster, of all for "", that NameServers or Options.ExpectedGroups expect and that are not registered.
 func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err error) {
 	resp, err := a.client.InvokeNameServer(ctx, protocol.CodeGetBrokerClusterInfo, nil, nil)
 	if err != nil {
@@ -92,7 +92,22 @@ func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err
 			names = append(names, name)
 		}
 	}
-	return names, nil
+	if len(a.client.opts.ExpectedGroups) == 0 {
+		return names, nil
+	}
+	registered, err := decodeCluster(resp.Body)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	for of, expected := range a.client.opts.ExpectedGroups {
+		for _, name := range expected {
+			if a.means(cluster, of, name) && !slices.ContainsFunc(registered, func(b ClusterBroker) bool { return b.Name == name }) {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
 // onLeaders calls do with the leader of every broker group of the cluster. The error names all groups where that failed.
@@ -149,7 +164,8 @@ func (a *Admin) CreateTopicAt(ctx context.Context, addr string, t TopicSpec) err
 	return err
 }
 
-// DeleteTopic deletes the topic on every broker group of a cluster, then its routes at every NameServer that answers.
+// DeleteTopic deletes the topic on every broker group of a cluster, then its routes at every NameServer that answers. A NameServer's refusal is an error only
+// if it still has the route: raftmq's brokers withdraw it themselves, and its NameServers refuse admin requests from other machines by default.
 func (a *Admin) DeleteTopic(ctx context.Context, cluster, topic string) error {
 	h := &protocol.TopicHeader{Topic: topic}
 	err := a.onLeaders(ctx, cluster, func(addr string) error {
@@ -162,12 +178,21 @@ func (a *Admin) DeleteTopic(ctx context.Context, cluster, topic string) error {
 	a.client.ForgetRoute(topic)
 	ns := &protocol.DeleteTopicInNamesrvHeader{Topic: topic, ClusterName: cluster}
 	for addr, err := range a.client.invokeAll(ctx, a.client.opts.NameServers, protocol.CodeDeleteTopicInNamesrv, ns, nil) {
-		var refused *ResponseError
-		if errors.As(err, &refused) {
-			return fmt.Errorf("delete topic %s at NameServer %s: %w", topic, addr, err)
+		if errors.As(err, new(*ResponseError)) && stillRouted(ctx, a, addr, cluster, topic) {
+			return fmt.Errorf("topic %s was deleted on the brokers, but NameServer %s still has its route and refuses to delete it: %w", topic, addr, err)
 		}
 	}
 	return nil
+}
+
+// stillRouted reports whether a NameServer routes a topic to a broker group of the cluster.
+func stillRouted(ctx context.Context, a *Admin, nameServer, cluster, topic string) bool {
+	resp, err := a.client.Invoke(ctx, nameServer, protocol.CodeGetRouteInfoByTopic, routeRequest(topic), nil)
+	if err != nil {
+		return false
+	}
+	route, err := decodeRoute(topic, resp.Body)
+	return err != nil || slices.ContainsFunc(route.Brokers, func(b RouteBroker) bool { return a.means(cluster, b.Cluster, b.Name) })
 }
 
 // Topics lists the topics that NameServers know.

@@ -38,8 +38,14 @@ type TopicChanged struct {
 // ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is read first. Nothing is changed
 // anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same time are not kept apart. Where the change fails the others get it all the same:
 // they are returned beside the error.
+//
+// Where the topic is new, the consumer groups that subscribe to it in other broker groups read it from its first message.
 func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
 	all, err := a.PlanTopic(ctx, addrs, c)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := subscribers(ctx, a.client, c.Name, all)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +53,11 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 	var failures []error
 	for _, t := range all {
 		if t.Was == nil || len(t.differences()) > 0 || c.Attributes != "" {
-			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, c.Header(&t), nil); err != nil {
+			header, body := protocol.Header(c.Header(&t)), []byte(nil)
+			if t.Was == nil && groups != nil {
+				header, body = withSubscribers{header}, groups
+			}
+			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, header, body); err != nil {
 				failures = append(failures, fmt.Errorf("topic %s at %s: %w", c.Name, a.client.LeaderNow(t.Addr), err))
 				continue
 			}

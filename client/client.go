@@ -36,6 +36,8 @@ type Options struct {
 	Language  protocol.Language // [Go]
 	Version   int32             // [protocol.Version]
 	Logger    hclog.Logger      // [none]
+	// ExpectedGroups are the names of broker groups, by cluster, that [Admin.Absent] expects besides those that the NameServer expects [none].
+	ExpectedGroups map[string][]string
 }
 
 // EnsureDefaults fills zero fields.
