@@ -58,12 +58,22 @@ func findClusterInfo(s *Server, asker netip.Addr) (found response, absent string
 	return found, s.opts.absent(t)
 }
 
-// absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them.
+// absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them. Expected are the
+// configured ones, and every other Raft group that the table remembers, unless it was removed from the configuration.
 func (o *Options) absent(t *table) string {
+	configured := o.Groups
+	if o.CurrentGroups != nil {
+		configured = o.CurrentGroups()
+	}
 	var absent []string
-	for _, name := range o.Groups {
+	for _, name := range configured {
 		if g := t.groups[name]; g == nil || len(g.members) == 0 {
 			absent = append(absent, o.Cluster+"/"+name)
+		}
+	}
+	for _, name := range t.names {
+		if g := t.groups[name]; len(g.members) == 0 && g.size > 0 && !slices.Contains(configured, name) && !slices.Contains(o.Groups, name) {
+			absent = append(absent, g.cluster+"/"+name)
 		}
 	}
 	return strings.Join(absent, ";")

@@ -27,6 +27,8 @@ type Options struct {
 	ReadyAfter time.Duration
 	Cluster    string
 	Groups     []string
+	// CurrentGroups, if set, replaces Groups in what tools are told, for a list that changes while the NameServer runs. It must not block.
+	CurrentGroups func() []string
 	// AdminAllow are the CIDRs (or addresses) besides loopback from which admin requests are served. RegisterAllow are those from
 	// which brokers may register; empty: from anywhere, as RocketMQ does.
 	AdminAllow    []string

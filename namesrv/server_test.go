@@ -536,3 +536,18 @@ func TestMetricsAndBootLine(t *testing.T) {
 		}
 	})
 }
+
+// A broker group that was added after the start is expected once it is configured or has registered. One that was removed from the configuration is not.
+func TestAbsentGroupsFollowTheCluster(t *testing.T) {
+	bubble(t, Options{ReadyAfter: -1, Cluster: "C", Groups: []string{"removed"}, CurrentGroups: func() []string { return []string{"added"} }}, func(b *bench) {
+		c, broker := b.client("c"), b.client("l")
+		defer c.Close()
+		b.registerAs(broker, "l:10911", 0, 5, registerBody(5, "T"), "raftmqTopics", "full", protocol.RegisterMembersField, "3")
+		broker.Close()
+		time.Sleep(time.Millisecond) // the way to the NameServer
+		synctest.Wait()
+		if got, _ := b.ask(c, 106, nil).Ext.Get(protocol.AbsentGroupsField); got != "C/added;C/g" {
+			t.Errorf("absent: %q", got)
+		}
+	})
+}
