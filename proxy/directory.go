@@ -26,6 +26,7 @@ const directoryPause = 100 * time.Millisecond
 type directory struct {
 	client  *client.Client
 	members map[string]func(context.Context, net.Conn) error
+	failed  func(group string) bool // may be nil
 	asking  singleflight.Group
 
 	mu      sync.Mutex
@@ -33,14 +34,14 @@ type directory struct {
 	asked   time.Time
 }
 
-func newDirectory(c *client.Client, members map[string]func(context.Context, net.Conn) error) *directory {
-	return &directory{client: c, members: members}
+func newDirectory(c *client.Client, members map[string]func(context.Context, net.Conn) error, failed func(string) bool) *directory {
+	return &directory{client: c, members: members, failed: failed}
 }
 
 // address is where a request to a broker group goes; attempt counts those before. A member in this process is asked first, and then in turn with the leader that
 // the NameServer knows: it forwards what is the leader's, unless it stops or starts.
 func (d *directory) address(ctx context.Context, name string, attempt int) (string, error) {
-	if d.members[name] != nil && attempt%2 == 0 {
+	if d.members[name] != nil && attempt%2 == 0 && (d.failed == nil || !d.failed(name)) {
 		return memberPrefix + name, nil
 	}
 	if addr, ok := d.known(name, attempt > 0); ok {

@@ -16,6 +16,8 @@ type Options struct {
 	NameServers []string // "host:port" each
 	// Members are the members of broker groups in this process, by the name of the group. Each serves a connection as it serves those to its client port.
 	Members map[string]func(ctx context.Context, conn net.Conn) error
+	// MemberFailed reports whether one of Members has failed. Requests for its broker group then go to other nodes. Optional.
+	MemberFailed func(group string) bool
 	// Dial opens connections to NameServers and brokers. Default TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 

@@ -65,7 +65,7 @@ func New(o Options) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Proxy{options: o, logger: logger, client: c, directory: newDirectory(c, o.Members)}
+	p := &Proxy{options: o, logger: logger, client: c, directory: newDirectory(c, o.Members, o.MemberFailed)}
 	p.sessions, p.stopping = newSessions(p), make(chan struct{})
 	p.sends.most = o.UnansweredBytesMax
 	p.own = newSession(p, sessionID{id: "raftmq-grpc"}, protocol.Go)
