@@ -38,7 +38,7 @@ func auditChange(r *http.Request, m Member, request, with string) {
 }
 
 func recordChange(m Member, c broker.Change) {
-	if keeps, ok := m.(interface{ NoteChange(c broker.Change) }); ok {
+	if keeps, ok := current(m).(interface{ NoteChange(c broker.Change) }); ok {
 		keeps.NoteChange(c)
 	}
 }

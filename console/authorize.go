@@ -100,16 +100,16 @@ func (l localMembers) requiresLogin() bool {
 }
 
 // authorities returns the members whose users and rules decide a request: the local member of the named broker group, or all local members if that group has
-// none. recovering reports whether a member is left out because it has not loaded its state. A member that waits to join its group has no state to protect.
+// none that runs. recovering reports whether a member is left out because it has not loaded its state. A member that waits to join its group has no state to protect.
 func (l localMembers) authorities(group string) (groups []*broker.Inspector, recovering bool) {
 	members := l
 	if group != "" {
-		if at := slices.IndexFunc(members, func(m Member) bool { return m.Status().Name == group }); at >= 0 {
+		if at := slices.IndexFunc(members, func(m Member) bool { return m.Status().Name == group && failureOf(m) == "" }); at >= 0 {
 			members = members[at : at+1]
 		}
 	}
 	for _, m := range members {
-		b, can := m.(inspectable)
+		b, can := current(m).(inspectable)
 		if !can {
 			continue
 		}

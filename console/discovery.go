@@ -136,7 +136,7 @@ func (c *Nodes) merge(a portAnswer) []string {
 			c.Members = append(c.Members, NodeMember{MemberView: m, Admin: a.address, PID: a.process.PID, Version: a.process.Version, Started: a.process.Started})
 		}
 		r := a.raft[i]
-		if known, ok := c.Raft[m.Group]; !ok || m.Role == "leader" && r.Term >= known.Term {
+		if known, ok := c.Raft[m.Group]; !ok || len(known.Members) == 0 || m.Role == "leader" && r.Term >= known.Term {
 			c.Raft[m.Group] = r
 		}
 		for _, p := range r.Members {

@@ -54,7 +54,7 @@ func (c *Nodes) facts(group string) health.Group {
 		}
 		facts := health.Member{
 			Node: m.Node, Serving: m.Serving, Drained: m.Drained, Separate: m.Role == "leader" && !c.InGroup(group, m.ID), NameServers: m.NameServers,
-			DiskFull: m.Disk, Damage: m.Damage, Stalled: time.Duration(m.StalledMS) * time.Millisecond, DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve,
+			DiskFull: m.Disk, Damage: m.Damage, Failure: m.Failure, Stalled: time.Duration(m.StalledMS) * time.Millisecond, DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve,
 		}
 		if m == c.Leader(group) {
 			g.Leader = &facts
@@ -109,6 +109,8 @@ func Alarm(f health.Finding) *Sentence {
 		return say("disk_refuses", "{node} of {group} refuses sends: {why}", "node", node, "group", group, "why", why)
 	case health.LogDamaged.ID:
 		return say("damaged", "{node} of {group} is {why}; it leaves as soon as the others suffice, then: raftmq raft rejoin {node}", "node", node, "group", group, "why", why)
+	case health.MemberFailed.ID:
+		return say("member_failed", "{node} of {group} has stopped: {why}; if its data is damaged, bring it back with: raftmq raft rejoin {node} --group {group}", "node", node, "group", group, "why", why)
 	case health.SplitGroup.ID:
 		return say("two_groups", "{node} leads another {group}, which was founded or recovered apart from that of {leader}; stop the nodes that are not in the group, then on each: raftmq raft rejoin",
 			"node", node, "group", group, "leader", f.Params["leader"])

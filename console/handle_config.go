@@ -68,7 +68,7 @@ func (h *configHandler) configuration() Configuration {
 	for _, m := range h.local {
 		st := m.Status()
 		c.Node = st.Node
-		b, can := m.(inspectable)
+		b, can := current(m).(inspectable)
 		if !can || b.Inspector() == nil {
 			continue
 		}
@@ -118,6 +118,11 @@ func distinct(all []NodeConfiguration) []NodeConfiguration {
 // Configuration returns the effective configuration of the process.
 func (c Client) Configuration(ctx context.Context) (all Configuration, err error) {
 	return all, c.call(ctx, http.MethodGet, "/v1/configuration", nil, &all)
+}
+
+// Reload has the process at an admin port read its configuration again, and restart the members that have failed.
+func Reload(ctx context.Context, c Client) (r Reloaded, err error) {
+	return r, c.call(ctx, http.MethodPost, "/v1/reload", nil, &r)
 }
 
 func (h *configHandler) reload(w http.ResponseWriter, r *http.Request) {

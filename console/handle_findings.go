@@ -241,6 +241,9 @@ func (c *Nodes) Health(ctx context.Context) (health.Report, error) {
 	found := c.healthFindings()
 	for _, group := range c.Groups() {
 		at := c.adminOfGroup(group)
+		if at == "" {
+			continue // all its members have failed, which the rules about nodes report
+		}
 		report, err := fetchGroupHealth(ctx, c.Client(at), group, nil)
 		if hasStatus(err, http.StatusNotFound) {
 			found = append(found, c.unchecked(group, at, err)...)

@@ -35,6 +35,10 @@ func (h *healthHandler) healthz(w http.ResponseWriter, r *http.Request) {
 	checks := []check{{name: "process", ok: true}}
 	for _, m := range h.local {
 		st := m.Status()
+		if why := failureOf(m); why != "" {
+			checks = append(checks, check{name: st.Name + " STOPPED: " + why, ok: true})
+			continue
+		}
 		checks = append(checks, check{name: st.Name + " log: " + logDetail(st.Raft), ok: true})
 	}
 	answer(w, r, checks)
@@ -55,21 +59,32 @@ func logDetail(r raftlog.Status) string {
 	return fmt.Sprintf("no damage known; scrub at %d bytes a second, %d passes, the last ended %s", s.Rate, s.Passes, s.LastPass.UTC().Format(time.RFC3339))
 }
 
-// startupz: every member has recovered its log and state, or waits for a group that others make or add it to. A start again would not help that one.
+// startupz: every member has recovered its log and state, has failed, or waits for a group that others make or add it to. A start again would not help those.
 func (h *healthHandler) startupz(w http.ResponseWriter, r *http.Request) {
 	var checks []check
 	for _, m := range h.local {
 		st := m.Status()
-		checks = append(checks, check{st.Name + " recovered", st.Recovered || st.Raft.State == "waiting", fmt.Sprintf("applied %d", st.Raft.AppliedIndex)})
+		checks = append(checks, check{st.Name + " recovered", st.Recovered || st.Raft.State == "waiting" || failureOf(m) != "", fmt.Sprintf("applied %d", st.Raft.AppliedIndex)})
 	}
 	answer(w, r, checks)
 }
 
-// readyz: clients may be sent here. With ?role=leader only if every member here leads its group, with ?role=follower if it follows.
+// readyz: clients may be sent here. With ?role=leader only if every member here leads its group, with ?role=follower if it follows. With
+// ?group=NAME only the member of that broker group counts.
 func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 	var checks []check
+	group := r.URL.Query().Get("group")
 	for _, m := range h.local {
-		checks = append(checks, readiness(m.Status(), r.URL.Query().Get("role"))...)
+		switch st, why := m.Status(), failureOf(m); {
+		case group != "" && group != st.Name:
+		case why != "":
+			checks = append(checks, check{st.Name + " running", false, why})
+		default:
+			checks = append(checks, readiness(st, r.URL.Query().Get("role"))...)
+		}
+	}
+	if group != "" && len(checks) == 0 {
+		checks = append(checks, check{"group", false, fmt.Sprintf("this node has no member of broker group %q", group)})
 	}
 	if h.nameServer != "" {
 		c := check{name: "namesrv", ok: true}

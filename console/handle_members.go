@@ -135,7 +135,7 @@ func (h *memberHandler) onNode(w http.ResponseWriter, r *http.Request, body any,
 // handOver transfers leadership, and records the requester if the member supports that.
 func (l localMembers) handOver(r *http.Request, n *raftlog.Node, to string) error {
 	for _, m := range l {
-		if b, ok := m.(interface {
+		if b, ok := current(m).(interface {
 			HandOver(ctx context.Context, to, by string) error
 		}); ok && m.Node() == n {
 			return b.HandOver(r.Context(), to, "an administrator at "+clientOf(r))

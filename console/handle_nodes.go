@@ -27,10 +27,13 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 	for _, m := range h.local {
 		v := viewMember(m.Status())
 		v.Build = h.version
+		if v.Failure = failureOf(m); v.Failure != "" {
+			v.Role = "stopped"
+		}
 		if u := h.recorders[v.Group].Nodes()[v.Node]; u.DiskTotal > 0 { // sampled, so that this route does not wait for a disk that hangs
 			v.DiskTotal, v.DiskFree, v.DiskReserve = u.DiskTotal, u.DiskFree, u.DiskReserve
 		}
-		if b, can := m.(inspectable); can {
+		if b, can := current(m).(inspectable); can {
 			if i := b.Inspector(); i != nil {
 				v.Contradicting = i.Contradicting()
 			}

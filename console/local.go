@@ -18,10 +18,36 @@ type inspectable interface {
 	ServeConn(ctx context.Context, conn net.Conn) error
 }
 
+// restartable is a Member that outlives its broker: the process replaces a broker that has failed.
+type restartable interface {
+	// Broker returns the running broker, or nil and the reason why the member has failed.
+	Broker() (*broker.Broker, error)
+}
+
+// current returns the broker that runs as m now, or m itself if there is none. A handler keeps the result, whose Node, State and Inspector never become nil again.
+func current(m Member) Member {
+	if r, can := m.(restartable); can {
+		if b, _ := r.Broker(); b != nil {
+			return b
+		}
+	}
+	return m
+}
+
+// failureOf returns why a member has failed, or "".
+func failureOf(m Member) string {
+	if r, can := m.(restartable); can {
+		if _, err := r.Broker(); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
 // recovered returns the local member of a broker group, or nil if there is none or it has not recovered.
 func (l localMembers) recovered(group string) inspectable {
 	for _, m := range l {
-		if b, can := m.(inspectable); can && m.Status().Name == group && b.Inspector() != nil {
+		if b, can := current(m).(inspectable); can && m.Status().Name == group && b.Inspector() != nil {
 			return b
 		}
 	}

@@ -28,7 +28,10 @@ func (rt *router) member(w http.ResponseWriter, r *http.Request) (Member, bool) 
 	for _, m := range rt.local {
 		name := m.Status().Name
 		if name == r.PathValue("group") {
-			return m, true
+			if failureOf(m) != "" && rt.proxy(w, r) {
+				return nil, false
+			}
+			return current(m), true
 		}
 		here = append(here, name)
 	}
@@ -190,7 +193,7 @@ func (c *Nodes) adminOfGroup(group string) (admin string) {
 		return l.Admin
 	}
 	for _, m := range c.Members {
-		if m.Group == group {
+		if m.Group == group && m.Failure == "" {
 			return m.Admin
 		}
 	}

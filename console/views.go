@@ -49,6 +49,7 @@ type MemberView struct {
 	Disk        string            `json:"disk,omitempty"`          // why sends are refused
 	StalledMS   int64             `json:"stalled_ms,omitempty"`    // age of a storage call that does not return
 	Damage      string            `json:"damage,omitempty"`        // file, position and reason of a bad record in its log
+	Failure     string            `json:"failure,omitempty"`       // why it has stopped, while its process continues with other broker groups
 	Scrub       Scrub             `json:"scrub"`
 	// Contradicting are the consumer groups whose clients are subscribed to different things, as far as this member knows them.
 	Contradicting []string `json:"contradicting,omitempty"`

@@ -25,6 +25,7 @@ type Member struct {
 	Separate                         bool              // it leads a Raft group that is not the one of Group.Leader
 	NameServers                      map[string]string // by address, "ok" or the error of the last registration
 	DiskFull, Damage                 string            // the reason, or "" if all is well
+	Failure                          string            // why it has stopped while its node runs, or ""
 	Stalled                          time.Duration     // age of a storage call that has not returned
 	DiskTotal, DiskFree, DiskReserve int64             // in bytes; all 0 if unknown
 }
@@ -71,6 +72,10 @@ func checkMembers(g *Group) (found []Finding) {
 		find := func(r *Rule, detail string, more ...string) {
 			found = append(found, r.Find(append(more, "node", m.Node, "group", g.Name)...).withDetail(detail))
 		}
+		if m.Failure != "" {
+			find(MemberFailed, m.Failure)
+			continue
+		}
 		if m.DiskFull != "" {
 			find(DiskFull, m.DiskFull)
 		} else if m.DiskTotal > 0 && isDiskLow(m.DiskFree, m.DiskReserve) {
@@ -116,7 +121,8 @@ func (g *Group) voters() (all, working int) {
 	for _, p := range g.Peers {
 		if p.Voter {
 			all++
-			if !p.Down && !p.Replaced && p.Stuck == 0 && p.Refused == "" {
+			failed := slices.ContainsFunc(g.Members, func(m Member) bool { return m.Node == p.Node && m.Failure != "" })
+			if !failed && !p.Down && !p.Replaced && p.Stuck == 0 && p.Refused == "" {
 				working++
 			}
 		}

@@ -80,6 +80,9 @@ var (
 		"The disk of {node} is full, so it refuses sends. Consumers can still read.", freeDisk)
 	LogDamaged = rule("log_damaged", Critical, "RaftmqLogDamaged",
 		"The log of {node} is corrupt. {group} continues with one replica fewer.", "Check the disk, then rebuild the member with raftmq raft rejoin {node}.")
+	MemberFailed = rule("member_failed", Critical, "RaftmqMemberFailed",
+		"The member of {group} on {node} has stopped. The node continues with its other broker groups.",
+		"If its data is damaged, rebuild it with raftmq raft rejoin {node} --group {group}. Otherwise remove the cause; the node restarts the member by itself.")
 	StorageStalled = rule("storage_stalled", Critical, "RaftmqStorageStalled",
 		"The disk of {node} is not responding.", "Check the disk and the kernel log. If {node} was the leader, {group} fails over automatically.")
 

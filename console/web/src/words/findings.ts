@@ -10,6 +10,7 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   unregistered: ["{node} 是 {group} 的 Leader，但没有在任何 NameServer 上注册，客户端找不到它。", "请检查 namesrv.addrs 中的 NameServer 是否在运行，以及 {node} 能否连接它们。"],
   split_group: ["{node} 是 {group} 另一份独立副本的 Leader，与 {leader} 所在的副本互不相通。", "请停止独立副本的节点，然后对每个节点运行 raftmq raft rejoin。"],
   disk_full: ["{node} 的磁盘已满，发送会被拒绝。消费不受影响。", freeDisk],
+  member_failed: ["{group} 在 {node} 上的成员已停止，该节点的其他 Broker 组仍在运行。", "如果数据已损坏，请用 raftmq raft rejoin {node} --group {group} 重建该成员。否则请排除故障原因，节点会自动重启该成员。"],
   log_damaged: ["{node} 的日志已损坏，{group} 少了一个副本。", "请检查磁盘，然后用 raftmq raft rejoin {node} 重建该成员。"],
   storage_stalled: ["{node} 的磁盘无响应。", "请检查磁盘和内核日志。如果 {node} 是 Leader，{group} 会自动进行故障转移。"],
   node_down: ["{node} 已宕机。再有一个节点故障，{group} 将无法写入。", startNode],

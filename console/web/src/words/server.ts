@@ -23,6 +23,7 @@ const translations: Record<string, string> = {
   broker_refuses: "Broker 返回：{why}",
   busy: "成员正忙，请稍后重试：{why}",
   damaged: "{group} 的 {node} 文件已损坏：{why}；其他成员足够时它会退出，届时请执行：raftmq raft rejoin {node}",
+  member_failed: "{group} 的 {node} 已停止：{why}；如果数据已损坏，请执行：raftmq raft rejoin {node} --group {group}",
   disk_refuses: "{group} 的 {node} 拒绝发送：{why}",
   groups_unknown: "未做任何修改：没有 NameServer 告知有哪些 Broker 组：{why}",
   failed: "失败：{why}",
