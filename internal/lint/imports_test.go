@@ -22,7 +22,7 @@ var arrows = map[string][]string{
 	"cmd/internal/topic":         {"cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message"},
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
-	"cmd/internal/process":       {"cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno"},
+	"cmd/internal/process":       {"cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno"},
 	"cmd/internal/command":       {"cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc"},
 	"cmd/internal/backup":        {"cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},

@@ -3,6 +3,21 @@ package main
 // commandMutants are faults of commands, configuration and processes.
 var commandMutants = []mutant{
 	{
+		name: "failed-member-ends-its-node", what: "the failure of one member ends the process with all its members",
+		file: "cmd/internal/process/member_restart.go", is: "\t\tif failure == nil {\n", becomes: "\t\tif failure == nil && false {\n",
+		pkg: "cmd/internal/process", test: "TestTheProcessEndsWithItsLastMember",
+	},
+	{
+		name: "leaders-on-one-node", what: "the first peer of every broker group is its preferred leader",
+		file: "cmd/internal/process/placement.go", is: "return len(led[a]) - len(led[b]) }", becomes: "return 0 }",
+		pkg: "cmd/internal/process", test: "TestLeadersArePlacedEvenly",
+	},
+	{
+		name: "extended-topic-forgets-subscribers", what: "a topic is extended to a broker group without its consumer groups",
+		file: "client/change.go", is: "t.Was == nil && groups != nil", becomes: "false && groups != nil",
+		pkg: "client", test: "TestAnExtendedTopicTakesItsSubscribersAlong",
+	},
+	{
 		name: "image-without-zones", what: "in a container TZ counts for UTC, and times that an operator types are hours away from what they mean",
 		file: "cmd/internal/process/zones.go", is: "import _ \"time/tzdata\"\n", becomes: "",
 		pkg: "cmd/internal/process", test: "TestTimeZonesWithoutTheirFiles",
@@ -84,7 +99,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "pid-of-refused-start", what: "A second start of a node that runs writes its own pid over that of the first, and ends",
-		file: "cmd/internal/process/process.go", is: "return !slices.ContainsFunc(m.all, ", becomes: "return true || slices.ContainsFunc(m.all, ",
+		file: "cmd/internal/process/process.go", is: "return !slices.ContainsFunc(m.running(), ", becomes: "return true || slices.ContainsFunc(m.running(), ",
 		pkg: "cmd/internal/cli", test: "TestARefusedStartLeavesThePidFile",
 	},
 	{

@@ -89,6 +89,7 @@ var board = []row{
 		lines("Fsync latency, p99", "raftmq_fsync_seconds"),
 		lines("Oldest pending storage call", "raftmq_storage_stalled_seconds"),
 		lines("Corrupt logs", "raftmq_log_damaged"),
+		lines("Failed members", "raftmq_member_failed"),
 		lines("Verified in the background", "raftmq_log_scrubbed_bytes_total"),
 		lines("Verification passes", "raftmq_log_scrub_passes_total"),
 		{title: "Time since the last pass", metric: "raftmq_log_scrubbed_timestamp_seconds", query: &query{`time() - (raftmq_log_scrubbed_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}} {{node}}"}},

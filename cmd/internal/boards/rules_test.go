@@ -44,6 +44,7 @@ var healthy = map[string]string{
 	`raftmq_raft_stuck_members{` + ofMember + `}`:                                 "0+0x180",
 	`raftmq_raft_refused_members{` + ofMember + `}`:                               "0+0x180",
 	`raftmq_log_damaged{` + ofMember + `}`:                                        "0+0x180",
+	`raftmq_member_failed{` + ofMember + `}`:                                      "0+0x180",
 	`raftmq_storage_stalled_seconds{` + ofMember + `}`:                            "0+0x180",
 	`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`:                      "0+0x90 5400+0x90", // none at first
 	`raftmq_disk_full{` + ofMember + `}`:                                          "0+0x180",
@@ -64,6 +65,7 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqNoLeader":       {`raftmq_raft_state{` + ofMember + `,state="leader"}`, "1+0x170 0+0x10", ofGroup},
 	"RaftmqDiskFull":       {`raftmq_disk_full{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqLogDamaged":     {`raftmq_log_damaged{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
+	"RaftmqMemberFailed":   {`raftmq_member_failed{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqStorageStalled": {`raftmq_storage_stalled_seconds{` + ofMember + `}`, "0+0x170 0+60x10", ofMember},
 	"RaftmqNoBrokers":      {`raftmq_namesrv_brokers{instance="n0:8082",job="raftmq"}`, "3+0x170 0+0x10", `instance="n0:8082",job="raftmq"`},
 	"RaftmqNodeDown":       {`up{instance="n0:8082",job="raftmq"}`, "1+0x170 0+0x10", `instance="n0:8082",job="raftmq"`},

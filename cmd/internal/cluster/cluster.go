@@ -32,8 +32,8 @@ func newClusterStatus(env command.Environment) *cobra.Command {
 		Long: `Query the admin ports of all members and show their status.
 
 The exit code is 3 if a broker group has no serving leader, has two leaders, or is missing voters so that one
-more failure would stop it. It is also 3 if a member is unreachable, has a damaged log, makes no progress, is
-rejected by its peers, or refuses sends because its disk is full.`,
+more failure would stop it. It is also 3 if a member is unreachable, has failed, has a damaged log, makes no
+progress, is rejected by its peers, or refuses sends because its disk is full.`,
 		Example: "  raftmq cluster status\n  raftmq cluster status -w --dir ./raftmq-dev\n  raftmq cluster status -c cluster.hcl -o json",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -112,6 +112,8 @@ func statusTable(f *console.Nodes) [][]string {
 // note is what is unusual about a member.
 func note(f *console.Nodes, m console.NodeMember) string {
 	switch {
+	case m.Failure != "":
+		return m.Failure
 	case m.ID != "" && !f.InGroup(m.Group, m.ID):
 		return "not a member of the broker group"
 	case m.Damage != "":

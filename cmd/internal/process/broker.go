@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,17 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
-	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// RunBroker serves as the members of node until ctx ends, a signal asks for it or a member ends. rejoin is the command that brings a damaged member back.
+// RunBroker serves as the members of node until ctx ends, a signal asks for it or all members have failed. rejoin is the command that brings a damaged member back.
 func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	osproc.AnnouncePIDFile(o.PidFile)
 	asked, atOnce, cancel := withStop(ctx)
@@ -54,65 +51,53 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	return runAll(ctx, p.logger, append(services, admin, reload, members.writesPID(o.PidFile))...)
 }
 
-// members are the brokers of one process.
+// members are the members of one process.
 type members struct {
 	process *process
 	node    string
 	drain   *drain
 	rejoin  string // the command that brings a damaged member of this node back, "" if there is none
-	all     []*broker.Broker
-	groups  []*config.Broker
-	grpcAt  string // where clients of RocketMQ 5 reach this node, "" if they do not
+	all     []*member
+	grpcAt  string     // where clients of RocketMQ 5 reach this node, "" if they do not
+	failing sync.Mutex // held while a member's failure is recorded, so that the last one knows that it is the last
 }
 
 // brokers makes a member of every group of which node is a peer, on open ports. Nothing runs yet.
 func (p *process) brokers(node string) (*members, error) {
-	m := &members{process: p, node: node, groups: p.config.Groups(node)}
-	m.drain = &drain{members: m, linger: p.config.Linger}
-	for _, g := range m.groups {
-		b, err := p.broker(g, node)
-		if err != nil {
+	ms := &members{process: p, node: node}
+	ms.drain = &drain{members: ms, linger: p.config.Linger}
+	placements := placeLeaders(&p.config.Config)
+	for _, g := range p.config.Groups(node) {
+		m := &member{process: p, node: node, group: g, placement: placements[g.Name], restart: wait.NewBell()}
+		if err := m.open(); err != nil {
 			return nil, fmt.Errorf("broker %q: %w", g.Name, err)
 		}
-		m.all = append(m.all, b)
+		m.metrics().MustRegister(failureGauge(m))
+		ms.all = append(ms.all, m)
 	}
-	return m, nil
+	return ms, nil
 }
 
-// broker makes one member. Its metrics carry the same labels however many a process has.
-func (p *process) broker(g *config.Broker, node string) (*broker.Broker, error) {
-	o, err := brokerOptions(&p.config.Config, g, node)
-	if err != nil {
-		return nil, err
-	}
-	peer := g.Peer(node)
-	if o.Listener, err = p.listen("client."+g.Name, g.ClientListen(peer)); err != nil {
-		return nil, err
-	}
-	if vip := g.VIPListen(peer); vip != "" {
-		if o.VIPListener, err = p.listen("vip."+g.Name, vip); err != nil {
-			return nil, err
+// running returns the brokers of the members that have not failed.
+func (m *members) running() (all []*broker.Broker) {
+	for _, member := range m.all {
+		if b, _ := member.Broker(); b != nil {
+			all = append(all, b)
 		}
 	}
-	if o.Raft.Listener, err = p.listen("raft."+g.Name, g.Bind(peer.Raft)); err != nil {
-		return nil, err
-	}
-	o.Dial, o.Raft.Dial = p.dial(), p.dial()
-	o.Logger = p.logger.Named(g.Name)
-	o.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster, "broker_group": g.Name, "node": node}, p.metrics)
-	return broker.New(o)
+	return all
 }
 
 // services are the members and what watches them.
 func (m *members) services() []service {
 	var all []service
-	for i, b := range m.all {
-		if leader := m.groups[i].Raft.PreferredLeader; leader != "" && leader != m.node {
-			all = append(all, service{"preferred leader", (&preference{broker: b, leader: leader, logger: m.process.logger}).run})
+	for _, member := range m.all {
+		if leaders := member.placement.leaders; len(leaders) > 0 && leaders[0] != m.node {
+			all = append(all, service{"preferred leader", (&preference{member: member, logger: m.process.logger}).run})
 		}
 	}
-	for i, b := range m.all {
-		all = append(all, service{"broker " + b.Status().Name, func(ctx context.Context) error { return m.advise(i, b.Run(ctx)) }})
+	for _, member := range m.all {
+		all = append(all, service{"broker " + member.group.Name, func(ctx context.Context) error { return m.run(ctx, member) }})
 	}
 	return append(all, service{"start-up", m.announce})
 }
@@ -125,7 +110,7 @@ func (m *members) leave(asked, atOnce context.Context) (ctx context.Context, wai
 	wg.Go(func() {
 		<-asked.Done()
 		var members sync.WaitGroup
-		for _, b := range m.all {
+		for _, b := range m.running() {
 			members.Go(func() {
 				linger, cancel := context.WithTimeout(atOnce, m.drain.left(b))
 				defer cancel()
@@ -138,30 +123,18 @@ func (m *members) leave(asked, atOnce context.Context) (ctx context.Context, wai
 	return ctx, wg.Wait
 }
 
-// advise adds to the error of a quarantined member what to do next.
-func (m *members) advise(i int, err error) error {
-	if !errors.Is(err, raftlog.ErrQuarantined) {
-		return err
-	}
-	g := m.groups[i]
-	if m.rejoin == "" || len(g.Peers) < 2 {
-		return fmt.Errorf("%w\nnothing was changed in %s, and this broker group has no other member to restore from: restore a backup, or move the directory away to start empty", err, m.process.config.MemberDir(m.node, g.Name))
-	}
-	next := m.rejoin
-	if len(m.groups) > 1 {
-		next += " --group " + g.Name
-	}
-	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, next)
-}
-
 // announce logs the line that RocketMQ users look for as soon as each member has recovered. It tells systemd when nothing is left that this machine could do:
 // a member that waits for others counts, since systemctl start would else block on the first machine until the others are started.
 func (m *members) announce(ctx context.Context) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	told := false
-	for pending := m.all; len(pending) > 0; {
-		if !told && !slices.ContainsFunc(pending, func(b *broker.Broker) bool { st := b.Status(); return !st.Recovered && st.Raft.State != "waiting" }) {
+	starting := func(member *member) bool {
+		st := member.Status()
+		return !st.Recovered && st.Raft.State != "waiting" && !member.failed()
+	}
+	for pending := slices.Clone(m.all); len(pending) > 0; {
+		if !told && !slices.ContainsFunc(pending, starting) {
 			told = true
 			m.process.notifier.ready()
 		}
@@ -170,10 +143,13 @@ func (m *members) announce(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if st := pending[0].Status(); st.Recovered {
-			m.process.logger.Info(fmt.Sprintf("The broker[%s, %s] boot success. serializeType=JSON and name server is %s", st.Name, st.Address, strings.Join(m.process.config.Namesrv.Addrs, ";")))
-			pending = pending[1:]
-		}
+		pending = slices.DeleteFunc(pending, func(member *member) bool {
+			st := member.Status()
+			if st.Recovered {
+				m.process.logger.Info(fmt.Sprintf("The broker[%s, %s] boot success. serializeType=JSON and name server is %s", st.Name, st.Address, strings.Join(m.process.config.Namesrv.Addrs, ";")))
+			}
+			return st.Recovered
+		})
 	}
 	if !told {
 		m.process.notifier.ready()
@@ -204,15 +180,15 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
-	o.AdminOf = func(_, other string) string { return p.config.AdminFrom(node, other) }
+	o.AdminOf = func(group, other string) string { return p.configOf(group).AdminFrom(node, other) }
 	o.Groups, o.PeersOf, o.AddressesOf = p.groups, p.peersOf, m.addressesOf
 	return p.console(o), nil
 }
 
 // addressesOf is where the cluster file has a node of a group for the other members and for clients.
 func (m *members) addressesOf(group, node string) (raft, client string) {
-	for _, g := range m.groups {
-		if p := g.Peer(node); g.Name == group && p != nil {
+	for _, member := range m.all {
+		if p := member.group.Peer(node); member.group.Name == group && p != nil {
 			return p.Raft, p.Client
 		}
 	}
@@ -221,8 +197,9 @@ func (m *members) addressesOf(group, node string) (raft, client string) {
 
 // peersOf are the nodes that the cluster file gives a group.
 func (p *process) peersOf(group string) (nodes []string) {
-	for i := range p.config.Brokers {
-		if g := &p.config.Brokers[i]; g.Name == group {
+	c := p.configOf(group)
+	for i := range c.Brokers {
+		if g := &c.Brokers[i]; g.Name == group {
 			for _, peer := range g.Peers {
 				nodes = append(nodes, peer.ID)
 			}
@@ -231,12 +208,23 @@ func (p *process) peersOf(group string) (nodes []string) {
 	return nodes
 }
 
-// groups are the broker groups of the cluster file.
+// groups are the broker groups of the cluster file, as it was read last.
 func (p *process) groups() (names []string) {
-	for i := range p.config.Brokers {
-		names = append(names, p.config.Brokers[i].Name)
+	c := p.lastRead()
+	for i := range c.Brokers {
+		names = append(names, c.Brokers[i].Name)
 	}
 	return names
+}
+
+// configOf returns the configuration that describes a broker group: the one that the process was started with, unless a reload has added the broker group.
+func (p *process) configOf(group string) *config.Loaded {
+	for i := range p.config.Brokers {
+		if p.config.Brokers[i].Name == group {
+			return p.config
+		}
+	}
+	return p.lastRead()
 }
 
 // console makes the service of the admin port.

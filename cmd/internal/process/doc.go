@@ -15,11 +15,15 @@
 // run them until SIGINT or SIGTERM. SIGHUP reads the configuration again (reload.go). SuperviseBroker holds the ports of clients and runs this program again
 // as its child.
 //
+// A node has one member for each of its broker groups (member.go). placement.go decides from the cluster file which node leads which broker group, and
+// preferred.go transfers leadership accordingly.
+//
 // # Invariants
 //
 //  1. A process whose supervisor dies is killed by the kernel; two processes never serve one node.
-//  2. After a wrong command line or configuration and for a quarantined member no supervisor starts a process again.
+//  2. After a wrong command line or configuration and when all its members are quarantined, no supervisor starts a process again.
 //  3. Clients, however many, leave descriptors for the log (spare.go).
+//  4. The failure of a member stops no other member (member_restart.go). The process ends when none is left.
 //
 // # Concurrency
 //

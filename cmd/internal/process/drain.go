@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/console"
-	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // drain keeps the members of a process away from clients until the process is stopped, or the drain taken back. It lasts no longer than the process.
@@ -34,12 +33,8 @@ func (d *drain) Drain() {
 	d.members.process.logger.Info("drained: transferring leadership and releasing clients")
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for _, b := range d.members.all {
-		wg.Go(func() {
-			if wait.Until(ctx, func() bool { return b.State() != nil }) == nil { // it may still recover
-				b.Withdraw(ctx)
-			}
-		})
+	for _, m := range d.members.all {
+		wg.Go(func() { m.withdraw(ctx) })
 	}
 	d.end = func() {
 		cancel()
@@ -98,14 +93,14 @@ func (d *drain) Drained() console.Drain {
 	if s.Since.IsZero() {
 		return s
 	}
-	for _, b := range d.members.all {
+	for _, b := range d.members.running() {
 		_, still := b.LeftRoutes()
 		s.Waits = append(s.Waits, waitsFor(b.Status(), still)...)
 		if n, left := b.Connected(), d.left(b); n > 0 && left > 0 {
 			s.Waits = append(s.Waits, fmt.Sprintf("client connections to %s: %d; all clients will have refreshed their routes in %v", b.Status().Name, n, left.Round(time.Second)))
 		}
 	}
-	for _, b := range d.members.all {
+	for _, b := range d.members.running() {
 		if len(s.Waits) > 0 {
 			break // the leader's word must be the last thing that is checked, and costs a round trip
 		}

@@ -32,9 +32,11 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	m.grpcAt = c.DialGRPC(m.node)
 	o := m.process.proxyOptions(ln)
 	o.Members = map[string]func(context.Context, net.Conn) error{}
-	for i, b := range m.all {
-		o.Members[m.groups[i].Name] = b.ServeConn
+	byGroup := map[string]*member{}
+	for _, member := range m.all {
+		o.Members[member.group.Name], byGroup[member.group.Name] = member.serveConn, member
 	}
+	o.MemberFailed = func(group string) bool { return byGroup[group].failed() }
 	p, err := proxy.New(o)
 	if err != nil {
 		return nil, err

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
@@ -18,7 +20,9 @@ const firstHandedDown = 3
 // listeners opens the ports of a process, or takes those that a supervisor or systemd handed down under the same names: "client.GROUP",
 // "vip.GROUP", "raft.GROUP", "grpc", "admin", "namesrv".
 type listeners struct {
-	inherited map[string]*os.File
+	mu        sync.Mutex              // members open their ports again when they restart
+	inherited map[string]*os.File     // they stay open, and each listener works on a copy
+	used      []string                // names of inherited
 	opened    map[string]net.Listener // see ServerOptions.Listeners
 	// supervised: they are of our supervisor, which means to open what the configuration says. The units of systemd say themselves where to listen.
 	supervised bool
@@ -46,15 +50,19 @@ func inheritedListeners(environ []string) (*listeners, error) {
 // listen returns the listener called name, at address if none was handed down. One of our supervisor's counts only if it is at address: the file may
 // have been changed after the supervisor read it.
 func (l *listeners) listen(name, address string) (net.Listener, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if ln := l.opened[name]; ln != nil {
+		delete(l.opened, name)
 		if isAt(ln.Addr(), address) {
 			return ln, nil
 		}
 		ln.Close()
 	}
 	if f := l.inherited[name]; f != nil {
-		delete(l.inherited, name)
-		defer f.Close() // FileListener works on a copy
+		if !slices.Contains(l.used, name) {
+			l.used = append(l.used, name)
+		}
 		ln, err := net.FileListener(f)
 		if err != nil {
 			return nil, fmt.Errorf("inherited socket %s: %w", name, err)
@@ -63,8 +71,17 @@ func (l *listeners) listen(name, address string) (net.Listener, error) {
 			return ln, nil
 		}
 		ln.Close()
+		f.Close()
+		delete(l.inherited, name)
 	}
 	return openPort(name, address)
+}
+
+// isInherited reports whether the port called name stays open when its listener is closed.
+func (l *listeners) isInherited(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inherited[name] != nil
 }
 
 // isAt reports whether a listener is where one at address would be.
@@ -95,9 +112,13 @@ func openPort(name, address string) (net.Listener, error) {
 
 // unused names what was handed down and not asked for.
 func (l *listeners) unused() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var names []string
 	for name := range l.inherited {
-		names = append(names, name)
+		if !slices.Contains(l.used, name) {
+			names = append(names, name)
+		}
 	}
 	return names
 }

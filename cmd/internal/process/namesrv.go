@@ -56,7 +56,7 @@ func (p *process) nameServer(ln net.Listener) ([]service, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Metrics = prometheus.Registerer(p.metrics)
+	o.Metrics, o.CurrentGroups = prometheus.Registerer(p.metrics), p.groups
 	s, err := namesrv.New(o)
 	if err != nil {
 		return nil, err

@@ -3,11 +3,11 @@ package process
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -21,10 +21,10 @@ const (
 	preferenceLag      = 64 // entries
 )
 
-// preference hands leadership to the preferred leader of a group once that has kept up for a while.
+// preference hands leadership to a node that the placement prefers to this one, once that node has kept up for a while.
 type preference struct {
-	broker *broker.Broker
-	leader string
+	member *member
+	leader string // the node that has kept up
 	logger hclog.Logger
 	kept   int // looks in a row; below zero while it is left alone
 	pause  int // looks that were left out last
@@ -40,17 +40,26 @@ func (p *preference) run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		node := p.broker.Node()
-		if node == nil || !p.caughtUp(node.Status()) {
-			p.kept = 0
+		b, _ := p.member.Broker()
+		if b == nil {
+			continue
+		}
+		if leader := betterLeader(p.member.placement.leaders, b.Status().Raft); leader != p.leader || leader == "" {
+			p.leader, p.kept = leader, 0
+		}
+		if p.leader == "" {
 			continue
 		}
 		if p.kept++; p.kept < preferenceRounds {
 			continue
 		}
 		p.kept = 0
-		p.logger.Info("transferring leadership to the preferred leader", "brokerName", p.broker.Status().Name, "leader", p.leader)
-		err := p.broker.HandOver(ctx, p.leader, "the setting preferred_leader")
+		p.logger.Info("transferring leadership to the preferred leader", "brokerName", p.member.group.Name, "leader", p.leader)
+		by := "the setting preferred_leader"
+		if p.member.group.Raft.PreferredLeader == "" {
+			by = "leader balancing"
+		}
+		err := b.HandOver(ctx, p.leader, by)
 		if err == nil || errors.Is(err, context.Canceled) {
 			p.pause = 0
 			continue
@@ -61,15 +70,23 @@ func (p *preference) run(ctx context.Context) error {
 	}
 }
 
-// caughtUp reports whether we lead and the preferred leader is a voter that was heard of lately and has nearly all of the log.
-func (p *preference) caughtUp(st raftlog.Status) bool {
+// betterLeader returns the first of the preferred nodes that has caught up. It returns "" if there is none before this member, or if this member does not lead.
+func betterLeader(preferred []string, st raftlog.Status) string {
 	if st.State != "leader" {
-		return false
+		return ""
 	}
-	for _, m := range st.Members {
-		if m.ID.Name() == p.leader {
-			return m.Voter && time.Since(m.LastContact) < preferenceInterval && m.MatchIndex+preferenceLag >= st.LastIndex
+	for _, node := range preferred {
+		if node == st.Self.Name() {
+			break
+		}
+		if slices.ContainsFunc(st.Members, func(m raftlog.Member) bool { return m.ID.Name() == node && caughtUp(m, st) }) {
+			return node
 		}
 	}
-	return false
+	return ""
+}
+
+// caughtUp reports whether m is a voter that the leader has heard from lately, and that has nearly all of its log.
+func caughtUp(m raftlog.Member, leader raftlog.Status) bool {
+	return m.Voter && time.Since(m.LastContact) < preferenceInterval && m.MatchIndex+preferenceLag >= leader.LastIndex
 }

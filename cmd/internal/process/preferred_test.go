@@ -27,7 +27,7 @@ func TestThePreferredLeaderMustHaveCaughtUp(t *testing.T) {
 		{"we do not lead", leading(func(s *raftlog.Status) { s.State = "follower" }), false},
 	}
 	for _, tt := range tests {
-		if got := (&preference{leader: "n1"}).caughtUp(tt.status); got != tt.want {
+		if got := betterLeader([]string{"n1"}, tt.status) == "n1"; got != tt.want {
 			t.Errorf("%s: %v", tt.name, got)
 		}
 	}

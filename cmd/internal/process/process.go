@@ -73,12 +73,12 @@ func newLogger(c config.Log, out io.Writer) hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{Name: "raftmq", Level: hclog.LevelFromString(c.Level), JSONFormat: c.JSON, Output: out})
 }
 
-// writesPID is a service that writes the pid file once every member has its directory to itself: a start that is refused, because the node runs
+// writesPID is a service that writes the pid file once every running member has its directory to itself: a start that is refused, because the node runs
 // already, leaves the file of the process that runs.
 func (m *members) writesPID(file string) service {
 	return service{"pid file", func(ctx context.Context) error {
 		opened := func() bool {
-			return !slices.ContainsFunc(m.all, func(b *broker.Broker) bool { return b.Status().Raft.Self == "" })
+			return !slices.ContainsFunc(m.running(), func(b *broker.Broker) bool { return b.Status().Raft.Self == "" })
 		}
 		if file != "" && wait.Until(ctx, opened) == nil {
 			if err := writePID(file); err != nil {

@@ -22,14 +22,14 @@ func (m *members) provision(ctx context.Context, topics []client.TopicChange, gr
 	}
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	nameServers, broker := m.process.config.Namesrv.Addrs, m.groups[0].Peers[0].Client
+	nameServers, broker := m.process.config.Namesrv.Addrs, m.all[0].group.Peers[0].Client
 	dial := func(dialing context.Context, address string) (net.Conn, error) {
 		if address == nameServers[0] {
 			return m.process.dialForClients()(dialing, address)
 		}
 		// The advertised address may be reachable only from outside a container, and admin requests must come from loopback.
 		ours, theirs := net.Pipe()
-		serving.Go(func() { _ = m.all[0].ServeConn(ctx, loopbackConn{theirs}) }) // a failure shows in the client's request
+		serving.Go(func() { _ = m.all[0].serveConn(ctx, loopbackConn{theirs}) }) // a failure shows in the client's request
 		return ours, nil
 	}
 	c, err := client.New(client.Options{NameServers: nameServers, Dial: dial, Timeout: provisionTimeout})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,12 +26,13 @@ type reloader struct {
 	logger hclog.Logger
 
 	mu   sync.Mutex // one reload at a time
-	read *config.Loaded
+	read atomic.Pointer[config.Loaded]
 }
 
 // reload is the service of a process that was configured by load.
 func (p *process) reload(load func() (*config.Loaded, error), apply func(*config.Loaded) error) service {
-	p.reloader = &reloader{started: p.config.Config, last: p.config.Config, read: p.config, load: load, apply: apply, logger: p.logger}
+	p.reloader = &reloader{started: p.config.Config, last: p.config.Config, load: load, apply: apply, logger: p.logger}
+	p.reloader.read.Store(p.config)
 	return service{"reload", p.reloader.run}
 }
 
@@ -81,22 +83,23 @@ func (r *reloader) reload() (changed, restart []string, err error) {
 	}
 	restart = slices.DeleteFunc(config.Diff(r.started, next.Config), r.takenOver)
 	r.logger.Info("configuration reloaded", "changed", strings.Join(changed, " "), "needRestart", strings.Join(restart, " "))
-	r.last, r.read = next.Config, next
+	r.last = next.Config
+	r.read.Store(next)
 	return changed, restart, nil
 }
 
-// reload hands new settings to the members that run.
+// reload hands new settings to the members, and has those that have failed start again.
 func (m *members) reload(c *config.Loaded) error {
-	for i, b := range m.all {
+	for _, member := range m.all {
 		for _, g := range c.Groups(m.node) {
-			if g.Name != m.groups[i].Name {
+			if g.Name != member.group.Name {
 				continue
 			}
 			o, err := brokerOptions(&c.Config, g, m.node)
 			if err != nil {
 				return err
 			}
-			if err := b.Reload(o); err != nil {
+			if err := member.reload(o); err != nil {
 				return err
 			}
 		}

@@ -102,7 +102,7 @@ func (m *members) welcome(o ServerOptions) func(context.Context) error {
 		}
 		c := m.process.config
 		if o.JSON {
-			line := readyLine{NameServer: namesrv, Broker: m.groups[0].Peers[0].Client, GRPC: m.grpcAt, Admin: c.AdminAddress(m.node), Data: c.DataDir, PID: os.Getpid()}
+			line := readyLine{NameServer: namesrv, Broker: m.all[0].group.Peers[0].Client, GRPC: m.grpcAt, Admin: c.AdminAddress(m.node), Data: c.DataDir, PID: os.Getpid()}
 			if err := json.NewEncoder(out).Encode(line); err != nil {
 				return err
 			}
@@ -111,10 +111,10 @@ func (m *members) welcome(o ServerOptions) func(context.Context) error {
 		}
 		fmt.Fprint(out, "raftmq is ready.\n",
 			header("NameServer", namesrv),
-			header("Broker", m.groups[0].Peers[0].Client+"  ("+m.groups[0].Name+", one member, acknowledges after fsync)"),
+			header("Broker", m.all[0].group.Peers[0].Client+"  ("+m.all[0].group.Name+", one member, acknowledges after fsync)"),
 			header("gRPC", cmp.Or(m.grpcAt, "none, port 8081 is in use")+"  (for RocketMQ 5 gRPC clients)"),
 			header("Console", "http://"+c.AdminAddress(m.node)+"  (also /readyz and /metrics)"),
-			header("Data", c.MemberDir(m.node, m.groups[0].Name)),
+			header("Data", c.MemberDir(m.node, m.all[0].group.Name)),
 			"\nTry, in another terminal:\n",
 			"  export NAMESRV_ADDR="+namesrv+"\n",
 			"  raftmq topic produce TopicTest -m hello && raftmq topic consume TopicTest --from first --count 1\n",

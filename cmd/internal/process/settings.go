@@ -7,10 +7,7 @@ import (
 
 // settings are the values that this process uses, and those that the file has by now and that wait for a restart.
 func (p *process) settings() []console.Setting {
-	used, read := p.config.Settings(), p.config
-	if p.reloader != nil {
-		read = p.reloader.lastRead()
-	}
+	used, read := p.config.Settings(), p.lastRead()
 	started := map[string]config.Setting{}
 	for _, s := range used {
 		started[s.Key] = s
@@ -26,10 +23,12 @@ func (p *process) settings() []console.Setting {
 	return all
 }
 
-func (r *reloader) lastRead() *config.Loaded {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.read
+// lastRead returns the configuration of the last reload, or that of the start.
+func (p *process) lastRead() *config.Loaded {
+	if p.reloader == nil {
+		return p.config
+	}
+	return p.reloader.read.Load()
 }
 
 // reloadNow reads the configuration again, as SIGHUP does.

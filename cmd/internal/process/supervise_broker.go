@@ -35,16 +35,22 @@ func SuperviseBroker(ctx context.Context, o Options, node string) error {
 func clientPorts(c *config.Loaded, node string) []port {
 	var all []port
 	for _, g := range c.Groups(node) {
-		peer := g.Peer(node)
-		all = append(all, port{"client." + g.Name, g.ClientListen(peer)})
-		if vip := g.VIPListen(peer); vip != "" {
-			all = append(all, port{"vip." + g.Name, vip})
-		}
+		all = append(all, groupClientPorts(g, node)...)
 	}
 	if at := c.GRPCAddress(node); at != "" && c.ChoseGRPC(node) {
 		all = append(all, port{"grpc", at})
 	}
 	return append(all, port{"admin", c.AdminAddress(node)})
+}
+
+// groupClientPorts are those of one member.
+func groupClientPorts(g *config.Broker, node string) []port {
+	peer := g.Peer(node)
+	all := []port{{"client." + g.Name, g.ClientListen(peer)}}
+	if vip := g.VIPListen(peer); vip != "" {
+		all = append(all, port{"vip." + g.Name, vip})
+	}
+	return all
 }
 
 // withoutFlag removes a boolean flag from a command line.

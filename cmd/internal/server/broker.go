@@ -31,8 +31,9 @@ skips it. The broker then finishes the requests in progress and exits with code 
 SIGHUP reloads the cluster file. The log level, retention, message and read limits and admin networks take
 effect at once; other changes are logged as needing a restart.
 
-A member whose files are unsafe to use exits with code 4. It prints the file, the position in it, and the
-command that restores the member (raftmq raft rejoin).`,
+A member whose files are unsafe to use is quarantined. It logs the file, the position in it, and the command
+that restores the member (raftmq raft rejoin). A member that fails for another reason is restarted. The node's
+other members keep serving. When none is left, the broker exits, with code 4 if all are quarantined.`,
 		Example: `  raftmq broker -c cluster.hcl --node n0
   raftmq broker -c cluster.yaml --node n0 -n "ns1:9876;ns2:9876" --supervise`,
 		Args: command.Usage(cobra.NoArgs),

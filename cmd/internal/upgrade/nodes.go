@@ -75,6 +75,11 @@ func unsettled(c *console.Nodes) string {
 		case len(leader.NameServers) > 0 && console.Registrations(*leader) == 0:
 			return leader.Node + " leads " + group + " and is not registered at any NameServer yet"
 		}
+		for _, m := range c.Members {
+			if m.Group == group && m.Failure != "" {
+				return fmt.Sprintf("%s of %s has stopped: %s", m.Node, group, m.Failure)
+			}
+		}
 		for _, p := range c.Raft[group].Members {
 			at := slices.IndexFunc(c.Members, func(m console.NodeMember) bool { return m.Group == group && m.ID == p.ID })
 			switch {

@@ -1,0 +1,140 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/raftlog"
+)
+
+// The pause before a failed member starts again doubles from restartPauseMin to restartPauseMax. It is reset once the member has run for restartPauseMax.
+const (
+	restartPauseMin = time.Second
+	restartPauseMax = 30 * time.Second
+)
+
+// run runs a member until ctx ends. A failure stops only that member, which starts again after a pause or a reload. A quarantined member waits for the
+// reload, because its files do not heal. If no other member is left, run returns the error, which ends the process.
+func (ms *members) run(ctx context.Context, m *member) error {
+	var pause time.Duration
+	for first := true; ; first = false {
+		began := time.Now()
+		err := m.runInstance(ctx, first)
+		if err == nil || ctx.Err() != nil || first && errors.Is(err, vfs.ErrLocked) { // a lock means that another process runs this node
+			return ms.advise(m, err)
+		}
+		if last := ms.fail(m, err); last != nil {
+			return last
+		}
+		if time.Since(began) >= restartPauseMax {
+			pause = 0
+		}
+		pause = min(max(2*pause, restartPauseMin), restartPauseMax)
+		var due <-chan time.Time
+		logger := m.process.logger.With("brokerName", m.group.Name, "error", ms.advise(m, err))
+		if errors.Is(err, raftlog.ErrQuarantined) {
+			logger.Error("a member is quarantined; the node continues with its other broker groups")
+		} else {
+			logger.Error("a member has failed and will be restarted; the node continues with its other broker groups", "in", pause)
+			due = time.After(pause)
+		}
+		if !m.awaitRestart(ctx, due) {
+			return nil
+		}
+	}
+}
+
+// runInstance runs one broker to its end. The first one was opened with the process.
+func (m *member) runInstance(ctx context.Context, first bool) error {
+	if !first {
+		if err := m.open(); err != nil {
+			return err
+		}
+	}
+	in, _ := m.current()
+	defer in.close()
+	return in.broker.Run(ctx)
+}
+
+// fail records the failure of m, unless all other members have failed too. Then it returns the error with which the process ends. Its exit code tells
+// supervisors to give up only if every member is quarantined.
+func (ms *members) fail(m *member, err error) error {
+	ms.failing.Lock()
+	defer ms.failing.Unlock()
+	all, quarantined := []error{ms.advise(m, err)}, errors.Is(err, raftlog.ErrQuarantined)
+	for _, other := range ms.all {
+		if other == m {
+			continue
+		}
+		_, failure := other.current()
+		if failure == nil {
+			m.setFailure(err)
+			return nil
+		}
+		all = append(all, fmt.Errorf("broker %s: %w", other.group.Name, ms.advise(other, failure)))
+		quarantined = quarantined && errors.Is(failure, raftlog.ErrQuarantined)
+	}
+	if quarantined {
+		return errors.Join(all...)
+	}
+	return &command.ExitError{Code: command.ExitFailed, Err: errors.Join(all...)}
+}
+
+// advise adds to the error of a quarantined member what to do next.
+func (ms *members) advise(m *member, err error) error {
+	if !errors.Is(err, raftlog.ErrQuarantined) {
+		return err
+	}
+	g := m.group
+	if ms.rejoin == "" || len(g.Peers) < 2 {
+		return fmt.Errorf("%w\nnothing was changed in %s, and this broker group has no other member to restore from: restore a backup, or move the directory away to start empty", err, ms.process.config.MemberDir(ms.node, g.Name))
+	}
+	next := ms.rejoin
+	if len(ms.all) > 1 {
+		next += " --group " + g.Name
+	}
+	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, next)
+}
+
+// awaitRestart waits until due or a reload, and reports false if ctx ends first. Meanwhile it closes the connections to inherited ports: a supervisor
+// keeps those open, so clients would otherwise wait for their timeouts instead of trying another member.
+func (m *member) awaitRestart(ctx context.Context, due <-chan time.Time) bool {
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	for _, at := range m.ports() {
+		if !m.process.ports.isInherited(at.name) {
+			continue
+		}
+		if ln, err := m.process.ports.listen(at.name, at.address); err == nil { // the restart reports an error
+			defer ln.Close()
+			closing.Go(func() { closeConnections(ln) })
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-due:
+	case <-m.restart:
+	}
+	return true
+}
+
+// closeConnections closes every connection to ln, until ln is closed.
+func closeConnections(ln net.Listener) {
+	for {
+		switch conn, err := ln.Accept(); {
+		case err == nil:
+			conn.Close()
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			time.Sleep(backOffFirst) // for example, no descriptor is free
+		}
+	}
+}
