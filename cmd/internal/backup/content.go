@@ -23,6 +23,11 @@ type content struct {
 	ConsumerGroups int                  `json:"consumer_groups"`
 }
 
+// contents is the JSON output about several backups.
+type contents struct {
+	Backups []*content `json:"backups"`
+}
+
 // readContent reads a backup to its end. What verifies is what a member can start with: the state machine has run over it.
 func readContent(name string, r io.Reader) (*content, error) {
 	b, err := raftlog.OpenBackup(r)

@@ -7,6 +7,7 @@
 // # Flow
 //
 //	create.go    asks the leader what is acknowledged, and a follower for a copy that has it
+//	create_all.go  does that for each broker group of a cluster
 //	target.go    the file that is written, which has its name only when it is whole
 //	source.go    the file that is read
 //	content.go   what a copy holds, as verify.go shows it and create.go does

@@ -30,8 +30,8 @@ type restoreCommand struct {
 func newRestore(env command.Environment) *cobra.Command {
 	o := &restoreCommand{settings: command.Settings{Env: env}}
 	cmd := &cobra.Command{
-		Use:   "restore FILE -c CLUSTER-FILE",
-		Short: "Create a new broker group from a backup",
+		Use:   "restore FILE... -c CLUSTER-FILE",
+		Short: "Create new broker groups from backups",
 		Long: `Create the data directory of a broker group's first member from a backup. Run the command on the machine of
 the first node, before any node of the broker group has been started. Then start all nodes: the others
 replicate from the first, and clients are served as soon as a majority has the data.
@@ -41,11 +41,15 @@ has a new identity, so the original may keep running: their members cannot mix. 
 preserved, and consumers resume from their stored offsets.
 
 Queue offsets are renumbered, so that no new message gets an offset that a running consumer has already
-passed. Brokers translate old offsets.`,
+passed. Brokers translate old offsets.
+
+To restore a cluster of several broker groups, give one file for each. Each is restored into the broker group
+that it was taken from.`,
 		Example: `  raftmq backup restore RaftNode00-20260102T030405Z.tar -c cluster.hcl
+  raftmq backup restore /backups/*-20260102T030405Z.tar -c cluster.hcl
   zstd -dc RaftNode00.tar.zst | raftmq backup restore - -c cluster.hcl --group RaftNode01`,
-		Args: command.Usage(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+		Args: command.Usage(cobra.MinimumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args) },
 	}
 	o.settings.AddFile(cmd)
 	cmd.MarkFlagRequired("config")
@@ -56,44 +60,92 @@ passed. Brokers translate old offsets.`,
 	return command.WithJSON(cmd)
 }
 
-func (o *restoreCommand) run(cmd *cobra.Command, name string) error {
+// restoration is an open backup and the broker group that is to have it.
+type restoration struct {
+	file   string
+	backup *raftlog.BackupReader
+	group  *config.Broker
+}
+
+func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
+	if len(files) > 1 && o.group != "" {
+		return command.Usagef("--group names the broker group for one backup; restore the %d files without it, or one at a time", len(files))
+	}
 	c, err := o.cluster()
 	if err != nil {
 		return err
 	}
 	ctx, stop := command.WithSignals(cmd.Context()) // nothing half-made stays
 	defer stop()
-	in, err := openSource(ctx, name, o.settings.Env.Stdin)
-	if err != nil {
-		return err
+	var all []restoration
+	for _, name := range files { // nothing is written before all are checked
+		in, err := openSource(ctx, name, o.settings.Env.Stdin)
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		b, err := raftlog.OpenBackup(in)
+		if err != nil {
+			return unusable(name, err)
+		}
+		g, err := o.pick(c, b.Manifest.Group)
+		if err != nil {
+			return err
+		}
+		if at := slices.IndexFunc(all, func(r restoration) bool { return r.group == g }); at >= 0 {
+			return command.Usagef("%s and %s would both be restored as %s; give one backup for each broker group. Nothing was changed", all[at].file, name, g.Name)
+		}
+		if err := o.vacant(cmd, c, g); err != nil {
+			return err
+		}
+		all = append(all, restoration{name, b, g})
 	}
-	defer in.Close()
-	b, err := raftlog.OpenBackup(in)
-	if err != nil {
-		return unusable(name, err)
+	var results []restoreResult
+	for i, r := range all {
+		result, err := o.restore(cmd, c, r)
+		if err != nil && i > 0 {
+			return fmt.Errorf("%w\nthe broker groups above are restored; before you start a node, restore the others: %s", err, strings.Join(files[i:], " "))
+		}
+		if err != nil {
+			return err
+		}
+		results = append(results, result)
 	}
-	g, err := o.pick(c, b.Manifest.Group)
-	if err != nil {
-		return err
+	warnOfEmptyGroups(cmd, c, all[0].group.Peers[0].ID)
+	for _, r := range results {
+		fmt.Fprintf(cmd.OutOrStdout(), "start all nodes of %s now: %s\n", r.Group, strings.Join(r.Nodes, ", "))
 	}
-	if err := o.vacant(cmd, c, g); err != nil {
-		return err
+	if len(results) == 1 {
+		return command.PrintJSON(cmd, results[0])
 	}
+	return command.PrintJSON(cmd, restoreResults{results})
+}
+
+func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restoration) (restoreResult, error) {
+	g, b := r.group, r.backup
 	first := g.Peers[0].ID
 	dir := c.MemberDir(first, g.Name)
 	b.KeepOffsets = o.keepOffsets
 	id, err := b.Restore(options(g, first, dir))
 	if vfs.IsFull(err) {
-		return fmt.Errorf("%s: the disk is full, and nothing was kept: %w", c.DataDir, err)
+		return restoreResult{}, fmt.Errorf("%s: the disk is full, and nothing was kept: %w", c.DataDir, err)
 	}
 	if err != nil {
-		return unusable(name, err)
+		return restoreResult{}, unusable(r.file, err)
 	}
 	m := &b.Manifest
-	fmt.Fprintf(cmd.OutOrStdout(), `restored %s as %s: %s has entries %d to %d, the last written at %s, in %s
-start all nodes of %s now: %s
-`, command.Plain(m.Group), g.Name, id, m.FirstIndex, m.LastIndex, m.LastAppended.Format(time.RFC3339), dir, g.Name, strings.Join(nodesOf(g), ", "))
-	return command.PrintJSON(cmd, restoreResult{g.Name, dir, uint64(m.FirstIndex), uint64(m.LastIndex), nodesOf(g)})
+	fmt.Fprintf(cmd.OutOrStdout(), "restored %s as %s: %s has entries %d to %d, the last written at %s, in %s\n",
+		command.Plain(m.Group), g.Name, id, m.FirstIndex, m.LastIndex, m.LastAppended.Format(time.RFC3339), dir)
+	return restoreResult{g.Name, dir, uint64(m.FirstIndex), uint64(m.LastIndex), nodesOf(g)}, nil
+}
+
+// warnOfEmptyGroups names the broker groups that node would create empty when it starts.
+func warnOfEmptyGroups(cmd *cobra.Command, c *config.Config, node string) {
+	for _, g := range c.Groups(node) {
+		if _, err := os.Lstat(c.MemberDir(node, g.Name)); g.Peers[0].ID == node && errors.Is(err, fs.ErrNotExist) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s has no data of broker group %s; if it has a backup, restore that before you start the nodes\n", node, g.Name)
+		}
+	}
 }
 
 // cluster loads the cluster file as the nodes will.
@@ -218,4 +270,9 @@ type restoreResult struct {
 	FirstIndex uint64   `json:"first_index"`
 	LastIndex  uint64   `json:"last_index"`
 	Nodes      []string `json:"nodes"`
+}
+
+// restoreResults is the JSON output for several backups.
+type restoreResults struct {
+	Restored []restoreResult `json:"restored"`
 }

@@ -159,6 +159,11 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 	if len(f.Members) == 0 {
 		return nil, a.unanswered(f)
 	}
+	if a.Settings.File != "" || a.Dir != "" { // the file may have broker groups that the nodes do not know yet
+		if _, c, err := a.Configuration(); err == nil {
+			f.Known = append(f.Known, groupNames(&c.Config)...)
+		}
+	}
 	return f, nil
 }
 
@@ -167,10 +172,7 @@ func (a *Admin) discovers() bool { return a.Namesrv != "" && len(a.Addresses) ==
 
 // TheGroup is the group that the command is about.
 func (a *Admin) TheGroup(f *console.Nodes) (string, error) {
-	names := f.Groups()
-	if a.discovers() { // the user has named no node, so the only broker group that answers need not be the intended one
-		names = append(names, f.Unseen()...)
-	}
+	names := AllGroups(f) // the only broker group that answers need not be the intended one
 	switch {
 	case a.Group == "" && len(names) == 1:
 		return names[0], nil

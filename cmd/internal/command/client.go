@@ -114,18 +114,19 @@ func NoteAbsent(ctx context.Context, cmd *cobra.Command, c *client.Client) {
 // Connect calls do with a client. Errors of the NameServer say which was asked, since forgetting to name it is the usual mistake.
 func (f *Client) Connect(do func(c *client.Client) error) error {
 	addresses, from := f.NameServers()
+	var expected map[string][]string
 	if file := f.settings.File; file != "" && f.Namesrv == "" {
 		c, err := config.Load(config.Source{File: file})
 		if err != nil {
 			return err
 		}
-		addresses, from = strings.Join(c.Namesrv.Addrs, ";"), file
+		addresses, from, expected = strings.Join(c.Namesrv.Addrs, ";"), file, map[string][]string{c.Cluster: groupNames(&c.Config)}
 	} else if f.dir != "" && f.Namesrv == "" {
 		d, err := dev.Open(f.dir)
 		if err != nil {
 			return err
 		}
-		addresses, from = d.Namesrv(), "--dir "+f.dir
+		addresses, from, expected = d.Namesrv(), "--dir "+f.dir, map[string][]string{d.Config.Cluster: d.GroupNames()}
 	}
 	login, err := f.Login()
 	if err != nil {
@@ -137,7 +138,8 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 			return err
 		}
 	}
-	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, AccessKey: login.AccessKey, SecretKey: login.SecretKey})
+	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, ExpectedGroups: expected,
+		AccessKey: login.AccessKey, SecretKey: login.SecretKey})
 	if err != nil {
 		return Usagef("%w (%s)", err, from)
 	}

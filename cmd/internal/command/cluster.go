@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 )
 
@@ -14,6 +15,16 @@ func Knows(c *console.Nodes, group string) error {
 		return Usagef("no member of broker group %q answers; available: %s", group, strings.Join(names, ", "))
 	}
 	return nil
+}
+
+// AllGroups returns the broker groups that have answered, followed by those that are known and have not.
+func AllGroups(c *console.Nodes) []string { return append(c.Groups(), c.Unseen()...) }
+
+func groupNames(c *config.Config) (names []string) {
+	for i := range c.Brokers {
+		names = append(names, c.Brokers[i].Name)
+	}
+	return names
 }
 
 // LeaderClient is a client of the admin port of the group's leader.

@@ -48,6 +48,31 @@ type localMember struct {
 
 // resolve finds out which member of which cluster is meant.
 func (o *memberFlags) resolve(cmd *cobra.Command, args []string) (*localMember, error) {
+	all, err := o.resolveAll(cmd, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) > 1 {
+		var names []string
+		for _, m := range all {
+			names = append(names, m.group.Name)
+		}
+		return nil, command.Usagef("%s is a peer of several broker groups; add --group %s", all[0].node, strings.Join(names, "|"))
+	}
+	return all[0], all[0].hasPeers()
+}
+
+// resolveAll returns the node's member of the broker group of --group, or else all its members.
+func (o *memberFlags) resolveAll(cmd *cobra.Command, args []string) ([]*localMember, error) {
+	r, err := o.resolveNode(cmd, args)
+	if err != nil {
+		return nil, err
+	}
+	return r.members(o.admin.Group)
+}
+
+// resolveNode returns a localMember without its broker group.
+func (o *memberFlags) resolveNode(cmd *cobra.Command, args []string) (*localMember, error) {
 	if err := o.admin.IgnoreContext(); err != nil {
 		return nil, err
 	}
@@ -63,9 +88,6 @@ func (o *memberFlags) resolve(cmd *cobra.Command, args []string) (*localMember, 
 	}
 	if r.node == "" {
 		return nil, command.Usagef("no node specified; available: %s", strings.Join(r.config.Nodes(), ", "))
-	}
-	if err := r.member(o.admin.Group); err != nil {
-		return nil, err
 	}
 	if len(r.addresses) == 0 {
 		r.addresses = command.AdminAddresses(r.config)
@@ -123,23 +145,27 @@ func (r *localMember) cluster(o *memberFlags) (err error) {
 	return nil
 }
 
-// member finds the group of which the node is a peer.
-func (r *localMember) member(group string) error {
+// members returns a copy of r for the broker group, or for each broker group of the node if group is "".
+func (r *localMember) members(group string) (all []*localMember, err error) {
 	var names []string
 	for _, g := range r.config.Groups(r.node) {
 		if g.Name == group || group == "" {
-			r.group = g
+			m := *r
+			m.group = g
+			all = append(all, &m)
 		}
 		names = append(names, g.Name)
 	}
 	switch {
 	case len(names) == 0:
-		return command.Usagef("no broker group has a peer %q; available: %s", r.node, strings.Join(r.config.Nodes(), ", "))
-	case r.group == nil:
-		return command.Usagef("%s is not a peer of broker group %q; its broker groups: %s", r.node, group, strings.Join(names, ", "))
-	case group == "" && len(names) > 1:
-		return command.Usagef("%s is a peer of several broker groups; add --group %s", r.node, strings.Join(names, "|"))
+		return nil, command.Usagef("no broker group has a peer %q; available: %s", r.node, strings.Join(r.config.Nodes(), ", "))
+	case len(all) == 0:
+		return nil, command.Usagef("%s is not a peer of broker group %q; its broker groups: %s", r.node, group, strings.Join(names, ", "))
 	}
+	return all, nil
+}
+
+func (r *localMember) hasPeers() error {
 	if len(r.group.Peers) < 2 {
 		return command.Usagef("broker group %s has only one member, so there is no peer to restore it from", r.group.Name)
 	}
