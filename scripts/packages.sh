@@ -158,7 +158,7 @@ in_their_network() {
   run n0 raftmq topic consume orders --from first --count 1
   run n0 raftmq dev down --wipe
 
-  step "a group of three machines"
+  step "three broker groups on three machines"
   run n0 raftmq config init /etc/raftmq/cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   for node in n1 n2; do
     run $node apt-get install -qq "./raftmq_0.5.0_$arch.deb"

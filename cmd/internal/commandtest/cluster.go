@@ -23,8 +23,9 @@ const (
 
 // ClusterOptions describe a dev cluster. Zero fields take the defaults in brackets.
 type ClusterOptions struct {
-	Groups int // [1]
-	Nodes  int // in each broker group [3]
+	Groups      int  // [1]
+	Nodes       int  // in each broker group [3]
+	SharedNodes bool // all broker groups run on the same nodes
 	// RaftTimeout is the heartbeat, election and lease timeout [FailOverTimeout; StableTimeout for a single node, which never waits for it].
 	RaftTimeout time.Duration
 	OnDisk      bool                 // the data is not kept in a DataDir
@@ -81,7 +82,11 @@ func (o ClusterOptions) config(portBase int) config.Config {
 	if o.Nodes == 1 {
 		timeout = cmp.Or(o.RaftTimeout, StableTimeout)
 	}
-	c := dev.NewConfig(cmp.Or(o.Groups, 1), cmp.Or(o.Nodes, 3), portBase)
+	layout := dev.NewConfig
+	if o.SharedNodes {
+		layout = dev.NewSharedConfig
+	}
+	c := layout(cmp.Or(o.Groups, 1), cmp.Or(o.Nodes, 3), portBase)
 	for i := range c.Brokers {
 		g := &c.Brokers[i]
 		g.Raft.HeartbeatTimeout, g.Raft.ElectionTimeout, g.Raft.LeaseTimeout = timeout, timeout, timeout

@@ -22,7 +22,7 @@ func TestConfigInitWritesWhatValidates(t *testing.T) {
 			if r.Code != 0 || !strings.Contains(r.Stdout, "raft.secret") {
 				t.Fatalf("init: %+v", r)
 			}
-			if r = raftmq(t, nil, "config", "validate", file); r.Code != 0 || r.Stdout != file+": ok, broker groups: 1, nodes: n0 n1 n2\n" {
+			if r = raftmq(t, nil, "config", "validate", file); r.Code != 0 || r.Stdout != file+": ok, broker groups: 3, nodes: n0 n1 n2\n" {
 				t.Errorf("validate: %+v", r)
 			}
 			c, err := config.Load(config.Source{File: file})

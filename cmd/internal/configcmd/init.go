@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,6 +27,7 @@ const (
 type configInitCommand struct {
 	hosts  []string
 	name   string
+	groups int
 	format string
 	full   bool
 	tls    bool
@@ -36,7 +38,9 @@ func newConfigInit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [FILE]",
 		Short: "Create a commented cluster file with new secrets",
-		Long: `Create a cluster file for one broker group with one node per host.
+		Long: `Create a cluster file with one node per host. By default, three broker groups share these nodes and their
+leaders are spread over them. Producers whose broker dies then retry on another broker group, so the file turns
+follower aliases off. With --groups 1, the default for a single host, the aliases stay on.
 
 FILE must not exist. The secrets are written next to it, in files that only their owner can read: raft.secret
 for replication, namesrv.secret for broker registration and admin.token for the admin ports. Existing secret
@@ -45,9 +49,13 @@ files are kept. Copy all four files to every machine.
 Without FILE, the cluster file is printed with the secrets inline.`,
 		Example: `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --tls
+  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --groups 1
   raftmq config init cluster.yaml --full`,
 		Args: command.Usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(o.hosts) == 1 && !cmd.Flags().Changed("groups") {
+				o.groups = 1
+			}
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -61,7 +69,8 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 		},
 	}
 	cmd.Flags().StringSliceVar(&o.hosts, "hosts", []string{"10.0.0.10", "10.0.0.11", "10.0.0.12"}, "`HOSTS`, one for each node")
-	cmd.Flags().StringVar(&o.name, "name", "RaftNode00", "`NAME` of the broker group")
+	cmd.Flags().StringVar(&o.name, "name", "RaftNode00", "`NAME` of the first broker group; the others count up from it")
+	cmd.Flags().IntVar(&o.groups, "groups", 3, "`N` broker groups, each with a member on every node; 1 for a single host")
 	cmd.Flags().StringVar(&o.format, "format", "hcl", "`FORMAT` when printing to standard output: hcl or yaml")
 	cmd.Flags().BoolVar(&o.tls, "tls", false, "also create certificates for the nodes and one for clients")
 	cmd.Flags().BoolVar(&o.full, "full", false, "include every key with its default value")
@@ -72,6 +81,9 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 func (o *configInitCommand) check() error {
 	if err := config.CheckForm("name", o.name); err != nil {
 		return command.Usagef("--name: %w", err)
+	}
+	if o.groups < 1 || o.groups > groupsMax {
+		return command.Usagef("--groups %d: use 1 to %d", o.groups, groupsMax)
 	}
 	for i, host := range o.hosts {
 		o.hosts[i] = strings.TrimSpace(host)
@@ -85,16 +97,39 @@ func (o *configInitCommand) check() error {
 	return nil
 }
 
-// portStride is the distance between the ports of nodes that share a host.
-const portStride = 10
+const (
+	// portStride is the distance between the ports of members that share a host.
+	portStride = 10
+	// groupsMax keeps the client ports below the Raft ports, even with seven nodes on one host.
+	groupsMax = 100
+)
+
+// groupName returns the name of broker group i: first, with the number at its end raised by i. A name without a number gets "-i".
+func groupName(first string, i int) string {
+	prefix := strings.TrimRight(first, "0123456789")
+	n, err := strconv.Atoi(first[len(prefix):])
+	switch {
+	case i == 0:
+		return first
+	case err != nil:
+		return fmt.Sprintf("%s-%d", first, i)
+	}
+	return fmt.Sprintf("%s%0*d", prefix, len(first)-len(prefix), n+i)
+}
 
 // cluster is a configuration with one node for each entry of --hosts.
 func (o *configInitCommand) cluster() config.Config {
 	c := config.Default()
 	c.DataDir = "/var/lib/raftmq"
 	c.Namesrv.Addrs = nil
-	b := config.DefaultBroker()
-	b.Name = o.name
+	for i := range o.groups {
+		b := config.DefaultBroker()
+		b.Name = groupName(o.name, i)
+		c.Brokers = append(c.Brokers, b)
+	}
+	if o.groups > 1 {
+		c.Namesrv.Doors = 0
+	}
 	oneMachine := !slices.ContainsFunc(o.hosts, func(host string) bool { return !config.IsLoopback(host) })
 	if !oneMachine {
 		c.Admin.Listen = ":8082" // commands on one machine must reach the admin ports of the others
@@ -110,13 +145,15 @@ func (o *configInitCommand) cluster() config.Config {
 		if before == 0 {
 			c.Namesrv.Addrs = append(c.Namesrv.Addrs, config.JoinAddress(host, 9876))
 		}
-		peer := config.Peer{ID: fmt.Sprintf("n%d", i), Raft: config.JoinAddress(host, 40911+before*portStride), Client: config.JoinAddress(host, 10911+before*portStride)}
-		if oneMachine && before > 0 {
-			peer.Admin = config.JoinAddress(host, 8082+before) // admin.listen counts up only for equal hosts
+		for g := range c.Brokers {
+			shift := (before*o.groups + g) * portStride
+			peer := config.Peer{ID: fmt.Sprintf("n%d", i), Raft: config.JoinAddress(host, 40911+shift), Client: config.JoinAddress(host, 10911+shift)}
+			if oneMachine && before > 0 && g == 0 {
+				peer.Admin = config.JoinAddress(host, 8082+before) // admin.listen counts up only for equal hosts
+			}
+			c.Brokers[g].Peers = append(c.Brokers[g].Peers, peer)
 		}
-		b.Peers = append(b.Peers, peer)
 	}
-	c.Brokers = []config.Broker{b}
 	return c
 }
 
@@ -130,7 +167,11 @@ func (o *configInitCommand) printTo(cmd *cobra.Command) error {
 		return command.Usagef("--format %s: use hcl or yaml", o.format)
 	}
 	c := o.cluster()
-	c.Brokers[0].Raft.Secret, c.Namesrv.Secret, c.Admin.Token = config.NewSecret(), config.NewSecret(), config.NewSecret()
+	raftSecret := config.NewSecret()
+	for i := range c.Brokers {
+		c.Brokers[i].Raft.Secret = raftSecret
+	}
+	c.Namesrv.Secret, c.Admin.Token = config.NewSecret(), config.NewSecret()
 	if problems := c.Validate(); len(problems) > 0 {
 		return problems
 	}
@@ -151,7 +192,10 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 		return command.Usagef("%s: the name of a configuration file must end in .hcl, .yaml or .yml", file)
 	}
 	c := o.cluster()
-	c.Brokers[0].Raft.SecretFile, c.Namesrv.SecretFile, c.Admin.TokenFile = raftSecretFile, namesrvSecretFile, adminTokenFile
+	for i := range c.Brokers {
+		c.Brokers[i].Raft.SecretFile = raftSecretFile
+	}
+	c.Namesrv.SecretFile, c.Admin.TokenFile = namesrvSecretFile, adminTokenFile
 	if o.tls {
 		c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile, c.TLS.BetweenNodes = certificatesDir+"/{node}.pem", certificatesDir+"/{node}.key", certificatesDir+"/ca.pem", true
 	}

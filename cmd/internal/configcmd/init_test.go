@@ -4,9 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -56,7 +58,7 @@ func TestConfigInitGeneratesEverySecret(t *testing.T) {
 			}
 		}
 		printed := raftmq(t, nil, "config", "init", "--format", format).Stdout
-		if n := len(regexp.MustCompile(`"[0-9a-f]{64}"`).FindAllString(printed, -1)); n != 3 {
+		if n := len(slices.Compact(slices.Sorted(slices.Values(regexp.MustCompile(`"[0-9a-f]{64}"`).FindAllString(printed, -1))))); n != 3 {
 			t.Errorf("the printed %s file has %d secrets", format, n)
 		}
 	}
@@ -71,5 +73,36 @@ func TestConfigInitOnOneMachine(t *testing.T) {
 		if c, err := config.Load(config.Source{File: file}); err != nil || len(c.Namesrv.Addrs) != 1 || len(c.Nodes()) != 3 {
 			t.Errorf("%s: %+v, %v", hosts, c, err)
 		}
+	}
+}
+
+func TestConfigInitLayouts(t *testing.T) {
+	for flags, want := range map[string]struct {
+		groups  string
+		aliases int
+	}{
+		"":                            {"RaftNode00 RaftNode01 RaftNode02", 0},
+		"--groups 1":                  {"RaftNode00", 2},
+		"--hosts a":                   {"RaftNode00", 2},
+		"--hosts a --groups 2":        {"RaftNode00 RaftNode01", 0},
+		"--name orders --groups 2":    {"orders orders-1", 0},
+		"--name g9 --hosts a,a,a,b,c": {"g9 g10 g11", 0},
+	} {
+		file := filepath.Join(t.TempDir(), "cluster.hcl")
+		r := raftmq(t, nil, append([]string{"config", "init", file}, strings.Fields(flags)...)...)
+		c, err := config.Load(config.Source{File: file})
+		if err != nil {
+			t.Fatalf("%s: %v, %+v", flags, err, r)
+		}
+		var names []string
+		for _, g := range c.Groups("n0") {
+			names = append(names, g.Name)
+		}
+		if strings.Join(names, " ") != want.groups || c.Namesrv.Doors != want.aliases {
+			t.Errorf("%s: broker groups %v with %d aliases, want %+v", flags, names, c.Namesrv.Doors, want)
+		}
+	}
+	if r := raftmq(t, nil, "config", "init", "--groups", "0"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "--groups 0") {
+		t.Errorf("no broker group: %+v", r)
 	}
 }

@@ -96,6 +96,22 @@ func NewConfig(groups, nodes, base int) config.Config {
 	return c
 }
 
+// NewSharedConfig is the cluster file of the recommended layout: every broker group has a member on each of the nodes, and there are no follower aliases
+// unless there is only one broker group.
+func NewSharedConfig(groups, nodes, base int) config.Config {
+	c := NewConfig(groups, nodes, base)
+	if groups > 1 {
+		c.Namesrv.Doors = 0
+	}
+	for _, b := range c.Brokers[1:] {
+		for n := range b.Peers {
+			p := &b.Peers[n]
+			p.ID, p.Admin, p.GRPC = c.Brokers[0].Peers[n].ID, "", "" // a node has the admin and gRPC ports of its first peer block
+		}
+	}
+	return c
+}
+
 // Plan is a new cluster in dir with the cluster file of c. Nothing is written yet.
 func Plan(dir string, c config.Config, supervise bool) (*Cluster, error) {
 	abs, err := filepath.Abs(dir)

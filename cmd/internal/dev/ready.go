@@ -63,7 +63,7 @@ func (r readiness) firstUnready(s Status) string {
 		}
 	}
 	for _, n := range s.Nodes {
-		if !n.NonMember && (n.View == nil || !n.View.Serving || n.Role == "waiting") { // it waits while it has heard its leader, but has none of its log
+		if !n.NonMember && n.Failure() == "" && (n.View == nil || !n.View.Serving || n.Role == "waiting") { // it waits while it has heard its leader, but has none of its log
 			return n.ID
 		}
 	}
@@ -113,7 +113,7 @@ func (d *Cluster) FailedRegistrations(s Status) map[string]string {
 }
 
 // recovered reports whether a process has come up: the NameServer when it has written its pid, which it does once it listens, a node when its
-// members have opened their log and state, or wait to be added.
+// members have opened their log and state, have failed, or wait to be added.
 func (r readiness) recovered(ctx context.Context, id string) bool {
 	if id == Namesrv {
 		return r.cluster.PID(id) != 0
@@ -121,7 +121,7 @@ func (r readiness) recovered(ctx context.Context, id string) bool {
 	found := false
 	for _, n := range r.cluster.Status(ctx).Nodes {
 		if n.ID == id {
-			if n.View == nil || !n.View.Recovered && n.Role != "waiting" {
+			if n.View == nil || !n.View.Recovered && n.Role != "waiting" && n.Failure() == "" {
 				return false
 			}
 			found = true

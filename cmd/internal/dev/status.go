@@ -41,6 +41,14 @@ type Node struct {
 	denied    bool                // authentication is on, and the node does not have the token of the directory
 }
 
+// Failure returns why the member has stopped while its node runs, or "".
+func (n *Node) Failure() string {
+	if n.View == nil {
+		return ""
+	}
+	return n.View.Failure
+}
+
 // Denied returns an error if a node refuses the token of the directory, else nil.
 func (s Status) Denied() error {
 	for _, n := range s.Nodes {

@@ -19,11 +19,11 @@ import (
 )
 
 type devUpCommand struct {
-	flags                   devctl.Flags
-	file                    string
-	nodes, groups, portBase int
-	noSupervise             bool
-	timeout                 time.Duration
+	flags                    devctl.Flags
+	file                     string
+	nodes, groups, portBase  int
+	noSupervise, sharedNodes bool
+	timeout                  time.Duration
 }
 
 func newDevUp(env command.Environment) *cobra.Command {
@@ -33,10 +33,14 @@ func newDevUp(env command.Environment) *cobra.Command {
 		Short: "Start a NameServer and broker groups in the background",
 		Long: `Start a cluster on loopback in the background, and return when every leader is registered and can accept
 messages. The first run writes a cluster file into the directory. Later runs start any stopped processes with
-their existing data.`,
+their existing data.
+
+--shared-nodes runs the layout that raftmq config init creates for production: three broker groups on the same
+three nodes, one leader on each, without follower aliases.`,
 		Example: `  raftmq dev up
   raftmq dev up --nodes 5 --dir /tmp/mq --port-base 30000
   raftmq dev up --groups 2
+  raftmq dev up --shared-nodes
   raftmq dev up -c cluster.hcl`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -44,7 +48,8 @@ their existing data.`,
 	o.flags.Add(cmd, env)
 	cmd.Flags().StringVarP(&o.file, "config", "c", "", "cluster `FILE` to run instead of a generated one; its addresses must belong to this machine")
 	cmd.Flags().IntVar(&o.nodes, "nodes", 3, "`N` members per broker group: 1, 3, 5 or 7")
-	cmd.Flags().IntVar(&o.groups, "groups", 1, "`K` broker groups, each with its own nodes")
+	cmd.Flags().IntVar(&o.groups, "groups", 1, "`K` broker groups, each with its own nodes unless --shared-nodes is given")
+	cmd.Flags().BoolVar(&o.sharedNodes, "shared-nodes", false, "run all broker groups on the same nodes; --groups then defaults to 3")
 	cmd.Flags().IntVar(&o.portBase, "port-base", 0, "use ports `N` to N+99 instead of RocketMQ's default ports")
 	cmd.Flags().BoolVar(&o.noSupervise, "no-supervise", false, "run brokers without the supervisor that restarts them after a crash")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", 30*time.Second, "maximum time to wait until the cluster is ready")
@@ -78,6 +83,7 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 		if n.NonMember {
 			devctl.AdviseRejoin(cmd, d, n.ID)
 		}
+		devctl.ReportFailure(cmd, d, n)
 	}
 	failed := d.FailedRegistrations(s)
 	for _, address := range slices.Sorted(maps.Keys(failed)) {
@@ -101,12 +107,21 @@ func (o *devUpCommand) prepare(cmd *cobra.Command) (*dev.Cluster, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
+	if o.sharedNodes && o.file != "" {
+		return nil, command.Usagef("--shared-nodes cannot be combined with -c: the cluster file has its own layout")
+	}
+	if o.sharedNodes && !cmd.Flags().Changed("groups") {
+		o.groups = 3
+	}
 	if err := o.check(); err != nil {
 		return nil, err
 	}
 	others := "raftmq dev up --port-base 30000"
 	if o.file == "" {
 		c := dev.NewConfig(o.groups, o.nodes, o.portBase)
+		if o.sharedNodes {
+			c = dev.NewSharedConfig(o.groups, o.nodes, o.portBase)
+		}
 		if o.portBase == 0 {
 			dev.AvoidTakenGRPCPort(&c)
 		}
@@ -167,6 +182,7 @@ func (o *devUpCommand) same(cmd *cobra.Command, d *dev.Cluster) error {
 	first := d.Config.Brokers[0]
 	changed("nodes", o.nodes == len(first.Peers))
 	changed("groups", o.groups == len(d.Config.Brokers))
+	changed("shared-nodes", cmd.Flags().Changed("groups") && o.groups == 1 || o.sharedNodes == (len(d.Config.Groups(first.Peers[0].ID)) > 1))
 	changed("port-base", first.Peers[0].Client == dev.NewConfig(1, 1, o.portBase).Brokers[0].Peers[0].Client)
 	if file, err := filepath.Abs(o.file); o.file != "" {
 		changed("config", err == nil && file == d.ConfigFile)

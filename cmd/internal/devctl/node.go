@@ -76,6 +76,8 @@ func Start(ctx context.Context, cmd *cobra.Command, d *dev.Cluster, id string) e
 	for _, n := range d.Status(ctx).Nodes {
 		if n.ID == id && n.Role == "waiting" {
 			AdviseRejoin(cmd, d, id)
+		} else if n.ID == id {
+			ReportFailure(cmd, d, n)
 		}
 	}
 	return nil
@@ -84,4 +86,11 @@ func Start(ctx context.Context, cmd *cobra.Command, d *dev.Cluster, id string) e
 // AdviseRejoin prints the command that restores a node which is no longer a member of its broker group.
 func AdviseRejoin(cmd *cobra.Command, d *dev.Cluster, id string) {
 	fmt.Fprintf(cmd.OutOrStdout(), "%s is not a member of its broker group; bring it back with: raftmq raft rejoin %s --dir %s\n", id, id, d.Dir)
+}
+
+// ReportFailure prints why a member has stopped while its node runs. It prints nothing for other members.
+func ReportFailure(cmd *cobra.Command, d *dev.Cluster, n dev.Node) {
+	if why := n.Failure(); why != "" {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s of %s has stopped: %s\nif its data is damaged, bring it back with: raftmq raft rejoin %[1]s --dir %[4]s\n", n.ID, n.Group, why, d.Dir)
+	}
 }
