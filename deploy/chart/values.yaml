@@ -1,6 +1,10 @@
-# One broker group, with a NameServer beside each member. Clients in Kubernetes use NAMESRV_ADDR=RELEASE.NAMESPACE.svc:9876.
+# Each pod runs a member of every broker group, and a NameServer. Clients in Kubernetes use NAMESRV_ADDR=RELEASE.NAMESPACE.svc:9876.
 
 replicas: 3 # members: 1, 3, 5 or 7
+
+# Broker groups, 1 to 9. With 3, each of three pods leads one. Each further one has the client, VIP and Raft ports of the one before it plus 10, also in
+# outside.address. Never lower this in a running release: the messages of the removed broker groups become unreachable.
+groups: 1
 
 image:
   repository: raftmq # in your registry
@@ -20,7 +24,7 @@ outside:
   annotations: {}
 
 config: {} # keys of the cluster file (docs/configuration.md), e.g. {log: {level: debug}}
-broker: {} # keys of its broker block, e.g. {store: {retention: 7d}, topic: {auto_create: true}}
+broker: {} # keys of every broker block, e.g. {store: {retention: 7d}, topic: {auto_create: true}}
 
 secretName: "" # a Secret of yours with raft.secret, namesrv.secret and admin.token; empty: one is made, and outlives the release
 

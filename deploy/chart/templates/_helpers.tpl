@@ -3,6 +3,11 @@
 {{ .Release.Name | replace "." "-" }}
 {{- end }}
 
+{{- /* The number of broker groups. helm upgrade --reuse-values leaves the value unset in a release from before it existed. */}}
+{{- define "raftmq.groups" -}}
+{{ .Values.groups | default 1 }}
+{{- end }}
+
 {{- define "raftmq.selector" -}}
 app.kubernetes.io/name: raftmq
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -37,21 +42,36 @@ that have not restarted yet, so an upgrade never moves to require by itself. The
 {{- /* The cluster file. Members find each other by the names of their pods. Clients are told one address for all. */}}
 {{- define "raftmq.cluster" -}}
 {{- $name := include "raftmq.name" . }}
-{{- $inside := printf "%s.%s.svc:10911" $name .Release.Namespace }}
-{{- $peers := list }}
+{{- $hosts := list }}
 {{- $namesrvs := list }}
 {{- range $i := until (int .Values.replicas) }}
-{{- $id := printf "%s-%d" $name $i }}
-{{- $host := printf "%s.%s-members.%s.svc" $id $name $.Release.Namespace }}
-{{- $peer := dict "id" $id "raft" (printf "%s:40911" $host) "admin" (printf "%s:8082" $host) "client" ($.Values.outside.address | default $inside) "client_listen" ":10911" }}
+{{- $host := printf "%s-%d.%s-members.%s.svc" $name $i $name $.Release.Namespace }}
+{{- $hosts = append $hosts $host }}
+{{- $namesrvs = append $namesrvs (printf "%s:9876" $host) }}
+{{- end }}
+{{- $brokers := list }}
+{{- range $g := until (include "raftmq.groups" . | int) }}
+{{- $shift := mul 10 $g }}
+{{- $inside := printf "%s.%s.svc:%d" $name $.Release.Namespace (add 10911 $shift) }}
+{{- $client := $inside }}
+{{- with $.Values.outside.address }}
+{{- $client = printf "%s:%d" (splitList ":" . | first) (add (splitList ":" . | last | int) $shift) }}
+{{- end }}
+{{- $peers := list }}
+{{- range $i, $host := $hosts }}
+{{- $peer := dict "id" (printf "%s-%d" $name $i) "raft" (printf "%s:%d" $host (add 40911 $shift)) "admin" (printf "%s:8082" $host) "client" $client "client_listen" (printf ":%d" (add 10911 $shift)) }}
 {{- if and $.Values.outside.address $.Values.outside.podNetwork }}
 {{- $_ := set $peer "client_views" (dict $.Values.outside.podNetwork $inside) }}
 {{- end }}
 {{- $peers = append $peers $peer }}
-{{- $namesrvs = append $namesrvs (printf "%s:9876" $host) }}
 {{- end }}
-{{- $broker := mergeOverwrite (dict "name" "RaftNode00" "peer" $peers "raft" (dict "secret_file" "raft.secret")) (deepCopy .Values.broker) }}
-{{- $own := dict "data_dir" "/data" "namesrv" (dict "listen" ":9876" "admin_listen" ":8083" "addrs" $namesrvs) "admin" (dict "listen" ":8082" "token_file" "admin.token") "broker" (list $broker) }}
+{{- $broker := mergeOverwrite (dict "name" "RaftNode00" "peer" $peers "raft" (dict "secret_file" "raft.secret")) (deepCopy $.Values.broker) }}
+{{- if $g }}
+{{- $_ := set $broker "name" (printf "RaftNode%02d" $g) }}
+{{- end }}
+{{- $brokers = append $brokers $broker }}
+{{- end }}
+{{- $own := dict "data_dir" "/data" "namesrv" (dict "listen" ":9876" "admin_listen" ":8083" "addrs" $namesrvs) "admin" (dict "listen" ":8082" "token_file" "admin.token") "broker" $brokers }}
 {{- if eq (include "raftmq.namesrvAuth" .) "require" }}
 {{- $_ := set $own.namesrv "secret_file" "namesrv.secret" }}
 {{- end }}

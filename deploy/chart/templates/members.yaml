@@ -53,6 +53,11 @@ spec:
             - {name: grpc, containerPort: 8081}
             - {name: raft, containerPort: 40911}
             - {name: admin, containerPort: 8082}
+            {{- range $g := untilStep 1 (include "raftmq.groups" $ | int) 1 }}
+            - {name: client-{{ $g }}, containerPort: {{ add 10911 (mul 10 $g) }}}
+            - {name: vip-{{ $g }}, containerPort: {{ add 10909 (mul 10 $g) }}}
+            - {name: raft-{{ $g }}, containerPort: {{ add 40911 (mul 10 $g) }}}
+            {{- end }}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 300} # recovery after a crash
           livenessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}

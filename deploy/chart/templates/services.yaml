@@ -13,6 +13,9 @@ spec:
     - {name: raft, port: 40911}
     - {name: admin, port: 8082}
     - {name: namesrv, port: 9876}
+    {{- range $g := untilStep 1 (include "raftmq.groups" $ | int) 1 }}
+    - {name: raft-{{ $g }}, port: {{ add 40911 (mul 10 $g) }}}
+    {{- end }}
 ---
 # For clients in Kubernetes. Any member serves any client.
 apiVersion: v1
@@ -27,6 +30,10 @@ spec:
     - {name: client, port: 10911}
     - {name: vip, port: 10909}
     - {name: grpc, port: 8081}
+    {{- range $g := untilStep 1 (include "raftmq.groups" $ | int) 1 }}
+    - {name: client-{{ $g }}, port: {{ add 10911 (mul 10 $g) }}}
+    - {name: vip-{{ $g }}, port: {{ add 10909 (mul 10 $g) }}}
+    {{- end }}
 {{- with .Values.outside }}
 {{- if .address }}
 {{- $port := splitList ":" .address | last | int }}
@@ -47,11 +54,19 @@ spec:
     - {name: client, port: 10911, nodePort: {{ $port }}}
     - {name: vip, port: 10909, nodePort: {{ sub $port 2 }}}
     - {name: grpc, port: 8081, nodePort: {{ sub $port 30 }}}
+    {{- range $g := untilStep 1 (include "raftmq.groups" $ | int) 1 }}
+    - {name: client-{{ $g }}, port: {{ add 10911 (mul 10 $g) }}, nodePort: {{ add $port (mul 10 $g) }}}
+    - {name: vip-{{ $g }}, port: {{ add 10909 (mul 10 $g) }}, nodePort: {{ add $port -2 (mul 10 $g) }}}
+    {{- end }}
   {{- else }}
     - {name: namesrv, port: 9876}
     - {name: client, port: {{ $port }}, targetPort: 10911}
     - {name: vip, port: {{ sub $port 2 }}, targetPort: 10909}
     - {name: grpc, port: 8081}
+    {{- range $g := untilStep 1 (include "raftmq.groups" $ | int) 1 }}
+    - {name: client-{{ $g }}, port: {{ add $port (mul 10 $g) }}, targetPort: {{ add 10911 (mul 10 $g) }}}
+    - {name: vip-{{ $g }}, port: {{ add $port -2 (mul 10 $g) }}, targetPort: {{ add 10909 (mul 10 $g) }}}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}
