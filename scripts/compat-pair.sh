@@ -7,9 +7,10 @@
 #
 # CLIENT is java-VERSION, spring-VERSION (rocketmq-spring-boot-starter), go, cpp (2.1.0) or node (ali-ons). CLIENT@SETTING=VALUE
 # gives its producer one other setting, under the client's own name for it: java-5.5.1@sendLatencyFaultEnable=true, go@retry=16.
+# grpc-java, grpc-go and so on are the gRPC clients of compat-v5.sh; they take their endpoints in place of NAMESRV.
 set -euo pipefail
 
-[ $# -ge 2 ] || { sed -n '2,9s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+[ $# -ge 2 ] || { sed -n '2,10s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 client=${1%@*} namesrv=$2 setting=${1#"${1%@*}"}
 shift 2
 mode=pair
@@ -37,6 +38,10 @@ build() {
   local rc=0
   case $client in
   go) (cd "$compat" && go build -o "$target/pair" ./cmd/pair) ;;
+  grpc-*)
+    (cd "$compat" && go build -o "$target/pair" ./cmd/pair)
+    "$scripts/compat-v5.sh" "${client#grpc-}" build
+    ;;
   java-* | spring-*)
     for command in java javac mvn; do command -v $command >/dev/null || without "there is no $command"; done
     "$scripts/compat-java.sh" "${client#java-}" build >"$target/$client.log" 2>&1 || rc=$?
@@ -58,13 +63,15 @@ build() {
 
 build
 [ "$namesrv" != build ] || exit 0
+home=$HOME
 export HOME=$target/home # the C++ client's log
 case $client in
 java-* | spring-*) exec "$scripts/compat-java.sh" "${client#java-}" "$namesrv" $mode "$@" ;;
 cpp) PYTHONPATH=$target/cpp exec python3 "$compat/cpp/$mode.py" "namesrv=$namesrv" "$@" ;;
 node) NODE_PATH=$target/node/node_modules exec node "$compat/node/$mode.js" "namesrv=$namesrv" "$@" ;;
-go)
+go | grpc-*)
   flags=()
+  [ "$client" = go ] || { flags=(-driver "$scripts/compat-v5.sh" -driver-client "${client#grpc-}"); export HOME=$home; }
   for option in "$@"; do
     case $option in duration=* | drain=*) option+=s ;; esac
     flags+=("-$option")

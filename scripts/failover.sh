@@ -12,16 +12,17 @@
 # Modes with one fault, after which the clients go on for `last` seconds and until everything has been delivered:
 #   dead-leader     kill -9 of the leader's whole node, which stays dead
 #   dead-follower   the same of a follower
+#   dead-node       the same of one node in the recommended layout (three broker groups on three nodes, no follower aliases). Runs alone
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
-#   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh)
+#   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
 #   window=0s (the de-duplication window of the topics; with one and groups=1, no message of a Go or Java client may be stored twice)
 #   dir=(temporary)  port=23000  raftmq=(TEST_BINARY, or built)  out=failover.json  journals=(temporary; a directory that is named is kept)
 #   latency=no (yes: also enforce the limits that only an idle machine keeps)
 #
-# pause and last are the least times: each client must also get acknowledgements before the next step. While a dead-* fault is new, the
+# pause and last are the least times: each client must also get acknowledgements before the next step. While a dead-leader or dead-follower fault is new, the
 # NameServer is stopped, so that the clients can get them only with the route that they had: through the follower aliases.
 #
 # Prints a table. Of the times without an ack that the faults made: median, p99, worst; then the longest time from an ack to
@@ -37,7 +38,7 @@ for argument in "$@"; do
   count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | window=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
     printf -v "${argument%%=*}" %s "${argument#*=}"
     ;;
-  kill | crash | term | transfer | stop | dead-leader | dead-follower | frozen | rolling) modes+=("$argument") ;;
+  kill | crash | term | transfer | stop | dead-leader | dead-follower | dead-node | frozen | rolling) modes+=("$argument") ;;
   *)
     sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
     exit 2
@@ -45,6 +46,12 @@ for argument in "$@"; do
   esac
 done
 [ ${#modes[@]} -gt 0 ] || modes=(kill crash term transfer stop)
+layout=()
+if [[ " ${modes[*]} " == *" dead-node "* ]]; then
+  [ ${#modes[@]} = 1 ] || { echo "dead-node needs a cluster of its own: run it without other modes" >&2; exit 2; }
+  layout=(--shared-nodes)
+  [ "$groups" -gt 1 ] || groups=3
+fi
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
@@ -71,8 +78,9 @@ fi
 judge=$root/test/compat/target/pair
 for client in go ${clients//,/ }; do "$root/scripts/compat-pair.sh" "$client" build; done
 
-"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" --timeout "${patience}s" >"$work/up" || { cat "$work/up" >&2; exit 1; }
+"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" "${layout[@]}" --timeout "${patience}s" >"$work/up" || { cat "$work/up" >&2; exit 1; }
 namesrv=$(sed -n 's/^export NAMESRV_ADDR=//p' "$work/up")
+endpoints=$(sed -n 's/^The gRPC endpoints .* are //p' "$work/up")
 
 # nodes prints id, group, alive and role of each node.
 nodes() {
@@ -93,6 +101,15 @@ healthy() {
   exit 1
 }
 
+# balanced waits until the nodes' numbers of leaders differ by at most one.
+balanced() {
+  local end=$((SECONDS + patience))
+  until nodes | awk '{ leads[$1] += $4 == "leader" } END { for (a in leads) for (b in leads) if (leads[a] > leads[b] + 1) exit 1 }'; do
+    [ "$SECONDS" -lt "$end" ] || { echo "the leaders are not spread over the nodes" >&2; exit 1; }
+    sleep 0.5
+  done
+}
+
 # create_topic NAME creates a topic, again if an election was in the way.
 create_topic() {
   local end=$((SECONDS + patience))
@@ -106,7 +123,9 @@ create_topic() {
 
 # start CLIENT MODE runs a pair in the background until it is told to end.
 start() {
-  "$root/scripts/compat-pair.sh" "$1" "$namesrv" topic="$2-${1//[^a-z0-9]/-}" journal="$journals/$2-$1.jsonl" rate="$rate" duration=86400 \
+  local server=$namesrv
+  [[ $1 != grpc-* ]] || server=$endpoints
+  "$root/scripts/compat-pair.sh" "$1" "$server" topic="$2-${1//[^a-z0-9]/-}" journal="$journals/$2-$1.jsonl" rate="$rate" duration=86400 \
     lanes="$lanes" drain=$((2 * patience)) \
     >>"$journals/$1.log" 2>&1 &
   pids[$1]=$!
@@ -158,6 +177,7 @@ now() { date +%s%6N; }
 # undisturbed MODE lets the clients use a healthy cluster.
 undisturbed() {
   local since
+  [ "$1" != dead-node ] || balanced
   healthy
   since=$(now)
   sleep "$pause"
@@ -238,6 +258,13 @@ lasting() {
     acknowledged "$1" "$since" "while $victim is stopped"
     return
   fi
+  if [ "$1" = dead-node ]; then
+    note "$1" "$victim" "$3"
+    node kill "$victim"
+    sleep "$last"
+    acknowledged "$1" "$(now)" "after the death of $victim"
+    return
+  fi
   namesrv_stopped=yes
   node kill namesrv --signal STOP
   note "$1" "$victim" "$3"
@@ -268,6 +295,8 @@ promise() {
     [ "$latency" = no ] || echo -gap-max 2s
     ;;
   term-* | transfer-*) echo -failed-max 0 ;;
+  dead-node-*-go | dead-node-*-go@*) ;; # its retries do not avoid the broker that failed
+  dead-node-*) [ "$latency" = no ] || echo -failed-max 0 ;;
   kill-1-* | stop-*) ;;
   kill-*-go* | dead-*-go*) ;; # its retries do not avoid the broker that failed
   kill-*) echo -failed-max 0 ;;

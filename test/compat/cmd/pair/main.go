@@ -44,6 +44,8 @@ func main() {
 	report := flag.String("report", "-", "file for the report; - is standard output")
 	row := flag.String("row", "", "name of a table row to print")
 	flag.StringVar(&o.namesrv, "namesrv", os.Getenv("NAMESRV_ADDR"), "addresses of the NameServers, separated by ';'")
+	flag.StringVar(&o.driver, "driver", "", "path of scripts/compat-v5.sh, to use a gRPC client; -namesrv then has its endpoints")
+	flag.StringVar(&o.driverClient, "driver-client", "java", "gRPC client for -driver")
 	flag.StringVar(&o.topic, "topic", "", "topic, which must exist")
 	flag.StringVar(&o.journal, "journal", "pair.jsonl", "file for the journal")
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to send")

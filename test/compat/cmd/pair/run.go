@@ -19,6 +19,7 @@ import (
 
 type options struct {
 	namesrv, topic, journal string
+	driver, driverClient    string // see driver.go
 	duration, drain         time.Duration
 	rate, lanes             int
 	retry                   int // 0: the default
@@ -29,29 +30,59 @@ func run(ctx context.Context, o options) error {
 	if o.namesrv == "" || o.topic == "" {
 		return errors.New("-topic and -namesrv (or NAMESRV_ADDR) are needed")
 	}
-	servers := strings.Split(o.namesrv, ";")
 	name := fmt.Sprintf("pair_go_%x_%d", time.Now().UnixNano(), os.Getpid())
 	journal, err := pair.Create(o.journal)
 	if err != nil {
 		return err
 	}
 	open := newLedger(journal)
-	c, err := startConsumer(servers, name, o.topic, open)
-	if err != nil {
-		return err
+	start := startRemoting
+	if o.driver != "" {
+		start = startDriver
 	}
-	p, err := startProducer(servers, name, o.retry)
+	c, err := start(o, name, open)
 	if err != nil {
 		return err
 	}
 	sending, stop := context.WithTimeout(ctx, o.duration)
 	defer stop()
-	send(sending, o, name, p, open)
+	send(sending, o, name, c, open)
 	journal.Add(pair.Event{Event: pair.End})
 	open.drain(o.drain)
-	p.Shutdown()
-	c.Shutdown()
+	c.stop()
 	return journal.Close()
+}
+
+// clients are a running producer and a push consumer, which reports to the ledger.
+type clients struct {
+	// send sends a message whose body is e.ID, and adds to e where it was stored, if the client tells.
+	send func(e *pair.Event) error
+	stop func()
+}
+
+func startRemoting(o options, name string, open *ledger) (clients, error) {
+	servers := strings.Split(o.namesrv, ";")
+	c, err := startConsumer(servers, name, o.topic, open)
+	if err != nil {
+		return clients{}, err
+	}
+	p, err := startProducer(servers, name, o.retry)
+	if err != nil {
+		return clients{}, err
+	}
+	send := func(e *pair.Event) error {
+		// Without the context of the run, so that the end of the run does not make a send of unknown outcome.
+		result, err := p.SendSync(context.Background(), primitive.NewMessage(o.topic, []byte(e.ID)))
+		if err != nil {
+			return err
+		}
+		e.Broker, e.Queue, e.Offset = result.MessageQueue.BrokerName, result.MessageQueue.QueueId, result.QueueOffset
+		if result.Status != primitive.SendOK {
+			e.Status = fmt.Sprint(result.Status)
+		}
+		return nil
+	}
+	return clients{send, func() { p.Shutdown(); c.Shutdown() }}, nil
 }
 
 // startConsumer differs from the defaults in one point: a new group begins at the first message, so that nothing that is
@@ -87,7 +118,7 @@ func startProducer(servers []string, name string, retry int) (rocketmq.Producer,
 }
 
 // send runs the lanes until ctx ends. A lane that an answer holds up does not catch up afterwards.
-func send(ctx context.Context, o options, name string, p rocketmq.Producer, open *ledger) {
+func send(ctx context.Context, o options, name string, c clients, open *ledger) {
 	var lanes sync.WaitGroup
 	interval := time.Second * time.Duration(o.lanes) / time.Duration(o.rate)
 	for lane := 1; lane <= o.lanes; lane++ {
@@ -99,7 +130,7 @@ func send(ctx context.Context, o options, name string, p rocketmq.Producer, open
 			tick := time.NewTicker(interval)
 			defer tick.Stop()
 			for seq := 1; ; seq++ {
-				sendOne(p, o.topic, fmt.Sprintf("%s-%d-%d", name, lane, seq), lane, seq, open)
+				sendOne(c, pair.Event{ID: fmt.Sprintf("%s-%d-%d", name, lane, seq), Lane: lane, Seq: seq}, open)
 				select {
 				case <-tick.C:
 				case <-ctx.Done():
@@ -111,21 +142,16 @@ func send(ctx context.Context, o options, name string, p rocketmq.Producer, open
 	lanes.Wait()
 }
 
-// sendOne sends without the context of the run, so that the end of the run does not make a send of unknown outcome.
-func sendOne(p rocketmq.Producer, topic, id string, lane, seq int, open *ledger) {
+func sendOne(c clients, event pair.Event, open *ledger) {
 	begin := time.Now()
-	result, err := p.SendSync(context.Background(), primitive.NewMessage(topic, []byte(id)))
-	event := pair.Event{ID: id, Lane: lane, Seq: seq, Millis: time.Since(begin).Milliseconds()}
+	err := c.send(&event)
+	event.Millis = time.Since(begin).Milliseconds()
 	if err != nil {
 		event.Event, event.Error = pair.Failed, err.Error()
 		open.journal.Add(event)
 		return
 	}
-	event.Event, event.Broker = pair.Ack, result.MessageQueue.BrokerName
-	event.Queue, event.Offset = result.MessageQueue.QueueId, result.QueueOffset
-	if result.Status != primitive.SendOK {
-		event.Status = fmt.Sprint(result.Status)
-	}
+	event.Event = pair.Ack
 	open.acked(event)
 }
 
