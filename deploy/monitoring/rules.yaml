@@ -26,6 +26,14 @@ groups:
         annotations:
           description: The broker group continues with one replica fewer. Check the disk, then rebuild the member with raftmq raft rejoin.
           summary: The log of {{ $labels.node }} has a corrupt record
+      - alert: RaftmqMemberFailed
+        expr: raftmq_member_failed > 0
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          description: raftmq cluster status shows why. If its data is damaged, rebuild it with raftmq raft rejoin; otherwise the node restarts it.
+          summary: The member of {{ $labels.broker_group }} on {{ $labels.node }} has stopped
       - alert: RaftmqStorageStalled
         expr: raftmq_storage_stalled_seconds > 1
         for: 15s
