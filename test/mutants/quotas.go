@@ -42,4 +42,9 @@ var quotaMutants = []mutant{
 		file: "broker/member.go", is: "\tm.quotas.Reload()\n\twg.Go(", becomes: "\twg.Go(",
 		pkg: "broker", test: "TestQuotasSurvive",
 	},
+	{
+		name: "quota-pop-skips-queues", what: "a throttled consumer pops only every second queue",
+		file: "broker/internal/pop/scan.go", is: "\t\treq.waitQueue.undoRotation()\n", becomes: "",
+		pkg: "broker", test: "TestThrottledPopsReachEveryQueue",
+	},
 }

@@ -74,6 +74,9 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	return all
 }
 
+// undoRotation takes back the step of a queuesToScan whose queues are not scanned. If every pop took two steps, half of an even number of queues would never come first.
+func (wq *waitQueue) undoRotation() { wq.nextQueue.Add(^uint32(0)) }
+
 func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, mark string) *queue {
 	name := state.GroupQueue{Group: group, Topic: t.Name, Queue: queueID}
 	qt.mu.Lock()

@@ -101,6 +101,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	}
 	grant, deferred := h.polls.deferForQuota(req)
 	if deferred {
+		req.waitQueue.undoRotation()
 		return true, nil
 	}
 	b := &batch{request: req, now: h.groupTime(), retryLane: nameHash(req.topic.Name), grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
