@@ -1,8 +1,13 @@
 package broker
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -29,4 +34,25 @@ func TestThrottledPopsReachEveryQueue(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Pulls whose turn comes at the same time must still wait until a slow link has taken the earlier responses.
+func TestThrottledPullsRespectBackpressure(t *testing.T) {
+	race.SkipSlow(t)
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		const queues, size = 16, 1 << 20
+		g.eventually("the feature level", func() bool { return g.members[0].broker.State().FeatureLevel() >= state.LevelCatalog })
+		local := g.administered(0)
+		local.wantCode(0, protocol.Success, protocol.CodeUpdateAndCreateTopic, topicFields("T", queues, queues, 6), nil)
+		for queue := range queues {
+			g.send(0, "T", queue, "", strings.Repeat("x", size), protocol.Success)
+		}
+		local.setQuota(0, "Topic:T", "consumeBytes", 1000)
+		c := newSlowConsumer(g, 400<<10)
+		defer c.client.Close()
+		time.AfterFunc(5*time.Second, func() { local.oneway(0, admin.CodeDeleteQuota, fields("subject", "Topic:T"), nil) })
+		if c.consume(queues, 0, size); c.timeouts > 0 {
+			t.Errorf("%d pulls timed out", c.timeouts)
+		}
+	})
 }

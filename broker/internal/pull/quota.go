@@ -18,7 +18,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	read := quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
 		Messages: q.max, Bytes: BytesMax, Idle: p.State.Range(q.key).Max <= q.from,
-		Resume: func() { p.look(&parked{r: r, pull: q, key: q.key}, wakeDeadline) },
+		Resume: func() { p.resumeAfterQuota(r, q) },
 		Expire: func() { p.answer(r, q, pullResult{status: statusOverQuota, next: q.from, held: p.State.Range(q.key)}) },
 	}
 	if q.header.SysFlag&protocol.PullSuspend != 0 {
@@ -29,4 +29,11 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 		q.grant = grant
 	}
 	return !admitted
+}
+
+// resumeAfterQuota serves a pull whose turn has come. Its connection may have filled up while it waited.
+func (p *puller) resumeAfterQuota(r *rpc.Request, q *pull) {
+	if !p.deferForBackpressure(r, q) {
+		p.look(&parked{r: r, pull: q, key: q.key}, wakeDeadline)
+	}
 }
