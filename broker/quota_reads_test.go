@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/race"
@@ -54,5 +55,25 @@ func TestThrottledPullsRespectBackpressure(t *testing.T) {
 		if c.consume(queues, 0, size); c.timeouts > 0 {
 			t.Errorf("%d pulls timed out", c.timeouts)
 		}
+	})
+}
+
+// A follower that has lost its leader returns no messages, so it sends the client on without a wait for the quota.
+func TestStaleFollowerRedirectsPullsOverQuota(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		root, follower := g.withTenants(leader), (leader+1)%3
+		root.exhaust(leader, "orders")
+		root.setQuota(leader, "Group:billing", "consumeBytes", 1000)
+		g.alike()
+		ext := pullFields("billing", "orders", 0, 0, "sysFlag", protocol.PullSuspend|protocol.PullSubscription)
+		root.wantCode(follower, protocol.Success, protocol.CodePullMessage, ext, nil)
+		for _, other := range []int{leader, (leader + 2) % 3} {
+			g.net.Cut(g.members[follower].name, g.members[other].name)
+		}
+		g.pass(replica.LeaderContactMax + time.Second)
+		if resp := root.wantCode(follower, protocol.PullRetryImmediately, protocol.CodePullMessage, ext, nil); strings.Contains(resp.Remark, "[QUOTA]") {
+			t.Errorf("the pull waited for its quota: %s", textOfCommand(resp))
+		}
+		g.net.HealAll()
 	})
 }

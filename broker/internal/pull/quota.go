@@ -17,7 +17,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	}
 	read := quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
-		Messages: q.max, Bytes: BytesMax, Idle: p.State.Range(q.key).Max <= q.from,
+		Messages: q.max, Bytes: BytesMax, Idle: !p.hasMessages(q),
 		Resume: func() { p.resumeAfterQuota(r, q) },
 		Expire: func() { p.answer(r, q, pullResult{status: statusOverQuota, next: q.from, held: p.State.Range(q.key)}) },
 	}
@@ -29,6 +29,12 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 		q.grant = grant
 	}
 	return !admitted
+}
+
+// hasMessages reports whether a read for q can return messages. Any other pull must not wait for a quota: a follower forwards or redirects it on arrival only.
+func (p *puller) hasMessages(q *pull) bool {
+	held := p.State.Range(q.key)
+	return held.Min <= q.from && q.from < held.Max && (q.leads || !p.replicas.View().Stale)
 }
 
 // resumeAfterQuota serves a pull whose turn has come. Its connection may have filled up while it waited.
