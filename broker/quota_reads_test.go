@@ -77,3 +77,21 @@ func TestStaleFollowerRedirectsPullsOverQuota(t *testing.T) {
 		g.net.HealAll()
 	})
 }
+
+func TestOneQuotaCannotTakeAllPlacesForWaitingReads(t *testing.T) {
+	const places = 8
+	one(t, func(o *Options) { o.PullsParkedMax = places }, func(t *testing.T, g *testGroup) {
+		root, shop, pay := g.withTenants(0), g.tenant("shop"), g.tenant("pay")
+		for user, topic := range map[string]string{"shop": "orders", "pay": "payroll"} {
+			root.exhaust(0, topic)
+			root.setQuota(0, "User:"+user, "consumeBytes", 1000)
+		}
+		for range 2 * places {
+			shop.later(0, protocol.CodePullMessage, pullFields("billing", "orders", 0, 0, "sysFlag", protocol.PullSuspend|protocol.PullSubscription))
+		}
+		g.pass(time.Second)
+		pay.wantCode(0, protocol.Success, protocol.CodePullMessage, pullFields("hr", "payroll", 0, 0), nil)
+		pay.wantCode(0, protocol.PullRetryImmediately, protocol.CodePullMessage, pullFields("hr", "payroll", 0, 0), nil)
+		shop.wantCode(0, protocol.FlowControl, protocol.CodePullMessage, pullFields("billing", "orders", 0, 0), nil)
+	})
+}

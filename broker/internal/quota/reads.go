@@ -55,7 +55,7 @@ func (l *Limiter) admitReadLocked(r *rpc.Request, read Read) (g *Grant, admitted
 		if m == nil || read.Idle || r.QuotaTurns&(1<<i) != 0 || m.wait(now) == 0 {
 			continue
 		}
-		if l.closed || l.reads >= l.readsMax || !r.Park() {
+		if l.closed || !l.hasPlaceLocked(m) || !r.Park() {
 			l.countsLocked(m).refused++
 			return nil, false, m.errOverQuota()
 		}
@@ -77,6 +77,9 @@ func (l *Limiter) admitReadLocked(r *rpc.Request, read Read) (g *Grant, admitted
 	r.QuotaTurns = 0
 	return l.grantLocked(now, meters, &read), true, nil
 }
+
+// hasPlaceLocked reports whether another read may wait for m. A meter gets a place only while it has fewer than are free, which leaves places for the others.
+func (l *Limiter) hasPlaceLocked(m *meter) bool { return len(m.readers) < l.readsMax-l.reads }
 
 // expire ends the wait of w, unless it has left the queue of m.
 func (l *Limiter) expire(m *meter, w *waitingRead) {
