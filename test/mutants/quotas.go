@@ -24,7 +24,7 @@ var quotaMutants = []mutant{
 	},
 	{
 		name: "quota-refuses-duplicate", what: "the retry of a stored send is refused as over quota",
-		file: "broker/internal/produce/quota.go", is: "\treturn found\n", becomes: "\treturn found && false\n",
+		file: "broker/internal/produce/quota.go", is: "if !d.SendKey.IsZero() {", becomes: "if false {",
 		pkg: "broker", test: "TestRequestsThatAreExemptFromQuotas",
 	},
 	{

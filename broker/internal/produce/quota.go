@@ -4,7 +4,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 )
 
@@ -23,14 +22,14 @@ func newSendQuotas(s *sender, limiter *quota.Limiter) *sendQuotas {
 
 // charge charges a valid send to its quotas. done means that the send was answered, or will be served again later.
 //
-// The retry of a send that is already stored is neither charged nor refused. A send to a retry or dead-letter topic is exempt, because that is how consumers hand
+// The retry of a send that is already proposed or stored is neither charged nor refused. A send to a retry or dead-letter topic is exempt, because that is how consumers hand
 // back a message when a send-back has failed.
 func (q *sendQuotas) charge(d *draft) (done bool, err error) {
 	if !q.limiter.Active() || d.r.QuotaCharged || msginfo.IsGroupTopic(d.header.Topic) {
 		return false, nil
 	}
 	s := q.sender
-	if q.mayBeStored(d.SendKey) {
+	if !d.SendKey.IsZero() {
 		if done, err := s.deduplicate(d); done || err != nil {
 			return done, err
 		}
@@ -45,15 +44,6 @@ func (q *sendQuotas) charge(d *draft) (done bool, err error) {
 		Messages: d.Count(), Bytes: len(d.r.Body) + len(d.header.Properties), Resume: q.resume,
 	}
 	return !q.limiter.AdmitSend(d.r, send), nil
-}
-
-// mayBeStored reports whether the de-duplication index has a candidate for a send.
-func (q *sendQuotas) mayBeStored(key state.SendKey) bool {
-	if key.IsZero() {
-		return false
-	}
-	_, found := q.sender.State.FindSend(key)
-	return found
 }
 
 // serveAgain serves a send that has waited for its quota.
