@@ -23,3 +23,28 @@ func TestRetryOfAProposedSendIsNotCharged(t *testing.T) {
 		}
 	})
 }
+
+// Nobody repeats a one-way send, so one that was admitted must reach the next leader.
+func TestWaitingOnewaySendsOutliveTheLeader(t *testing.T) {
+	for name, ends := range map[string]func(g *testGroup, leader int){
+		"it hands over": func(g *testGroup, leader int) { g.handOver(leader, (leader+2)%3) },
+		"it stops":      (*testGroup).stop,
+	} {
+		t.Run(name, func(t *testing.T) {
+			everyWay(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
+				const sends = 14 // ten empty the bucket, and four wait
+				root.setQuota(leader, "User:shop", "sendMessages", 10)
+				shop := g.tenant("shop")
+				for range sends {
+					shop.oneway(at, protocol.CodeSendMessageV2, sendFields("orders", 0, ""), []byte("x"))
+				}
+				g.pass(50 * time.Millisecond)
+				ends(g, leader)
+				g.pass(5 * time.Second)
+				if stored := len(root.drain(g.leader(leader), "orders", 0)); stored != sends {
+					t.Errorf("%d of %d messages are stored", stored, sends)
+				}
+			})
+		})
+	}
+}

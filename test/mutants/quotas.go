@@ -47,4 +47,9 @@ var quotaMutants = []mutant{
 		file: "broker/internal/pop/scan.go", is: "\t\treq.waitQueue.undoRotation()\n", becomes: "",
 		pkg: "broker", test: "TestThrottledPopsReachEveryQueue",
 	},
+	{
+		name: "quota-drops-oneway", what: "a one-way send that waits for its quota is lost when leadership is transferred",
+		file: "broker/internal/quota/sends.go", is: "case w.r.IsOneway() || w.r.ForwardID != \"\":", becomes: "case false:",
+		pkg: "broker", test: "TestWaitingOnewaySendsOutliveTheLeader",
+	},
 }

@@ -19,6 +19,7 @@
 //
 //  1. The sends that a meter admits within T seconds cost at most T+1 seconds of its rate, plus one send. A refused send costs nothing.
 //  2. No send overtakes a waiting send of the same client connection and queue. A waiting send is stored in the term in which it arrived, or refused.
+//     The exception is a one-way send, which a refusal would lose: it is passed to the next leader, where later sends may have overtaken it.
 //  3. A send waits at most [SendWaitMax], and waiting sends take at most half of a connection's in-flight limits, so they never stop its reader.
 //  4. A request waits only for its own meters, and for invariant 2.
 //  5. While there is no quota and no send waits, [Limiter.Active] is false, and callers need nothing else.

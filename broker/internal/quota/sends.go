@@ -126,6 +126,8 @@ func (l *Limiter) resumeSend(w *waitingSend) {
 	defer w.r.Recover()
 	switch {
 	case w.r.DropIfAbandoned():
+	case w.r.IsOneway() || w.r.ForwardID != "": // its client does not retry, so it goes to the next leader if need be
+		w.resume(w.r)
 	case l.leaderTerm() != w.term:
 		w.r.Fail(errLeaderChanged)
 	default:
