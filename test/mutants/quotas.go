@@ -9,7 +9,7 @@ var quotaMutants = []mutant{
 	},
 	{
 		name: "quota-send-outlives-term", what: "a send that waited for its quota is forwarded to the next leader, behind later sends",
-		file: "broker/internal/quota/sends.go", is: "case l.leaderTerm() != w.term:", becomes: "case false:",
+		file: "broker/internal/quota/sends.go", is: "case w.term == 0 || l.leaderTerm() != w.term:", becomes: "case false:",
 		pkg: "broker", test: "TestWaitingSendsKeepTheirOrder",
 	},
 	{

@@ -40,8 +40,8 @@ type waitingSend struct {
 	r      *rpc.Request
 	resume func(*rpc.Request)
 	due    time.Time
-	term   offset.Term
-	meter  *meter // because of which it waits
+	term   offset.Term // 0 if this member had just lost its leadership
+	meter  *meter      // because of which it waits
 
 	client netip.AddrPort // a copy, because r may be recycled once it has been resumed
 	bytes  int64          // as counted against the sendBounds
@@ -128,7 +128,7 @@ func (l *Limiter) resumeSend(w *waitingSend) {
 	case w.r.DropIfAbandoned():
 	case w.r.IsOneway() || w.r.ForwardID != "": // its client does not retry, so it goes to the next leader if need be
 		w.resume(w.r)
-	case l.leaderTerm() != w.term:
+	case w.term == 0 || l.leaderTerm() != w.term:
 		w.r.Fail(errLeaderChanged)
 	default:
 		w.resume(w.r)
