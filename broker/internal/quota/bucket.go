@@ -23,12 +23,16 @@ func (b *bucket) refill(now time.Time) {
 	b.updated = now
 }
 
-// setRate changes the limit. A bucket that had no limit starts full; any other keeps its balance or its debt.
+// setRate changes the limit. A bucket that had no limit starts full; any other keeps its balance. A debt shrinks with the rate, because the
+// half second that waiting sends owe at a high rate would shut a tenant out for minutes at a low one.
 func (b *bucket) setRate(now time.Time, rate float64) {
 	if b.rate == 0 {
 		b.balance, b.updated = math.Inf(1), now
 	} else {
 		b.refill(now)
+	}
+	if b.balance < 0 && rate < b.rate {
+		b.balance *= rate / b.rate
 	}
 	b.rate = rate
 	b.refill(now)
