@@ -48,3 +48,15 @@ func TestWaitingOnewaySendsOutliveTheLeader(t *testing.T) {
 		})
 	}
 }
+
+// A producer may name its own retry topic like any other.
+func TestSendsToRetryTopicsAreChargedToTheUser(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		root, shop := g.withTenants(0), g.tenant("shop")
+		root.setQuota(0, "User:shop", "sendBytes", 1000)
+		shop.exhaust(0, "%RETRY%billing")
+		shop.send(0, "%RETRY%billing", 0, "", "x", protocol.FlowControl)
+		deadLetter := sendFields("%RETRY%billing", 0, "", "j", 100)
+		shop.wantCode(0, protocol.FlowControl, protocol.CodeSendMessageV2, deadLetter, []byte("x"))
+	})
+}

@@ -360,7 +360,6 @@ func TestRequestsThatAreExemptFromQuotas(t *testing.T) {
 		shop.invisible(0, "billing", "orders", &taken[0], time.Minute)
 		shop.ack(0, "billing", "orders", taken[0], protocol.Success)
 		shop.wantCode(0, protocol.Success, protocol.CodeConsumerSendMsgBack, fields("offset", int64(taken[0].PhysicalOffset), "group", "billing", "delayLevel", 1), nil)
-		shop.send(0, "%RETRY%billing", 0, "", "handed back", protocol.Success)
 		shop.wantCode(0, protocol.Success, protocol.CodeUpdateConsumerOffset, fields("consumerGroup", "billing", "topic", "orders", "queueId", 0, "commitOffset", 1), nil)
 		shop.wantCode(0, protocol.Success, protocol.CodeLockBatchMQ, nil, []byte(strings.NewReplacer("$group", "billing", "$client", "shop@1", "$topic", "orders").Replace(lockProbe)))
 		if took := time.Since(began); took >= quota.SendWaitMax {

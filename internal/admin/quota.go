@@ -99,7 +99,7 @@ func (l QuotaLimits) Check(subject QuotaSubject) error {
 		case subject.Kind == QuotaGroup:
 			return errors.New("a consumer group cannot have a limit for sending: limit a user or a topic")
 		case subject.Kind == QuotaTopic && (message.IsRetryTopic(subject.Name) || message.IsDLQTopic(subject.Name)):
-			return errors.New("sends to retry and dead-letter topics cannot be limited")
+			return errors.New("retry and dead-letter topics cannot have a limit for sending: limit a user")
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -22,10 +21,9 @@ func newSendQuotas(s *sender, limiter *quota.Limiter) *sendQuotas {
 
 // charge charges a valid send to its quotas. done means that the send was answered, or will be served again later.
 //
-// The retry of a send that is already proposed or stored is neither charged nor refused. A send to a retry or dead-letter topic is exempt, because that is how consumers hand
-// back a message when a send-back has failed.
+// The retry of a send that is already proposed or stored is neither charged nor refused.
 func (q *sendQuotas) charge(d *draft) (done bool, err error) {
-	if !q.limiter.Active() || d.r.QuotaCharged || msginfo.IsGroupTopic(d.header.Topic) {
+	if !q.limiter.Active() || d.r.QuotaCharged {
 		return false, nil
 	}
 	s := q.sender
