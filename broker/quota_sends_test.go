@@ -60,3 +60,21 @@ func TestSendsToRetryTopicsAreChargedToTheUser(t *testing.T) {
 		shop.wantCode(0, protocol.FlowControl, protocol.CodeSendMessageV2, deadLetter, []byte("x"))
 	})
 }
+
+// A reply is stored in whichever topic it names.
+func TestRepliesAreCharged(t *testing.T) {
+	aloneAndThroughAFollower(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
+		root.setQuota(leader, "Topic:orders", "sendBytes", 10_000)
+		shop := g.tenant("shop")
+		shop.beat(leader, protocol.Success, "shop@1", "", "", "producers")
+		for _, reply := range []struct {
+			bytes int
+			code  int32
+		}{{12_000, protocol.Success}, {60_000, protocol.Success}, {1, protocol.FlowControl}} { // the second waits
+			shop.wantCode(at, reply.code, protocol.CodeSendReplyMessageV2, sendFields("orders", 0, replyTo("shop@1")), make([]byte, reply.bytes))
+		}
+		if pushed, stored := len(shop.got(protocol.CodePushReplyMessageToClient)), len(root.drain(leader, "orders", 0)); pushed != 2 || stored != 2 {
+			t.Errorf("%d replies are delivered and %d stored, want 2", pushed, stored)
+		}
+	})
+}

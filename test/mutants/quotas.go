@@ -52,4 +52,9 @@ var quotaMutants = []mutant{
 		file: "broker/internal/quota/sends.go", is: "case w.r.IsOneway() || w.r.ForwardID != \"\":", becomes: "case false:",
 		pkg: "broker", test: "TestWaitingOnewaySendsOutliveTheLeader",
 	},
+	{
+		name: "quota-reply-is-free", what: "a reply is stored without regard to quotas",
+		file: "broker/internal/produce/handle_reply.go", is: "h.quotas.charge(d); done || err != nil {", becomes: "false, error(nil); done || err != nil {",
+		pkg: "broker", test: "TestRepliesAreCharged",
+	},
 }

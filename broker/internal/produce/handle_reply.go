@@ -31,13 +31,16 @@ type replier struct {
 	gate       *rpc.Gate
 	groupClock *clock.Group
 	auth       *auth.Authorizer
+	quotas     *sendQuotas
 }
 
 // RequesterGrace is how long after the start of its term a leader also waits for unknown requesters, which may have sent their request to the previous leader.
 const RequesterGrace = 10 * time.Second
 
 func newReplier(d *Deps) *replier {
-	return &replier{sender: newSender(d), producers: d.Producers, gate: d.Gate, groupClock: d.GroupClock, auth: d.Auth}
+	h := &replier{sender: newSender(d), producers: d.Producers, gate: d.Gate, groupClock: d.GroupClock, auth: d.Auth}
+	h.quotas = newSendQuotas(h.sender, d.Quotas, h.serve)
+	return h
 }
 
 func (h *replier) Rules() []rpc.Rule {
@@ -69,6 +72,9 @@ func (h *replier) serve(r *rpc.Request) error {
 		}
 		h.gate.Park(r, unknown)
 		return nil
+	}
+	if done, err := h.quotas.charge(d); done || err != nil {
+		return err
 	}
 	to.Conn.Go(newReplyPush(d), clients.RelayTimeout, func(resp *remoting.Command, err error) {
 		defer r.Recover()

@@ -69,7 +69,7 @@ func newSender(d *Deps) *sender {
 		scheduled:       d.Scheduled,
 		router:          d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
 	}
-	s.quotas = newSendQuotas(s, d.Quotas)
+	s.quotas = newSendQuotas(s, d.Quotas, s.serve)
 	return s
 }
 

@@ -10,16 +10,17 @@ import (
 type sendQuotas struct {
 	sender  *sender
 	limiter *quota.Limiter
-	resume  func(*rpc.Request) // serveAgain, bound once because each use of a method value allocates
+	serve   func(*rpc.Request) error // the handler of the requests that are charged
+	resume  func(*rpc.Request)       // serveAgain, bound once because each use of a method value allocates
 }
 
-func newSendQuotas(s *sender, limiter *quota.Limiter) *sendQuotas {
-	q := &sendQuotas{sender: s, limiter: limiter}
+func newSendQuotas(s *sender, limiter *quota.Limiter, serve func(*rpc.Request) error) *sendQuotas {
+	q := &sendQuotas{sender: s, limiter: limiter, serve: serve}
 	q.resume = q.serveAgain
 	return q
 }
 
-// charge charges a valid send to its quotas. done means that the send was answered, or will be served again later.
+// charge charges a valid send or reply to its quotas. done means that the send was answered, or will be served again later.
 //
 // The retry of a send that is already proposed or stored is neither charged nor refused.
 func (q *sendQuotas) charge(d *draft) (done bool, err error) {
@@ -49,7 +50,7 @@ func (q *sendQuotas) serveAgain(r *rpc.Request) {
 	s := q.sender
 	err := s.auth.Reauthorize(r)
 	if err == nil {
-		err = s.serve(r)
+		err = q.serve(r)
 	}
 	if err != nil {
 		s.Gate.RetryOrFail(r, err)
