@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -163,6 +164,9 @@ func (p *PullConsumer) command(r *PullRequest, id int64) *remoting.Command {
 	return command(protocol.CodePullMessage, h, nil)
 }
 
+// overQuotaPrefix begins the remark of a pull whose turn did not come. Without a Wait that is an error with code 215, or callers would take it for the end of the queue.
+const overQuotaPrefix = "[QUOTA]"
+
 func (p *PullConsumer) result(r *PullRequest, addr string, resp *remoting.Command) (PullResult, error) {
 	var h protocol.PullMessageResponseHeader
 	if err := h.Decode(resp.Ext); err != nil {
@@ -175,6 +179,9 @@ func (p *PullConsumer) result(r *PullRequest, addr string, resp *remoting.Comman
 	case protocol.PullNotFound:
 		out.Status = NoNewMessage
 	case protocol.PullRetryImmediately:
+		if r.Wait == 0 && strings.HasPrefix(resp.Remark, overQuotaPrefix) {
+			return PullResult{}, fmt.Errorf("pull of %v: %w", r.Queue, &ResponseError{Code: protocol.FlowControl, Remark: resp.Remark, Addr: addr})
+		}
 		out.Status = NoMatch
 	case protocol.PullOffsetMoved:
 		out.Status = OffsetMoved

@@ -3,10 +3,13 @@ package proxy
 import (
 	"strings"
 	"testing"
+	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func (c *cluster) setQuota(subject, limit string, rate float64) {
@@ -37,6 +40,26 @@ func TestSendOverQuotaGetsTooManyRequests(t *testing.T) {
 			if text := send(to, "shop", "orders", m.name, pb.Code_TOO_MANY_REQUESTS); !strings.Contains(text, "send quota of User:shop") {
 				t.Errorf("through %s: %q", m.name, text)
 			}
+		}
+	})
+}
+
+// Tools pull without a wait, and take a result that does not advance for the end of the queue. The test is here because package client has no real broker.
+func TestPullOverQuotaIsNotTheEndOfTheQueue(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.withTenants()
+		send(t, c.dial(0), newMessage("orders", "A"), pb.Code_OK)
+		c.setQuota("Topic:orders", admin.LimitConsumeBytes, 1)
+		reader, r := c.admin.NewPullConsumer("billing"), client.NewPullRequest(client.Queue{Topic: "orders", Broker: groupName}, 0)
+		if got, err := reader.Pull(t.Context(), r); err != nil || len(got.Messages) != 1 {
+			t.Fatalf("%+v, %v", got, err)
+		}
+		if got, err := reader.Pull(t.Context(), r); !client.IsCode(err, protocol.FlowControl) || !strings.Contains(err.Error(), "consume quota of Topic:orders") {
+			t.Errorf("without a wait: %+v, %v", got, err)
+		}
+		r.Wait = time.Second
+		if got, err := reader.Pull(t.Context(), r); err != nil || got.Status != client.NoMatch || got.Next != 0 {
+			t.Errorf("long poll: %+v, %v", got, err)
 		}
 	})
 }

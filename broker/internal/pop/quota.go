@@ -16,7 +16,7 @@ func (lp *longPolls) deferForQuota(req *request) (grant *quota.Grant, deferred b
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: req.topic.Name, Group: req.group.Name},
 		Messages: int(req.header.MaxMsgNums), Bytes: responseBytesMax, PollTime: pollTime(r.Ext),
 		Resume: func() { lp.serveAgain(req) },
-		Expire: func() { req.respondEmpty(protocol.PollingTimeout, "[QUOTA]the consume quota is exceeded") },
+		Expire: func(remark string) { req.respondEmpty(protocol.PollingTimeout, remark) },
 	})
 	return grant, !admitted
 }

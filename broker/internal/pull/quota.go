@@ -3,11 +3,9 @@ package pull
 import (
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
-
-// statusOverQuota tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole queue.
-var statusOverQuota = pullStatus{remark: "[QUOTA]the consume quota is exceeded", code: protocol.PullRetryImmediately, corrects: true}
 
 // deferForQuota reports whether the pull is over quota and has messages to read. If so, it is served again when its turn comes. Otherwise q.grant limits the read
 // that follows.
@@ -19,7 +17,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
 		Messages: q.max, Bytes: BytesMax, Idle: !p.hasMessages(q),
 		Resume: func() { p.resumeAfterQuota(r, q) },
-		Expire: func() { p.answer(r, q, pullResult{status: statusOverQuota, next: q.from, held: p.State.Range(q.key)}) },
+		Expire: func(remark string) { p.answer(r, q, overQuotaResult(q, p.State.Range(q.key), remark)) },
 	}
 	if q.header.SysFlag&protocol.PullSuspend != 0 {
 		read.PollTime = q.suspendTime()
@@ -42,4 +40,9 @@ func (p *puller) resumeAfterQuota(r *rpc.Request, q *pull) {
 	if !p.deferForBackpressure(r, q) {
 		p.look(&parked{r: r, pull: q, key: q.key}, wakeDeadline)
 	}
+}
+
+// overQuotaResult tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole queue.
+func overQuotaResult(q *pull, held offset.Range, remark string) pullResult {
+	return pullResult{status: pullStatus{remark: remark, code: protocol.PullRetryImmediately, corrects: true}, next: q.from, held: held}
 }

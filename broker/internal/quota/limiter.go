@@ -3,6 +3,7 @@ package quota
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -144,8 +145,11 @@ func (l *Limiter) metersLocked(of Subjects, d direction) meterSet {
 }
 
 // errOverQuota is the response to a request that m refuses.
-func (m *meter) errOverQuota() error {
-	return rpc.Refuse(rpc.ErrOverQuota, "[QUOTA]the %s quota of %s is exceeded, try again later", m.direction, m.subject)
+func (m *meter) errOverQuota() error { return rpc.Refuse(rpc.ErrOverQuota, "%s", m.remark()) }
+
+// remark tells a client that m has throttled its request. Package client recognizes the prefix.
+func (m *meter) remark() string {
+	return fmt.Sprintf("[QUOTA]the %s quota of %s is exceeded, try again later", m.direction, m.subject)
 }
 
 // Close ends the wait of all reads. Requests that are over quota later are refused at once.

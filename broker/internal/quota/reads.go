@@ -23,14 +23,15 @@ type Read struct {
 	PollTime        time.Duration // how long the client allows the request to wait, from its arrival
 	// Resume serves the request again, which includes calling AdmitRead. It should settle the Grant before it returns, because the next read is resumed then.
 	Resume func()
-	// Expire responds without messages.
-	Expire func()
+	// Expire responds without messages. remark names the quota.
+	Expire func(remark string)
 }
 
 // waitingRead is a read in the queue of a meter.
 type waitingRead struct {
 	Read
 	r      *rpc.Request
+	meter  *meter
 	timer  *time.Timer // ends the wait
 	turnOf uint8       // the meter's bit in rpc.Request.QuotaTurns
 }
@@ -63,8 +64,8 @@ func (l *Limiter) admitReadLocked(r *rpc.Request, read Read) (g *Grant, admitted
 		if r.Forwarded { // the forwarding member gives up at the deadline, and the read takes time too
 			left = min(left, r.Deadline.Sub(now)-readRound)
 		}
-		w := &waitingRead{Read: read, r: r, turnOf: 1 << i}
-		w.timer = time.AfterFunc(left, func() { l.expire(m, w) })
+		w := &waitingRead{Read: read, r: r, meter: m, turnOf: 1 << i}
+		w.timer = time.AfterFunc(left, func() { l.expire(w) })
 		m.readers = append(m.readers, w)
 		l.reads++
 		l.countsLocked(m).delayed++
@@ -81,16 +82,16 @@ func (l *Limiter) admitReadLocked(r *rpc.Request, read Read) (g *Grant, admitted
 // hasPlaceLocked reports whether another read may wait for m. A meter gets a place only while it has fewer than are free, which leaves places for the others.
 func (l *Limiter) hasPlaceLocked(m *meter) bool { return len(m.readers) < l.readsMax-l.reads }
 
-// expire ends the wait of w, unless it has left the queue of m.
-func (l *Limiter) expire(m *meter, w *waitingRead) {
+// expire ends the wait of w, unless it has left the queue of its meter.
+func (l *Limiter) expire(w *waitingRead) {
 	l.mu.Lock()
-	at := slices.Index(m.readers, w)
+	at := slices.Index(w.meter.readers, w)
 	if at >= 0 {
-		l.removeReaderLocked(m, at)
+		l.removeReaderLocked(w.meter, at)
 	}
 	l.mu.Unlock()
 	if at >= 0 {
-		w.finish(w.Expire)
+		w.finish(w.respondEmpty)
 	}
 }
 
@@ -107,6 +108,8 @@ func (l *Limiter) removeReaderLocked(m *meter, at int) *waitingRead {
 	}
 	return w
 }
+
+func (w *waitingRead) respondEmpty() { w.Expire(w.meter.remark()) }
 
 func (w *waitingRead) finish(with func()) {
 	defer w.r.Recover()
@@ -160,7 +163,7 @@ func (l *Limiter) ReleaseReads() {
 	}
 	l.mu.Unlock()
 	for _, w := range released {
-		w.finish(w.Expire)
+		w.finish(w.respondEmpty)
 	}
 }
 

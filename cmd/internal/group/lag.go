@@ -62,7 +62,7 @@ func (c *cluster) age(ctx context.Context, all []queueLag) error {
 			r := client.NewPullRequest(q.queue(), q.next)
 			r.Max, r.LeaderOnly = 1, true
 			got, err := c.reader.Pull(ctx, r)
-			if client.IsCode(err, protocol.NoPermission) { // nobody may read the topic
+			if client.IsCode(err, protocol.NoPermission) || client.IsCode(err, protocol.FlowControl) { // nobody may read the topic, or it is over quota
 				return nil
 			}
 			if err != nil || len(got.Messages) == 0 {
