@@ -26,6 +26,6 @@
 //
 // # Concurrency
 //
-// All methods are safe for concurrent use and do not block. Limiter.mu is a leaf lock: it is not held while a request is served or answered. Each queue of waiting
+// All methods are safe for concurrent use, and only Run blocks. Limiter.mu is a leaf lock: it is not held while a request is served or answered. Each queue of waiting
 // requests has one goroutine while it is not empty, and [Limiter.Run] waits for them.
 package quota
