@@ -122,8 +122,20 @@ func (l *Log) checkSequence(entries []Entry) error {
 }
 
 // reserve makes sure that every byte of the append has disk space before the first is written (design D12).
+// If there is no space for the next segment, a small active segment grows beyond its limit instead, up to the full size.
 func (l *Log) reserve(entries []Entry) error {
-	entries, err := l.reserveActive(entries)
+	limit := l.w.active.limit
+	err := l.reserveSegments(entries, limit)
+	if errors.Is(err, ErrFull) && limit < l.opts.SegmentBytes {
+		l.returnSpares()
+		return l.reserveSegments(entries, l.opts.SegmentBytes)
+	}
+	return err
+}
+
+// reserveSegments reserves space in the active segment, which is full at limit, and takes spares for the remaining entries.
+func (l *Log) reserveSegments(entries []Entry, limit int64) error {
+	entries, err := l.reserveActive(entries, limit)
 	for err == nil && len(entries) > 0 {
 		var s *spare
 		if s, err = l.takeSpare(); err == nil {
@@ -137,10 +149,10 @@ func (l *Log) reserve(entries []Entry) error {
 
 // reserveActive reserves space for the entries that go into the active segment, and returns the others. The last record of a segment reaches beyond what was
 // preallocated. If the disk has no space for that, the segment ends before this record, so that a full disk does not keep the log from using its spare.
-func (l *Log) reserveActive(entries []Entry) (rest []Entry, err error) {
+func (l *Log) reserveActive(entries []Entry, limit int64) (rest []Entry, err error) {
 	active := l.w.active
-	l.w.limit = active.limit
-	n, size := fillSegment(entries, active.size, active.limit)
+	l.w.limit = limit
+	n, size := fillSegment(entries, active.size, limit)
 	if need := SegmentHeaderSize + size; need > active.allocated {
 		switch err := active.file.Preallocate(need); {
 		case err == nil:

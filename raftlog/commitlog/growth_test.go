@@ -286,3 +286,54 @@ func TestShortLogsShareADisk(t *testing.T) {
 		})
 	}
 }
+
+// A clean shutdown removes the spare and trims a reused segment. If the disk then has no space for a spare, the next start must still be able to store an
+// election and a retention entry.
+func TestASmallSegmentGrowsIfNoSpareFits(t *testing.T) {
+	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
+		synctest.Test(t, func(t *testing.T) {
+			m := vfs.NewMem()
+			o := growing(m, "/log")
+			l := openGrowing(t, o, newModel())
+			for int64(l.NextPosition()) < bytes {
+				must(t, l.add())
+				l.keep(2 * smallestBytes)
+			}
+			must(t, l.Close())
+			leaveFree(m, smallestBytes/2)
+			l = openGrowing(t, o, l.want)
+			if l.fillUp() == 0 {
+				t.Fatalf("stopped at %d: a record of %d bytes was refused with %d bytes free", bytes, payloadBytes, l.Space().Free)
+			}
+			if _, err := (transition{before: l.want, after: l.want}).reopened(o, m.CrashClone(nil)); err != nil {
+				t.Fatalf("stopped at %d, after a power cut: %v", bytes, err)
+			}
+		})
+	}
+}
+
+// An entry that is larger than the active segment and the spare is stored or refused as a whole, whatever the free space.
+func TestAnEntryLargerThanItsSegment(t *testing.T) {
+	const largeBytes = 3 * smallestBytes
+	for _, before := range []int64{0, payloadBytes, smallestBytes} {
+		for free := int64(0); free <= largeBytes+smallestBytes; free += 2 * pageBytes {
+			synctest.Test(t, func(t *testing.T) {
+				m := vfs.NewMem()
+				o := growing(m, "/log")
+				l := openGrowing(t, o, newModel())
+				l.growTo(before)
+				leaveFree(m, free)
+				entries := entriesFrom(l.want.next(), 1, largeBytes, 100)
+				if err := l.Append(entries); err == nil {
+					l.want = l.want.append(entries)
+				} else if !errors.Is(err, ErrFull) || free > largeBytes {
+					t.Fatalf("after %d bytes, with %d free: %v", before, free, err)
+				}
+				must(t, l.add())
+				if _, err := (transition{before: l.want, after: l.want}).reopened(o, m.CrashClone(nil)); err != nil {
+					t.Fatalf("after %d bytes, with %d free, after a power cut: %v", before, free, err)
+				}
+			})
+		}
+	}
+}

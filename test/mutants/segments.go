@@ -37,4 +37,9 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/growth.go", is: "min(fileBytes, usedBytes+o.smallestSegment())", becomes: "usedBytes + o.smallestSegment()",
 		pkg: commitlogTests, test: "TestSegmentsEndDespiteRestarts",
 	},
+	{
+		name: "small-segment-needs-spare", what: "a member that starts with less free space than a segment cannot store an election",
+		file: "raftlog/commitlog/append.go", is: "&& limit < l.opts.SegmentBytes {", becomes: "&& false {",
+		pkg: commitlogTests, test: "TestASmallSegmentGrowsIfNoSpareFits",
+	},
 }
