@@ -30,20 +30,25 @@ func (o *Options) segmentSize(logBytes, freeBytes int64) int64 {
 	return size
 }
 
-// segmentSizeNow is segmentSize for the present free space. If that is unknown it sets no bound, and the preallocation decides.
-func (o *Options) segmentSizeNow(logBytes int64) int64 {
+// freeBytes returns the free space of the disk. If that is unknown it sets no bound, and the preallocation decides.
+func (o *Options) freeBytes() int64 {
 	_, free, err := o.FS.Usage(o.Dir)
 	if err != nil {
-		free = math.MaxInt64
+		return math.MaxInt64
 	}
-	return o.segmentSize(logBytes, free)
+	return free
 }
 
 // resumedSegmentSize returns the size of the newest segment after a start. It holds usedBytes, and its file has room for fileBytes of records. Of that room it
-// keeps at least as much as the smallest segment has, because the disk may have no space for a spare.
+// keeps at least as much as the smallest segment has, because the disk may have no space for a spare. It takes space from the reserve only to reach
+// the smallest size.
 func (o *Options) resumedSegmentSize(logBytes, usedBytes, fileBytes int64) int64 {
-	kept := min(fileBytes, usedBytes+o.smallestSegment())
-	return min(max(o.segmentSizeNow(logBytes), kept), o.SegmentBytes)
+	free, kept := o.freeBytes(), min(fileBytes, usedBytes+o.smallestSegment())
+	size := min(max(o.segmentSize(logBytes, free), kept), o.SegmentBytes)
+	if size-fileBytes > free-o.ReserveBytes {
+		return min(size, max(fileBytes, o.smallestSegment()))
+	}
+	return size
 }
 
 // retainedBytes returns the size of the log from its first retained record on.
@@ -54,7 +59,9 @@ func (l *Log) retainedBytes() int64 {
 }
 
 // nextSegmentSize returns the size that a spare would get now.
-func (l *Log) nextSegmentSize() int64 { return l.opts.segmentSizeNow(l.retainedBytes()) }
+func (l *Log) nextSegmentSize() int64 {
+	return l.opts.segmentSize(l.retainedBytes(), l.opts.freeBytes())
+}
 
 // shrinkSpare frees the part of the spare that the log no longer needs after retention.
 func (l *Log) shrinkSpare() {

@@ -337,3 +337,30 @@ func TestAnEntryLargerThanItsSegment(t *testing.T) {
 		}
 	}
 }
+
+// A log may have reached the full size while its newest segment is still small. A start does not enlarge that segment into the reserve, and Space does not
+// count as preallocated what the disk has refused.
+func TestAStartLeavesTheReserve(t *testing.T) {
+	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
+		for _, free := range []int64{0, fullBytes} {
+			synctest.Test(t, func(t *testing.T) {
+				m := vfs.NewMem()
+				o := growing(m, "/log")
+				l := openGrowing(t, o, newModel())
+				l.growTo(bytes)
+				must(t, l.Close())
+				name := l.w.active.name
+				before := fileSize(t, m, name)
+				leaveFree(m, free)
+				o.ReserveBytes = fullBytes
+				l = openGrowing(t, o, l.want)
+				if after := fileSize(t, m, name); after > before {
+					t.Errorf("stopped at %d, %d bytes free: the start has enlarged the segment from %d to %d bytes", bytes, free, before, after)
+				}
+				if room, got := l.Space().Preallocated, l.fillUp(); got < room-2*recordBytes {
+					t.Errorf("stopped at %d, %d bytes free: %d of %d preallocated bytes were usable", bytes, free, got, room)
+				}
+			})
+		}
+	}
+}

@@ -148,6 +148,7 @@ func (r *recovery) cutTail(o Options) error {
 	if err != nil {
 		return err
 	}
+	seg.limit = o.resumedSegmentSize(int64(r.end.position-r.side.first.position), seg.size, length-SegmentHeaderSize)
 	if r.torn {
 		if r.tornAppend() {
 			o.Logger.Warn("discarded an incomplete write at the end of the log", "file", seg.name, "position", int64(r.end.position), "reason", r.bad)
@@ -159,7 +160,6 @@ func (r *recovery) cutTail(o Options) error {
 			return err
 		}
 	}
-	seg.limit = o.resumedSegmentSize(int64(r.end.position-r.side.first.position), seg.size, length-SegmentHeaderSize)
 	size := SegmentHeaderSize + max(seg.limit, seg.size)
 	if !r.torn && length > size && seg.limit < o.SegmentBytes {
 		if err := seg.file.Truncate(size); err != nil && !vfs.IsFull(err) {

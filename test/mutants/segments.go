@@ -42,4 +42,9 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/append.go", is: "&& limit < l.opts.SegmentBytes {", becomes: "&& false {",
 		pkg: commitlogTests, test: "TestASmallSegmentGrowsIfNoSpareFits",
 	},
+	{
+		name: "start-takes-reserve", what: "a start enlarges the newest segment although the disk has no space for that",
+		file: "raftlog/commitlog/growth.go", is: "size-fileBytes > free-o.ReserveBytes", becomes: "false",
+		pkg: commitlogTests, test: "TestAStartLeavesTheReserve",
+	},
 }
