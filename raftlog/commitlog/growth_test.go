@@ -364,3 +364,24 @@ func TestAStartLeavesTheReserve(t *testing.T) {
 		}
 	}
 }
+
+// Retention replaces the spare with a segment that it has removed. An append on a full disk finds one of the two at any time.
+func TestAnAppendFindsASpareWhileItIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := growing(m, "/log")
+		o.SegmentBytes = smallestBytes
+		l := openGrowing(t, o, newModel())
+		l.growTo(smallestBytes + 2*payloadBytes)
+		leaveFree(m, 0)
+		replaced, last := l.spare.Load().name, l.LastIndex()
+		hung, release := m.Hang(func(op vfs.Op) bool { return op.Changes() && op.Path == replaced })
+		retained, appended := make(chan error, 1), make(chan error, 1)
+		go func() { retained <- l.Retain(last) }()
+		<-hung
+		go func() { appended <- l.Append(entriesFrom(last+1, 1, smallestBytes/2, smallestBytes/2, 100)) }()
+		synctest.Wait()
+		release()
+		must(t, errors.Join(<-retained, <-appended))
+	})
+}

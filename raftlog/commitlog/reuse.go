@@ -27,8 +27,9 @@ func (l *Log) reuse(seg *segment) error {
 		return l.discard(s.name)
 	}
 	s.allocated, s.written = max(s.allocated, size), size
-	l.dropSpare()
-	l.offerSpare(s)
+	if replaced := l.spare.Swap(s); replaced != nil { // in one step, so that an append finds one of the two
+		replaced.discard(l.fs)
+	}
 	return nil
 }
 

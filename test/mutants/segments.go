@@ -47,4 +47,9 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/growth.go", is: "size-fileBytes > free-o.ReserveBytes", becomes: "false",
 		pkg: commitlogTests, test: "TestAStartLeavesTheReserve",
 	},
+	{
+		name: "spare-replaced-in-two-steps", what: "an append on a full disk is refused while retention replaces the spare",
+		file: "raftlog/commitlog/reuse.go", is: "if replaced := l.spare.Swap(s);", becomes: "l.dropSpare()\n\tif replaced := l.spare.Swap(s);",
+		pkg: commitlogTests, test: "TestAnAppendFindsASpareWhileItIsReplaced",
+	},
 }
