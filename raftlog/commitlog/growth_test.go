@@ -3,6 +3,7 @@ package commitlog
 import (
 	"errors"
 	"fmt"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -383,5 +384,34 @@ func TestAnAppendFindsASpareWhileItIsReplaced(t *testing.T) {
 		synctest.Wait()
 		release()
 		must(t, errors.Join(<-retained, <-appended))
+	})
+}
+
+// A segment ends early only on a full disk, where a copy-on-write file system may also refuse to shorten its file. That does not fail the log.
+func TestASegmentEndsEarlyWithoutBeingTrimmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := growing(m, "/log")
+		l := openGrowing(t, o, newModel())
+		first := entriesFrom(1, 1, payloadBytes/2) // so that the last record of the segment needs another page
+		must(t, l.Append(first))
+		l.want = l.want.append(first)
+		leaveFree(m, 0)
+		remove := m.AddHook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpTruncate {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		if got := l.fillUp(); got <= smallestBytes {
+			t.Errorf("only %d bytes were appended, so the spare was not used", got)
+		}
+		remove()
+		if _, err := (transition{before: l.want, after: l.want}).reopened(o, m.CrashClone(nil)); err != nil {
+			t.Error("after a power cut:", err)
+		}
+		if _, err := Verify(m.KillClone(), o.Dir, nil); err != nil {
+			t.Error(err)
+		}
 	})
 }

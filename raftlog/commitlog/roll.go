@@ -1,6 +1,10 @@
 package commitlog
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/raftmq/raftmq/internal/vfs"
+)
 
 // roll ends the active segment and begins the next one with a spare that reserve has taken:
 //
@@ -18,7 +22,7 @@ func (l *Log) roll() error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	if err := l.trimActive(); err != nil {
+	if err := l.trimActive(); err != nil && !vfs.IsFull(err) { // nothing reads beyond the last record of a sealed segment
 		return err
 	}
 	var seg *segment
@@ -48,11 +52,15 @@ func (l *Log) roll() error {
 // trimActive gives back what was preallocated beyond the last record.
 func (l *Log) trimActive() error {
 	seg := l.w.active
-	if used := SegmentHeaderSize + seg.size; seg.allocated > used {
-		seg.allocated = used
-		return l.calls.watch(func() error { return seg.file.Truncate(used) })
+	used := SegmentHeaderSize + seg.size
+	if seg.allocated <= used {
+		return nil
 	}
-	return nil
+	err := l.calls.watch(func() error { return seg.file.Truncate(used) })
+	if err == nil {
+		seg.allocated = used
+	}
+	return err
 }
 
 // takeSpare returns the file that the keeper has preallocated, or makes one: of the smallest size, if the disk has no space for more. A follower can therefore

@@ -52,4 +52,9 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/reuse.go", is: "if replaced := l.spare.Swap(s);", becomes: "l.dropSpare()\n\tif replaced := l.spare.Swap(s);",
 		pkg: commitlogTests, test: "TestAnAppendFindsASpareWhileItIsReplaced",
 	},
+	{
+		name: "untrimmed-segment-is-fatal", what: "the log fails if a full disk refuses to shorten a segment that ends early",
+		file: "raftlog/commitlog/roll.go", is: " && !vfs.IsFull(err) {", becomes: " || vfs.IsFull(err) {",
+		pkg: commitlogTests, test: "TestASegmentEndsEarlyWithoutBeingTrimmed",
+	},
 }
