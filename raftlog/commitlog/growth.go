@@ -3,6 +3,8 @@ package commitlog
 import (
 	"cmp"
 	"math"
+
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // defaultSegmentBytesMin is the size of the first segments. The spare is at least this large, so this much can still be appended after another process has
@@ -71,11 +73,19 @@ func (l *Log) shrinkSpare() {
 	if s == nil || s.limit <= limit || !l.spare.CompareAndSwap(s, nil) {
 		return
 	}
-	size := SegmentHeaderSize + limit
-	if err := s.file.Truncate(size); err != nil {
-		s.discard(l.fs)
+	if s = s.shrink(l.fs, limit); s == nil {
 		l.keeper.nudge()
 		return
 	}
-	l.offerSpare(&spare{file: s.file, name: s.name, limit: limit, allocated: min(s.allocated, size), written: min(s.written, size)})
+	l.offerSpare(s)
+}
+
+// shrink shortens the file to a segment of limit bytes, and returns the spare that replaces s. If that fails, it discards the file and returns nil.
+func (s *spare) shrink(fsys vfs.FS, limit int64) *spare {
+	size := SegmentHeaderSize + limit
+	if err := s.file.Truncate(size); err != nil {
+		s.discard(fsys)
+		return nil
+	}
+	return &spare{file: s.file, name: s.name, limit: limit, allocated: min(s.allocated, size), written: min(s.written, size)}
 }

@@ -415,3 +415,21 @@ func TestASegmentEndsEarlyWithoutBeingTrimmed(t *testing.T) {
 		}
 	})
 }
+
+// The install of a snapshot empties the log, which then takes as little space as a new one.
+func TestAResetStartsWithTheSmallestSegment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		l := openGrowing(t, growing(m, "/log"), newModel())
+		l.growTo(3 * fullBytes)
+		must(t, l.Reset(500, 1<<20))
+		entries := entriesFrom(500, 2, 100)
+		must(t, l.Append(entries))
+		synctest.Wait()
+		l.RemoveReplaced()
+		if used := usedBytes(m); used > 3*smallestBytes {
+			t.Errorf("a log of one record takes %d bytes after a reset", used)
+		}
+		checkEntries(t, l.Log, entries)
+	})
+}

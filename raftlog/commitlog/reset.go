@@ -51,9 +51,15 @@ func (l *Log) isEmptyAt(target place) bool {
 // firstSegment returns the file with which a log begins anew, with space for a record of so many bytes.
 func (l *Log) firstSegment(need int64) (*spare, error) {
 	s, err := l.takeSpare()
-	if err == nil && s.written > 0 { // the log may go back to the positions whose records are in there
+	switch smallest := l.opts.smallestSegment(); {
+	case err != nil:
+	case s.written > 0: // the log may go back to the positions whose records are in there
 		s.discard(l.fs)
-		s, err = l.makeSpare(l.opts.smallestSegment())
+		s, err = l.makeSpare(smallest)
+	case s.limit > smallest: // it was sized for the old log (invariant 9)
+		if s = s.shrink(l.fs, smallest); s == nil {
+			s, err = l.makeSpare(smallest)
+		}
 	}
 	if errors.Is(err, ErrFull) { // the old segments have the space; until they are gone appends ask for what they need
 		if s, err = l.makeSpare(max(need, min(firstBytes, l.opts.SegmentBytes))); err == nil {

@@ -57,4 +57,9 @@ var segmentMutants = []mutant{
 		file: "raftlog/commitlog/roll.go", is: " && !vfs.IsFull(err) {", becomes: " || vfs.IsFull(err) {",
 		pkg: commitlogTests, test: "TestASegmentEndsEarlyWithoutBeingTrimmed",
 	},
+	{
+		name: "reset-keeps-large-spare", what: "a log that a snapshot has emptied starts with a segment sized for the old log",
+		file: "raftlog/commitlog/reset.go", is: "case s.limit > smallest:", becomes: "case false:",
+		pkg: commitlogTests, test: "TestAResetStartsWithTheSmallestSegment",
+	},
 }
