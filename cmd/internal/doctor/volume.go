@@ -16,6 +16,7 @@ import (
 type volume struct {
 	kind       string // as in /proc/mounts
 	mount      string
+	device     string // major:minor; the same for all mounts of a file system
 	readOnly   bool
 	virtual    bool // what a device says of itself means little then
 	rotational bool
@@ -31,18 +32,17 @@ func volumeOf(dir string) (v volume, err error) {
 	if err != nil {
 		return v, err
 	}
-	device := ""
 	for _, m := range mounts { // a later one lies over an earlier one
 		if within(dir, m.MountPoint) && len(m.MountPoint) >= len(v.mount) {
 			_, readOnly := m.Options["ro"]
-			v, device = volume{kind: m.FSType, mount: m.MountPoint, readOnly: readOnly}, m.MajorMinorVer
+			v = volume{kind: m.FSType, mount: m.MountPoint, device: m.MajorMinorVer, readOnly: readOnly}
 		}
 	}
-	if path, err := filepath.EvalSymlinks("/sys/dev/block/" + device); err == nil {
+	if path, err := filepath.EvalSymlinks("/sys/dev/block/" + v.device); err == nil {
 		v.virtual = strings.Contains(path, "/virtio") || strings.Contains(path, "/vbd-")
 	}
-	v.rotational = !v.virtual && queueFact(device, "rotational") == "1"
-	v.cached = queueFact(device, "write_cache") == "write back"
+	v.rotational = !v.virtual && queueFact(v.device, "rotational") == "1"
+	v.cached = queueFact(v.device, "write_cache") == "write back"
 	return v, nil
 }
 
