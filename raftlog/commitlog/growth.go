@@ -13,7 +13,7 @@ const defaultSegmentBytesMin = 16 << 20
 
 // smallestSegment returns the size of the first segments of a log.
 func (o *Options) smallestSegment() int64 {
-	return min(cmp.Or(o.segmentBytesMin, defaultSegmentBytesMin), o.SegmentBytes)
+	return min(cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), defaultSegmentBytesMin), o.SegmentBytes)
 }
 
 // segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant 9).

@@ -46,6 +46,7 @@ type options struct {
 	dedup       bool          // the topic has a de-duplication window
 	slow        bool          // large messages over slow links
 	grpc        bool          // a second broker group, and gRPC ports
+	growing     bool          // segments start small and grow with the log
 }
 
 // Option configures a Cluster.
@@ -74,6 +75,9 @@ func SyncTime(d time.Duration) Option { return func(o *options) { o.sync = d } }
 
 // Uneven makes an fsync take so many times as long on the last member [1].
 func Uneven(times int) Option { return func(o *options) { o.uneven = max(times, 1) } }
+
+// Growing makes segments start small and grow with the log, as they do with the default sizes.
+func Growing(on bool) Option { return func(o *options) { o.growing = on } }
 
 // Dedup gives the topic a de-duplication window.
 func Dedup(on bool) Option { return func(o *options) { o.dedup = on } }

@@ -109,6 +109,12 @@ func (m *Member) start() {
 	}()
 }
 
+// The first and the full size of segments in a cluster with the option Growing.
+const (
+	initialSegmentBytes = 32 << 10
+	growingSegmentBytes = 2 << 20
+)
+
 func (m *Member) options(p *process) (broker.Options, error) {
 	c := m.cluster
 	front, err := p.host.Listen(m.Addr())
@@ -133,6 +139,8 @@ func (m *Member) options(p *process) (broker.Options, error) {
 	}
 	if c.opts.slow {
 		o.Limits, o.HotBytes, o.Raft.SegmentBytes = largeLimits, 2*largeBytes, 8*largeBytes
+	} else if c.opts.growing { // a history writes too little to reach the full size early, so its faults meet segments of all sizes
+		o.FS, o.Raft.SegmentBytes = vfs.Scaled{FS: o.FS, InitialFileBytes: initialSegmentBytes}, growingSegmentBytes
 	}
 	return o, nil
 }

@@ -31,6 +31,7 @@ type Result struct {
 // directory below keep; "-" keeps nothing.
 func Play(t testing.TB, s Schedule, keep string) *Result {
 	opts := []Option{Seed(s.Seed), Retention(s.Retention), SyncTime(max(s.Sync, syncTime)), Members(max(s.Members, 3)), Uneven(s.Uneven), Busy(s.Busy), Slow(s.Class == Links)}
+	opts = append(opts, Growing(s.Seed%7%2 == 1)) // 7 does not divide the number of classes, so each class has both kinds
 	opts = append(opts, Dedup(s.Seed%4 >= 2), GRPC(s.Class == Proxied))
 	if s.Class == Time {
 		opts = append(opts, KeepFor(keptInTime))

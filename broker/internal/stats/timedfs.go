@@ -52,3 +52,6 @@ func (f timedFile) Sync() error {
 	f.took.Observe(time.Since(start).Seconds())
 	return err
 }
+
+// Unwrap returns the file system that is timed.
+func (t *timedFS) Unwrap() vfs.FS { return t.FS }
