@@ -13,6 +13,11 @@ var commandMutants = []mutant{
 		pkg: "cmd/internal/process", test: "TestLeadersArePlacedEvenly",
 	},
 	{
+		name: "admin-port-means-all-groups", what: "a command that names the admin port of one broker group asks for --group",
+		file: "cmd/internal/command/admin.go", is: `wholeCluster := a.discovers()`, becomes: `wholeCluster := true`,
+		pkg: "cmd/internal/command", test: "TestAdminPortsSelectTheirBrokerGroup",
+	},
+	{
 		name: "extended-topic-forgets-subscribers", what: "a topic is extended to a broker group without its consumer groups",
 		file: "client/change.go", is: "t.Was == nil && groups != nil", becomes: "false && groups != nil",
 		pkg: "client", test: "TestAnExtendedTopicTakesItsSubscribersAlong",

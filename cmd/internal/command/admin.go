@@ -170,9 +170,24 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 // discovers reports whether the admin ports are found through a NameServer.
 func (a *Admin) discovers() bool { return a.Namesrv != "" && len(a.Addresses) == 0 }
 
+// Groups returns the broker groups that a command without --group may be about. A cluster file or a NameServer stands for the whole cluster, including the
+// broker groups that are down. Admin ports stand for the broker groups that run there, unless one of them belongs to no broker group that has answered.
+func (a *Admin) Groups(f *console.Nodes) []string {
+	wholeCluster := a.discovers()
+	if len(a.Addresses) == 0 {
+		_, c, _ := a.Configuration() // Look has reported an error
+		wholeCluster = wholeCluster || c != nil
+	}
+	named, _ := a.known()
+	if wholeCluster || slices.ContainsFunc(named, func(port string) bool { return !slices.Contains(f.Ports(), port) }) {
+		return append(f.Groups(), f.Unseen()...)
+	}
+	return f.Groups()
+}
+
 // TheGroup is the group that the command is about.
 func (a *Admin) TheGroup(f *console.Nodes) (string, error) {
-	names := AllGroups(f) // the only broker group that answers need not be the intended one
+	names := a.Groups(f)
 	switch {
 	case a.Group == "" && len(names) == 1:
 		return names[0], nil

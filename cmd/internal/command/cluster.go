@@ -17,9 +17,6 @@ func Knows(c *console.Nodes, group string) error {
 	return nil
 }
 
-// AllGroups returns the broker groups that have answered, followed by those that are known and have not.
-func AllGroups(c *console.Nodes) []string { return append(c.Groups(), c.Unseen()...) }
-
 func groupNames(c *config.Config) (names []string) {
 	for i := range c.Brokers {
 		names = append(names, c.Brokers[i].Name)
