@@ -18,6 +18,11 @@ var commandMutants = []mutant{
 		pkg: "cmd/internal/command", test: "TestAdminPortsSelectTheirBrokerGroup",
 	},
 	{
+		name: "balancing-undoes-a-transfer", what: "leader balancing reverses an administrator's transfer",
+		file: "cmd/internal/process/balancing.go", is: `if p.requestedTerm == term {`, becomes: `if false {`,
+		pkg: "cmd/internal/process", test: "TestBalancingKeepsARequestedTransfer",
+	},
+	{
 		name: "extended-topic-forgets-subscribers", what: "a topic is extended to a broker group without its consumer groups",
 		file: "client/change.go", is: "t.Was == nil && groups != nil", becomes: "false && groups != nil",
 		pkg: "client", test: "TestAnExtendedTopicTakesItsSubscribersAlong",

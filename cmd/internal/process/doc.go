@@ -16,7 +16,7 @@
 // as its child.
 //
 // A node has one member for each of its broker groups (member.go). placement.go decides from the cluster file which node leads which broker group, and
-// preferred.go transfers leadership accordingly.
+// preferred.go transfers leadership accordingly. balancing.go has the exceptions.
 //
 // # Invariants
 //

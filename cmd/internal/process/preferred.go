@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -28,6 +29,8 @@ type preference struct {
 	logger hclog.Logger
 	kept   int // looks in a row; below zero while it is left alone
 	pause  int // looks that were left out last
+	// requestedTerm is the last term in which this member led at an administrator's request. It outlasts the events that say so.
+	requestedTerm offset.Term
 }
 
 // run looks until ctx ends. A transfer that fails is tried again later and later.
@@ -44,7 +47,11 @@ func (p *preference) run(ctx context.Context) error {
 		if b == nil {
 			continue
 		}
-		if leader := betterLeader(p.member.placement.leaders, b.Status().Raft); leader != p.leader || leader == "" {
+		st, candidates, by := b.Status().Raft, p.member.placement.leaders, byPreferredLeader
+		if s := b.State(); p.member.group.Raft.PreferredLeader == "" && st.State == "leader" && s != nil {
+			candidates, by = p.balancingCandidates(st.Term, s.Events(0)), byBalancing
+		}
+		if leader := betterLeader(candidates, st); leader != p.leader || leader == "" {
 			p.leader, p.kept = leader, 0
 		}
 		if p.leader == "" {
@@ -55,10 +62,6 @@ func (p *preference) run(ctx context.Context) error {
 		}
 		p.kept = 0
 		p.logger.Info("transferring leadership to the preferred leader", "brokerName", p.member.group.Name, "leader", p.leader)
-		by := "the setting preferred_leader"
-		if p.member.group.Raft.PreferredLeader == "" {
-			by = "leader balancing"
-		}
 		err := b.HandOver(ctx, p.leader, by)
 		if err == nil || errors.Is(err, context.Canceled) {
 			p.pause = 0

@@ -1,0 +1,52 @@
+package process
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
+)
+
+// The field "by" of the broker.EventTransferred of an automatic transfer. Any other value names an administrator.
+const (
+	byPreferredLeader = "the setting preferred_leader"
+	byBalancing       = "leader balancing"
+)
+
+// balancingCandidates returns the placement's leaders to which balancing may move the leadership of term, given the broker group's events. There are none
+// if an administrator gave this member its leadership.
+func (p *preference) balancingCandidates(term offset.Term, events []*state.Event) []string {
+	transfer := transferBefore(term, events)
+	if transfer != nil && transfer.Fields["by"] != byBalancing && transfer.Fields["by"] != byPreferredLeader {
+		p.requestedTerm = term
+	}
+	if p.requestedTerm == term {
+		return nil
+	}
+	return p.member.placement.leaders
+}
+
+// transferBefore returns the event of the transfer that led to the election of term, or nil if there was none.
+func transferBefore(term offset.Term, events []*state.Event) *state.Event {
+	election := lastEvent(events, func(e *state.Event) bool {
+		return e.Kind == broker.EventElection && e.Fields["term"] == strconv.FormatUint(uint64(term), 10)
+	})
+	if election == nil {
+		return nil
+	}
+	return lastEvent(events, func(e *state.Event) bool {
+		return e.Kind == broker.EventTransferred && e.Fields["led"] == election.Fields["former_term"]
+	})
+}
+
+// lastEvent returns the newest event that matches, or nil.
+func lastEvent(events []*state.Event, matches func(*state.Event) bool) *state.Event {
+	for _, e := range slices.Backward(events) {
+		if matches(e) {
+			return e
+		}
+	}
+	return nil
+}

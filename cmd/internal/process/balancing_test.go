@@ -1,0 +1,47 @@
+package process
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/state"
+)
+
+// leaderC returns the preference of node c in a broker group that a should lead, or else b.
+func leaderC() *preference {
+	return &preference{member: &member{node: "c", placement: placement{leaders: []string{"a", "b"}}}}
+}
+
+// event returns an event of a run, which is a node's name and a digit. fields alternates names and values.
+func event(run, kind string, fields ...string) *state.Event {
+	e := &state.Event{ID: run[:1] + "." + run[1:] + "." + kind, Node: run[:1], Kind: kind, Fields: map[string]string{}}
+	for i := 0; i < len(fields); i += 2 {
+		e.Fields[fields[i]] = fields[i+1]
+	}
+	return e
+}
+
+// expectCandidates checks to which nodes c may transfer the leadership of term 5, which follows term 4.
+func expectCandidates(t *testing.T, p *preference, want string, events ...*state.Event) {
+	t.Helper()
+	events = append(events, event("c1", broker.EventElection, "term", "5", "former_term", "4"))
+	for i, e := range events {
+		e.Number = uint64(i + 1)
+	}
+	if got := strings.Join(p.balancingCandidates(5, events), ""); got != want {
+		t.Errorf("candidates %q, want %q", got, want)
+	}
+}
+
+func TestBalancingKeepsARequestedTransfer(t *testing.T) {
+	expectCandidates(t, leaderC(), "ab")
+	expectCandidates(t, leaderC(), "ab", event("a1", broker.EventTransferred, "led", "3", "by", "an administrator"))
+	expectCandidates(t, leaderC(), "ab", event("d1", broker.EventTransferred, "led", "4", "by", byBalancing))
+	p := leaderC()
+	expectCandidates(t, p, "", event("a1", broker.EventTransferred, "led", "4", "by", "an administrator"))
+	expectCandidates(t, p, "") // the event has expired
+	if got := p.balancingCandidates(6, nil); len(got) != 2 {
+		t.Errorf("after the next election: %v", got)
+	}
+}
