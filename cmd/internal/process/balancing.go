@@ -3,6 +3,7 @@ package process
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
@@ -25,7 +26,18 @@ func (p *preference) balancingCandidates(term offset.Term, events []*state.Event
 	if p.requestedTerm == term {
 		return nil
 	}
-	return p.member.placement.leaders
+	return slices.DeleteFunc(slices.Clone(p.member.placement.leaders), func(node string) bool {
+		start := lastEvent(events, func(e *state.Event) bool { return e.Node == node && e.Kind == broker.EventStarted })
+		// A node that gave this leadership away has another cluster file, and would give it away again until it restarts.
+		gaveAway := transfer != nil && transfer.Node == node && sameRun(transfer, start)
+		return gaveAway
+	})
+}
+
+// sameRun reports whether e was recorded by the run of a member that recorded start, which is nil if that event has expired. Event numbers cannot tell: a
+// run can report a full disk before its start. The ids of one run differ only after the last dot.
+func sameRun(e, start *state.Event) bool {
+	return start == nil || strings.HasPrefix(e.ID, start.ID[:strings.LastIndexByte(start.ID, '.')+1])
 }
 
 // transferBefore returns the event of the transfer that led to the election of term, or nil if there was none.

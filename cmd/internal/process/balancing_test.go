@@ -26,9 +26,6 @@ func event(run, kind string, fields ...string) *state.Event {
 func expectCandidates(t *testing.T, p *preference, want string, events ...*state.Event) {
 	t.Helper()
 	events = append(events, event("c1", broker.EventElection, "term", "5", "former_term", "4"))
-	for i, e := range events {
-		e.Number = uint64(i + 1)
-	}
 	if got := strings.Join(p.balancingCandidates(5, events), ""); got != want {
 		t.Errorf("candidates %q, want %q", got, want)
 	}
@@ -43,5 +40,13 @@ func TestBalancingKeepsARequestedTransfer(t *testing.T) {
 	expectCandidates(t, p, "") // the event has expired
 	if got := p.balancingCandidates(6, nil); len(got) != 2 {
 		t.Errorf("after the next election: %v", got)
+	}
+}
+
+func TestNodesWithDifferentFilesDoNotPassLeadershipBackAndForth(t *testing.T) {
+	for _, by := range []string{byBalancing, byPreferredLeader} {
+		transfer := event("a1", broker.EventTransferred, "led", "4", "by", by)
+		expectCandidates(t, leaderC(), "b", event("a1", broker.EventStarted), transfer)
+		expectCandidates(t, leaderC(), "ab", transfer, event("a2", broker.EventStarted))
 	}
 }
