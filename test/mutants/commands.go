@@ -23,6 +23,11 @@ var commandMutants = []mutant{
 		pkg: "cmd/internal/process", test: "TestBalancingKeepsARequestedTransfer",
 	},
 	{
+		name: "balancing-onto-a-full-disk", what: "leader balancing moves leadership to a node that refuses sends",
+		file: "cmd/internal/process/balancing.go", is: `return diskFull || drained || stopping`, becomes: `return false && (diskFull || drained || stopping)`,
+		pkg: "cmd/internal/process", test: "TestBalancingSkipsNodesThatCannotLead",
+	},
+	{
 		name: "extended-topic-forgets-subscribers", what: "a topic is extended to a broker group without its consumer groups",
 		file: "client/change.go", is: "t.Was == nil && groups != nil", becomes: "false && groups != nil",
 		pkg: "client", test: "TestAnExtendedTopicTakesItsSubscribersAlong",

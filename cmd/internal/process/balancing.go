@@ -30,8 +30,27 @@ func (p *preference) balancingCandidates(term offset.Term, events []*state.Event
 		start := lastEvent(events, func(e *state.Event) bool { return e.Node == node && e.Kind == broker.EventStarted })
 		// A node that gave this leadership away has another cluster file, and would give it away again until it restarts.
 		gaveAway := transfer != nil && transfer.Node == node && sameRun(transfer, start)
-		return gaveAway
+		return node != p.member.node && (gaveAway || unfitToLead(node, start, events))
 	})
+}
+
+// unfitToLead reports whether the run of node that began with start would refuse leadership, or would refuse sends as the leader.
+func unfitToLead(node string, start *state.Event, events []*state.Event) bool {
+	var diskFull, drained, stopping bool
+	for _, e := range events {
+		if e.Node != node || !sameRun(e, start) {
+			continue
+		}
+		switch e.Kind {
+		case broker.EventDiskFull, broker.EventDiskFree:
+			diskFull = e.Kind == broker.EventDiskFull
+		case broker.EventDrained, broker.EventUndrained:
+			drained = e.Kind == broker.EventDrained
+		case broker.EventStopped:
+			stopping = start != nil // otherwise it may be of an earlier run
+		}
+	}
+	return diskFull || drained || stopping
 }
 
 // sameRun reports whether e was recorded by the run of a member that recorded start, which is nil if that event has expired. Event numbers cannot tell: a

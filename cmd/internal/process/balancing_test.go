@@ -50,3 +50,18 @@ func TestNodesWithDifferentFilesDoNotPassLeadershipBackAndForth(t *testing.T) {
 		expectCandidates(t, leaderC(), "ab", transfer, event("a2", broker.EventStarted))
 	}
 }
+
+func TestBalancingSkipsNodesThatCannotLead(t *testing.T) {
+	start, restart := event("a1", broker.EventStarted), event("a2", broker.EventStarted)
+	for kind, end := range map[string]string{broker.EventDiskFull: broker.EventDiskFree, broker.EventDrained: broker.EventUndrained, broker.EventStopped: ""} {
+		t.Run(kind, func(t *testing.T) {
+			unfit := event("a1", kind)
+			expectCandidates(t, leaderC(), "b", start, unfit)
+			expectCandidates(t, leaderC(), "b", unfit, start)
+			expectCandidates(t, leaderC(), "ab", start, unfit, restart)
+			if end != "" {
+				expectCandidates(t, leaderC(), "ab", start, unfit, event("a1", end))
+			}
+		})
+	}
+}
