@@ -28,6 +28,11 @@ var commandMutants = []mutant{
 		pkg: "cmd/internal/process", test: "TestBalancingSkipsNodesThatCannotLead",
 	},
 	{
+		name: "restart-during-a-stop", what: "a failed member starts again while its node waits for clients to leave",
+		file: "cmd/internal/process/member_restart.go", is: `for ms.leaving.Load() {`, becomes: `for false {`,
+		pkg: "cmd/internal/process", test: "TestNoMemberRestartsWhileItsNodeStops",
+	},
+	{
 		name: "extended-topic-forgets-subscribers", what: "a topic is extended to a broker group without its consumer groups",
 		file: "client/change.go", is: "t.Was == nil && groups != nil", becomes: "false && groups != nil",
 		pkg: "client", test: "TestAnExtendedTopicTakesItsSubscribersAlong",

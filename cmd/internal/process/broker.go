@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
@@ -58,8 +59,9 @@ type members struct {
 	drain   *drain
 	rejoin  string // the command that brings a damaged member of this node back, "" if there is none
 	all     []*member
-	grpcAt  string     // where clients of RocketMQ 5 reach this node, "" if they do not
-	failing sync.Mutex // held while a member's failure is recorded, so that the last one knows that it is the last
+	grpcAt  string      // where clients of RocketMQ 5 reach this node, "" if they do not
+	failing sync.Mutex  // held while a member's failure is recorded, so that the last one knows that it is the last
+	leaving atomic.Bool // a stop was asked for, and the members wait for their clients to leave
 }
 
 // brokers makes a member of every group of which node is a peer, on open ports. Nothing runs yet.
@@ -97,7 +99,7 @@ func (m *members) services() []service {
 		}
 	}
 	for _, member := range m.all {
-		all = append(all, service{"broker " + member.group.Name, func(ctx context.Context) error { return m.run(ctx, member) }})
+		all = append(all, service{"broker " + member.group.Name, func(ctx context.Context) error { return m.run(ctx, member, member.runInstance) }})
 	}
 	return append(all, service{"start-up", m.announce})
 }
@@ -109,6 +111,7 @@ func (m *members) leave(asked, atOnce context.Context) (ctx context.Context, wai
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		<-asked.Done()
+		m.leaving.Store(true)
 		var members sync.WaitGroup
 		for _, b := range m.running() {
 			members.Go(func() {

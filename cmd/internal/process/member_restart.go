@@ -21,11 +21,12 @@ const (
 
 // run runs a member until ctx ends. A failure stops only that member, which starts again after a pause or a reload. A quarantined member waits for the
 // reload, because its files do not heal. If no other member is left, run returns the error, which ends the process.
-func (ms *members) run(ctx context.Context, m *member) error {
+// runInstance is m.runInstance.
+func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx context.Context, first bool) error) error {
 	var pause time.Duration
 	for first := true; ; first = false {
 		began := time.Now()
-		err := m.runInstance(ctx, first)
+		err := runInstance(ctx, first)
 		if err == nil || ctx.Err() != nil || first && errors.Is(err, vfs.ErrLocked) { // a lock means that another process runs this node
 			return ms.advise(m, err)
 		}
@@ -46,6 +47,11 @@ func (ms *members) run(ctx context.Context, m *member) error {
 		}
 		if !m.awaitRestart(ctx, due) {
 			return nil
+		}
+		for ms.leaving.Load() { // it would enter the routes and accept leadership just before the process ends
+			if !m.awaitRestart(ctx, nil) {
+				return nil
+			}
 		}
 	}
 }

@@ -1,11 +1,17 @@
 package process
 
 import (
+	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -35,4 +41,40 @@ func TestTheProcessEndsWithItsLastMember(t *testing.T) {
 			}
 		}
 	}
+}
+
+// twoMembers returns a node with two members, which have no brokers.
+func twoMembers() *members {
+	ms := &members{process: &process{config: &config.Loaded{}, logger: hclog.NewNullLogger(), ports: &listeners{}}}
+	for range 2 {
+		g := config.DefaultBroker()
+		g.Peers = []config.Peer{{ID: "n0", Client: "n0:10911", Raft: "n0:40911"}}
+		ms.all = append(ms.all, &member{process: ms.process, node: "n0", group: &g, restart: wait.NewBell()})
+	}
+	return ms
+}
+
+func TestNoMemberRestartsWhileItsNodeStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ms, runs := twoMembers(), 0
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := ms.run(ctx, ms.all[0], func(context.Context, bool) error {
+			if runs++; runs == 2 {
+				_, left := ms.leave(endedContext(), ctx)
+				left()
+				ms.all[0].restart.Ring()
+			}
+			return errors.New("fsync failed")
+		})
+		if err != nil || runs != 2 {
+			t.Errorf("%d runs, %v; want one restart before the stop and none after it", runs, err)
+		}
+	})
+}
+
+func endedContext() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
 }
