@@ -24,11 +24,17 @@ const (
 // runInstance is m.runInstance.
 func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx context.Context, first bool) error) error {
 	var pause time.Duration
+	var cause error // the last failure other than a locked directory
 	for first := true; ; first = false {
 		began := time.Now()
 		err := runInstance(ctx, first)
 		if err == nil || ctx.Err() != nil || first && errors.Is(err, vfs.ErrLocked) { // a lock means that another process runs this node
 			return ms.advise(m, err)
+		}
+		if errors.Is(err, vfs.ErrLocked) { // an instance that hangs in a storage call keeps the lock, which keeps the next one away from its files
+			err = fmt.Errorf("%v; it cannot restart while its directory is locked, as it is until a hung storage call returns", cause)
+		} else {
+			cause = err
 		}
 		if last := ms.fail(m, err); last != nil {
 			return last

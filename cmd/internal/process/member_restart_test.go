@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -77,4 +79,21 @@ func endedContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
+}
+
+func TestAHungMemberKeepsReportingWhyItFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ms := twoMembers()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := ms.run(ctx, ms.all[0], func(_ context.Context, first bool) error {
+			if first {
+				return errors.New("the disk hangs")
+			}
+			return vfs.ErrLocked
+		})
+		if _, failure := ms.all[0].current(); err != nil || failure == nil || !strings.HasPrefix(failure.Error(), "the disk hangs; ") {
+			t.Errorf("failure %v, result %v", failure, err)
+		}
+	})
 }
