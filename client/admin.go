@@ -77,7 +77,7 @@ func (a *Admin) Everywhere(ctx context.Context, cluster string, do func() error)
 	for _, name := range slices.Compact(all) {
 		failures = append(failures, fmt.Errorf("broker group %s: %w", name, ErrLeftOut))
 	}
-	return errors.Join(append(failures, errors.New("the other broker groups are done; run the same command again when raftmq cluster status shows a leader"))...)
+	return errors.Join(append(failures, errors.New("the other broker groups are done; run the same command again when raftmq cluster status shows a leader; if a broker group was removed on purpose, delete it from the cluster file and restart the NameServers"))...)
 }
 
 // Absent are the broker groups of a cluster, of all for "", that NameServers or Options.ExpectedGroups expect and that are not registered.

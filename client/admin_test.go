@@ -90,7 +90,7 @@ func TestAGroupThatIsAbsentIsNamed(t *testing.T) {
 		}
 		for _, then := range []string{"", "C/b1"} { // it comes back, or leaves, while the others are changed
 			err := a.Everywhere(ctx, "", func() error { absent = then; return nil })
-			if !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), "broker group b1") {
+			if !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), "broker group b1") || !strings.Contains(err.Error(), "restart the NameServers") {
 				t.Errorf("then %q is absent: %v", then, err)
 			}
 			absent = ""
