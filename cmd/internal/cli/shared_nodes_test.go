@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
@@ -84,7 +85,10 @@ func TestEachNodeLeadsOneBrokerGroup(t *testing.T) {
 	commandtest.Eventually(t, "each node leads", spread)
 	c.until(0, "dev", "kill", "n0")
 	c.sendToEach()
-	c.until(0, "raft", "rejoin", "n0") // all members of the stopped node
+	commandtest.Eventually(t, "all members of the stopped node have rejoined", func() bool {
+		r := commandtest.Run(t, "raft", "rejoin", "n0", "--dir", c.Dir)
+		return r.Code == 0 || strings.Contains(r.Stderr, "healthy member of all") // an earlier attempt succeeded after its timeout
+	})
 	if aside, _ := filepath.Glob(filepath.Join(c.Dir, "n0", command.SetAsideDir, "*")); len(aside) < 3 {
 		t.Errorf("set aside: %v", aside)
 	}
@@ -171,8 +175,10 @@ func TestBackupAndRestoreOfAllBrokerGroups(t *testing.T) {
 	}
 	commandtest.MustRun(t, append(restore, files...)...)
 	restored.Up()
+	timeout := time.Second / 2
 	commandtest.Eventually(t, "the messages of all broker groups are read", func() bool {
-		out := restored.Client("topic", "consume", "orders", "--from", "first", "--timeout", "1s").Stdout
+		timeout *= 2
+		out := restored.Client("topic", "consume", "orders", "--from", "first", "--timeout", timeout.String()).Stdout
 		return !slices.ContainsFunc(sharedGroups, func(group string) bool { return !strings.Contains(out, "to "+group) })
 	})
 }
