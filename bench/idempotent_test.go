@@ -26,7 +26,7 @@ func BenchmarkIdempotentSends(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer c.Close()
-	topics := [2]string{"raftmq-bench-plain", "raftmq-bench-idempotent"}
+	topics := [2]string{"raftmq-bench-plain", "raftmq-bench-dedup"} // of equal length, because every message contains the name
 	for i, window := range [2]string{"0s", "2m"} {
 		createTopicWithWindow(b, c, topics[i], window)
 	}
