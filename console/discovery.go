@@ -19,8 +19,15 @@ type Nodes struct {
 	Known   []string        `json:"-"`       // broker groups that a node knows, also without a member that answered
 	Denied  []*DeniedError  `json:"-"`       // the refusals of those among Silent that run, but want other credentials
 
-	credentials *Credentials     // with which they were asked
-	failures    map[string]error // by admin address, why it did not answer
+	credentials *Credentials       // with which they were asked
+	failures    map[string]error   // by admin address, why it did not answer
+	merged      map[memberKey]bool // the elements of Members
+}
+
+// memberKey identifies a running member, at whichever address it was asked.
+type memberKey struct {
+	group, node, id string
+	pid             int
 }
 
 // Client returns a client of an admin port, with the credentials with which the nodes were found.
@@ -62,7 +69,7 @@ func (c *Credentials) LookAt(ctx context.Context, start []string) *Nodes {
 }
 
 func (c *Credentials) lookAt(ctx context.Context, start []string, hung *hungPorts) *Nodes {
-	found := &Nodes{Raft: map[string]Raft{}, credentials: c, failures: map[string]error{}}
+	found := &Nodes{Raft: map[string]Raft{}, credentials: c, failures: map[string]error{}, merged: map[memberKey]bool{}}
 	asked := map[string]bool{}
 	for next := start; len(next) > 0; {
 		answers := make([]portAnswer, len(next))
@@ -129,10 +136,8 @@ func (c *Nodes) merge(a portAnswer) []string {
 	c.Known = append(c.Known, a.process.Groups...)
 	var others []string
 	for i, m := range a.process.Members {
-		known := func(k NodeMember) bool {
-			return k.Group == m.Group && k.Node == m.Node && k.PID == a.process.PID && k.ID == m.ID
-		}
-		if !slices.ContainsFunc(c.Members, known) { // else it was asked at another address: loopback, and that which others use
+		if key := (memberKey{m.Group, m.Node, m.ID, a.process.PID}); !c.merged[key] { // else it was asked at another address: loopback, and that which others use
+			c.merged[key] = true
 			c.Members = append(c.Members, NodeMember{MemberView: m, Admin: a.address, PID: a.process.PID, Version: a.process.Version, Started: a.process.Started})
 		}
 		r := a.raft[i]
@@ -149,18 +154,28 @@ func (c *Nodes) merge(a portAnswer) []string {
 // Groups are the names of the groups that were found, sorted.
 func (c *Nodes) Groups() []string {
 	var names []string
-	for _, m := range c.Members {
-		if !slices.Contains(names, m.Group) {
-			names = append(names, m.Group)
+	listed := map[string]bool{}
+	for i := range c.Members {
+		if group := c.Members[i].Group; !listed[group] {
+			names, listed[group] = append(names, group), true
 		}
 	}
 	return names
 }
 
+// membersByGroup returns the members that answered, by broker group.
+func (c *Nodes) membersByGroup() map[string][]NodeMember {
+	all := map[string][]NodeMember{}
+	for _, m := range c.Members {
+		all[m.Group] = append(all[m.Group], m)
+	}
+	return all
+}
+
 // Unseen are the groups of which no member answered, sorted.
 func (c *Nodes) Unseen() []string {
-	seen := c.Groups()
-	all := slices.DeleteFunc(slices.Clone(c.Known), func(group string) bool { return slices.Contains(seen, group) })
+	seen := c.membersByGroup()
+	all := slices.DeleteFunc(slices.Clone(c.Known), func(group string) bool { return len(seen[group]) > 0 })
 	slices.Sort(all)
 	return slices.Compact(all)
 }

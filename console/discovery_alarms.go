@@ -24,8 +24,10 @@ func texts(all []*Sentence) []string {
 // findings judges the nodes by the rules of package health.
 func (c *Nodes) findings() []health.Finding {
 	var groups []health.Group
+	members := c.membersByGroup()
 	for _, name := range c.Groups() {
-		groups = append(groups, c.facts(name))
+		one := Nodes{Members: members[name], Raft: c.Raft, failures: c.failures} // facts scans all members, several times
+		groups = append(groups, one.facts(name))
 	}
 	found := health.CheckNodes(groups)
 	for _, denied := range c.Denied {
