@@ -66,7 +66,8 @@ func (h *findingsHandler) getHealth(w http.ResponseWriter, r *http.Request) {
 	}
 	var found []health.Finding
 	if query.Get("consumer") == "" {
-		found = h.peers.discover(r).healthFindings()
+		seen := h.peers.discover(r)
+		found = append(seen.healthFindings(), h.unseenLocal(seen)...)
 	}
 	groups := h.topology.groups()
 	remote := make([]health.Report, len(groups))
@@ -86,6 +87,24 @@ func (h *findingsHandler) getHealth(w http.ResponseWriter, r *http.Request) {
 		found = health.Merge(found)
 	}
 	reply(w, http.StatusOK, health.NewReport(found, remote...))
+}
+
+// unseenLocal returns a finding for each local member of whose broker group no admin port has answered, not even this one. The rules about nodes have nothing to
+// judge then, which must not count as healthy.
+func (h *findingsHandler) unseenLocal(seen *Nodes) (found []health.Finding) {
+	own, members := h.topology.listener.Addr().String(), seen.membersByGroup()
+	err := seen.failures[own]
+	if err == nil || IsDenied(err) { // a refusal has a finding already
+		return nil
+	}
+	for _, m := range h.local {
+		if st := m.Status(); len(members[st.Name]) == 0 {
+			f := health.AdminUnreachable.Find("node", st.Node, "group", st.Name, "address", own)
+			f.Detail = err.Error()
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 // askGroup returns the report of a broker group without a local member, or a report that says why there is none.

@@ -299,6 +299,18 @@ func TestBrokerGroupThatCannotBeCheckedIsNotHealthy(t *testing.T) {
 	}
 }
 
+func TestClusterWhoseAdminPortsAreAllSilentIsNotHealthy(t *testing.T) {
+	c := startCluster(t, "", "g")
+	silent := loopbackListener(t) // nobody accepts its connections
+	defer silent.Close()
+	h := New(Options{Listener: silent, Brokers: []Member{c.nodes[0].broker}}).handlers.findings
+	w := httptest.NewRecorder()
+	h.getHealth(w, httptest.NewRequest("GET", healthPath, nil))
+	if got := w.Body.String(); !strings.Contains(got, `"status":"warning"`) || !strings.Contains(got, "n0 takes part in g, but its admin port") {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestLeaderWithoutAdminPortIsNoOutage(t *testing.T) {
 	for serving, want := range map[bool]health.Severity{true: health.Warning, false: health.Critical} {
 		follower := func(node string) NodeMember {
