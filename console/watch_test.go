@@ -207,3 +207,13 @@ func TestATokenIsNotLentToOtherPages(t *testing.T) {
 		open.Wait()
 	})
 }
+
+// The overview of a user who may not see the cluster asks for four things of each of 16 broker groups, and for three of the cluster.
+func TestStreamHasRoomForTheLargestPage(t *testing.T) {
+	c := startCluster(t, "", "g")
+	resp := c.open(c.nodes[0], anonymous, "GET", "/v1/watch?"+strings.Repeat("&path=/v1/session", 4*16+3)[1:], "")
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("got %s", resp.Status)
+	}
+}
