@@ -4,12 +4,22 @@ import type { Sentence } from "./words/server";
 
 /** Failure is the error of a request. status is 0 without a response. sentence is the message in a form that can be translated. */
 export class Failure extends Error {
-  /** group is the broker group that has failed, if a page combines several. */
-  group?: string;
+  /** groups are the broker groups to name as failed, if a page combines several. */
+  groups?: GroupFailure[];
 
   constructor(readonly status: number, message: string, readonly sentence?: Sentence, readonly offline = false) {
     super(message);
   }
+}
+
+export interface GroupFailure {
+  group: string;
+  failure: Failure;
+}
+
+/** isMissing reports whether what was asked for does not exist. A node also answers 404 if it cannot reach any member of a broker group. */
+export function isMissing(f?: Failure): boolean {
+  return f?.status === 404 && f.sentence?.kind !== "not_here";
 }
 
 /** toFailure converts anything that was thrown. fetch throws a TypeError if it cannot reach the node. */
@@ -198,6 +208,8 @@ export function useFetch<T>(...paths: string[]): State<T>[] {
 export interface State<T> {
   value?: T;
   failure?: Failure;
+  /** failed lists the broker groups whose part of a combined value is missing or stale. */
+  failed?: GroupFailure[];
   at: number; // ms, when it came
 }
 
@@ -217,11 +229,12 @@ export function useWatch<T extends unknown[]>(...paths: string[]): { [K in keyof
       stream = new AbortController();
       follow(paths, stream.signal, (i, state) => set((old) => ({ ...old, [paths[i]]: { ...old[paths[i]], ...state } })));
     };
+    const restored = (e: PageTransitionEvent) => e.persisted && begin(); // the event also follows the first load
     set((old) => Object.fromEntries(Object.entries(old).filter(([where]) => paths.includes(where)))); // paths that stay keep their responses
     begin();
     const aging = setInterval(() => set((old) => ({ ...old })), agesEvery);
     document.addEventListener("visibilitychange", begin);
-    addEventListener("pageshow", begin);
+    addEventListener("pageshow", restored);
     addEventListener(signedIn, begin);
     addEventListener(changed, begin);
     addEventListener("pagehide", end);
@@ -229,7 +242,7 @@ export function useWatch<T extends unknown[]>(...paths: string[]): { [K in keyof
       end();
       clearInterval(aging);
       document.removeEventListener("visibilitychange", begin);
-      removeEventListener("pageshow", begin);
+      removeEventListener("pageshow", restored);
       removeEventListener(signedIn, begin);
       removeEventListener(changed, begin);
       removeEventListener("pagehide", end);
@@ -240,7 +253,7 @@ export function useWatch<T extends unknown[]>(...paths: string[]): { [K in keyof
 
 /** failed is the state after a failure. The last answer stays on the page as stale, unless it is gone or the user may no longer see it. */
 function failed(f: Failure): State<unknown> {
-  return f.status === 403 || f.status === 404 ? { value: undefined, failure: f, at: Date.now() } : { failure: f, at: Date.now() };
+  return f.status === 403 || isMissing(f) ? { value: undefined, failure: f, at: Date.now() } : { failure: f, at: Date.now() };
 }
 
 const retryAfter = 2000; // ms

@@ -1,14 +1,14 @@
 // The broker groups that the pages show: all of the cluster together, or one that the user has chosen.
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import { Failure, path, request, type State, toFailure, useFetch, useWatch } from "./api";
+import { Failure, isMissing, path, request, type State, toFailure, useFetch, useWatch } from "./api";
 import { at } from "./route";
 import { useServerText, useText } from "./text";
 import type { Outcomes } from "./types";
 
 export const BrokerGroups = createContext<{ shown: string[]; all: string[] }>({ shown: [], all: [] });
 
-/** shownMax is the most broker groups that pages show together: a stream has at most 64 requests, and a page needs up to three for each. */
+/** shownMax is the most broker groups that pages show together: a stream has at most 80 requests, and a page needs up to four for each. */
 export const shownMax = 16;
 
 export function useShown(): string[] {
@@ -35,11 +35,14 @@ export type Parts<T> = { group: string; value: T }[];
 function gather<T>(groups: string[], states: State<T>[]): State<Parts<T>> {
   if (states.some((s) => s.at === 0)) return { at: 0 };
   const parts = states.flatMap(({ value }, i) => (value === undefined ? [] : [{ group: groups[i], value }]));
-  const broken = states.findIndex(({ failure }) => failure && (failure.status !== 404 || failure.sentence?.kind === "not_here"));
-  let failure = broken >= 0 ? states[broken].failure : parts.length === 0 ? states[0]?.failure : undefined;
-  if (failure && broken >= 0 && !failure.offline && states.some((s) => s.failure?.status !== failure?.status))
-    failure = Object.assign(new Failure(failure.status, failure.message, failure.sentence), { group: groups[broken] });
-  return { value: parts.length > 0 ? parts : undefined, failure, at: Math.max(0, ...states.map((s) => s.at)) };
+  const failed = states.flatMap(({ failure }, i) => (failure && !isMissing(failure) ? [{ group: groups[i], failure }] : []));
+  const value = parts.length > 0 ? parts : undefined;
+  const at = Math.max(0, ...states.map((s) => s.at));
+  if (failed.length === 0) return { value, failure: value ? undefined : states[0]?.failure, at };
+  const first = failed[0].failure;
+  const allAlike = states.every((s) => s.failure?.status === first.status && !isMissing(s.failure) && (s.value === undefined) === (value === undefined));
+  const failure = allAlike || first.offline ? first : Object.assign(new Failure(first.status, first.message, first.sentence), { groups: failed });
+  return { value, failure, failed, at };
 }
 
 /** useWatchShown is useWatch, but sends a path that does not begin with /v1/ to each broker group that is shown. The responses to such a path are Parts. */
@@ -105,8 +108,8 @@ export function useNameCheck(kind: "topics" | "consumers") {
         await request("GET", where);
         return true;
       } catch (e) {
-        const { status } = toFailure(e);
-        if (status !== 404 && status !== 403) throw e; // a user may have the right to create, but not to read
+        const failure = toFailure(e);
+        if (!isMissing(failure) && failure.status !== 403) throw e; // a user may have the right to create, but not to read
         free.add(where);
         return false;
       }

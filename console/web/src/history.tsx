@@ -1,6 +1,7 @@
 // The charts of the metrics history, with their time range.
-import type { State } from "./api";
-import { useShown } from "./group";
+import { isMissing, type State } from "./api";
+import { merged, type Parts, useShown } from "./group";
+import { mergeHistories } from "./merge";
 import { go, useAddress, withParameter } from "./route";
 import { type TextKey, useFormat, useText } from "./text";
 import type { History } from "./types";
@@ -13,6 +14,14 @@ const ranges: Record<string, TextKey> = { "15m": "range15m", "1h": "range1h", "6
 export function useRange(): string {
   const range = useAddress().searchParams.get("range") ?? "";
   return Object.hasOwn(ranges, range) ? range : "15m";
+}
+
+/** sumHistories leaves out the last response of a broker group that has failed while others answer, because its rates would count as current. */
+export function sumHistories(state: State<Parts<History>>): State<History> {
+  return merged(state, (all) => {
+    const current = all.filter((p) => !state.failed?.some((f) => f.group === p.group));
+    return mergeHistories(current.length > 0 ? current : all);
+  });
 }
 
 /** scale converts the values of the API to the unit of the chart. */
@@ -45,7 +54,7 @@ export function HistoryCharts(props: { of: State<History>; charts: (keyof typeof
   const address = useAddress();
   const range = useRange();
   if (props.of.failure?.status === 403 && !props.of.value) return null;
-  if (props.of.failure?.status === 404 && !props.of.failure.group && props.of.failure.sentence?.kind !== "not_here") return <Notice tone="info">{t("chartsNeedUpgrade")}</Notice>;
+  if (isMissing(props.of.failure)) return <Notice tone="info">{t("chartsNeedUpgrade")}</Notice>;
   const draw = (history: History) => {
     const { times, values } = history;
     const marks = history.elections.map((e) => ({ x: Date.parse(e.time) / 1000, label: t(e.brokerGroup ? "electionMarkOf" : "electionMark", { node: e.node, group: e.brokerGroup ?? "" }) }));
@@ -75,7 +84,7 @@ export function HistoryCharts(props: { of: State<History>; charts: (keyof typeof
         </fieldset>
       </div>
       <div class="charts">
-        <Loaded of={props.of.failure?.group && props.of.value ? { ...props.of, failure: undefined } : props.of}>{(history) => (history.untracked ? <Notice tone="info">{t("untracked")}</Notice> : <div class={props.charts.length === 3 ? "columns three" : "columns"}>{draw(history)}</div>)}</Loaded>
+        <Loaded of={props.of.failure?.groups && props.of.value ? { ...props.of, failure: undefined } : props.of}>{(history) => (history.untracked ? <Notice tone="info">{t("untracked")}</Notice> : <div class={props.charts.length === 3 ? "columns three" : "columns"}>{draw(history)}</div>)}</Loaded>
       </div>
     </>
   );

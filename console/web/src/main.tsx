@@ -26,7 +26,7 @@ import { CurrentLanguage, type Language, preferredLanguage, type TextKey, useTex
 import { restoreTheme, toggleTheme, useDark } from "./theme";
 import { Dialog, DialogButton } from "./ui/forms";
 import { Icon, type IconName, Logo } from "./ui/icons";
-import { Card, Empty, ErrorNotice, Page } from "./ui/layout";
+import { Card, Empty, ErrorNotice, Notice, Page } from "./ui/layout";
 import "./style.css";
 
 interface Route {
@@ -146,6 +146,7 @@ function Shell(props: { toggleLanguage: () => void }) {
           ) : (
             <ErrorNotice failure={failure} />
           )}
+          {all.length > shownMax && <Notice tone="info">{t("oneGroupShown", { n: all.length, most: shownMax, group: chosen })}</Notice>}
           {session && <Content path={path} name={name} key={path + "/" + name + "/" + chosen} />}
         </main>
       </div>

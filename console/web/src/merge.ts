@@ -50,7 +50,8 @@ export function mergeTopic(parts: Parts<TopicDetail>): TopicDetail {
 /** joinGroups takes the larger number of clients and of topics, because the same ones appear in several broker groups. */
 function joinGroups(a: ConsumerGroup, b: ConsumerGroup): ConsumerGroup {
   return {
-    name: a.name, system: a.system, enabled: a.enabled && b.enabled, broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts,
+    name: a.name, system: a.system, enabled: a.enabled && b.enabled, partlyPaused: a.partlyPaused || a.enabled !== b.enabled,
+    broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts,
     clients: Math.max(a.clients, b.clients), topics: Math.max(a.topics, b.topics), lag: a.lag + b.lag, taken: sum(a.taken, b.taken), retries: a.retries + b.retries,
     dead_letters: a.dead_letters + b.dead_letters, rate_out: sum(a.rate_out, b.rate_out), lag_seconds: Math.max(a.lag_seconds ?? 0, b.lag_seconds ?? 0),
   };

@@ -19,6 +19,8 @@ export interface TopicDetail {
   bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
 }
 export interface ConsumerGroup {
+  /** partlyPaused is set by the page, if only some broker groups have paused it. */
+  partlyPaused?: boolean;
   name: string; system?: boolean; enabled: boolean; broadcasts?: boolean; contradicts?: boolean; clients: number; topics: number; lag: number; taken?: number; retries: number; dead_letters: number;
   rate_out?: number; lag_seconds?: number;
 }
@@ -68,6 +70,6 @@ export interface Summary {
   topics: number; consumers: number; lag: number; missing?: string[];
   busiest_topics: Pick<Topic, "name" | "messages" | "rate_in" | "rate_out">[]; largest_lag: GroupActivity[];
 }
-export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "contradicts" | "clients" | "lag" | "retries" | "rate_out">;
+export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "partlyPaused" | "contradicts" | "clients" | "lag" | "retries" | "rate_out">;
 export interface Matches { topics: string[]; consumers: string[] }
 export interface Outcomes { results: { group: string; status: "done" | "failed" | "unknown"; failure?: { error: string; sentence?: Sentence } }[] }

@@ -1,11 +1,11 @@
 // The dead letters of a consumer group: list, select, export and resend.
-import { useState } from "preact/hooks";
-import { download, path, request, useWatch } from "../api";
-import { type Parts, useLink } from "../group";
+import { useContext, useState } from "preact/hooks";
+import { download, isMissing, path, request, useWatch } from "../api";
+import { BrokerGroups, type Parts, useLink } from "../group";
 import { useFormat, useText } from "../text";
 import type { Consumer, DeadLetter, DeadLetters, Resent } from "../types";
 import { Command } from "../ui/command";
-import { Checkbox, DialogButton, Field, FormDialog, useAction } from "../ui/forms";
+import { Checkbox, Field, FormDialog, useAction } from "../ui/forms";
 import { Icon } from "../ui/icons";
 import { Empty, ErrorNotice, Loaded, Notice, Time } from "../ui/layout";
 import { type Column, Table } from "../ui/table";
@@ -31,7 +31,7 @@ export function DeadLetterTab(props: { of: Parts<Consumer> }) {
   const [chosen, choose] = useState((props.of.find((p) => p.value.dead_letters > 0) ?? props.of[0]).group);
   return (
     <>
-      {props.of.length > 1 && (
+      {props.of.some((p) => p.group !== chosen) && (
         <fieldset class="segmented wrapping" aria-label={t("brokerGroup")}>
           {props.of.map(({ group, value }) => (
             <button type="button" aria-pressed={group === chosen} onClick={() => choose(group)}>{group} ({f.number(value.dead_letters)})</button>
@@ -53,6 +53,8 @@ function DeadLetterList(props: { broker: string; group: string }) {
   const [extended, setExtended] = useState<DeadLetters>(); // once older letters are loaded the list stops following new ones, which could leave a gap
   const [selected, setSelected] = useState(new Set<string>());
   const offsets = [...selected].map(Number);
+  const [resending, setResending] = useState(false); // the dialog outlives the list, to report a broker group that fails during a resend
+  const resendButton = <button type="button" class="primary" aria-haspopup="dialog" onClick={() => setResending(true)}>{t(offsets.length > 0 ? "resendSelected" : "resendAll")}</button>;
   const loadOlder = async (shown: DeadLetters) => {
     const older = await request<DeadLetters>("GET", `${where}?limit=${batch}&before=${shown.next}`);
     setExtended({ ...older, letters: [...shown.letters, ...older.letters] });
@@ -68,20 +70,15 @@ function DeadLetterList(props: { broker: string; group: string }) {
       <span class="muted">{offsets.length > 0 ? t("selectedCount", { n: offsets.length }) : t("actsOnAll", { n: total })}</span>
       {exportButton("csv", t("exportCSV"))}
       {exportButton("jsonl", t("exportJSON"))}
-      <DialogButton class="primary" label={t(offsets.length > 0 ? "resendSelected" : "resendAll")}>
-        {(close) => <Resend {...props} offsets={offsets} close={close} />}
-      </DialogButton>
+      {resendButton}
     </div>
   );
-  if (newest.failure?.status === 404) {
-    return (
-      <Notice tone="info">
-        <p>{t("lettersNeedUpgrade")}</p>
-        <DialogButton label={t("resendAll")}>{(close) => <Resend {...props} offsets={[]} close={close} />}</DialogButton>
-      </Notice>
-    );
-  }
-  return (
+  const list = isMissing(newest.failure) ? (
+    <Notice tone="info">
+      <p>{t("lettersNeedUpgrade")}</p>
+      {resendButton}
+    </Notice>
+  ) : (
     <Loaded of={newest}>
       {(first) => {
         const shown = extended ?? first;
@@ -111,6 +108,12 @@ function DeadLetterList(props: { broker: string; group: string }) {
       }}
     </Loaded>
   );
+  return (
+    <>
+      {list}
+      {resending && <Resend {...props} offsets={offsets} close={() => setResending(false)} />}
+    </>
+  );
 }
 
 /** Resend resends the dead letters at some offsets, or all that match a filter if there are none, after a preview. */
@@ -118,6 +121,7 @@ function Resend(props: { broker: string; group: string; offsets: number[]; close
   const t = useText();
   const f = useFormat();
   const { broker } = props;
+  const several = useContext(BrokerGroups).all.length > 1;
   const columns = useLetterColumns();
   const [input, set] = useState({ to: "group", key: "", since: "", again: false });
   const [outcome, setOutcome] = useState<Resent & { input: typeof input; applied: boolean }>();
@@ -146,6 +150,7 @@ function Resend(props: { broker: string; group: string; offsets: number[]; close
       disabled={!current || current.applied || current.sent === 0} result={result} command={!selection && <Command words={words} names={[props.group]} />}
     >
       <p class="muted">{t("resendHelp")}</p>
+      {several && !selection && <Notice tone="info">{t("onlyIn", { group: broker })}</Notice>}
       <div class="filters">
         <Field label={t("resendTo")}>
           <select value={input.to} onChange={(e) => set({ ...input, to: e.currentTarget.value })}>

@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { merged, type Parts, useLink } from "../group";
 import { Findings, useHealth } from "../health";
-import { HistoryCharts, RateTile, useRange } from "../history";
-import { type InGroup, mergeConsumer, mergeHistories, rowsOf } from "../merge";
+import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
+import { type InGroup, mergeConsumer, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { Consumer, Contradiction, GroupQueue, History } from "../types";
 import { DialogButton } from "../ui/forms";
@@ -21,9 +21,11 @@ export function GroupPage(props: { name: string }) {
   const [health, groups, histories] = useHealth<[Parts<Consumer>, Parts<History>]>(props.name, where, where + "/series?range=" + useRange());
   const parts = groups.value ?? [];
   const group = merged(groups, mergeConsumer);
-  const history = merged(histories, mergeHistories);
+  const history = sumHistories(histories);
   const g = group.value;
   const [deleting, setDeleting] = useState<Consumer>(); // the dialog outlives the consumer group, to report broker groups that still have it
+  const [pausing, setPausing] = useState<boolean>(); // the dialog outlives its button, to report broker groups that were not changed
+  const pausedIn = parts.filter((p) => !p.value.enabled).map((p) => p.group);
   const badges = g && (
     <span>
       <GroupStatus of={g} />
@@ -34,9 +36,10 @@ export function GroupPage(props: { name: string }) {
   const actions = g && (
     <>
       <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setDeleting(g)}>{t("deleteGroup")}</button>
-      <DialogButton label={t(g.enabled ? "pauseGroup" : "resumeGroup")}>{(close) => <PauseGroup group={g} close={close} />}</DialogButton>
+      {g.partlyPaused && <button type="button" aria-haspopup="dialog" onClick={() => setPausing(true)}>{t("pauseGroup")}</button>}
+      <button type="button" aria-haspopup="dialog" onClick={() => setPausing(g.enabled)}>{t(g.enabled ? "pauseGroup" : "resumeGroup")}</button>
       <DialogButton label={t("editGroup")}>{(close) => <GroupForm old={g} close={close} />}</DialogButton>
-      <DialogButton class="primary" label={t("resetOffsets")}>{(close) => <ResetOffsets of={parts} failed={groups.failure?.group} close={close} />}</DialogButton>
+      <DialogButton class="primary" label={t("resetOffsets")}>{(close) => <ResetOffsets of={parts} failed={groups.failed} close={close} />}</DialogButton>
     </>
   );
   // Inconsistent subscriptions have a notice of their own, with more detail than the finding.
@@ -47,7 +50,7 @@ export function GroupPage(props: { name: string }) {
         {(g) => (
           <>
             {g.contradictions && <InconsistentSubscriptions of={g.contradictions} />}
-            {!g.enabled && <Notice tone="warning">{t("groupPaused")}</Notice>}
+            {!g.enabled && <Notice tone="warning">{g.partlyPaused ? t("groupPartlyPaused", { groups: pausedIn.join(", ") }) : t("groupPaused")}</Notice>}
             <Findings of={findings} />
             <Tiles of={g} history={history.value} />
             <HistoryCharts of={history} charts={["throughput", "lag", "lagTime"]} />
@@ -63,6 +66,7 @@ export function GroupPage(props: { name: string }) {
           </>
         )}
       </Loaded>
+      {pausing !== undefined && <PauseGroup name={props.name} pause={pausing} close={() => setPausing(undefined)} />}
       {deleting && <DeleteGroup group={g ?? deleting} close={() => setDeleting(undefined)} />}
     </Page>
   );

@@ -1,6 +1,6 @@
 // The dialogs that create, edit and delete a consumer group, and reset its offsets.
 import { useContext, useState } from "preact/hooks";
-import { path, request } from "../api";
+import { type GroupFailure, path, request } from "../api";
 import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { useFormat, useText } from "../text";
@@ -47,11 +47,10 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
 }
 
 /** PauseGroup pauses a consumer group, or resumes a paused one. */
-export function PauseGroup(props: { group: Consumer; close: () => void }) {
+export function PauseGroup(props: { name: string; pause: boolean; close: () => void }) {
   const t = useText();
   const changeEverywhere = useChangeEverywhere();
-  const { name } = props.group;
-  const [pause] = useState(props.group.enabled); // as of the opening, so that repeating a partly applied change does not undo it
+  const { name, pause } = props;
   const verb = t(pause ? "pauseGroup" : "resumeGroup");
   const submit = () => changeEverywhere("PUT", "consumers", name, { enabled: !pause });
   return (
@@ -81,23 +80,31 @@ export function DeleteGroup(props: { group: Consumer; close: () => void }) {
   );
 }
 
-/** ResetOffsets resets the offsets of a consumer group, after a preview of the effect. failed is a broker group that does not answer, and may have offsets too. */
-export function ResetOffsets(props: { of: Parts<Consumer>; failed?: string; close: () => void }) {
+/** ResetOffsets resets the offsets of a consumer group, after a preview of the effect. The broker groups in failed may have offsets too. */
+export function ResetOffsets(props: { of: Parts<Consumer>; failed?: GroupFailure[]; close: () => void }) {
   const t = useText();
   const f = useFormat();
   const changeEach = useChangeEach();
+  const { shown, all: cluster } = useContext(BrokerGroups);
   const { name } = props.of[0].value;
   const [input, set] = useState({ topic: "", to: "first", time: "" });
-  const [outcome, setOutcome] = useState<Moved & { input: typeof input; applied: boolean }>();
+  // done has the broker groups that were reset since the preview. Trying again leaves them alone, and the result includes their messages.
+  const [outcome, setOutcome] = useState<Moved & { input: typeof input; applied: boolean; done: Map<string, Moved> }>();
   const current = outcome?.input === input ? outcome : undefined; // a preview is valid only for the input that it was made for
   const { topic } = input;
   const to = input.to === "time" ? input.time && new Date(input.time).toISOString() : input.to;
   const groups = props.of.filter((p) => !topic || p.value.queues.some((q) => q.topic === topic)).map((p) => p.group);
-  if (props.failed && !groups.includes(props.failed)) groups.push(props.failed); // so that a partial reset is not reported as complete
+  for (const { group } of props.failed ?? []) if (!groups.includes(group)) groups.push(group); // so that a partial reset is not reported as complete
   const reset = async (dry_run: boolean) => {
-    const all = await changeEach(groups, (group) => request<Moved>("POST", path("groups", group, "consumers", name, "reset"), { to, topic, dry_run }), dry_run);
+    const done = current && !dry_run ? current.done : new Map<string, Moved>();
+    const resetIn = async (group: string) => {
+      const result = done.get(group) ?? (await request<Moved>("POST", path("groups", group, "consumers", name, "reset"), { to, topic, dry_run }));
+      if (!dry_run) done.set(group, result);
+      return result;
+    };
+    const all = await changeEach([...new Set([...done.keys(), ...groups])], resetIn, dry_run);
     const moved = all.reduce((a, b) => ({ moves: [...a.moves, ...b.moves], again: a.again + b.again, left_out: a.left_out + b.left_out }), { moves: [], again: 0, left_out: 0 });
-    setOutcome({ ...moved, input, applied: !dry_run });
+    setOutcome({ ...moved, input, applied: !dry_run, done });
   };
   const topics = [...new Set(props.of.flatMap((p) => p.value.queues.map((q) => q.topic)))].filter((name) => !name.startsWith("%RETRY%"));
   const result = current ? (
@@ -115,6 +122,7 @@ export function ResetOffsets(props: { of: Parts<Consumer>; failed?: string; clos
       command={<Command words={["group", "reset", ...(groups.length === 1 ? ["--broker", groups[0]] : []), "--to", to, ...(topic ? ["--topic", topic] : [])]} names={[name]} />}
     >
       <p class="muted">{t("resetHelp")}</p>
+      {shown.length < cluster.length && <Notice tone="info">{t("onlyIn", { group: shown[0] })}</Notice>}
       <Field label={t("topic")}>
         <select value={topic} onChange={(e) => set({ ...input, topic: e.currentTarget.value })}>
           <option value="">{t("allTopics")}</option>

@@ -61,7 +61,7 @@ export function GroupsPage() {
 }
 
 function status(g: GroupActivity): [TextKey, Tone?] {
-  if (!g.enabled) return ["paused", "warning"];
+  if (!g.enabled) return [g.partlyPaused ? "partlyPaused" : "paused", "warning"];
   if (g.contradicts) return ["inconsistent", "critical"];
   if (g.clients > 0 || g.rate_out) return ["active", "ok"];
   return g.lag + g.retries > 0 ? ["noConsumers", "warning"] : ["idle"];

@@ -1,7 +1,6 @@
 import { merged, type Parts, useLink, useShown } from "../group";
 import { Findings, useHealth } from "../health";
-import { DiskTile, HistoryCharts, LatencyTile, RateTile, useRange } from "../history";
-import { mergeHistories } from "../merge";
+import { DiskTile, HistoryCharts, LatencyTile, RateTile, sumHistories, useRange } from "../history";
 import { useFormat, useText } from "../text";
 import type { History, Member, Nodes } from "../types";
 import { Badge, Card, Facts, Loaded, Notice, Page, Tile, Time } from "../ui/layout";
@@ -19,10 +18,9 @@ export function NodePage(props: { name: string }) {
   const rows = nodes.value ? memberRows(nodes.value).filter((r) => shown.includes(r.group) && r.node === props.name) : [];
   const only = rows.length === 1 && rows[0];
   const members = rows.flatMap((r) => r.member ?? []);
-  const history = merged(histories, (all) => {
-    const own = all.filter((p) => rows.some((r) => r.group === p.group));
-    return mergeHistories(own.length > 0 ? own : all);
-  });
+  const isOwn = (part: { group: string }) => rows.some((r) => r.group === part.group);
+  const history = sumHistories(merged(histories, (all) => (all.some(isOwn) ? all.filter(isOwn) : all)));
+  const missing = history.failure?.groups?.filter(isOwn).map((x) => x.group) ?? [];
   const latest = history.value?.latest ?? {};
   return (
     <Page title={props.name} parent={{ label: t("nodes"), href: link("nodes") }} badges={only && <RoleBadge of={only} />} actions={only && nodes.value && <MemberActions row={only} nodes={nodes.value} />}>
@@ -30,6 +28,7 @@ export function NodePage(props: { name: string }) {
       <Loaded of={nodes}>{() => rows.length === 0 && <Notice tone="critical">{t("noSuchNode", { group: shown.join(", ") })}</Notice>}</Loaded>
       {members.length > 0 && (
         <>
+          {missing.length > 0 && <Notice tone="warning">{t("summaryIncomplete", { groups: missing.join(", ") })}</Notice>}
           <dl class="tiles">
             <RateTile label={t("messagesIn")} rate={latest.in} note={t("storedAsLeader")} />
             <RateTile label={t("messagesOut")} rate={latest.out} note={t("deliveredByNode")} />

@@ -1,9 +1,9 @@
 // The overview answers two questions: is the cluster healthy, and how busy is it?
 import { path, type State } from "../api";
-import { merged, type Parts, useLink, useShown } from "../group";
+import { type Parts, useLink, useShown } from "../group";
 import { Findings, HealthBadge, useHealth } from "../health";
-import { DiskTile, HistoryCharts, LatencyTile, RateTile, useRange } from "../history";
-import { mergeHistories, rowsOf } from "../merge";
+import { DiskTile, HistoryCharts, LatencyTile, RateTile, sumHistories, useRange } from "../history";
+import { rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { Event, GroupActivity, History, Nodes, Summary } from "../types";
 import { Card, Empty, ErrorNotice, Loaded, Notice, Page, Tile } from "../ui/layout";
@@ -31,9 +31,9 @@ export function OverviewPage() {
     `/events?limit=${recentEvents}&kind=-change`,
     "/events?limit=1&kind=backup",
   );
-  const history = merged(histories, mergeHistories);
+  const history = sumHistories(histories);
   const latest = history.value?.latest ?? {};
-  const missing = totals.value?.missing;
+  const missing = [...new Set([...(totals.value?.missing ?? []), ...(history.failure?.groups ?? []).map((x) => x.group)])];
   /** lastBackup describes the broker group whose last backup is the oldest. */
   const lastBackup = (parts: Parts<Event[]>) => {
     const without = parts.filter((p) => p.value.length === 0).map((p) => p.group);
@@ -51,8 +51,8 @@ export function OverviewPage() {
     <Page title={t("overview")} badges={<HealthBadge of={health} groupsOnly={health.groupsOnly} />} description={summary.filter((part) => part).join(" · ") || "\u00a0"}>
       <ErrorNotice failure={health.failure} stale={health.value !== undefined} />
       {health.value && <Findings of={health.value.findings} omitted={health.value.omitted} linked />}
-      {missing && <Notice tone="warning">{t("summaryIncomplete", { groups: missing.join(", ") })}</Notice>}
-      {totals.value?.topics === 0 && !missing && (
+      {missing.length > 0 && <Notice tone="warning">{t("summaryIncomplete", { groups: missing.join(", ") })}</Notice>}
+      {totals.value?.topics === 0 && missing.length === 0 && (
         <Card>
           <FirstSteps />
         </Card>

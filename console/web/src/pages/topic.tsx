@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { merged, type Parts, useLink, useWatchShown } from "../group";
-import { HistoryCharts, RateTile, useRange } from "../history";
-import { mergeHistories, mergeTopic, rowsOf } from "../merge";
+import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
+import { mergeTopic, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { History, TopicAccess, TopicDetail } from "../types";
 import { Command } from "../ui/command";
@@ -21,7 +21,7 @@ export function TopicPage(props: { name: string }) {
   const [topics, histories, accesses] = useWatchShown<[Parts<TopicDetail>, Parts<History>, Parts<TopicAccess>]>(where, where + "/series?range=" + useRange(), where + "/access");
   const parts = topics.value ?? [];
   const topic = merged(topics, mergeTopic);
-  const history = merged(histories, mergeHistories);
+  const history = sumHistories(histories);
   const access = merged(accesses, (all) => all[0].value); // all broker groups have the same users
   const x = topic.value;
   const [deleting, setDeleting] = useState<TopicDetail>(); // the dialog outlives the topic, to report broker groups that still have it
@@ -34,7 +34,7 @@ export function TopicPage(props: { name: string }) {
   const actions = x && (
     <>
       <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setDeleting(x)}>{t("deleteTopic")}</button>
-      <DialogButton label={t("editTopic")}>{(close) => <TopicForm old={parts} close={close} />}</DialogButton>
+      <DialogButton label={t("editTopic")}>{(close) => <TopicForm old={parts} failed={topics.failed} close={close} />}</DialogButton>
       <DialogButton class="primary" icon={<Icon name="send" />} label={t("sendMessage")}>{(close) => <SendMessage topic={parts} close={close} />}</DialogButton>
     </>
   );

@@ -1,6 +1,6 @@
 // The dialogs that create, edit and delete a topic, and send a message to it.
 import { useContext, useState } from "preact/hooks";
-import { path, request } from "../api";
+import { type GroupFailure, path, request } from "../api";
 import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { type TextKey, useText } from "../text";
@@ -26,8 +26,8 @@ export function CreateTopicButton(props: { existing: Topic[] }) {
   );
 }
 
-/** TopicForm creates a topic, or edits it in the broker groups of old. */
-export function TopicForm(props: { old?: Parts<TopicDetail>; existing?: Topic[]; close: () => void }) {
+/** TopicForm creates a topic, or edits it in the broker groups of old. Those in failed may have the topic too. */
+export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailure[]; existing?: Topic[]; close: () => void }) {
   const t = useText();
   const link = useLink();
   const changeEverywhere = useChangeEverywhere();
@@ -48,7 +48,12 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; existing?: Topic[];
   const submit = async () => {
     if (props.old && shown.length > 1) {
       const own = new Map(props.old.map((p) => [p.group, p.value])); // each broker group keeps its own value of an untouched field
-      return changeEach([...own.keys()], (g) => request("PUT", path("groups", g, "topics", name), { queues: newQueues ?? own.get(g)?.write_queues, perm: newPerm ?? own.get(g)?.perm }));
+      const failures = new Map(props.failed?.map((f) => [f.group, f.failure]));
+      return changeEach([...new Set([...own.keys(), ...failures.keys()])], async (g) => {
+        const there = own.get(g);
+        if (!there) throw failures.get(g); // PUT would create the topic if that broker group lacks it
+        return request("PUT", path("groups", g, "topics", name), { queues: newQueues ?? there.write_queues, perm: newPerm ?? there.perm });
+      });
     }
     if (!old) await checkName(name, everywhere ? all : [group]);
     const body = { queues, perm, ...(old ? {} : { type }) };

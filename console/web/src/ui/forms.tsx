@@ -76,7 +76,7 @@ interface FormDialogProps {
   close: () => void;
   /** preview adds a button for a dry run. */
   preview?: () => Promise<unknown>;
-  /** result is shown below the fields. A dialog that has this property stays open after submit, to show it. */
+  /** result is shown below the fields, but not after an error, which may have made it untrue. A dialog that has this property stays open after submit. */
   result?: ComponentChildren;
   disabled?: boolean;
   danger?: boolean;
@@ -103,7 +103,7 @@ export function FormDialog(props: FormDialogProps) {
       <form class="stack" onSubmit={submit}>
         {props.children}
         <ErrorNotice failure={action.failure} />
-        {props.result}
+        {!action.failure && props.result}
         {props.command}
         <footer>
           <button type="button" onClick={props.close}>{t(staysOpen ? "close" : "cancel")}</button>

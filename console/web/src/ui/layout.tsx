@@ -170,7 +170,15 @@ export function ErrorNotice(props: { failure?: Failure; stale?: boolean }) {
   const translate = useServerText();
   const { failure, stale } = props;
   if (!failure) return null;
+  if (failure.groups) {
+    return (
+      <Notice tone="warning">
+        {failure.groups.map((one) => (
+          <p>{t("groupFailed", { group: one.group, why: translate(one.failure.message, one.failure.sentence) })}</p>
+        ))}
+      </Notice>
+    );
+  }
   const why = failure.status === 0 && failure.offline ? t("nodeOffline") : translate(failure.message, failure.sentence);
-  if (failure.group) return <Notice tone="warning">{t("groupFailed", { group: failure.group, why })}</Notice>;
   return <Notice tone={stale ? "warning" : "critical"}>{stale ? t("stale", { why }) : why}</Notice>;
 }

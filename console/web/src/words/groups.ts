@@ -27,6 +27,8 @@ export const groups = {
   broadcastingHint: ["Each consumer receives every message and stores its own offsets, which the broker does not know.", "每个消费者都会收到所有消息并自行保存位点，Broker 无法得知其进度。"],
   paused: ["Paused", "已暂停"],
   groupPaused: ["This consumer group is paused. It receives no messages until it is resumed.", "该消费者组已暂停，恢复之前不会收到消息。"],
+  partlyPaused: ["Partly paused", "部分暂停"],
+  groupPartlyPaused: ["This consumer group is paused only in {groups}. The other broker groups still deliver messages.", "该消费者组仅在 {groups} 中暂停，其他 Broker 组仍在投递消息。"],
   caughtUp: ["Caught up", "没有堆积"],
   consumeRate: ["Consumption rate", "消费速率"],
   incomingRate: ["Its topics receive {n} msg/s", "订阅主题的生产 TPS 为 {n}"],
