@@ -192,6 +192,7 @@ func (p *page) rests() {
 // aim is where to click on the first element that XPath finds, once the page is still and nothing lies over it. The page may be drawn again before the mouse is
 // there: a click that meets anything else is kept from the page, and hit says so.
 const aim = `path => {
+	window.obstacle = "the page is loading or moving";
 	if (!` + still + `) return false;
 	window.wanted = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	window.hit = false;
@@ -203,9 +204,12 @@ const aim = `path => {
 	}, true)) ?? true;
 	wanted()?.scrollIntoViewIfNeeded();
 	const box = wanted()?.getClientRects()[0];
+	window.obstacle = "it is not on the page";
 	if (!box) return false;
 	const at = { x: box.x + box.width / 2, y: box.y + box.height / 2 };
-	return wanted().contains(document.elementFromPoint(at.x, at.y)) && at;
+	const top = document.elementFromPoint(at.x, at.y);
+	window.obstacle = "the mouse would meet " + top?.outerHTML.slice(0, 200);
+	return wanted().contains(top) && at;
 }`
 
 // firstMessage is the link to the first message of a table.
@@ -218,7 +222,7 @@ func (p *page) clickOn(path string) {
 		for hit := false; !hit; {
 			var at struct{ X, Y float64 }
 			if err := chromedp.PollFunction(aim, &at, chromedp.WithPollingArgs(path), chromedp.WithPollingTimeout(0)).Do(ctx); err != nil {
-				return err
+				return fmt.Errorf("clicking %s: %s: %w", path, p.obstacle(), err)
 			}
 			if err := chromedp.MouseClickXY(at.X, at.Y).Do(ctx); err != nil {
 				return err
@@ -229,6 +233,16 @@ func (p *page) clickOn(path string) {
 		}
 		return nil
 	}))
+}
+
+// obstacle says why aim has last failed.
+func (p *page) obstacle() (why string) {
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	defer cancel()
+	if err := chromedp.Run(ctx, chromedp.Evaluate("String(window.obstacle)", &why)); err != nil {
+		return err.Error()
+	}
+	return why
 }
 
 // press clicks the button or link with a label. While a dialog is open, only the dialog counts.

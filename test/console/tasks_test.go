@@ -56,9 +56,9 @@ func (w *walk) timed(what func()) {
 func (p *page) set(label, value string) {
 	p.t.Helper()
 	p.holds(fmt.Sprintf(`(() => {
-		const field = [...document.querySelectorAll("label.field")].findLast(l => l.firstElementChild.textContent === %q)?.querySelector("input, select, textarea");
-		if (!field) return false;
-		Object.getOwnPropertyDescriptor(Object.getPrototypeOf(field), "value").set.call(field, %q);
+		const field = [...document.querySelectorAll("label.field")].findLast(l => l.firstElementChild.textContent === %[1]q)?.querySelector("input, select, textarea");
+		if (!field || field.options && ![...field.options].some(option => option.value === %[2]q)) return false; // options may arrive later
+		Object.getOwnPropertyDescriptor(Object.getPrototypeOf(field), "value").set.call(field, %[2]q);
 		for (const type of ["input", "change"]) field.dispatchEvent(new Event(type, { bubbles: true }));
 		return true;
 	})()`, label, value))
