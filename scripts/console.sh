@@ -3,8 +3,8 @@
 #
 #   scripts/console.sh [ROUNDS [SECONDS]]   default: 5 rounds, with sends of 5 s each
 #
-# The first table has the time until all that a page asks for is there. The second has sends at full speed while pages are open, and between them without one:
-# medians of all rounds. Let nothing else run meanwhile.
+# The first table has the time until the data of a page's content is there, and until that of its charts and health is too, which the content does not wait for.
+# It leaves out the browser's own time. The second has sends at full speed while pages are open, and between them without one: medians of all rounds. Let nothing else run meanwhile.
 #
 # With SECONDS 0 there are no sends. PROGRAM names a binary to measure instead of this tree's: this release, or one from before the charts. ONLY limits the first
 # table to some pages, such as "/ /groups/NAME".
@@ -63,8 +63,8 @@ wait "$connected" || true
 cat <<END
 $topics topics, $groups consumer groups, $clients clients:
 
-| Page | p50 in ms | Longest | KiB |
-|---|---|---|---|
+| Page | Content, p50 in ms | With charts and health, p50 | Longest | KiB |
+|---|---|---|---|---|
 $loaded
 END
 ((lasts > 0)) || exit 0
