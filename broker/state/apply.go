@@ -16,6 +16,7 @@ type changes struct {
 	groups     []string
 	settings   bool // some changed
 	access     bool // users or rules changed
+	subscribed bool // a consumer group may have subscribed to a topic
 	starts     []leaderStart
 	boundary   bool         // the entry applied last holds a boundary
 	retainFrom offset.Index // retention may remove the log before this index; 0 if unchanged
@@ -28,7 +29,7 @@ type leaderStart struct {
 
 func (c *changes) reset() {
 	c.applyCall++
-	c.settings, c.access = false, false
+	c.settings, c.access, c.subscribed = false, false, false
 	c.advances, c.topics, c.groups, c.starts = c.advances[:0], c.topics[:0], c.groups[:0], c.starts[:0]
 }
 

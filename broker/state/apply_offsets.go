@@ -10,7 +10,8 @@ func (m *machine) applyCommitOffsets(_ entry, payload []byte, r *raftlog.Result)
 	m.applyOffsets(payload, r, (*machine).commitOffsetLocked)
 }
 
-func (m *machine) applyStartOffsets(_ entry, payload []byte, r *raftlog.Result) {
+func (m *machine) applyStartOffsets(e entry, payload []byte, r *raftlog.Result) {
+	e.out.subscribed = true
 	m.applyOffsets(payload, r, (*machine).startOffsetLocked)
 }
 

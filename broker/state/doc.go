@@ -20,6 +20,7 @@
 //	feature.go     how a kind of command and a table of the state are declared, beside their code
 //	machine.go     the state in memory; content.go: the same as records
 //	leases*.go     pop leases; waiting.go: pending half and scheduled messages; both are kept in blocks of queue offsets (blocks.go)
+//	catalog.go     the cluster catalog and a broker group's copy of it, as opaque records
 //	dedup*.go      the index of idempotent sends
 //	checkpoint.go  freeze (on the Apply goroutine) ─► fsync of log and queues ─► state.db ─► image at a boundary ─► removal of log
 //	database.go    state.db (bbolt): a transaction is a checkpoint with the applied index inside

@@ -139,6 +139,7 @@ func (m *machine) topicCache(id uint32) *topicCache {
 // finish ends a restore: what came in any order is put in order.
 func (m *machine) finish() {
 	slices.SortFunc(m.boundaries, func(a, b Boundary) int { return int(a.Index) - int(b.Index) })
+	catalogOf(m).rebuildHistory()
 	m.publish()
 }
 

@@ -109,3 +109,16 @@ func (m *machine) appendOffsets(list []OffsetCommit, group string) []OffsetCommi
 	}
 	return list
 }
+
+// SubscribedTopics returns the topics to which a consumer group is subscribed (see Subscribed), in no order.
+func (s *State) SubscribedTopics(group string) (topics []string) {
+	m := s.live.Load()
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for q := range offsetsOf(m)[group] {
+		if q.queue == WholeTopic {
+			topics = append(topics, q.topic)
+		}
+	}
+	return topics
+}

@@ -40,6 +40,8 @@ type Options struct {
 	OnSettings func()
 	// OnAccess is called on the Apply goroutine after users or rules changed.
 	OnAccess func()
+	// OnSubscribe is called on the Apply goroutine after consumer groups may have subscribed to topics.
+	OnSubscribe func()
 	// OnLeaderStart is called when a LeaderStart entry is applied.
 	OnLeaderStart func(member string, term offset.Term)
 	// OnInstall is called after an image replaced the state.
@@ -179,6 +181,9 @@ func (s *State) tell(c *changes) {
 	}
 	if s.opts.OnAccess != nil && c.access {
 		s.opts.OnAccess()
+	}
+	if s.opts.OnSubscribe != nil && c.subscribed {
+		s.opts.OnSubscribe()
 	}
 	if s.opts.OnAppend != nil && len(c.advances) > 0 {
 		s.opts.OnAppend(c.advances)
