@@ -117,3 +117,12 @@ func (n *Node) KnownLevel() uint32 {
 func (n *Node) OpenStream(ctx context.Context, to ServerID) (net.Conn, error) {
 	return n.net.Peer(raft.ServerID(to)).Stream(ctx)
 }
+
+// DialGuest opens a stream to the Raft listener at addr, which belongs to a member of another group and is served by its OnGuest. Both sides prove that they
+// know secret, which is that of the other group. The caller closes the stream.
+func (n *Node) DialGuest(ctx context.Context, addr, group string, secret []byte) (net.Conn, error) {
+	return n.net.DialGuest(ctx, addr, group, secret)
+}
+
+// Lineage identifies the history of the group's log. It is the same on all members, and changes when the group is restored from a backup or recovered.
+func (n *Node) Lineage() string { return n.dir.lineage().String() }

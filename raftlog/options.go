@@ -71,6 +71,8 @@ type Options struct {
 	Applier Applier
 	// OnStream serves a stream that another member opened with OpenStream. It owns conn.
 	OnStream func(from ServerID, conn net.Conn)
+	// OnGuest serves a stream that a member of another group opened with DialGuest. conn is closed when it returns.
+	OnGuest func(conn net.Conn)
 	// OnNotice hears what people may ask about later. It may be called from any goroutine. Only for damage may it take a while, as the member leaves the group then.
 	OnNotice func(Notice)
 	Logger   hclog.Logger

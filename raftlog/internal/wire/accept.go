@@ -61,6 +61,9 @@ func (n *Network) greeted(conn net.Conn) (*link, error) {
 		return nil, err
 	}
 	conn.SetDeadline(time.Time{})
+	if h.purpose == purposeGuest {
+		return n.admit(newLink(n, conn, "", purposeGuest, false))
+	}
 	if err := n.conf.Book.Learn(h.from, h.address); err != nil {
 		n.logger.Warn("address not stored", "member", h.from, "error", err)
 	}
@@ -103,6 +106,8 @@ func (n *Network) serve(l *link) {
 		n.member.Stream(l.from, l)
 	case purposeImage:
 		n.serveImage(l)
+	case purposeGuest:
+		n.member.Guest(l)
 	}
 }
 
@@ -112,6 +117,8 @@ func (n *Network) judge(h hello) (verdictCode, string) {
 	switch {
 	case h.group != n.conf.Group:
 		return verdictWrongGroup, "this is group " + n.conf.Group
+	case h.purpose == purposeGuest:
+		return verdictWelcome, ""
 	case h.from == id:
 		return verdictWrongMember, "a member does not dial itself"
 	case h.purpose == purposeBootstrap:

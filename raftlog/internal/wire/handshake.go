@@ -44,11 +44,12 @@ const (
 	purposeBootstrap
 	purposeStream
 	purposeImage // copies of images that are damaged elsewhere
+	purposeGuest // a stream from outside the group (guest.go)
 	purposes
 )
 
 func (p purpose) String() string {
-	return [...]string{"", "heartbeat", "vote", "append", "install", "bootstrap", "stream", "image", ""}[min(p, purposes)]
+	return [...]string{"", "heartbeat", "vote", "append", "install", "bootstrap", "stream", "image", "guest", ""}[min(p, purposes)]
 }
 
 // raft reports whether the connection carries Raft traffic, which the watchdog stops while storage is stalled.

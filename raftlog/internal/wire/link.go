@@ -55,7 +55,7 @@ func (l *link) CloseWrite() error {
 
 func newLink(owner *Network, conn net.Conn, other raft.ServerID, p purpose, outbound bool) *link {
 	l := &link{Conn: conn, from: other, purpose: p, outbound: outbound, owner: owner, ended: make(chan struct{})}
-	if p != purposeStream {
+	if p != purposeStream && p != purposeGuest {
 		l.r = bufio.NewReaderSize(conn, bufferOf(p))
 	}
 	return l
