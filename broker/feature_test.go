@@ -17,7 +17,7 @@ func TestEveryRuleIsComplete(t *testing.T) {
 				t.Errorf("%d lacks a class, a follower rule or a handler, or has two: %+v", r.Code, r)
 			}
 			seen[r.Code] = true
-			if info, known := protocol.Lookup(r.Code); known != (r.Class != protocol.Peer) || known && info.To&protocol.ToBroker == 0 {
+			if info, known := protocol.Lookup(r.Code); known != (r.Class != protocol.Peer && r.Name == "") || known && info.To&protocol.ToBroker == 0 {
 				t.Errorf("%d %s is not for brokers", r.Code, info.Name)
 			}
 		}

@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/raftmq/raftmq/broker/internal/admin"
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/pop"
@@ -50,7 +51,7 @@ var features = []feature{
 		return rebalance.Deps{
 			Replicated: m.Replicated, VIPListener: m.options.VIPListener, Config: m.config, Settings: m.settings, Self: m.self, Roles: m.roles,
 			Started: m.started, Timeline: m.timeline, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients, Peers: m.peers,
-			Topics: m.topics, InitialOffsets: m.initialOffsets, Locks: m.locks, NameServers: m.nameServers, Logger: m.logger,
+			Topics: m.topics, InitialOffsets: m.initialOffsets, Locks: m.locks, NameServers: m.nameServers, Catalog: m.catalog, Logger: m.logger,
 		}
 	}),
 	newFeature(offsets.Feature, func(m *member) offsets.Deps {
@@ -60,7 +61,7 @@ var features = []feature{
 		}
 	}),
 	newFeature(auth.Feature, func(m *member) auth.Deps {
-		return auth.Deps{Replicated: m.Replicated, Config: m.config, Auth: m.auth}
+		return auth.Deps{Replicated: m.Replicated, Config: m.config, Auth: m.auth, Catalog: m.catalog}
 	}),
 	newFeature(events.Feature, func(m *member) events.Deps {
 		return events.Deps{Replicated: m.Replicated, Node: m.node, Events: m.events}
@@ -74,9 +75,10 @@ var features = []feature{
 			Now: m.wallClock.Now, Workers: m.workers, Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients,
 			Topics: m.topics, Scheduled: m.scheduled, InitialOffsets: m.initialOffsets, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			AfterRegistered: m.registrar.AfterRegistered, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
-			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics,
+			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
 		}
 	}),
+	newFeature(catalog.Feature, func(m *member) *catalog.Catalog { return m.catalog }),
 }
 
 // scheduleDepsOf returns the dependencies of package schedule. It has a name because member.buildFeatures needs it too.

@@ -50,6 +50,9 @@ type Options struct {
 	RealDir string          // for bbolt; default Dir
 	Raft    raftlog.Options // Applier, OnStream, GroupTime, FS, Dir and Logger are set by New; Level is capped at this release's feature level
 
+	// Catalog says where the cluster catalog is. By default it is in this broker group, which then depends on no other.
+	Catalog CatalogOptions
+
 	AutoCreateTopic bool
 	AutoCreateGroup bool
 	DedupWindow     time.Duration // de-duplication window of topics without the attribute dedup.window; 0: no de-duplication
@@ -77,10 +80,20 @@ type Options struct {
 	Logger  hclog.Logger
 }
 
+// CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.
+type CatalogOptions struct {
+	Group     string
+	Addresses []string // of its members' Raft listeners, which are dialled with Raft.Dial
+	Secret    []byte   // its Raft secret
+}
+
 // EnsureDefaults fills zero values. FollowerReads, AutoCreateTopic and AutoCreateGroup have none: false is false.
 func (o *Options) EnsureDefaults() {
 	if o.Cluster == "" {
 		o.Cluster = "DefaultCluster"
+	}
+	if o.Catalog.Group == "" {
+		o.Catalog.Group, o.Catalog.Secret = o.Name, o.Raft.Secret
 	}
 	if o.FS == nil {
 		o.FS = vfs.OS()
@@ -139,6 +152,7 @@ func (o *Options) Validate() error {
 	need(o.Node != "", "Node is missing")
 	need(message.ValidateTopic(o.Name) == nil, "Name %q is not a name for a broker group", o.Name)
 	need(message.ValidateTopic(o.Cluster) == nil, "Cluster %q is not a name for a cluster", o.Cluster)
+	need(o.Catalog.Group == "" || o.Catalog.Group == o.Name || len(o.Catalog.Addresses) > 0, "Catalog.Addresses is missing")
 	_, _, err := net.SplitHostPort(o.Advertise)
 	need(err == nil, "Advertise %q is not host:port", o.Advertise)
 	_, err = message.ParseDelayLevels(o.DelayLevels)
@@ -165,7 +179,7 @@ func (o *Options) config() *settings.Config {
 		DelayLevels: o.DelayLevels, MessageBytesMax: o.MessageBytesMax,
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
-		DiskReserve: o.Raft.ReserveBytes,
+		DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
 	}
 }
 
@@ -184,12 +198,16 @@ type TransactionTiming struct {
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
-// Retention, RetentionBytes, DiskFreeMin and DeleteAt. It ignores the other fields of o. If it returns an error, nothing has changed.
+// Retention, RetentionBytes, DiskFreeMin, DeleteAt and, for the same Catalog.Group, Catalog.Addresses.
+// It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	next := b.options
 	next.AutoCreateGroup, next.FollowerReads, next.HotBytes = o.AutoCreateGroup, o.FollowerReads, o.HotBytes
 	next.MessageBytesMax, next.AdminAllow, next.DedupWindow = o.MessageBytesMax, o.AdminAllow, o.DedupWindow
 	next.Retention, next.RetentionBytes, next.DiskFreeMin, next.DeleteAt = o.Retention, o.RetentionBytes, o.DiskFreeMin, o.DeleteAt
+	if o.Catalog.Group == next.Catalog.Group {
+		next.Catalog.Addresses = o.Catalog.Addresses
+	}
 	next.EnsureDefaults()
 	if err := next.Validate(); err != nil {
 		return err

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"time"
+
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/stats"
@@ -22,6 +24,16 @@ type Status struct {
 	ParkedPulls         int
 	Connections         int
 	Level               uint32 // feature level of the broker group, as applied on this member
+	Catalog             CatalogStatus
+}
+
+// CatalogStatus is a member's view of the cluster catalog. It is zero in a broker group that neither follows a catalog nor waits for one.
+type CatalogStatus struct {
+	Joining   bool          // the broker group is new, and does not serve before its first sync
+	Following bool          // the broker group has a copy of the catalog
+	Revision  uint64        // of that copy, as applied on this member
+	Problem   string        // why the leader cannot sync; "" on other members
+	Failing   time.Duration // for how long the leader has had a problem
 }
 
 // Status returns a view for people and probes; it may be called from any goroutine at any time.
@@ -38,7 +50,8 @@ func (b *Broker) Status() Status {
 		}
 		return s
 	}
-	s.Recovered, s.Serving = true, m.self.IsServing()
+	s.Recovered, s.Serving = true, m.isServing()
+	s.Catalog = CatalogStatus(m.catalog.Status())
 	s.BrokerID = replica.BrokerID(s.Raft.Members, b.roles.Load().Leader, s.Raft.Self)
 	s.NameServers, s.Withdrawn = m.registrar.NameServers(), m.registrar.IsWithdrawn()
 	s.Topics, s.Groups = m.State.TopicCount(), m.State.GroupCount()

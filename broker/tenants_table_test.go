@@ -127,6 +127,7 @@ var probes = map[int32]probe{
 	admin.CodeListQuotas:  {},
 
 	protocol.CodeAuthListUser: {}, protocol.CodeAuthListACL: {}, protocol.CodeGetBrokerClusterACLInfo: {}, protocol.CodeGetBrokerClusterACLConfig: {},
+	admin.CodeCatalogInventory: {body: `{}`}, admin.CodeCatalogAdopt: {body: `{}`},
 	protocol.CodeGetBrokerConfig: {}, protocol.CodeGetBrokerRuntimeInfo: {}, protocol.CodeGetBrokerHAStatus: {}, protocol.CodeGetBrokerEpochCache: {},
 	protocol.CodeControllerGetMetadataInfo: {}, protocol.CodeCleanExpiredConsumeQueue: {}, protocol.CodeCleanUnusedTopic: {}, protocol.CodeDeleteExpiredCommitLog: {},
 	protocol.CodeGetAllTopicConfig: {}, protocol.CodeGetSystemTopicListFromBroker: {}, protocol.CodeGetAllSubscriptionGroupConfig: {}, protocol.CodeGetAllProducerInfo: {},

@@ -167,7 +167,7 @@ func (a *Admin) CreateTopicAt(ctx context.Context, addr string, t TopicSpec) err
 // DeleteTopic deletes the topic on every broker group of a cluster, then its routes at every NameServer that answers. A NameServer's refusal is an error only
 // if it still has the route: raftmq's brokers withdraw it themselves, and its NameServers refuse admin requests from other machines by default.
 func (a *Admin) DeleteTopic(ctx context.Context, cluster, topic string) error {
-	h := &protocol.TopicHeader{Topic: topic}
+	h := &deleteTopicHeader{protocol.TopicHeader{Topic: topic}, a.client.opts.Broker == ""}
 	err := a.onLeaders(ctx, cluster, func(addr string) error {
 		_, err := a.client.Invoke(ctx, addr, protocol.CodeDeleteTopicInBroker, h, nil)
 		return err
@@ -193,6 +193,19 @@ func stillRouted(ctx context.Context, a *Admin, nameServer, cluster, topic strin
 	}
 	route, err := decodeRoute(topic, resp.Body)
 	return err != nil || slices.ContainsFunc(route.Brokers, func(b RouteBroker) bool { return a.means(cluster, b.Cluster, b.Name) })
+}
+
+// deleteTopicHeader is the header of DELETE_TOPIC_IN_BROKER.
+type deleteTopicHeader struct {
+	topic     protocol.TopicHeader
+	allGroups bool
+}
+
+func (h *deleteTopicHeader) AppendFields(dst protocol.Fields) protocol.Fields {
+	if dst = h.topic.AppendFields(dst); h.allGroups {
+		dst = dst.Set(protocol.AllGroupsField, "true")
+	}
+	return dst
 }
 
 // Topics lists the topics that NameServers know.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -122,12 +124,36 @@ type Policy struct {
 // EachLeader runs an operation on one leader after the other, and continues after failures.
 func EachLeader(ctx context.Context, leaders []Leader, policy Policy, op Operation) Results {
 	results := make(Results, len(leaders))
+	var source Leader    // where a change of users or rules went into the catalog
+	var sharing []string // the broker groups that get it from there
 	for i, leader := range leaders {
+		var reached []string
 		groupCtx, cancel := policy.limit(ctx, i == len(leaders)-1)
-		results[i] = run(groupCtx, leader, policy.Retry, op)
+		results[i] = run(groupCtx, noteCatalogGroups(leader, &reached), policy.Retry, op)
+		switch err := results[i].Err; {
+		case err == nil && reached != nil:
+			source, sharing = leader, reached
+		case policy.Retry && client.IsUnauthorized(err) && slices.Contains(sharing, leader.Name) && client.IsUnauthorized(op(groupCtx, source)):
+			// The source, too, now refuses the credentials that it accepted. So the user has changed their own password or permissions, and this broker
+			// group has applied that.
+			results[i] = Result{Name: leader.Name}
+		}
 		cancel()
 	}
 	return results
+}
+
+// noteCatalogGroups returns a leader that stores the FieldCatalogGroups of its responses in groups.
+func noteCatalogGroups(leader Leader, groups *[]string) Leader {
+	return Leader{Name: leader.Name, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+		resp, err := leader.Invoke(ctx, code, header, body)
+		if err == nil && resp != nil {
+			if list, ok := resp.Ext.Get(FieldCatalogGroups); ok {
+				*groups = strings.Split(list, ",")
+			}
+		}
+		return resp, err
+	}}
 }
 
 // limit returns the context for one broker group.
@@ -147,7 +173,7 @@ func (p Policy) limit(ctx context.Context, last bool) (context.Context, context.
 // readOnly has the queries that operations send. Every other request counts as a change.
 var readOnly = map[int32]bool{
 	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
-	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true,
+	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true, CodeCatalogInventory: true,
 }
 
 // run runs an operation in one broker group. It observes the requests of all attempts, because the last error alone does not show whether an earlier attempt

@@ -37,6 +37,10 @@ const AbsentGroupsField = "raftmqAbsent"
 // body is a GroupList of consumer groups that subscribe to the topic in other broker groups.
 const SubscribersField = "raftmqSubscribers"
 
+// AllGroupsField with the value "true" makes DELETE_TOPIC_IN_BROKER delete the topic in all broker groups that follow the cluster catalog, including those
+// that are down. Only raftmq's brokers know it.
+const AllGroupsField = "raftmqAllGroups"
+
 // RegisterRefusedField says in the answer of a NameServer of ours why 103 or 904 was refused with code 1.
 const (
 	RegisterRefusedField = "raftmqRefused"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
@@ -46,6 +47,7 @@ type Deps struct {
 	DiskUsage          func() (total, free int64)
 	Events             *events.Recorder
 	Metrics            *stats.Metrics
+	Catalog            *catalog.Catalog
 }
 
 // Feature lists the handlers of this package.

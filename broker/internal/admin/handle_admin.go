@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -34,17 +35,19 @@ type brokerAdmin struct {
 	status   func() raftlog.Status
 	term     func() offset.Term
 	events   *events.Recorder
+	catalog  *catalog.Catalog
 }
 
 func newBrokerAdmin(d *Deps) *brokerAdmin {
 	return &brokerAdmin{
 		Replicated: d.Replicated, options: d.Config, settings: d.Settings, auth: d.Auth, status: d.Node.Status, term: d.Self.Term, events: d.Events,
+		catalog: d.Catalog,
 	}
 }
 
 func (a *brokerAdmin) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeUpdateBrokerConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.updateConfig, AuditsItself: true,
+		{Code: protocol.CodeUpdateBrokerConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.updateConfig, AuditsItself: true,
 			Note: "Sets brokerPermission, autoCreateTopicEnable, autoCreateSubscriptionGroup, slaveReadEnable, fileReservedTime, deleteWhen, authenticationEnabled and authorizationEnabled for the whole broker group. A request with any other key returns 16 and changes nothing"},
 		{Code: protocol.CodeGetBrokerConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, Handle: a.config},
 		{Code: protocol.CodeCleanExpiredConsumeQueue, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerServes, Handle: nothingToDo, NoEffect: true,
@@ -83,10 +86,16 @@ func (a *brokerAdmin) updateConfig(r *rpc.Request) error {
 	if changed[settings.KeyAutoTopic] == "true" { // there may be no template yet
 		subs, count = state.AppendPutTopic(subs, topics.Template(a.options), true), 2
 	}
-	return a.Proposer.ProposeReserved(subs, count, &rpc.Responder{Request: r, Gate: a.Gate, BeforeReply: func(then func()) {
-		a.events.RecordSettings(changed, r)
-		then()
-	}})
+	return a.catalog.Submit(r, catalog.Change{
+		Settings: changed, Reserved: true,
+		Standalone: func() error {
+			return a.Proposer.ProposeReserved(subs, count, &rpc.Responder{Request: r, Gate: a.Gate, BeforeReply: func(then func()) {
+				a.events.RecordSettings(changed, r)
+				then()
+			}})
+		},
+		Succeeded: func() { a.events.RecordSettings(changed, r) },
+	})
 }
 
 // parseSettings reads lines of name=value. One that may not be set, or not to this value, refuses all.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 )
@@ -8,8 +9,9 @@ import (
 // Deps holds what the handlers of this package need from the member.
 type Deps struct {
 	rpc.Replicated
-	Config *settings.Config // the configuration at start-up; reloads do not change it
-	Auth   *Authorizer
+	Config  *settings.Config // the configuration at start-up; reloads do not change it
+	Auth    *Authorizer
+	Catalog *catalog.Catalog
 }
 
 // Feature lists the handlers of this package.

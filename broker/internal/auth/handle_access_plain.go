@@ -27,10 +27,10 @@ func newPlainAdmin(d *Deps) *plainAdmin { return &plainAdmin{newAccessAdmin(d), 
 
 func (a *plainAdmin) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeUpdateAndCreateACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.put,
+		{Code: protocol.CodeUpdateAndCreateACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.put,
 			Note: "No address whitelist; a rule can name its source addresses instead. An administrator is not limited by its permissions. " +
 				"Permissions may be in lower case. An entry for a retry topic is stored as an entry for its consumer group"},
-		{Code: protocol.CodeDeleteACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.delete},
+		{Code: protocol.CodeDeleteACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.delete},
 		{Code: protocol.CodeGetBrokerClusterACLInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.version,
 			Note: "Returns one version for all accounts"},
 		{Code: protocol.CodeUpdateGlobalWhiteAddrsConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.updateWhitelist,

@@ -26,8 +26,8 @@ func newQuotaAdmin(d *Deps) *quotaAdmin { return &quotaAdmin{newAccessAdmin(d)} 
 
 func (a *quotaAdmin) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: admin.CodeSetQuota, Name: "SET_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.setQuota},
-		{Code: admin.CodeDeleteQuota, Name: "DELETE_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.deleteQuota},
+		{Code: admin.CodeSetQuota, Name: "SET_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.setQuota},
+		{Code: admin.CodeDeleteQuota, Name: "DELETE_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.deleteQuota},
 		{Code: admin.CodeListQuotas, Name: "LIST_QUOTAS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.listQuotas},
 	}
 }

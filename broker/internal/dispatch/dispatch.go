@@ -36,6 +36,7 @@ type Member struct {
 	Workers       *rpc.Workers
 	Auth          *auth.Authorizer
 	ConfirmLeader func(done func(leads bool)) // see raftlog.Node.ConfirmLeader
+	Joining       func() bool                 // the broker group is new and has not got the cluster's users and settings yet
 	Audit         func(r *rpc.Request)        // arranges for the change that r makes to be written to the audit log
 }
 
@@ -135,6 +136,10 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		d.Gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "the broker is starting"))
 		return
 	}
+	if m.Joining() && r.Rule.Class != protocol.Peer {
+		d.Gate.Park(r, errJoining)
+		return
+	}
 	if r.Rule.Handle == nil { // the request arrived while the member was starting
 		r.Rule = m.Rules[r.Code]
 	}
@@ -161,6 +166,8 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		d.Gate.Park(r, rpc.ErrNoLeader)
 	}
 }
+
+var errJoining = rpc.Refuse(rpc.ErrUnavailable, "the broker group is new and waits for the cluster catalog")
 
 // authorize returns an error if the client may not send r. A request that was forwarded, or authorized before it waited, is checked again.
 func authorize(authorizer *auth.Authorizer, r *rpc.Request) error {

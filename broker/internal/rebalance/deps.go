@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
@@ -35,6 +36,7 @@ type Deps struct {
 	InitialOffsets *offsets.Initial
 	Locks          *Locks
 	NameServers    *registrar.Client
+	Catalog        *catalog.Catalog
 	Logger         hclog.Logger
 }
 

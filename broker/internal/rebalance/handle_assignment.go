@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -28,17 +29,18 @@ type assignments struct {
 	rpc.Replicated
 	consumers      clients.Consumers
 	nameServers    []string
+	catalog        *catalog.Catalog
 	callNameServer func(addr string, req *remoting.Command, timeout time.Duration, done func(*remoting.Command, error))
 }
 
 func newAssignments(d *Deps) *assignments {
-	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go}
+	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
 }
 
 func (a *assignments) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeQueryAssignment, Class: protocol.Consume, Needs: assignmentPermissions, Follower: rpc.FollowerForwards, Handle: a.query},
-		{Code: protocol.CodeSetMessageRequestMode, Class: protocol.Admin, Needs: modePermissions, Follower: rpc.FollowerForwards, Handle: a.setMode, Note: "The mode is replicated"},
+		{Code: protocol.CodeSetMessageRequestMode, Class: protocol.Admin, Needs: modePermissions, Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.setMode, Note: "The mode is replicated"},
 		{Code: protocol.CodeGetAllMessageRequestMode, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.modes},
 	}
 }
@@ -71,8 +73,12 @@ func (a *assignments) setMode(r *rpc.Request) error {
 	case q.Mode != protocol.ModePull && q.Mode != protocol.ModePop:
 		return rpc.Refuse(rpc.ErrBadParameter, "the mode %q is neither %s nor %s", rpc.Truncate(q.Mode), protocol.ModePull, protocol.ModePop)
 	}
-	subs := state.AppendPutSettings(nil, map[string]string{modeKey(q.Topic, q.ConsumerGroup): fmt.Sprintf("%s %d", q.Mode, q.ShareQueues)})
-	return a.Proposer.Propose(subs, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	mode := map[string]string{modeKey(q.Topic, q.ConsumerGroup): fmt.Sprintf("%s %d", q.Mode, q.ShareQueues)}
+	return a.catalog.Submit(r, catalog.Change{Settings: mode, Standalone: func() error { return a.proposeMode(r, mode) }})
+}
+
+func (a *assignments) proposeMode(r *rpc.Request, mode map[string]string) error {
+	return a.Proposer.Propose(state.AppendPutSettings(nil, mode), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		if o.Err == nil && o.Results[0].Code == state.Invalid {
 			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "the broker group has reached its limit of stored settings"))
 			return

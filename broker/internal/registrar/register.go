@@ -56,6 +56,8 @@ type Registrar struct {
 	addresses []string
 	barrier   *barrier
 	withdrawn atomic.Bool // see SetWithdrawn
+	// Joining reports whether the broker group must stay out of the routes, because it is new and waits for the cluster catalog. Set it before Run.
+	Joining func() bool
 
 	mu           sync.Mutex
 	wakes        []wait.Bell          // one for each NameServer
@@ -71,6 +73,7 @@ func New(o *settings.Config, client *Client, st *state.State, settings *settings
 	g := &Registrar{
 		options: o, client: client, Topics: NewTopicLog(st, settings), status: status, hasLease: hasLease, roles: roles, logger: logger, addresses: o.NameServers,
 		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lastID: -1,
+		Joining: func() bool { return false },
 	}
 	for _, a := range g.addresses {
 		g.wakes = append(g.wakes, wait.NewBell())
@@ -260,7 +263,7 @@ func (g *Registrar) tell(ctx context.Context, ns *nameServer) error {
 // leader would take id 0 out of the route), its lease is not valid, its LeaderStart is not applied, or its disk hangs (design D19).
 func (g *Registrar) identity() (id int64, term uint64, ok bool) {
 	now, s := g.roles.Load(), g.status()
-	if s.Stalled > stalledMax || now.Leader == "" || now.IsLeader && !g.hasLease() {
+	if s.Stalled > stalledMax || now.Leader == "" || now.IsLeader && !g.hasLease() || g.Joining() {
 		return 0, 0, false
 	}
 	id = replica.BrokerID(s.Members, now.Leader, s.Self)

@@ -44,10 +44,12 @@ type Rule struct {
 	// ErrorFields are put on every error reply.
 	ErrorFields func(r *Request) protocol.Fields
 	// ErrorDelay is how long an error is kept from a client that would take it for something else; nil: no client does.
-	ErrorDelay   func(r *Request, resp *remoting.Command) time.Duration
-	AuditsItself bool   // the handler writes its own audit record
-	NoEffect     bool   // the request does nothing and is answered with success
-	Note         string // what differs from RocketMQ
+	ErrorDelay func(r *Request, resp *remoting.Command) time.Duration
+	// ChangesCatalog: the handler calls catalog.Submit or catalog.PutAccess, so the broker group syncs with the cluster catalog before it runs.
+	ChangesCatalog bool
+	AuditsItself   bool   // the handler writes its own audit record
+	NoEffect       bool   // the request does nothing and is answered with success
+	Note           string // what differs from RocketMQ
 }
 
 // followerRule says what a member does with a request while it does not lead.

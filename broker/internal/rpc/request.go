@@ -65,6 +65,7 @@ type Request struct {
 	MustReport            bool                              // the heartbeat has information that the other members lack
 	OnLeaderResponse      func(*remoting.Command) bool      // inspects the leader's response; true keeps the request waiting here
 	OnSuccess             func()                            // called when the request succeeds on this member; may be nil
+	CatalogSynced         bool                              // the broker group has synced with the cluster catalog since it came; good for one attempt
 	LeaderConfirmed       bool                              // a quorum has confirmed since it came that this member leads; good for one attempt
 	QuotaCharged          bool                              // the send has been charged to its quotas on this member
 	QuotaTurns            uint8                             // the quotas for which a pull or pop has already waited, as bits that package quota defines

@@ -34,6 +34,8 @@ type Config struct {
 	RetentionBytes int64
 	DiskFreeMin    int64
 	DiskReserve    int64 // Options.Raft.ReserveBytes
+
+	CatalogAddresses []string // the Raft addresses of the broker group that holds the cluster catalog
 }
 
 // SharesAddress reports whether several members all advertise the same address, such as that of a load balancer, which leads to any live member.

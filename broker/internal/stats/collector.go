@@ -28,6 +28,7 @@ type Sources struct {
 	LastBackup  func() time.Time
 	Denied      func() map[string]int64 // refused requests by reason
 	Now         func() time.Time
+	Catalog     func() (revision uint64, failing time.Duration)
 	Throttled   func() []Throttled
 }
 
@@ -83,6 +84,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	out.put(metricDuplicates, float64(c.counts.Duplicates.Load()))
 	out.put(metricDedupEntries, float64(entries))
 	out.put(metricDedupEvicted, float64(evicted))
+	revision, failing := c.sources.Catalog()
+	out.put(metricCatalogRevision, float64(revision))
+	out.put(metricCatalogFailing, failing.Seconds())
 	c.collectStatus(out)
 	c.collectTraffic(out)
 	c.collectLags(out)

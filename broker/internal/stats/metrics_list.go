@@ -43,6 +43,9 @@ var (
 	metricDiskFull    = gauge("raftmq_disk_full", "1 while sends are refused for lack of space.")
 	metricDenied      = counter("raftmq_requests_denied_total", "Requests denied by authentication (no_user, unknown_user, disabled_user, wrong_secret) or by authorization (no_rule).", "reason")
 
+	metricCatalogRevision = gauge("raftmq_catalog_revision", "Revision of the cluster catalog that this member has applied, or 0 if its broker group follows none.")
+	metricCatalogFailing  = gauge("raftmq_catalog_sync_failing_seconds", "For how long this leader has been unable to sync with the cluster catalog. 0 while it is in sync, and on followers.")
+
 	metricDuplicates   = counter("raftmq_duplicate_sends_total", "Duplicate sends that this leader answered with the position of the message already stored.")
 	metricDedupEntries = gauge("raftmq_dedup_entries", "Idempotent sends in the de-duplication index.")
 	metricDedupEvicted = counter("raftmq_dedup_evicted_total", "Entries evicted from the de-duplication index before their window ended, because limits.dedup_entries was reached. Retries of these sends are stored again.")

@@ -59,6 +59,22 @@ func Retry(g *state.Group) state.Topic {
 	return New(message.RetryPrefix+g.Name, max(g.RetryQueueNums, 1), settings.PermReadWrite)
 }
 
+// ResizedRetry returns the retry topic of g with the queues that it should have, and whether s has it otherwise. An existing topic keeps its other settings.
+func ResizedRetry(s *state.State, g *state.Group) (t state.Topic, differs bool) {
+	wanted := Retry(g)
+	old := s.Topic(wanted.Name)
+	if old == nil {
+		return wanted, g.RetryQueueNums > 0
+	}
+	if g.RetryQueueNums <= 0 || old.ReadQueues == wanted.ReadQueues && old.WriteQueues == wanted.WriteQueues {
+		return state.Topic{}, false
+	}
+	changed := *old
+	// Read queues never shrink with it: what is in them must stay readable.
+	changed.WriteQueues, changed.ReadQueues = wanted.WriteQueues, max(old.ReadQueues, wanted.ReadQueues)
+	return changed, true
+}
+
 // DeadLetter is %DLQ%group: one queue, readable so that tools can look into it.
 func DeadLetter(group string) state.Topic {
 	return New(message.DLQPrefix+group, 1, settings.PermReadWrite)

@@ -53,6 +53,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		FS:                vfs.OS(),
 		Dir:               c.MemberDir(node, g.Name),
 		Raft:              raft,
+		Catalog:           catalogOptions(c),
 		AutoCreateTopic:   g.Topic.AutoCreate,
 		DedupWindow:       g.Topic.DedupWindow,
 		DedupEntriesMax:   g.Limits.DedupEntries,
@@ -74,6 +75,18 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		RetentionBytes:    int64(g.Store.KeepBytes()),
 		DiskFreeMin:       int64(g.Store.DiskFreeMin),
 	}, nil
+}
+
+// catalogOptions name the first broker group of the cluster file, which holds the catalog. A machine without a member of that group may lack its secret.
+// That must not keep the node from starting; a broker group that needs the catalog reports that the secrets differ.
+func catalogOptions(c *config.Config) broker.CatalogOptions {
+	first := &c.Brokers[0]
+	o := broker.CatalogOptions{Group: first.Name}
+	o.Secret, _ = first.Raft.LoadSecret()
+	for _, p := range first.Peers {
+		o.Addresses = append(o.Addresses, p.Raft)
+	}
+	return o
 }
 
 func raftOptions(g *config.Broker, node string) (raftlog.Options, error) {

@@ -1,0 +1,191 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+)
+
+// applyOrder matters when a sync takes several entries: users exist before authentication is enabled, and a subscription is in place before its topic can
+// get a message. Unknown kinds come first.
+var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, catalogserver.KindConsumerGroup, catalogserver.KindSubscription, catalogserver.KindTopic}
+
+// apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position that the fetch started at.
+func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Response) error {
+	to := state.CatalogPosition{Epoch: from.Epoch, Lineage: s.deps.Node.Lineage(), Revision: fetched.Revision, Version: from.Version}
+	if to == from {
+		return nil
+	}
+	u := &update{state: s.deps.State, config: s.deps.Config, held: s.deps.State.CatalogCopy().Get, keepTopics: from.Lineage != to.Lineage, fetched: map[state.CatalogKey]*state.CatalogRecord{}}
+	rest := u.differences(fetched)
+	for p := from; ; p.Version++ {
+		var batch []*state.CatalogRecord
+		if batch, rest = catalogserver.NextBatch(rest); len(rest) == 0 {
+			p.Lineage, p.Revision = to.Lineage, to.Revision
+		}
+		span, err := u.commands(batch)
+		if err != nil {
+			return err
+		}
+		entry := append(state.AppendSyncCatalog(nil, p, batch, uint16(span.count)), span.bytes...)
+		results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, entry, 1+span.count)
+		if err != nil {
+			return err
+		}
+		for _, r := range results {
+			if r.Code != state.OK && r.Code != state.NoSuchTopic && r.Code != state.NoSuchGroup {
+				return fmt.Errorf("revision %d of the catalog was not applied: %w", to.Revision, rpc.ResultError(r))
+			}
+		}
+		if slices.ContainsFunc(batch, func(rec *state.CatalogRecord) bool {
+			return rec.Kind == catalogserver.KindSubscription && rec.Value == ""
+		}) {
+			s.SubscriptionsChanged() // the consumer group may still be subscribed here
+		}
+		if len(rest) == 0 {
+			return nil
+		}
+	}
+}
+
+// update turns the response to one fetch into commands.
+type update struct {
+	state      *state.State
+	config     *settings.Config
+	held       func(state.CatalogKey) *state.CatalogRecord // the copy
+	fetched    map[state.CatalogKey]*state.CatalogRecord
+	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
+}
+
+// differences returns the records and tombstones that the broker group has not applied yet, in the order in which to apply them.
+func (u *update) differences(resp *catalogserver.Response) (records []*state.CatalogRecord) {
+	for _, rec := range resp.Records {
+		u.fetched[rec.CatalogKey] = rec
+		held := u.held(rec.CatalogKey)
+		if held == nil && rec.Value != "" || held != nil && held.Revision != rec.Revision {
+			records = append(records, rec)
+		}
+	}
+	if resp.Complete {
+		gone := map[state.CatalogKey]bool{}
+		// An adopted broker group may have access texts and settings that were never in the catalog.
+		for _, rec := range append(u.state.CatalogCopy().Records(""), textRecords(u.state, u.config.Name)...) {
+			if k := rec.CatalogKey; u.fetched[k] == nil && !gone[k] {
+				gone[k], records = true, append(records, &state.CatalogRecord{CatalogKey: k})
+			}
+		}
+	}
+	slices.SortFunc(records, func(a, b *state.CatalogRecord) int {
+		return cmp.Or(cmp.Compare(slices.Index(applyOrder, a.Kind), slices.Index(applyOrder, b.Kind)),
+			cmp.Compare(min(len(a.Value), 1), min(len(b.Value), 1)), // deletions first: they make room, and take permissions away
+			cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Name, b.Name))
+	})
+	return records
+}
+
+// commandList is a sequence of encoded commands.
+type commandList struct {
+	bytes []byte
+	count int
+}
+
+func (l *commandList) add(command []byte) { l.bytes, l.count = append(l.bytes, command...), l.count+1 }
+
+// commands returns the commands that put records into effect. Records of unknown kinds have none.
+func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
+	var head, tail commandList // users and settings change in one command each, ahead of the rest
+	texts, values := map[string]string{}, map[string]string{}
+	for _, rec := range records {
+		var err error
+		switch rec.Kind {
+		case catalogserver.KindAccess:
+			texts[rec.Name] = rec.Value
+		case catalogserver.KindSetting:
+			values[rec.Name] = rec.Value
+		case catalogserver.KindConsumerGroup:
+			err = u.consumerGroup(&tail, rec)
+		case catalogserver.KindSubscription:
+			err = u.subscription(&tail, rec)
+		case catalogserver.KindTopic:
+			err = u.topic(&tail, rec)
+		}
+		if err != nil {
+			return head, fmt.Errorf("%s %s in the catalog does not decode: %w", rec.Kind, rec.Name, err)
+		}
+	}
+	if len(texts) > 0 {
+		head.add(state.AppendPutAccess(nil, u.state.Access().Version, texts))
+	}
+	if len(values) > 0 {
+		head.add(state.AppendPutSettings(nil, values))
+	}
+	if values[settings.KeyAutoTopic] == "true" {
+		head.add(state.AppendPutTopic(nil, topics.Template(u.config), true))
+	}
+	return commandList{append(head.bytes, tail.bytes...), head.count + tail.count}, nil
+}
+
+// consumerGroup keeps the offsets of a deleted consumer group. They belong to this broker group, which deletes them when it gets the request itself.
+func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
+	if rec.Value == "" {
+		l.add(state.AppendDeleteGroup(nil, rec.Name, false))
+		return nil
+	}
+	var g state.Group
+	if err := json.Unmarshal([]byte(rec.Value), &g); err != nil {
+		return err
+	}
+	if old := u.state.Group(g.Name); old != nil {
+		g.Attributes = old.Attributes // this broker group's own annotations
+	}
+	l.add(state.AppendPutGroup(nil, g, false))
+	if t, differs := topics.ResizedRetry(u.state, &g); differs {
+		l.add(state.AppendPutTopic(nil, t, false))
+	}
+	return nil
+}
+
+// subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the subscription (invariant 3). For an
+// older topic the consumer group's own heartbeat decides where it starts.
+func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
+	if rec.Value == "" {
+		return nil
+	}
+	since, err := strconv.ParseUint(rec.Value, 10, 64)
+	if err != nil {
+		return err
+	}
+	topic, group, _ := strings.Cut(rec.Name, "/")
+	k := topicKey(u.config.Name, topic)
+	placed := cmp.Or(u.fetched[k], u.held(k))
+	if u.state.Topic(topic) == nil || placed != nil && (placed.Value == "" || placed.Created > since) {
+		l.add(state.AppendStartOffsets(nil, []state.OffsetCommit{{Group: group, Topic: topic, Queue: state.WholeTopic, Offset: state.Undecided}}))
+	}
+	return nil
+}
+
+// topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A topic that was created on first use
+// is not in the copy, and keeps its messages.
+func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
+	if held := u.held(rec.CatalogKey); held != nil && held.Created != rec.Created && !u.keepTopics {
+		l.add(state.AppendDeleteTopic(nil, rec.Name))
+	}
+	if rec.Value == "" {
+		return nil
+	}
+	var t state.Topic
+	if err := json.Unmarshal([]byte(rec.Value), &t); err != nil {
+		return err
+	}
+	l.add(state.AppendPutTopic(nil, t, false))
+	return nil
+}

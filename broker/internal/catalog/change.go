@@ -1,0 +1,201 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// SyncFirst wraps the handler of a rule with ChangesCatalog. A broker group that follows the catalog syncs before the handler runs, so that the handler
+// validates against current data, and "it is so already" is true for the whole cluster.
+func (c *Catalog) SyncFirst(handle func(*rpc.Request) error) func(*rpc.Request) error {
+	return func(r *rpc.Request) error {
+		synced := r.CatalogSynced
+		if r.CatalogSynced = false; synced || c.position().Epoch == "" {
+			return handle(r)
+		}
+		c.mu.RLock()
+		defer c.mu.RUnlock()
+		c.goLocked(r, func(ctx context.Context, s *session) {
+			if err := s.sync(ctx); err != nil {
+				c.deps.Gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "broker group %s is not in sync with the cluster catalog: %s", c.deps.Config.Name, err))
+				return
+			}
+			r.CatalogSynced = true
+			c.deps.Gate.Retry(r)
+		})
+		return nil
+	}
+}
+
+// goLocked serves r on a goroutine of the session, with a context that ends with r's deadline or the term. It needs c.mu. The number of these goroutines is
+// bounded by the connections' in-flight limits.
+func (c *Catalog) goLocked(r *rpc.Request, serve func(context.Context, *session)) {
+	s := c.session
+	if s == nil {
+		c.deps.Gate.Park(r, rpc.ErrNoLeader)
+		return
+	}
+	s.tasks.Go(func() {
+		defer r.Recover()
+		ctx, cancel := context.WithDeadline(s.ctx, r.Deadline)
+		defer cancel()
+		serve(ctx, s)
+	})
+}
+
+// Change is a validated admin change. The caller must have made sure that it can be encoded as commands, because every broker group will do that.
+type Change struct {
+	Topics      []state.Topic        // to create or update in this broker group
+	Subscribers []state.OffsetCommit // subscriptions that the request names, which this broker group records before it gets Topics
+	Groups      []state.Group        // to create or update in the cluster
+	Settings    map[string]string    // an empty value removes
+	DeleteTopic string
+	Everywhere  bool // DeleteTopic applies to all broker groups
+	DeleteGroup string
+	Reserved    bool // the change is accepted on a full disk
+
+	// Standalone proposes the change directly and answers the request. It is called if the broker group does not follow a catalog, and must not block.
+	Standalone func() error
+	// Cleanup must be set for a deletion. It proposes to delete what the catalog does not know of, once the deletion has come back from the catalog.
+	Cleanup func(done raftlog.Completion) error
+	// Succeeded, if set, is called before the answer to a change that went through the catalog.
+	Succeeded func()
+
+	access        map[string]string
+	accessVersion uint64
+}
+
+// Submit makes a change on behalf of r, whose rule should have ChangesCatalog. It returns as a handler does: unless it returns an error, r gets its answer.
+func (c *Catalog) Submit(r *rpc.Request, change Change) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	switch {
+	case c.adopting:
+		c.deps.Gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "broker group %s is being adopted into the cluster catalog; try again", c.deps.Config.Name))
+	case c.position().Epoch == "":
+		return change.Standalone()
+	default:
+		if full := c.deps.Node.Status().DiskFull; full != "" && !change.Reserved {
+			return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, full)
+		}
+		c.goLocked(r, func(ctx context.Context, s *session) { s.submit(ctx, r, &change) })
+	}
+	return nil
+}
+
+// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it. An empty text deletes its name. The
+// caller derived the texts from the given version of the table; if any text has changed since, anywhere in the cluster, r is served again.
+func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]string) error {
+	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true, Standalone: func() error {
+		return c.deps.Proposer.ProposeReserved(state.AppendPutAccess(nil, version, texts), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+			if o.Err == nil && o.Results[0].Code == state.Stale {
+				c.deps.Gate.Retry(r)
+				return
+			}
+			(&rpc.Responder{Request: r, Gate: c.deps.Gate}).Done(o)
+		}))
+	}})
+}
+
+func (change *Change) request(brokerGroup string) *catalogserver.Request {
+	req := &catalogserver.Request{Op: catalogserver.OpChange, DeleteSubscriptions: change.DeleteGroup}
+	add := func(rec *state.CatalogRecord) { req.Records = append(req.Records, rec) }
+	for _, t := range change.Topics {
+		add(topicRecord(brokerGroup, t))
+	}
+	for _, g := range change.Groups {
+		add(consumerGroupRecord(g))
+	}
+	for name, value := range change.Settings {
+		add(settingRecord(brokerGroup, name, value))
+	}
+	for name, text := range change.access {
+		add(accessRecord(name, text))
+	}
+	if change.Everywhere {
+		req.DeleteTopic = change.DeleteTopic
+	} else if change.DeleteTopic != "" {
+		add(&state.CatalogRecord{CatalogKey: topicKey(brokerGroup, change.DeleteTopic)})
+	}
+	if change.DeleteGroup != "" {
+		add(&state.CatalogRecord{CatalogKey: consumerGroupKey(change.DeleteGroup)})
+	}
+	return req
+}
+
+// subscribersPerEntry bounds the size of a log entry.
+const subscribersPerEntry = 1000
+
+// submit writes a change to the catalog, waits until this broker group has applied it, and answers r.
+func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
+	gate, req := s.deps.Gate, change.request(s.deps.Config.Name)
+	// The revision is read before the version is compared, so the texts were derived from at least that revision.
+	req.Epoch, req.Revision = s.position().Epoch, s.applied.Load()
+	if change.access != nil && s.deps.State.Access().Version != change.accessVersion {
+		gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "users or rules were changed at the same time; try again"))
+		return
+	}
+	for starts := range slices.Chunk(change.Subscribers, subscribersPerEntry) {
+		if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.Propose, state.AppendStartOffsets(nil, starts), 1); err != nil {
+			gate.RetryOrFail(r, err)
+			return
+		}
+	}
+	resp, err := s.write(ctx, req, change.Cleanup)
+	if err != nil {
+		switch catalogserver.FailureOf(err) {
+		case catalogserver.Invalid:
+			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "%s", err))
+		case catalogserver.Unknown:
+			r.Fail(rpc.Refuse(rpc.ErrOutcomeUnknown, "%s", err))
+		default:
+			gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "%s", err))
+		}
+		return
+	}
+	var ext protocol.Fields
+	if change.access != nil {
+		ext = ext.Set(admin.FieldCatalogGroups, strings.Join(resp.Groups, ","))
+	}
+	s.deps.AfterRegistered(func() {
+		defer r.Recover()
+		if change.Succeeded != nil {
+			change.Succeeded()
+		}
+		r.Succeed(ext, nil)
+	})
+}
+
+// write sends a change to the catalog, syncs, and runs cleanup if there is one. No other sync comes between the steps of a deletion: it would report the
+// subscriptions of a consumer group again that the catalog has deleted and this broker group still has.
+func (s *session) write(ctx context.Context, req *catalogserver.Request, cleanup func(raftlog.Completion) error) (*catalogserver.Response, error) {
+	sync := s.sync
+	if cleanup != nil {
+		if err := s.takeTurn(ctx); err != nil {
+			return nil, err
+		}
+		defer s.endTurn()
+		sync = s.catchUp
+	}
+	resp, err := s.request(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if err = sync(ctx); err == nil && cleanup != nil {
+		_, err = rpc.ProposeAndWait(s.ctx, func(_ []byte, _ int, done raftlog.Completion) error { return cleanup(done) }, nil, 0)
+	}
+	if err != nil {
+		remark := fmt.Sprintf("the catalog has stored the change, but broker group %s has not applied it yet: %s", s.deps.Config.Name, err)
+		return nil, &catalogserver.Error{Failure: catalogserver.Unknown, Remark: remark}
+	}
+	return resp, nil
+}

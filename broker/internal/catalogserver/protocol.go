@@ -1,0 +1,118 @@
+package catalogserver
+
+import (
+	"errors"
+
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/state"
+)
+
+// The kinds of records that this release gives a meaning. Records of other kinds are stored and copied like these. docs/format/catalog.md has the values.
+const (
+	KindAccess        = "access"
+	KindSetting       = "setting"
+	KindConsumerGroup = "consumerGroup"
+	KindSubscription  = "subscription"
+	KindTopic         = "topic"
+	KindBrokerGroup   = "brokerGroup"
+)
+
+// IsAccessControl reports whether a record takes part in access decisions. For these the absence of a record matters as much as its value, so the records
+// of two broker groups are never merged.
+func IsAccessControl(k state.CatalogKey) bool {
+	return k.Kind == KindAccess || k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
+}
+
+// Op is what a request asks for.
+type Op string
+
+const (
+	// OpJoin admits a broker group that has never served. If there is no catalog yet, the catalog group founds one.
+	OpJoin Op = "join"
+	// OpAdopt admits a broker group that has a permit, and merges its Records into the catalog.
+	OpAdopt Op = "adopt"
+	// OpFetch returns the records that concern the broker group and have changed after Revision.
+	OpFetch Op = "fetch"
+	// OpWatch waits until a fetch would return records, or for WatchTime, and returns the catalog's revision.
+	OpWatch Op = "watch"
+	// OpChange writes Records. It returns Conflict if it has access texts, and any access text has changed after Revision.
+	OpChange Op = "change"
+)
+
+// Request is a request of a broker group's leader.
+type Request struct {
+	Op       Op
+	Group    string // the broker group that asks
+	Epoch    string // of its copy; not for OpJoin and OpAdopt
+	Revision uint64 // of its copy
+	Records  []*state.CatalogRecord
+
+	// For OpChange.
+	DeleteTopic         string // delete this topic in every broker group
+	DeleteSubscriptions string // delete the subscriptions of this consumer group
+}
+
+// Response answers a Request.
+type Response struct {
+	Failure Failure
+	Remark  string // explains Failure
+	Leader  string // with NotLeader: the Raft address of the leader, if it is known
+
+	Epoch    string
+	Revision uint64
+	Records  []*state.CatalogRecord
+	Complete bool     // Records are all that concern the broker group, without tombstones: what is missing was deleted
+	Groups   []string // after OpChange: the broker groups that follow the catalog
+}
+
+// Failure says why a request was not served. Only after Unknown may it have had an effect.
+type Failure string
+
+const (
+	NotLeader   Failure = "notLeader"
+	Unavailable Failure = "unavailable"
+	Conflict    Failure = "conflict"
+	Invalid     Failure = "invalid"
+	Unknown     Failure = "unknown"
+)
+
+// Error is a request that was not served.
+type Error struct {
+	Failure Failure
+	Remark  string
+}
+
+func (e *Error) Error() string { return e.Remark }
+
+// FailureOf returns the Failure of an *Error, and Unavailable for any other error.
+func FailureOf(err error) Failure {
+	if e := (*Error)(nil); errors.As(err, &e) {
+		return e.Failure
+	}
+	return Unavailable
+}
+
+// BrokerGroupKey identifies the record which says that a broker group follows the catalog.
+func BrokerGroupKey(group string) state.CatalogKey {
+	return state.CatalogKey{Kind: KindBrokerGroup, Scope: group, Name: group}
+}
+
+// SubscriptionKey identifies the record which says that a consumer group is subscribed to a topic. Topic names contain no slash.
+func SubscriptionKey(topic, group string) state.CatalogKey {
+	return state.CatalogKey{Kind: KindSubscription, Name: topic + "/" + group}
+}
+
+// A log entry of the catalog, or of a copy, has at most this many records and about this many bytes of them.
+const (
+	batchRecordsMax = 1000
+	batchBytesMax   = 256 << 10
+)
+
+// NextBatch splits records into those for the next log entry and the rest.
+func NextBatch(records []*state.CatalogRecord) (batch, rest []*state.CatalogRecord) {
+	n := 0
+	for size := 0; n < min(len(records), batchRecordsMax) && size < batchBytesMax; n++ {
+		size += len(records[n].Name) + len(records[n].Value)
+	}
+	return records[:n], records[n:]
+}
