@@ -57,6 +57,11 @@ type MemberView struct {
 	DiskTotal   int64 `json:"disk_total_bytes,omitempty"`
 	DiskFree    int64 `json:"disk_free_bytes,omitempty"`
 	DiskReserve int64 `json:"disk_reserve_bytes,omitempty"`
+	// Catalog is "joining" while a new broker group waits for the cluster catalog, "following" once it has a copy, and otherwise empty.
+	Catalog          string `json:"catalog,omitempty"`
+	CatalogRevision  uint64 `json:"catalog_revision,omitempty"`
+	CatalogProblem   string `json:"catalog_problem,omitempty"`    // why the leader cannot sync with the catalog
+	CatalogFailingMS int64  `json:"catalog_failing_ms,omitempty"` // for how long
 }
 
 // Scrub is what the background check of the sealed segments has done since the start.
@@ -144,6 +149,12 @@ func viewMember(s broker.Status) MemberView {
 		LogBytes: int64(r.NextPosition - r.FirstPosition), Flush: r.Flush, NameServers: s.NameServers, Topics: s.Topics, Groups: s.Groups,
 		ParkedPulls: s.ParkedPulls, Connections: s.Connections, Level: s.Level, Drained: s.Withdrawn, Disk: r.DiskFull, StalledMS: r.Stalled.Milliseconds(),
 		Damage: r.Damage, Scrub: Scrub{BytesPerSecond: r.Scrub.Rate, Bytes: r.Scrub.Bytes, Passes: r.Scrub.Passes, LastPass: r.Scrub.LastPass},
+		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
+	}
+	if s.Catalog.Joining {
+		v.Catalog = "joining"
+	} else if s.Catalog.Following {
+		v.Catalog = "following"
 	}
 	if v.Role == "" || !s.Recovered && v.Role != "waiting" {
 		v.Role = "starting"

@@ -28,6 +28,7 @@ type Member struct {
 	Failure                          string            // why it has stopped while its node runs, or ""
 	Stalled                          time.Duration     // age of a storage call that has not returned
 	DiskTotal, DiskFree, DiskReserve int64             // in bytes; all 0 if unknown
+	Catalog                          Catalog
 }
 
 // Peer is what the others know about a member.
@@ -49,7 +50,7 @@ func CheckNodes(groups []Group) (found []Finding) {
 			found = append(found, check(&groups[i])...)
 		}
 	}
-	return append(found, checkNameServers(groups)...)
+	return slices.Concat(found, checkNameServers(groups), checkCatalog(groups))
 }
 
 func checkLeader(g *Group) []Finding {

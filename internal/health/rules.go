@@ -110,6 +110,14 @@ var (
 		"The consumer groups, backups and disk trends of {group} were not checked, because {node} runs an older release.", "Upgrade {node}.")
 	AdminDenied = rule("admin_denied", Warning, "",
 		"The admin port {address} refuses your credentials, so the status of that node is unknown.", "Use the same admin token and the same users on all nodes.")
+	CatalogBehind = rule("catalog_behind", Warning, "RaftmqCatalogBehind",
+		"{group} has been unable to sync with the cluster catalog for {seconds}. It refuses admin changes, and users that were revoked since still work there.",
+		"Check that the first broker group of the cluster file has a leader that {group} can reach. If that group was restored or recovered, run raftmq cluster adopt.")
+	CatalogJoining = rule("catalog_joining", Warning, "RaftmqCatalogBehind",
+		"{group} is new and waits for the cluster catalog before it serves clients.",
+		"Check that the first broker group of the cluster file is running and upgraded, and that the nodes of {group} have its Raft secret.")
+	CatalogNotAdopted = rule("catalog_not_adopted", Warning, "",
+		"{group} does not follow the cluster catalog, so it misses admin changes while it is down.", "Run raftmq cluster adopt.")
 	DiskLow = rule("disk_low", Warning, "RaftmqDiskLow",
 		"The disk of {node} is nearly full, with {free_bytes} free. Sends are refused below store.disk_reserve.", freeDisk)
 	DiskFilling = rule("disk_filling", Warning, "RaftmqDiskFilling",

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,7 +16,7 @@ import (
 
 // New returns the command "raftmq cluster".
 func New(env command.Environment) *cobra.Command {
-	return command.Group("cluster", "Inspect the whole cluster", "  raftmq cluster status -w", newClusterStatus(env))
+	return command.Group("cluster", "Inspect the whole cluster, or adopt it into the catalog", "  raftmq cluster status -w", newClusterStatus(env), newClusterAdopt(env))
 }
 
 type clusterStatusCommand struct {
@@ -106,7 +107,34 @@ func statusTable(f *console.Nodes) [][]string {
 		}
 		out = append(out, []string{m.Group, m.Node, m.Role, "-", "-", "-", command.OrDash(m.Admin), "-", "-", "-", "-", "-", "-", "-", "-", note})
 	}
-	return out
+	return withCatalog(out, f.Members)
+}
+
+// withCatalog appends the column CATALOG to a table whose first rows are members, if any of them follows the cluster catalog or waits for it.
+func withCatalog(table [][]string, members []console.NodeMember) [][]string {
+	if !slices.ContainsFunc(members, func(m console.NodeMember) bool { return m.Catalog != "" }) {
+		return table
+	}
+	table[0] = append(table[0], "CATALOG")
+	for i := range table[1:] {
+		cell := "-"
+		if i < len(members) && members[i].Recovered {
+			cell = catalogCell(members[i])
+		}
+		table[i+1] = append(table[i+1], cell)
+	}
+	return table
+}
+
+func catalogCell(m console.NodeMember) string {
+	cell := cmp.Or(m.Catalog, "not adopted")
+	if m.Catalog == "following" {
+		cell = fmt.Sprintf("revision %d", m.CatalogRevision)
+	}
+	if m.CatalogProblem != "" {
+		cell += ", cannot sync: " + m.CatalogProblem
+	}
+	return cell
 }
 
 // note is what is unusual about a member.

@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/admin"
+)
+
+func TestStatusHasACatalogColumnOnlyWithACatalog(t *testing.T) {
+	lastColumn := func(views ...console.MemberView) (cells []string) {
+		var nodes console.Nodes
+		for _, v := range views {
+			v.Recovered, v.Serving = true, true
+			nodes.Members = append(nodes.Members, console.NodeMember{MemberView: v})
+		}
+		for _, row := range statusTable(&nodes) {
+			cells = append(cells, row[len(row)-1])
+		}
+		return cells
+	}
+	if got := lastColumn(console.MemberView{}); got[0] != "NOTE" {
+		t.Errorf("without a catalog: %q", got)
+	}
+	got := lastColumn(console.MemberView{Catalog: "following", CatalogRevision: 7}, console.MemberView{Catalog: "joining", CatalogProblem: "secrets differ"}, console.MemberView{})
+	if want := []string{"CATALOG", "revision 7", "joining, cannot sync: secrets differ", "not adopted"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAdoptPrintsConflictsOrWhatItDoes(t *testing.T) {
+	conflict := admin.Conflict{Kind: "access", Name: "User:shop", Variants: [][]string{{"g0", "g2"}, {"g3"}}, Missing: []string{"g1"}}
+	for want, result := range map[string]adoption{
+		"in g0, g2; different in g3; missing in g1\n":             {Adoption: &admin.Adoption{Adopt: []string{"g0"}, Conflicts: []admin.Conflict{conflict}}},
+		"would be adopted into the catalog in g0: g0, g1\n":       {Adoption: &admin.Adoption{CatalogGroup: "g0", Adopt: []string{"g0", "g1"}}},
+		"adopted into the catalog in g0: g1\n":                    {Adoption: &admin.Adoption{CatalogGroup: "g0", Adopt: []string{"g1"}}, Done: true},
+		"nothing to adopt: the catalog in g0 is followed by g0\n": {Adoption: &admin.Adoption{CatalogGroup: "g0", Following: []string{"g0"}}, Done: true},
+	} {
+		var out strings.Builder
+		if new(adoptCommand).print(&out, result); !strings.HasSuffix(out.String(), want) {
+			t.Errorf("got %q, want it to end with %q", out.String(), want)
+		}
+	}
+}
