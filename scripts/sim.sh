@@ -47,5 +47,6 @@ run "$cuts power cuts" ./test/sim -v -timeout "$((20 + cuts / 30))m" -run 'TestP
 run "$successions successions" ./test/sim -timeout "$((20 + successions / 30))m" -run 'TestSuccessions' -histories "$successions" -seed "$seed" -keep "$keep"
 run "$restores histories with restores" ./test/sim -timeout "$((20 + restores / 30))m" -run 'TestRestores' -restores "$restores" -seed "$seed" -keep "$keep"
 run "$grpc histories with gRPC" ./test/sim -timeout "$((20 + grpc / 5))m" -run 'TestGRPCHistories' -grpc "$grpc" -seed "$seed" -keep "$keep"
+run "$successions histories of the catalog" ./test/catalog -timeout "$((20 + successions / 30))m" -run 'TestHistories' -histories "$successions" -seed "$seed"
 [ "$race" -gt 0 ] || exit 0
 CGO_ENABLED=1 run "$race histories with the race detector" -race ./test/sim -v -timeout "$((20 + race))m" -run 'TestHistories' -histories "$race" -seed "$((seed + histories))" -keep "$keep"

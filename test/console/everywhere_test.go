@@ -38,9 +38,9 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	p.submitUntil("Create user", showing("the change was applied in 1 of 2 broker groups, but not in RaftNode01; repeat it for the rest"))
 	must("dev", "start", "n1")
 	p.closeDialog()
-	p.reads("shop", "Missing or different in RaftNode01")
-	fillUser()
-	p.submitUntil("Create user", dialogClosed)
+	two.must(t, "user", "update", "shop", "--disable=false", "--dir", two.dir) // RaftNode01 answers once it has the user from the catalog
+	p.visit("/users")
+	p.reads("shop")
 	p.gone("td div.critical")
 	var groups []struct {
 		Group string

@@ -41,4 +41,5 @@ var mutants = slices.Concat(
 	rollbackMutants,
 	migrateMutants,
 	quotaMutants,
+	catalogMutants,
 )

@@ -1,0 +1,14 @@
+// Package catalog tests the cluster catalog with several real broker groups in virtual time, on a simulated network and simulated disks.
+//
+// # What it is not
+//
+// It does not check messages in depth; test/sim does that for one broker group.
+//
+// # Flow
+//
+//	cluster_test.go  starts, crashes and cuts off members, and sends requests
+//	check_test.go    the invariants of package broker/internal/catalog, and convergence
+//	catalog_test.go  one scenario for each rule of docs/cluster.md
+//	adopt_test.go    adoption, recovery, and a crash at every step of a join or an adoption
+//	history_test.go  seeded histories of admin changes and faults; -histories and -seed choose them
+package catalog

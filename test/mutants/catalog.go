@@ -1,0 +1,62 @@
+package main
+
+const catalogTests = "test/catalog"
+
+// catalogMutants are faults of the cluster catalog.
+var catalogMutants = []mutant{
+	{
+		name: "revision-ahead-of-its-records", what: "a broker group that crashes during a large sync takes it for complete",
+		file: "broker/internal/catalog/apply.go", is: "catalogserver.NextBatch(rest); len(rest) == 0 {", becomes: "catalogserver.NextBatch(rest); true {",
+		pkg: catalogTests, test: "TestALargeCatalogIsCopiedInBoundedEntries",
+	},
+	{
+		name: "deleted-users-stay", what: "a broker group copies the deletion of a user without applying it",
+		file: "broker/internal/catalog/apply.go", is: "\t\t\ttexts[rec.Name] = rec.Value\n", becomes: "\t\t\ttexts[rec.Name] = cmp.Or(rec.Value, u.state.Access().Texts[rec.Name])\n",
+		pkg: catalogTests, test: "TestHistories",
+	},
+	{
+		name: "collected-tombstones-are-missed", what: "a broker group that was down for long keeps what was deleted",
+		file: "broker/internal/catalogserver/server.go", is: "req.Revision == 0 || req.Revision < p.Horizon}", becomes: "req.Revision == 0}",
+		pkg: catalogTests, test: "TestAGroupThatMissedCollectedTombstonesCatchesUp",
+	},
+	{
+		name: "catalog-replaces-automatic-topics", what: "updating a topic that was created on first use deletes its messages",
+		file: "broker/internal/catalog/apply.go", is: "held != nil && held.Created != rec.Created &&", becomes: "(held == nil || held.Created != rec.Created) &&",
+		pkg: catalogTests, test: "TestTheCatalogDeletesOnlyWhatItCreated",
+	},
+	{
+		name: "restored-topic-is-deleted-again", what: "the catalog deletes a topic that was restored from a backup",
+		file: "broker/internal/catalog/apply.go", is: "keepTopics: from.Lineage != to.Lineage", becomes: "keepTopics: false",
+		pkg: catalogTests, test: "TestARecoveredGroupKeepsADeletedTopicButNoRevokedUser",
+	},
+	{
+		name: "late-subscription-skips-messages", what: "a subscription that arrives after its topic has grown does not cover the new queues",
+		file: "broker/internal/catalog/apply.go", is: "placed.Created > since)", becomes: "placed.Created > max(since, rec.Revision))",
+		pkg: catalogTests, test: "TestASubscribedConsumerGroupReadsLaterQueuesFromTheStart",
+	},
+	{
+		name: "admin-change-on-stale-data", what: "a broker group that is behind calls a user deleted because it does not know it",
+		file: "broker/member.go", is: "\t\tif rule.ChangesCatalog {", becomes: "\t\tif false {",
+		pkg: catalogTests, test: "TestOnlyAdminChangesNeedTheCatalog",
+	},
+	{
+		name: "concurrent-rules-overwrite", what: "changes of rules in two broker groups overwrite each other",
+		file: "broker/internal/catalogserver/write.go", is: "if slices.ContainsFunc(records, isAccess) {", becomes: "if false {",
+		pkg: catalogTests, test: "TestConcurrentChangesOfRulesAreAllKept",
+	},
+	{
+		name: "new-group-serves-early", what: "a new broker group serves before it has the cluster's users",
+		file: "broker/internal/dispatch/dispatch.go", is: "if m.Joining() && ", becomes: "if false && ",
+		pkg: catalogTests, test: "TestANewGroupWaitsForTheCatalog",
+	},
+	{
+		name: "new-group-registers-early", what: "the followers of a new broker group register before it has the catalog",
+		file: "broker/internal/registrar/register.go", is: " || g.Joining() {", becomes: " {",
+		pkg: catalogTests, test: "TestANewGroupWaitsForTheCatalog",
+	},
+	{
+		name: "recovered-catalog-is-followed", what: "a catalog that has lost changes issues their revisions again",
+		file: "broker/internal/catalogserver/server.go", is: "p.Lineage == s.node.Lineage() && ", becomes: "",
+		pkg: catalogTests, test: "TestALostCatalogIsNotFollowedUntilItIsAdopted",
+	},
+}
