@@ -82,6 +82,14 @@ groups:
         annotations:
           description: The refused member runs on an old copy of its data directory, or runs twice. Stop it and rebuild it with raftmq raft rejoin.
           summary: '{{ $labels.node }} refuses another member of {{ $labels.broker_group }}'
+      - alert: RaftmqCatalogBehind
+        expr: raftmq_catalog_sync_failing_seconds > 15
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          description: It refuses admin changes and misses those made elsewhere, such as revoked users. raftmq cluster status shows the cause.
+          summary: Broker group {{ $labels.broker_group }} cannot sync with the cluster catalog
       - alert: RaftmqMemberBehind
         expr: raftmq_raft_lag_entries > 10000
         for: 5m
