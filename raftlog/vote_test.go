@@ -159,6 +159,7 @@ func survivesAChange(t *testing.T, members int, change memberChange, holders int
 		}
 	}
 	c.until("a leader", time.Minute, func() bool { return c.leader() != nil })
+	c.pass(2 * time.Second) // a member whose timer expired during the election may still depose the winner
 	want = append(want, c.sendTexts("b", 3)...)
 	contains(t, c.leader().state.all(), want)
 }
