@@ -27,7 +27,7 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "Logger", "TopicsMax")
-	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset")
+	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset")
 	if o.Advertise != "10.0.0.11:10911" || o.Dir != "/var/lib/raftmq/n1/RaftNode00" || len(o.Raft.Peers) != 3 || o.Raft.Peers[2].Address != "10.0.0.12:40911" {
 		t.Errorf("got %+v", o)
 	}
@@ -49,6 +49,7 @@ func TestDefaultsAgree(t *testing.T) {
 	c := config.Default()
 	g := config.DefaultBroker()
 	g.Name, g.Peers = "G", []config.Peer{{ID: "n0", Raft: "127.0.0.1:1", Client: "127.0.0.1:2"}}
+	c.Brokers = []config.Broker{g}
 	configured, err := brokerOptions(&c, &g, "n0")
 	if err != nil {
 		t.Fatal(err)
