@@ -94,6 +94,8 @@ var board = []row{
 		lines("Verification passes", "raftmq_log_scrub_passes_total"),
 		{title: "Time since the last pass", metric: "raftmq_log_scrubbed_timestamp_seconds", query: &query{`time() - (raftmq_log_scrubbed_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}} {{node}}"}},
 		{title: "Time since the last backup", metric: "raftmq_last_backup_timestamp_seconds", query: &query{`time() - max by (broker_group) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+		lines("Catalog revision", "raftmq_catalog_revision"),
+		lines("Time without a sync with the catalog", "raftmq_catalog_sync_failing_seconds"),
 		lines("Key index lag in entries", "raftmq_key_index_lag_entries"),
 	}},
 	{"gRPC", []panel{
