@@ -140,6 +140,11 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 	gate, req := s.deps.Gate, change.request(s.deps.Config.Name)
 	// The revision is read before the version is compared, so the texts were derived from at least that revision.
 	req.Epoch, req.Revision = s.position().Epoch, s.applied.Load()
+	for _, rec := range req.Records {
+		if held := s.deps.State.CatalogCopy().Get(rec.CatalogKey); held != nil && rec.Kind == catalogserver.KindTopic {
+			rec.Created = held.Created
+		}
+	}
 	if change.access != nil && s.deps.State.Access().Version != change.accessVersion {
 		gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "users or rules were changed at the same time; try again"))
 		return

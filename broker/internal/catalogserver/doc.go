@@ -6,11 +6,12 @@
 //
 // # Flow
 //
-//	protocol.go  the kinds of records, the request and the response
-//	client.go    finds the catalog's leader, and keeps connections to its Raft port
-//	conn.go      the encoding and the timeouts of a connection
-//	server.go    answers requests: reads, and the long poll
-//	write.go     turns a change, a new broker group or an adoption into records, and proposes them
+//	protocol.go    the kinds of records, the request and the response
+//	client.go      finds the catalog's leader, and keeps connections to its Raft port
+//	conn.go        the encoding and the timeouts of a connection
+//	server.go      answers requests: reads, and the long poll
+//	write.go       turns a change, a new broker group or an adoption into records, and proposes them
+//	invalidate.go  notices that the catalog has lost changes
 //
 // # Invariants
 //

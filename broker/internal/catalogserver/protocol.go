@@ -45,7 +45,8 @@ type Request struct {
 	Group    string // the broker group that asks
 	Epoch    string // of its copy; not for OpJoin and OpAdopt
 	Revision uint64 // of its copy
-	Records  []*state.CatalogRecord
+	// Records of topics have the Created of the sender's copy in an OpChange, or 0 if it lacks them.
+	Records []*state.CatalogRecord
 
 	// For OpChange.
 	DeleteTopic         string // delete this topic in every broker group

@@ -69,6 +69,9 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 			return nil, err
 		}
 	}
+	if err := s.invalidateIfBehind(ctx, req); err != nil {
+		return nil, err
+	}
 	if err := s.check(req); err != nil {
 		return nil, err
 	}
@@ -87,8 +90,8 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	return nil, &Error{Invalid, fmt.Sprintf("the catalog in broker group %s does not know the request %q; upgrade its nodes", s.group, req.Op)}
 }
 
-// Epoch returns the epoch of the catalog, or "" if there is none that may be served: it was never founded, its founding was interrupted, or the catalog
-// group was restored or recovered since.
+// Epoch returns the epoch of the catalog, or "" if there is none that may be served: it was never founded, its founding was interrupted, it has lost
+// changes, or the catalog group was restored or recovered since.
 func (s *Server) Epoch() string {
 	if p := s.state.Catalog().Position(); p.Lineage == s.node.Lineage() && p.Epoch == s.state.CatalogCopy().Position().Epoch {
 		return p.Epoch
@@ -102,7 +105,7 @@ func (s *Server) check(req *Request) error {
 	var why string
 	switch {
 	case s.Epoch() == "":
-		why = "broker group %[1]s has no valid catalog: it was restored, recovered or replaced"
+		why = "broker group %[1]s has no valid catalog: it was restored, recovered or replaced, or has lost changes"
 	case req.Op == OpJoin || req.Op == OpAdopt:
 		return nil
 	case req.Epoch != p.Epoch || req.Revision > p.Revision:

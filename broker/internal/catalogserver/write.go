@@ -16,6 +16,8 @@ import (
 // settings, of which some are its own.
 var limits = map[string]int{KindAccess: 100_000, KindSetting: 980}
 
+var errBusy = &Error{Unavailable, "the catalog is busy, or its leader has changed"}
+
 // plan returns the records that a request writes. It runs while no other change is under way.
 type plan func(req *Request) ([]*state.CatalogRecord, error)
 
@@ -24,7 +26,7 @@ func (s *Server) write(ctx context.Context, req *Request, plan plan) (*Response,
 	case s.writing <- struct{}{}:
 		defer func() { <-s.writing }()
 	case <-ctx.Done():
-		return nil, &Error{Unavailable, "the catalog is busy, or its leader has changed"}
+		return nil, errBusy
 	}
 	p := s.state.Catalog().Position()
 	if err := s.check(req); err != nil { // another catalog may have been founded while the request waited
