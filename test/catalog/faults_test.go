@@ -3,8 +3,13 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A power failure with store.flush = "async" takes back the end of the catalog, and so does a disk snapshot. Neither changes the lineage.
@@ -47,6 +52,47 @@ func TestACatalogThatLostChangesDeletesNoTopic(t *testing.T) {
 					c.t.Errorf("user %v, %d messages", g0.hasUser("revoked"), g1.messages("orders"))
 				}
 			})
+		})
+	}
+}
+
+// A broker group without users allows every request, even if authentication is enabled.
+func TestUsersAreReplacedWithoutAMomentOfNone(t *testing.T) {
+	hasUsers := func(g *group) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(g.state().Access().Texts)), func(name string) bool { return strings.HasPrefix(name, "User:") })
+	}
+	for preferred := range 2 {
+		simulate(t, []int{1, 1}, func(c *cluster) {
+			winner, loser := c.groups[preferred], c.groups[1-preferred]
+			c.upgrade(func() {
+				c.must(loser.at().putUser("old", "password"))
+				for i := range 5 { // their rules fill a log entry
+					user := fmt.Sprint("new", i)
+					c.must(winner.at().putUser(user, "password"))
+					for n := 0; len(winner.state().Access().Texts["Rules:"+user]) < 53_000; {
+						var entries []string
+						for ; len(entries) < 50; n++ {
+							entries = append(entries, fmt.Sprintf(`{"resource":"Topic:%0120d","actions":["Pub"],"decision":"Allow"}`, n))
+						}
+						body := fmt.Sprintf(`{"subject":"User:%s","policies":[{"policyType":"Custom","entries":[%s]}]}`, user, strings.Join(entries, ","))
+						c.must(winner.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:" + user}, []byte(body)))
+					}
+				}
+			})
+			adopted := make(chan error, 1)
+			go func() {
+				_, err := c.adopt(winner.name)
+				adopted <- err
+			}()
+			always := true
+			for ; len(adopted) == 0; c.run(step / 2) {
+				always = always && hasUsers(loser)
+			}
+			c.must(<-adopted)
+			c.converge()
+			if !always || loser.hasUser("old") {
+				c.t.Errorf("%s always had users: %v; it has the old one: %v", loser.name, always, loser.hasUser("old"))
+			}
 		})
 	}
 }

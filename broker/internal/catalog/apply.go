@@ -89,6 +89,7 @@ func (u *update) differences(resp *catalogserver.Response) (records []*state.Cat
 			cmp.Compare(min(len(a.Value), 1), min(len(b.Value), 1)), // deletions first: they make room, and take permissions away
 			cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Name, b.Name))
 	})
+	catalogserver.UserFirst(records)
 	return records
 }
 

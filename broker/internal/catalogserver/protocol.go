@@ -2,8 +2,11 @@ package catalogserver
 
 import (
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/broker/state"
 )
 
@@ -108,6 +111,19 @@ const (
 	batchRecordsMax = 1000
 	batchBytesMax   = 256 << 10
 )
+
+// UserFirst moves a record that writes a user, if there is one, to the front. A broker group without users allows every request, so a change of several
+// entries must not delete the last old user before it has added a new one.
+func UserFirst(records []*state.CatalogRecord) {
+	at := slices.IndexFunc(records, func(rec *state.CatalogRecord) bool {
+		return rec.Kind == KindAccess && rec.Value != "" && strings.HasPrefix(rec.Name, users.UserPrefix)
+	})
+	if at > 0 {
+		user := records[at]
+		copy(records[1:], records[:at])
+		records[0] = user
+	}
+}
 
 // NextBatch splits records into those for the next log entry and the rest.
 func NextBatch(records []*state.CatalogRecord) (batch, rest []*state.CatalogRecord) {

@@ -40,6 +40,7 @@ func (s *Server) write(ctx context.Context, req *Request, plan plan) (*Response,
 	if err := s.checkLimits(records); err != nil {
 		return nil, err
 	}
+	UserFirst(records)
 	if err := s.store(p, records); err != nil {
 		return nil, err
 	}
