@@ -96,3 +96,23 @@ func TestUsersAreReplacedWithoutAMomentOfNone(t *testing.T) {
 		})
 	}
 }
+
+func TestACreationDuringADeletionIsNotLost(t *testing.T) {
+	simulate(t, []int{1, 1}, func(c *cluster) {
+		g0, g1 := c.groups[0], c.groups[1]
+		c.start(g0, g1)
+		for delay := range 24 {
+			c.must(errors.Join(g1.at().putGroup("billing", 1), g1.at().putTopic("orders", 0)))
+			for _, pair := range [][2]func() error{
+				{func() error { return g1.at().deleteGroup("billing") }, func() error { return g0.at().putGroup("billing", 2) }},
+				{func() error { return g1.at().deleteTopic("orders", false) }, func() error { return g1.at().putTopic("orders", 1) }},
+			} {
+				deleted := make(chan error, 1)
+				go func() { deleted <- pair[0]() }()
+				c.run(time.Duration(delay) * step / 2)
+				c.must(errors.Join(pair[1](), <-deleted))
+				c.converge()
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -155,7 +156,7 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 			return
 		}
 	}
-	resp, err := s.write(ctx, req, change.Cleanup)
+	resp, err := s.write(ctx, req, change)
 	if err != nil {
 		switch catalogserver.FailureOf(err) {
 		case catalogserver.Invalid:
@@ -180,11 +181,11 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 	})
 }
 
-// write sends a change to the catalog, syncs, and runs cleanup if there is one. No other sync comes between the steps of a deletion: it would report the
+// write sends a change to the catalog, syncs, and runs its Cleanup if it has one. No other sync comes between the steps of a deletion: it would report the
 // subscriptions of a consumer group again that the catalog has deleted and this broker group still has.
-func (s *session) write(ctx context.Context, req *catalogserver.Request, cleanup func(raftlog.Completion) error) (*catalogserver.Response, error) {
+func (s *session) write(ctx context.Context, req *catalogserver.Request, change *Change) (*catalogserver.Response, error) {
 	sync := s.sync
-	if cleanup != nil {
+	if change.Cleanup != nil {
 		if err := s.takeTurn(ctx); err != nil {
 			return nil, err
 		}
@@ -195,12 +196,31 @@ func (s *session) write(ctx context.Context, req *catalogserver.Request, cleanup
 	if err != nil {
 		return nil, err
 	}
-	if err = sync(ctx); err == nil && cleanup != nil {
-		_, err = rpc.ProposeAndWait(s.ctx, func(_ []byte, _ int, done raftlog.Completion) error { return cleanup(done) }, nil, 0)
+	if err = sync(ctx); err == nil && change.Cleanup != nil {
+		err = s.cleanUp(change)
 	}
 	if err != nil {
 		remark := fmt.Sprintf("the catalog has stored the change, but broker group %s has not applied it yet: %s", s.deps.Config.Name, err)
 		return nil, &catalogserver.Error{Failure: catalogserver.Unknown, Remark: remark}
 	}
 	return resp, nil
+}
+
+// cleanUp runs the Cleanup of a deletion. If the same sync has brought a new topic or consumer group of that name, Cleanup deletes that too, so its record is
+// put into effect again. The caller must have the turn.
+func (s *session) cleanUp(change *Change) error {
+	if _, err := rpc.ProposeAndWait(s.ctx, func(_ []byte, _ int, done raftlog.Completion) error { return change.Cleanup(done) }, nil, 0); err != nil {
+		return err
+	}
+	held := s.deps.State.CatalogCopy().Get
+	rec := cmp.Or(held(topicKey(s.deps.Config.Name, change.DeleteTopic)), held(consumerGroupKey(change.DeleteGroup)))
+	if rec == nil {
+		return nil
+	}
+	u := &update{state: s.deps.State, config: s.deps.Config, held: held}
+	list, err := u.commands([]*state.CatalogRecord{rec})
+	if err == nil {
+		_, err = rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, list.bytes, list.count)
+	}
+	return err
 }
