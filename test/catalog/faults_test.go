@@ -116,3 +116,26 @@ func TestACreationDuringADeletionIsNotLost(t *testing.T) {
 		}
 	})
 }
+
+func TestASubscriptionDuringAnElectionReachesTheOtherGroups(t *testing.T) {
+	simulate(t, []int{1, 3}, func(c *cluster) {
+		g0, g1 := c.groups[0], c.groups[1]
+		c.start(g0, g1)
+		g1.leader().crash()
+		var groups []string
+		for _, m := range g1.members { // one of them becomes the leader
+			if m.broker != nil {
+				groups = append(groups, "at-"+m.name)
+				c.must(m.at().subscribe("at-"+m.name, "orders")) // the consumer's only heartbeat
+			}
+		}
+		c.until(func() string {
+			for _, group := range groups {
+				if !g0.state().Subscribed(group, "orders") {
+					return "g0 does not know the subscription of " + group
+				}
+			}
+			return ""
+		})
+	})
+}

@@ -59,7 +59,6 @@ func TestHistories(t *testing.T) {
 func (h *history) play() {
 	active := h.groups[:3]
 	h.start(active...)
-	h.must(active[0].at().putGroup("reader", 1)) // only the subscriptions of an existing consumer group are reported
 	h.converge()
 	for n := int32(1); n <= historyChanges; n++ {
 		if n == historyChanges/2 {
