@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -137,5 +138,30 @@ func TestASubscriptionDuringAnElectionReachesTheOtherGroups(t *testing.T) {
 			}
 			return ""
 		})
+	})
+}
+
+func TestTheSubscribersInARequestNeedNoReport(t *testing.T) {
+	simulate(t, []int{1, 1, 1}, func(c *cluster) {
+		g0, g1, g2 := c.groups[0], c.groups[1], c.groups[2]
+		c.start(g0, g1, g2)
+		c.must(g1.at().putTopic("orders", 0))
+		g1.cutFrom(g0)
+		c.must(g1.at().subscribe("billing", "orders"))
+		_, err := c.client.Admin().ChangeTopic(c.ctx, []string{g2.at().addr}, client.TopicChange{Name: "orders"})
+		c.must(errors.Join(err, g2.at().send("orders")))
+		check := func(when string) {
+			if s := g2.state(); !s.Subscribed("billing", "orders") || s.HasOffset("billing", "orders", 0) {
+				c.t.Errorf("%s, billing does not start at the first message", when)
+			}
+		}
+		check("before the report")
+		c.net.HealAll()
+		c.run(20 * time.Second)
+		c.converge()
+		check("after the report")
+		if n := len(g0.state().Catalog().Records("subscription")); n != 1 {
+			c.t.Errorf("the catalog has %d subscriptions", n)
+		}
 	})
 }
