@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -65,6 +66,9 @@ func (c *cluster) remove(ctx context.Context, group string, dry, force bool) (wa
 	err = admin.Insist(ctx, c.client, func() (err error) {
 		if _, err = c.admin.Group(ctx, group); err == nil {
 			was, err = c.summarize(ctx, group)
+		} else if errors.Is(err, client.ErrNoGroup) && c.hasRetryTopic(ctx, group) {
+			was.Group = group
+			was.Dead, err = c.held(ctx, message.DLQTopic(group))
 		}
 		return err
 	})
@@ -94,4 +98,14 @@ func (c *cluster) remove(ctx context.Context, group string, dry, force bool) (wa
 		err = errors.Join(fmt.Errorf("%w; raftmq dlq purge deletes them", kept), err)
 	}
 	return was, err
+}
+
+// hasRetryTopic reports whether any broker group is known to have the retry topic of a consumer group. One that was down during a deletion gets it from the
+// catalog, which deletes neither that topic nor the offsets.
+func (c *cluster) hasRetryTopic(ctx context.Context, group string) bool {
+	leaders, _ := c.admin.Leaders(ctx, "") // those that it has found are enough
+	return slices.ContainsFunc(leaders, func(addr string) bool {
+		t, err := c.admin.TopicAt(ctx, addr, message.RetryTopic(group))
+		return err == nil && t != nil
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
@@ -41,5 +42,28 @@ func TestDeleteByAUserWhoMayOnlyReadTheDeadLetters(t *testing.T) {
 		if r := c.Client(as(step.user, step.line)...); r.Code != step.code || !strings.Contains(r.Stdout+r.Stderr, step.want) {
 			t.Errorf("%s as %s: %+v", step.line, step.user, r)
 		}
+	}
+}
+
+// The catalog deletes only the consumer group itself in a broker group that was down.
+func TestDeleteRemovesWhatAnEarlierDeletionHasLeft(t *testing.T) {
+	c := commandtest.NewCluster(t, 1)
+	for _, line := range []string{
+		"topic create orders --queues 1", "topic produce orders -m m0", "group create billing", "group reset billing --topic orders --to latest",
+	} {
+		c.MustClient(strings.Fields(line)...)
+	}
+	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.Admin().DeleteGroup(t.Context(), "", "billing", false); err != nil {
+		t.Fatal(err)
+	}
+	c.MustClient("group", "delete", "billing", "--yes")
+	c.MustClient("group", "create", "billing")
+	if lag := c.MustClient(strings.Fields("group lag billing --topic orders -o json")...); !strings.Contains(lag, `"offset": 0`) {
+		t.Errorf("the new consumer group has the old offset: %s", lag)
 	}
 }
