@@ -59,4 +59,14 @@ var catalogMutants = []mutant{
 		file: "broker/internal/catalogserver/server.go", is: "p.Lineage == s.node.Lineage() && ", becomes: "",
 		pkg: catalogTests, test: "TestALostCatalogIsNotFollowedUntilItIsAdopted",
 	},
+	{
+		name: "forgetful-catalog-is-followed", what: "a catalog that has lost a topic deletes its messages at the next update",
+		file: "broker/internal/catalog/change.go", is: "rec.Created = held.Created", becomes: "rec.Created = 0",
+		pkg: catalogTests, test: "TestACatalogThatLostChangesDeletesNoTopic",
+	},
+	{
+		name: "no-users-between-entries", what: "a broker group allows every request in the middle of a large sync",
+		file: "broker/internal/catalog/apply.go", is: "\tcatalogserver.UserFirst(records)\n", becomes: "",
+		pkg: catalogTests, test: "TestUsersAreReplacedWithoutAMomentOfNone",
+	},
 }
