@@ -88,7 +88,19 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 	if wrong := f.Unhealthy(); len(wrong) > 0 {
 		return command.Unhealthyf("%s", strings.Join(wrong, "\n       "))
 	}
+	if o.admin.Group == "" {
+		fmt.Fprint(cmd.ErrOrStderr(), uncheckedNotice(f))
+	}
 	return nil
+}
+
+// uncheckedNotice names the broker groups that the nodes know but do not run. An admin port leads only to the nodes of its own broker groups.
+func uncheckedNotice(f *console.Nodes) string {
+	unseen := f.Unseen()
+	if len(unseen) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("broker groups on other nodes were not checked: %s; use -c or -n to see the whole cluster\n", strings.Join(unseen, ", "))
 }
 
 func statusTable(f *console.Nodes) [][]string {

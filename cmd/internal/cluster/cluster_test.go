@@ -44,3 +44,14 @@ func TestAdoptPrintsConflictsOrWhatItDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesBrokerGroupsThatItDidNotCheck(t *testing.T) {
+	f := &console.Nodes{Members: []console.NodeMember{{MemberView: console.MemberView{Group: "g0"}}}, Known: []string{"g0"}}
+	if got := uncheckedNotice(f); got != "" {
+		t.Errorf("all broker groups answered, but the notice is %q", got)
+	}
+	f.Known = []string{"g2", "g0", "g1", "g2"}
+	if got, want := uncheckedNotice(f), "broker groups on other nodes were not checked: g1, g2; use -c or -n to see the whole cluster\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
