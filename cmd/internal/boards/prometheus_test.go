@@ -57,6 +57,10 @@ func TestQueriesAreAnswered(t *testing.T) {
 	go work(ctx, t, at(0))
 	go askForRoutes(ctx, t, at(8))
 	commandtest.Eventually(t, "a backup is taken", func() bool { return commandtest.Run(t, "backup", "create", dir, "--admin", at(6)).Code == 0 })
+	go exceedQuota(ctx, t, at(0))
+	commandtest.Eventually(t, "a quota is set", func() bool {
+		return commandtest.Run(t, "quota", "set", "Topic:limited", "--send-messages", "10", "-n", at(0)).Code == 0
+	})
 
 	open := map[string]error{}
 	for _, expr := range expressions(t) {
@@ -98,6 +102,29 @@ func launch(t *testing.T, cmd *exec.Cmd) {
 			t.Logf("%s: %v\n%s", filepath.Base(cmd.Path), err, said.String())
 		}
 	})
+}
+
+// exceedQuota sends bursts to the topic "limited" until ctx ends. With a quota of ten messages a second, some of each burst wait and the rest are refused.
+func exceedQuota(ctx context.Context, t *testing.T, nameServer string) {
+	c, err := client.New(client.Options{NameServers: []string{nameServer}})
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	defer c.Close()
+	producer := c.NewProducer(client.ProducerOptions{})
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		for range 40 {
+			producer.SendAsync(&client.Message{Topic: "limited", Body: []byte("x")}, func(client.SendResult, error) {})
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
 }
 
 // work sends and consumes until ctx ends. Some messages come again, and then are given up.
