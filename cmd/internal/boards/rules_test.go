@@ -45,6 +45,7 @@ var healthy = map[string]string{
 	`raftmq_raft_refused_members{` + ofMember + `}`:                               "0+0x180",
 	`raftmq_log_damaged{` + ofMember + `}`:                                        "0+0x180",
 	`raftmq_member_failed{` + ofMember + `}`:                                      "0+0x180",
+	`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`:                       "0+0x180",
 	`raftmq_storage_stalled_seconds{` + ofMember + `}`:                            "0+0x180",
 	`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`:                      "0+0x90 5400+0x90", // none at first
 	`raftmq_disk_full{` + ofMember + `}`:                                          "0+0x180",
@@ -72,6 +73,7 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqNotServing":     {`raftmq_serving{` + ofMember + `}`, "1+0x170 0+0x10", ofMember},
 	"RaftmqMemberStuck":    {`raftmq_raft_stuck_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberRefused":  {`raftmq_raft_refused_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
+	"RaftmqCatalogBehind":  {`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`, "0+0x170 0+60x10", ofMember},
 	"RaftmqMemberBehind":   {`raftmq_raft_lag_entries{` + ofMember + `}`, "0+0x160 0+5000x20", ofMember},
 	"RaftmqElections":      {`raftmq_raft_term{` + ofMember + `}`, "2+0x170 3+1x10", ofGroup},
 	"RaftmqSlowFsync":      {`raftmq_fsync_seconds_bucket{` + ofMember + `,files="commitlog",le="0.0032"}`, "0+3000x180", ofMember},
