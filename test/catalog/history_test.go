@@ -30,7 +30,7 @@ type history struct {
 	acknowledged map[string]int32   // by object, the value of the last change that succeeded
 	inDoubt      map[string][]int32 // the values of changes with an unknown outcome, which may take effect at any later time
 	sent         map[*group]int     // acknowledged messages in a topic that was created on first use
-	subscribed   []string           // topics that the consumer group "reader" subscribed to before they existed
+	subscribed   map[int32]bool     // the changes that subscribed the consumer group "reader" to a future topic; true if a leader answered
 	log          []string
 	succeeded    int
 }
@@ -44,7 +44,7 @@ func TestHistories(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			simulate(t, []int{3, 3, 1, 3}, func(c *cluster) {
 				c.rng = rand.New(rand.NewPCG(seed, 2))
-				h := &history{cluster: c, acknowledged: map[string]int32{}, inDoubt: map[string][]int32{}, sent: map[*group]int{}}
+				h := &history{cluster: c, acknowledged: map[string]int32{}, inDoubt: map[string][]int32{}, sent: map[*group]int{}, subscribed: map[int32]bool{}}
 				defer func() {
 					if c.t.Failed() {
 						c.t.Log(strings.Join(h.log, "\n"))
@@ -66,7 +66,8 @@ func (h *history) play() {
 			active[3].boot()
 		}
 		g := active[h.rng.IntN(len(active))]
-		to, change := g.members[h.rng.IntN(len(g.members))].at(), h.nextChange(g, n)
+		m := g.members[h.rng.IntN(len(g.members))]
+		to, change, term := m.at(), h.nextChange(g, n), m.servingTerm()
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -76,6 +77,9 @@ func (h *history) play() {
 		fault := h.fault(active, g)
 		h.checkInvariants()
 		<-done
+		if _, answered := h.subscribed[n]; answered {
+			h.subscribed[n] = term != 0 && m.servingTerm() == term
+		}
 		h.log = append(h.log, fmt.Sprintf("%d: through %s, with %s", n, to.addr, fault))
 		if h.rng.IntN(3) == 0 {
 			h.repair(active)
@@ -135,8 +139,8 @@ func (h *history) nextChange(g *group, n int32) func(target) {
 		return write(n, func(to target) error { return to.set(fmt.Sprint("fileReservedTime=", n)) }, g.name+" setting")
 	case kind == 4:
 		return func(to target) {
-			if topic := fmt.Sprint("later", n); to.subscribe("reader", topic) == nil {
-				h.subscribed = append(h.subscribed, topic)
+			if to.subscribe("reader", futureTopic(n)) == nil {
+				h.subscribed[n] = false
 			}
 		}
 	}
@@ -146,6 +150,19 @@ func (h *history) nextChange(g *group, n int32) func(target) {
 		}
 	}
 }
+
+// servingTerm returns the term in which m serves as the leader, or 0 if it does not.
+func (m *member) servingTerm() uint64 {
+	if m.broker == nil {
+		return 0
+	}
+	if s := m.broker.Status(); s.Serving && s.Raft.State == "leader" {
+		return uint64(s.Raft.Term)
+	}
+	return 0
+}
+
+func futureTopic(n int32) string { return fmt.Sprint("later", n) }
 
 func password(n int32) string { return fmt.Sprint("password ", n) }
 
@@ -204,8 +221,11 @@ func (h *history) checkOutcome() {
 		if h.sent[g] > 0 && g.messages("automatic") < h.sent[g] {
 			h.t.Errorf("invariant 2: %s has %d of %d acknowledged messages", g.name, g.messages("automatic"), h.sent[g])
 		}
-		for _, topic := range h.subscribed {
-			if !s.Subscribed("reader", topic) {
+		// A follower without a leader answers a heartbeat but records nothing. Such a subscription may be unknown, but only to all broker groups.
+		for n, byLeader := range h.subscribed {
+			topic := futureTopic(n)
+			recorded := slices.ContainsFunc(h.groups, func(g *group) bool { return g.state().Subscribed("reader", topic) })
+			if (byLeader || recorded) && !s.Subscribed("reader", topic) {
 				h.t.Errorf("invariant 3: %s does not know that reader is subscribed to %s", g.name, topic)
 			}
 		}
