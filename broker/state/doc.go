@@ -22,14 +22,14 @@
 //	leases*.go     pop leases; waiting.go: pending half and scheduled messages; both are kept in blocks of queue offsets (blocks.go)
 //	catalog.go     the cluster catalog and a broker group's copy of it, as opaque records
 //	dedup.go       the index of idempotent sends
-//	archive.go     what the object store holds of the log, and who owns it; archive_source.go: what the leader reads for an upload
+//	archive.go     what the object store holds of the log, and who owns it
 //	checkpoint.go  freeze (on the Apply goroutine) ─► fsync of log and queues ─► state.db ─► image at a boundary ─► removal of log
 //	database.go    state.db (bbolt): a transaction is a checkpoint with the applied index inside
 //	image.go       an image, and the digest that ends it; make_image.go: at a boundary
 //	start.go       whether to resume or rebuild at startup; damage.go, rebuild.go: damaged files are made again; install.go: an image takes the place of the state
 //	numbering.go   queue offsets after a restore or a recovery, and the command that moves them
 //	expire.go      retention per topic: the first ordinal of each queue
-//	keys.go        the key index, which follows what was applied; keys_newest.go: what it finds while it is far behind
+//	keys.go        the key index, which follows what was applied
 //	query*.go      what handlers ask, from the log or the archive; verify.go: checks a stopped member's files against its log
 //
 // For a message, Apply reads only the dispatch prefix (a small header, see command_message.go), looks up the topic and appends a unit to the consume queue.

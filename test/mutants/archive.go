@@ -41,7 +41,7 @@ var archiveMutants = []mutant{
 	},
 	{
 		name: "upload-omits-a-message", what: "the first message of each queue in an interval is not archived",
-		file: "broker/state/archive_source.go", is: "min(max(r.Min, s.FirstOrdinal(k)), r.Max)", becomes: "min(max(r.Min+1, s.FirstOrdinal(k)), r.Max)",
+		file: "broker/state/query_archive.go", is: "min(max(r.Min, s.FirstOrdinal(k)), r.Max)", becomes: "min(max(r.Min+1, s.FirstOrdinal(k)), r.Max)",
 		pkg: archiveTests, test: "TestMessagesAreArchivedWithoutBeingAskedAndIdleTimeAddsNone",
 	},
 	{
