@@ -20,7 +20,7 @@
 //	{"n":8,"do":"change","ref":1,"lease":10000}
 //	{"n":9,"do":"stop","group":"G"}
 //
-// Times are milliseconds. The listener of a push consumer does what the body says: "x fails=2" fails at the first two attempts, "x takes=500" takes half a second.
+// A send may have a "priority". Times are milliseconds. The listener of a push consumer does what the body says: "x fails=2" fails at the first two attempts, "x takes=500" takes half a second.
 //
 // # Examples
 //

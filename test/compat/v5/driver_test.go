@@ -31,6 +31,7 @@ type message struct {
 	Tag        string            `json:"tag"`
 	Keys       []string          `json:"keys"`
 	Lane       string            `json:"lane"`
+	Priority   int               `json:"priority"` // the Go client does not show it
 	Attempt    int               `json:"attempt"`
 	Properties map[string]string `json:"properties"`
 }

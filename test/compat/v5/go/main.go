@@ -23,6 +23,7 @@ type request struct {
 	Tag        string            `json:"tag"`
 	Keys       []string          `json:"keys"`
 	Lane       string            `json:"lane"`
+	Priority   *int32            `json:"priority"`
 	After      int64             `json:"after"`
 	Properties map[string]string `json:"properties"`
 	Verdict    string            `json:"verdict"`

@@ -47,6 +47,11 @@ func (d *driver) send(r *request) (answer, error) {
 	if r.Lane != "" {
 		m.SetMessageGroup(r.Lane)
 	}
+	if r.Priority != nil {
+		if err := m.SetPriority(*r.Priority); err != nil {
+			return answer{}, err
+		}
+	}
 	if r.After != 0 {
 		m.SetDelayTimestamp(time.Now().Add(time.Duration(r.After) * time.Millisecond))
 	}

@@ -24,7 +24,7 @@ function word(body, name) {
 }
 
 const view = (group, m) => ({ at: Date.now(), group, topic: m.topic, id: m.messageId, body: m.body.toString(), tag: m.tag, keys: m.keys,
-  lane: m.messageGroup, attempt: m.deliveryAttempt, properties: Object.fromEntries(m.properties) });
+  lane: m.messageGroup, priority: m.priority, attempt: m.deliveryAttempt, properties: Object.fromEntries(m.properties) });
 
 // producer begins with the first message.
 let starting;
@@ -58,7 +58,7 @@ const actions = {
   async send(r) {
     const p = await producer(r.topic);
     const message = { topic: r.topic, body: Buffer.from(r.body), tag: r.tag, keys: r.keys, messageGroup: r.lane, delay: r.after,
-      properties: new Map(Object.entries(r.properties ?? {})) };
+      priority: r.priority, properties: new Map(Object.entries(r.properties ?? {})) };
     let receipt;
     if (!r.verdict) {
       receipt = await p.send(message);

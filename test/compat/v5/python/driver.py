@@ -32,7 +32,7 @@ def word(body, name, otherwise=""):
 
 def view(group, m):
     return dict(at=time.time_ns() // 1_000_000, group=group, topic=m.topic, id=m.message_id, body=m.body.decode(), tag=m.tag or "", keys=sorted(m.keys),
-                lane=m.message_group or "", attempt=m.delivery_attempt, properties=dict(m.properties))
+                lane=m.message_group or "", priority=m.priority, attempt=m.delivery_attempt, properties=dict(m.properties))
 
 
 def configuration():
@@ -69,6 +69,8 @@ def send(r):
             m.keys = key
     if r.get("lane"):
         m.message_group = r["lane"]
+    if "priority" in r:
+        m.priority = r["priority"]
     if r.get("after"):
         m.delivery_timestamp = math.ceil(time.time() + r["after"] / 1000)
     for name, value in r.get("properties", {}).items():

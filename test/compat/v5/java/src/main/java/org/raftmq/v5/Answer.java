@@ -24,6 +24,7 @@ final class Answer {
         final String tag;
         final Collection<String> keys;
         final String lane;
+        final Integer priority;
         final int attempt;
         final Map<String, String> properties;
 
@@ -35,6 +36,7 @@ final class Answer {
             tag = m.getTag().orElse(null);
             keys = m.getKeys();
             lane = m.getMessageGroup().orElse(null);
+            priority = m.getPriority().orElse(null);
             attempt = m.getDeliveryAttempt();
             properties = m.getProperties();
         }

@@ -77,6 +77,9 @@ final class Producing {
         if (!r.lane.isEmpty()) {
             m.setMessageGroup(r.lane);
         }
+        if (r.priority != null) {
+            m.setPriority(r.priority);
+        }
         if (r.after != 0) {
             m.setDeliveryTimestamp(System.currentTimeMillis() + r.after);
         }

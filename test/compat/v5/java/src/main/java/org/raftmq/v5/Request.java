@@ -14,6 +14,7 @@ final class Request {
     String tag = "";
     List<String> keys = List.of();
     String lane = "";
+    Integer priority;
     long after;
     Map<String, String> properties = Map.of();
     String verdict = "";
