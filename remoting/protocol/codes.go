@@ -164,5 +164,15 @@ const (
 	CodeNotification                         int32 = 200054
 	CodePollingInfo                          int32 = 200055
 	CodePopRollback                          int32 = 200056
+	CodePopLiteMessage                       int32 = 200070
+	CodeLiteSubscriptionCtl                  int32 = 200071
+	CodeAckLiteMessage                       int32 = 200072
+	CodeNotifyUnsubscribeLite                int32 = 200073
+	CodeGetBrokerLiteInfo                    int32 = 200074
+	CodeGetParentTopicInfo                   int32 = 200075
+	CodeGetLiteTopicInfo                     int32 = 200076
+	CodeGetLiteClientInfo                    int32 = 200077
+	CodeGetLiteGroupInfo                     int32 = 200078
+	CodeTriggerLiteDispatch                  int32 = 200079
 	CodeBatchAckMessage                      int32 = 200151
 )

@@ -78,6 +78,8 @@ type AckMessageHeader struct {
 	Receipt       string // Receipt.String
 	Offset        int64
 	DeadLetter    bool // the message also goes to the dead-letter topic of the group, once
+
+	LiteTopic string // for a message from code 200070
 }
 
 func (h *AckMessageHeader) visit(v *visitor) {
@@ -87,6 +89,7 @@ func (h *AckMessageHeader) visit(v *visitor) {
 	v.needText("extraInfo", &h.Receipt)
 	v.needInt64("offset", &h.Offset)
 	v.bool("deadLetter", &h.DeadLetter, false)
+	v.text("liteTopic", &h.LiteTopic)
 }
 func (h *AckMessageHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *AckMessageHeader) Decode(f Fields) error          { return decodeFields(h, f) }
@@ -111,6 +114,8 @@ type ChangeInvisibleTimeHeader struct {
 	Renew         bool  // the lease goes on under the same popTime, and so does the receipt
 	Suspend       bool  // the delivery does not count as an attempt
 	NextPopTime   int64 // of the new receipt, so that the request can be repeated; 0: the broker chooses
+
+	LiteTopic string // for a message from code 200070
 }
 
 func (h *ChangeInvisibleTimeHeader) visit(v *visitor) {
@@ -123,6 +128,7 @@ func (h *ChangeInvisibleTimeHeader) visit(v *visitor) {
 	v.bool("renew", &h.Renew, false)
 	v.bool("suspend", &h.Suspend, false)
 	v.int64("nextPopTime", &h.NextPopTime, 0)
+	v.text("liteTopic", &h.LiteTopic)
 }
 func (h *ChangeInvisibleTimeHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *ChangeInvisibleTimeHeader) Decode(f Fields) error          { return decodeFields(h, f) }
@@ -156,6 +162,9 @@ type NotificationHeader struct {
 
 	ExpressionType string // TAG if absent
 	Expression     string // all messages if absent
+
+	LiteConsumer bool   // it waits for the lite topics of a client, as code 200070 does
+	ClientID     string // of a lite consumer
 }
 
 func (h *NotificationHeader) visit(v *visitor) {
@@ -168,6 +177,8 @@ func (h *NotificationHeader) visit(v *visitor) {
 	v.text("attemptId", &h.AttemptID)
 	v.text("expType", &h.ExpressionType)
 	v.text("exp", &h.Expression)
+	v.bool("isLiteConsumer", &h.LiteConsumer, false)
+	v.text("clientId", &h.ClientID)
 }
 func (h *NotificationHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *NotificationHeader) Decode(f Fields) error          { return decodeFields(h, f) }

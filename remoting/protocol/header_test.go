@@ -31,6 +31,7 @@ func headers() []bothWays {
 		&PopMessageHeader{}, &PopMessageResponseHeader{}, &AckMessageHeader{}, &BatchAckResponseHeader{}, &ChangeInvisibleTimeHeader{}, &ChangeInvisibleTimeResponseHeader{},
 		&NotificationHeader{}, &NotificationResponseHeader{}, &PeekMessageHeader{}, &PollingInfoHeader{}, &PollingInfoResponseHeader{},
 		&ConsumeQueueHeader{}, &BrokerConsumeStatsHeader{}, &GroupTopicHeader{}, &ConsumerStatusHeader{}, &CloneOffsetHeader{}, &CorrectionOffsetHeader{},
+		&PopLiteMessageHeader{}, &PopLiteMessageResponseHeader{}, &LiteTopicHeader{}, &LiteClientHeader{}, &LiteGroupHeader{},
 		&ResumeCheckHeader{}, &ControllerResponseHeader{}, &ElectMasterHeader{}, &ElectMasterResponseHeader{},
 	}
 }

@@ -40,6 +40,8 @@ const (
 	FlowControl       int32 = 215
 	IllegalOperation  int32 = 604
 	GoAway            int32 = 1500
+
+	LiteSubscriptionQuotaExceeded int32 = 2018
 )
 
 // Versions that decide what is answered.
