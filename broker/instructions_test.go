@@ -73,7 +73,7 @@ func TestInstructionsPage(t *testing.T) {
 		}
 	}
 	one(t, nil, func(t *testing.T, g *testGroup) {
-		g.eventually("the feature level", func() bool { return g.members[0].broker.State().FeatureLevel() >= state.LevelDedup })
+		g.eventually("the feature level", func() bool { return g.members[0].broker.State().FeatureLevel() >= state.LevelTopicKinds })
 		for _, kind := range []struct {
 			heading string
 			known   []string
@@ -114,8 +114,8 @@ func TestInstructionsPage(t *testing.T) {
 				}
 			}
 		}
-		if stored := g.members[0].broker.State().Group("G").Attributes; len(stored) > 0 {
-			t.Errorf("the group has the attributes %v", stored)
+		if stored := g.members[0].broker.State().Group("G").Attributes; !maps.Equal(stored, map[string]string{"lite.bind.topic": "T"}) {
+			t.Errorf("the group has the attributes %v, want no default values", stored)
 		}
 	})
 }

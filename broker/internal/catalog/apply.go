@@ -146,7 +146,7 @@ func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 		return err
 	}
 	if old := u.state.Group(g.Name); old != nil {
-		g.Attributes = old.Attributes // this broker group's own annotations
+		g.Attributes = topics.WithGroupAnnotations(g.Attributes, old)
 	}
 	l.add(state.AppendPutGroup(nil, g, false))
 	if t, differs := topics.ResizedRetry(u.state, &g); differs {

@@ -37,7 +37,7 @@ func topicRecord(brokerGroup string, t state.Topic) *state.CatalogRecord {
 }
 
 func consumerGroupRecord(g state.Group) *state.CatalogRecord {
-	g.RetryPolicyJSON, g.Attributes = validText(g.RetryPolicyJSON), nil
+	g.RetryPolicyJSON, g.Attributes = validText(g.RetryPolicyJSON), topics.PublicGroupAttributes(&g)
 	value, _ := json.Marshal(g)
 	return &state.CatalogRecord{CatalogKey: consumerGroupKey(g.Name), Value: string(value)}
 }

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/queuelayout"
@@ -32,6 +33,33 @@ func PublicAttributes(t *state.Topic) map[string]string {
 	delete(public, queuelayout.Attribute)
 	delete(public, queuelayout.AttributeResize)
 	return public
+}
+
+// isPublicGroupAttribute reports whether administrators set the consumer group attribute with this name. The others are annotations by one broker group.
+func isPublicGroupAttribute(name string) bool {
+	return strings.HasPrefix(name, "lite.") || strings.HasPrefix(name, "priority.")
+}
+
+// PublicGroupAttributes returns the attributes of g that administrators have set, or nil if there are none.
+func PublicGroupAttributes(g *state.Group) (public map[string]string) {
+	for name, value := range g.Attributes {
+		if isPublicGroupAttribute(name) {
+			if public == nil {
+				public = map[string]string{}
+			}
+			public[name] = value
+		}
+	}
+	return public
+}
+
+// WithGroupAnnotations returns the attributes in public together with the annotations of old.
+func WithGroupAnnotations(public map[string]string, old *state.Group) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, old.Attributes)
+	maps.DeleteFunc(all, func(name, _ string) bool { return isPublicGroupAttribute(name) })
+	maps.Copy(all, public)
+	return all
 }
 
 // TopicConfigs converts topics to RocketMQ's table of TopicConfig by topic name.
