@@ -117,9 +117,7 @@ func startingRules() rpc.RuleTable {
 	for _, f := range features {
 		t.Add(f.rules())
 	}
-	for _, r := range t {
-		r.Handle = nil
-	}
+	t.Unbind()
 	return t
 }
 

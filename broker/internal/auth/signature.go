@@ -76,7 +76,7 @@ var GRPCCodes = []int32{
 	protocol.CodePullMessage, protocol.CodeEndTransaction, protocol.CodeRecallMessage, protocol.CodeHeartBeat, protocol.CodeUnregisterClient,
 	protocol.CodeCheckClientConfig, protocol.CodeGetTopicConfig, protocol.CodeGetSubscriptionGroupConfig, protocol.CodeQueryConsumerOffset,
 	protocol.CodeUpdateConsumerOffset, protocol.CodeGetMinOffset, protocol.CodeGetMaxOffset, protocol.CodeSearchOffsetByTimestamp,
-	protocol.CodeNotification, protocol.CodeGetConsumerListByGroup,
+	protocol.CodeNotification, protocol.CodeGetConsumerListByGroup, protocol.CodePopLiteMessage, protocol.CodeLiteSubscriptionCtl,
 }
 
 const (

@@ -81,7 +81,7 @@ func (d *Dispatcher) ServePeer(r *remoting.Request) {
 
 // waitBudgetOf returns how long r may wait on this member.
 func (d *Dispatcher) waitBudgetOf(r *remoting.Request) time.Duration {
-	rule := d.ruleOf(r.Code)
+	rule := d.ruleOf(r)
 	switch {
 	case rule != nil && rule.PollTime != nil:
 		return d.waitBudget + rule.PollTime(r.Ext)
@@ -99,7 +99,7 @@ func (d *Dispatcher) hasArchive() bool {
 }
 
 func (d *Dispatcher) accept(r *rpc.Request) {
-	r.Rule = d.ruleOf(r.Code)
+	r.Rule = d.ruleOf(r.Request)
 	if r.Rule == nil || r.Rule.Class == protocol.Peer && !r.Forwarded {
 		r.Fail(rpc.Refuse(rpc.ErrNotSupported, "%s", protocol.RemarkNotSupported(r.Code)))
 		return
@@ -123,12 +123,12 @@ func (d *Dispatcher) accept(r *rpc.Request) {
 	d.serve(r)
 }
 
-// ruleOf returns the rule for a request code, or nil if there is none.
-func (d *Dispatcher) ruleOf(code int32) *rpc.Rule {
+// ruleOf returns the rule for a request, or nil if there is none.
+func (d *Dispatcher) ruleOf(r *remoting.Request) *rpc.Rule {
 	if m := d.recovered.Load(); m != nil {
-		return m.Rules[code]
+		return m.Rules.For(&r.Command)
 	}
-	return d.rules[code]
+	return d.rules.For(&r.Command)
 }
 
 // serve serves r here, hands it to the leader, or keeps it in the gate.
@@ -151,7 +151,7 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		return
 	}
 	if r.Rule.Handle == nil { // the request arrived while the member was starting
-		r.Rule = m.Rules[r.Code]
+		r.Rule = m.Rules.For(&r.Command)
 	}
 	if err := authorize(m.Auth, r); err != nil {
 		r.Fail(err)

@@ -51,6 +51,11 @@ type Rule struct {
 	AuditsItself   bool   // the handler writes its own audit record
 	NoEffect       bool   // the request does nothing and is answered with success
 	Note           string // what differs from RocketMQ
+
+	// Claims makes this rule a variant: it serves the requests for which Claims returns true, in place of the rule that another package has for the code.
+	// No two variants of a code may claim the same request.
+	Claims   func(ext protocol.Fields) bool
+	variants []*Rule
 }
 
 // followerRule says what a member does with a request while it does not lead.
@@ -100,11 +105,38 @@ func (f Feature[D]) Rules() (all []Rule) {
 // RuleTable maps request codes to their rules.
 type RuleTable map[int32]*Rule
 
-// Add adds rules to the table. It skips rules without a class, so that their requests are rejected.
+// Add adds rules to the table. It skips rules without a class, so that their requests are rejected. A variant must be added after the main rule of its code.
 func (t RuleTable) Add(rules []Rule) {
 	for _, r := range rules {
-		if r.Class != 0 {
+		switch {
+		case r.Class == 0:
+		case r.Claims != nil:
+			t[r.Code].variants = append(t[r.Code].variants, &r)
+		default:
 			t[r.Code] = &r
+		}
+	}
+}
+
+// For returns the rule for a request, or nil if there is none.
+func (t RuleTable) For(req *remoting.Command) *Rule {
+	rule := t[req.Code]
+	if rule != nil {
+		for _, variant := range rule.variants {
+			if variant.Claims(req.Ext) {
+				return variant
+			}
+		}
+	}
+	return rule
+}
+
+// Unbind removes the handlers of all rules.
+func (t RuleTable) Unbind() {
+	for _, r := range t {
+		r.Handle = nil
+		for _, variant := range r.variants {
+			variant.Handle = nil
 		}
 	}
 }
