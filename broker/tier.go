@@ -135,7 +135,8 @@ func newArchiver(m *member) *archive.Archiver {
 	o := &m.options.Tier
 	return archive.New(archive.Deps{
 		Store: o.Store, Interval: o.Interval, UploadRate: o.UploadRate, DeleteDelay: o.DeleteDelay,
-		Node: m.node, State: m.State, Settings: m.settings, LeaderTerm: m.self.LeaderTerm, Now: m.wallClock.Now, GroupTime: m.groupClock.Now, Logger: m.logger,
+		Node: m.node, State: m.State, Settings: m.settings, LeaderTerm: m.self.LeaderTerm, Now: m.wallClock.Now, GroupTime: m.groupClock.Now,
+		DiskFree: m.diskFree, Logger: m.logger,
 	})
 }
 

@@ -28,15 +28,18 @@ func TestBucketHoldsLittleMoreThanTheLiveMessages(t *testing.T) {
 		busy, quiet := queue("busy", 0), queue("quiet", 0)
 		g.putTopic(busy.Topic, 1, topicretention.Set(hour))
 		g.putTopic(quiet.Topic, 1, topicretention.Set(30*24*hour))
+		g.awaitTier()
 		const rounds, roundsPerHour, busyPerRound = 48 * 4, 4, 10
 		const bodyBytes = 40_000 // with much less traffic, a day of the backup's snapshots would outweigh the messages
 		for range rounds {
 			next := time.Now().Add(hour / roundsPerHour)
-			g.send(busy, busyPerRound, bodyBytes)
+			_, err := g.leader().broker.Boundary(g.ctx)
+			g.must(err)
+			g.send(busy, busyPerRound, bodyBytes) // during the upload, which is the worst case: the backup copies these messages too
 			g.send(quiet, 1, bodyBytes)
-			g.archiveAll() // between the bursts, because the backup copies what is sent during an upload
 			g.run(time.Until(next))
 		}
+		g.archiveAll()
 		g.checkMessages(quiet, g.sent[quiet])
 		sizeOf := func(q client.Queue) int64 { return int64(message.StoredSize(g.pullAll(q)[0])) }
 		live := rounds*sizeOf(quiet) + roundsPerHour*busyPerRound*sizeOf(busy)

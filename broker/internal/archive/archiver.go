@@ -41,6 +41,7 @@ type Deps struct {
 	LeaderTerm func() offset.Term // the term whose LeaderStart this leader has applied, or 0
 	Now        func() time.Time
 	GroupTime  func() int64 // ms
+	DiskFree   func() int64 // bytes, or -1 if unknown
 	Logger     hclog.Logger
 }
 

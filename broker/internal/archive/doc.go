@@ -10,6 +10,7 @@
 //	archiver.go  the Archiver, its loops and its status
 //	enable.go    each member proves that it reaches the bucket; the leader turns the tier on, or claims it after a restore or a recovery
 //	upload.go    the leader makes snapshot points, uploads the interval before each, and proposes its record
+//	pace.go      how fast it uploads
 //	classes.go   which topics share objects
 //	cleanup.go   the leader drops classes whose messages have expired, deletes their objects after a delay, and forgets them
 //	sweep.go     the leader compares a listing with the records: it deletes orphans and reports missing objects

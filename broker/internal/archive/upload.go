@@ -21,8 +21,6 @@ const (
 	putsMax = 2
 	// putRateMin, in bytes per second, extends the timeout of a write by the size of its object.
 	putRateMin = 256 << 10
-	// paceStep is the shortest pause with which the rate is limited.
-	paceStep = 2 * time.Millisecond
 )
 
 // uploader archives the log during one term.
@@ -116,6 +114,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 		iv.GroupTime = u.GroupTime() // the messages expire later than they could
 	}
 	t := &transfer{uploader: u, tier: archive.Tier, endGroupTime: iv.GroupTime, endWallTime: to.WallTime}
+	t.pacer.currentRate = func() int64 { return u.rateFor(to) }
 	if iv.Interval, err = t.write(ctx, in, queues); err == nil {
 		err = t.commit(ctx, iv)
 	}
@@ -164,8 +163,8 @@ func (u *uploader) plan(in tier.Interval) (queues []queuePlan, err error) {
 // transfer is the one attempt at an upload. It repeats each step until that succeeds, the term ends, or the archive is discarded or gets another owner.
 type transfer struct {
 	*uploader
-	tier   state.Tier
-	paidTo time.Time // when the bytes read so far are within the rate
+	tier  state.Tier
+	pacer pacer
 
 	// The times (ms) of the interval's snapshot point. They replace those of a message that cannot be read.
 	endGroupTime, endWallTime int64
@@ -210,7 +209,7 @@ func (t *transfer) writeQueue(ctx context.Context, w *tier.Writer, q queuePlan) 
 	lastStoreTime := t.endWallTime
 	add := func(m tier.Message) bool {
 		m.Class, lastStoreTime = q.class, m.StoreTime
-		if writeErr = w.Add(ctx, m); writeErr == nil && !t.pace(ctx, len(m.Stored)) {
+		if writeErr = w.Add(ctx, m); writeErr == nil && !t.pacer.wait(ctx, len(m.Stored)) {
 			writeErr = context.Cause(ctx)
 		}
 		q.ordinals.Min++
@@ -255,16 +254,6 @@ func (t *transfer) salvage(q queuePlan, storeTime int64, add func(tier.Message) 
 		"queueOffset", uint64(at+t.State.Origin(q.key)), "error", corrupt)
 	add(tier.Message{Queue: q.key, Ordinal: at, Unit: unit, StoreTime: storeTime, GroupTime: t.endGroupTime, Lost: true})
 	return nil
-}
-
-// pace limits the rate at which the log is read. That spreads the work of reading and compressing, and bounds the mean rate of the upload.
-func (t *transfer) pace(ctx context.Context, size int) bool {
-	now := time.Now()
-	if earliest := now.Add(-paceStep); t.paidTo.Before(earliest) {
-		t.paidTo = earliest
-	}
-	t.paidTo = t.paidTo.Add(time.Duration(size) * time.Second / time.Duration(t.UploadRate))
-	return t.paidTo.Sub(now) < paceStep || wait.Sleep(ctx, t.paidTo.Sub(now))
 }
 
 // commit proposes the record of an interval whose objects are stored.
