@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -12,6 +13,7 @@ import (
 type changes struct {
 	applyCall  uint64 // incremented by each reset, which invalidates all advanceRefs
 	advances   []Advance
+	light      []light.Change
 	topics     []string
 	groups     []string
 	settings   bool // some changed
@@ -29,6 +31,7 @@ type leaderStart struct {
 
 func (c *changes) reset() {
 	c.applyCall++
+	c.light = c.light[:0]
 	c.settings, c.access, c.subscribed = false, false, false
 	c.advances, c.topics, c.groups, c.starts = c.advances[:0], c.topics[:0], c.groups[:0], c.starts[:0]
 }

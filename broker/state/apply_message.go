@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
@@ -31,9 +32,15 @@ func (m *machine) applyMessage(e *entry, sub *commitlog.SubRecord, r *raftlog.Re
 		r.Code = Invalid
 		return nil
 	}
+	if p.dispatch != nil && !m.admitLight(&p, r) {
+		return nil
+	}
 	at, err := m.queues.Append(p.key, consumequeue.Unit{Position: r.Position, Size: sub.Size, TagsCode: p.tagsCode})
 	if err != nil {
 		return err
+	}
+	if p.dispatch != nil {
+		lightOf(m).List(m.lightEntry(e), p.key.Topic, light.Reference{Queue: p.key.Queue, Ordinal: at})
 	}
 	at += m.offsetShift(p.key)
 	m.meta.wallTime = max(m.meta.wallTime, p.storeTime) // no reader looks at it but through publish

@@ -107,6 +107,7 @@ func (m *machine) applyDeleteGroup(e entry, payload []byte, r *raftlog.Result) {
 	defer m.mu.Unlock()
 	if cleanOffsets {
 		m.removeOffsetsLocked(func(group string, _ topicQueue) bool { return group == name })
+		lightOf(m).RemoveGroup(name)
 	}
 	if m.groups.get(name) == nil {
 		r.Code = NoSuchGroup

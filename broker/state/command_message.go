@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -24,9 +25,10 @@ func init() {
 //	 8  i64  tags code; for a delayed, scheduled or half message the due time, ms
 //	16  i64  store time, ms since 1970
 //	24  u16  n, count of key hashes
-//	26  u16  flags: 0, or flagSendKey
+//	26  u16  flags: flagSendKey, flagLight
 //	28  n × u32  key hashes, for the key index
 //	         with flagSendKey: u32 topic id, u64 fingerprint, u32 window in seconds
+//	         with flagLight: u32 length, light.Dispatch
 //	         stored message (RocketMQ's layout v1 or v2), its two offsets 0
 const (
 	messageAtTopic     = 0
@@ -38,6 +40,7 @@ const (
 	messagePrefix      = 28
 
 	flagSendKey = 1
+	flagLight   = 2
 	// SendKeySize is how many bytes more the message of an idempotent send has.
 	SendKeySize = 16
 )
@@ -52,11 +55,20 @@ func AppendMessage(dst []byte, topicID uint32, tagsCode int64, keyHashes []uint3
 
 // AppendSend is AppendMessage for a send that may be idempotent. A key that is not zero needs LevelDedup, and a window of whole seconds.
 func AppendSend(dst []byte, topicID uint32, tagsCode int64, keyHashes []uint32, m *message.Message, key SendKey) []byte {
-	flags := uint16(0)
+	return AppendLightSend(dst, topicID, tagsCode, keyHashes, m, key, nil)
+}
+
+// AppendLightSend is AppendSend for a message that is also listed in light queues, unless d is nil. That needs LevelTopicKinds, and adds at most d.Size bytes.
+// The message has one result, like any other.
+func AppendLightSend(dst []byte, topicID uint32, tagsCode int64, keyHashes []uint32, m *message.Message, key SendKey, d *light.Dispatch) []byte {
+	flags, span := uint16(0), uint16(0)
 	if !key.IsZero() {
 		flags = flagSendKey
 	}
-	dst, start := commitlog.BeginSubRecord(dst, uint8(KindMessage), kindVersion, 0)
+	if d != nil {
+		flags, span = flags|flagLight, d.BatchRest
+	}
+	dst, start := commitlog.BeginSubRecord(dst, uint8(KindMessage), kindVersion, span)
 	dst = binary.BigEndian.AppendUint32(dst, topicID)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(m.QueueID))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(tagsCode))
@@ -66,9 +78,14 @@ func AppendSend(dst []byte, topicID uint32, tagsCode int64, keyHashes []uint32, 
 	for _, h := range keyHashes {
 		dst = binary.BigEndian.AppendUint32(dst, h)
 	}
-	if flags != 0 {
+	if flags&flagSendKey != 0 {
 		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, key.Topic), key.Fingerprint)
 		dst = binary.BigEndian.AppendUint32(dst, uint32(key.Window/time.Second))
+	}
+	if d != nil {
+		at := len(dst)
+		dst = d.Append(append(dst, 0, 0, 0, 0))
+		binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	}
 	stored := len(dst)
 	dst = message.AppendStored(dst, m)
@@ -89,6 +106,7 @@ type messagePayload struct {
 	storeTime int64
 	keyHashes []byte // n × u32
 	sendKey   []byte // SendKeySize bytes, or none
+	dispatch  []byte // an encoded light.Dispatch, or nil
 	stored    []byte
 }
 
@@ -98,8 +116,8 @@ func decodeMessage(b []byte) (p messagePayload, ok bool) {
 	}
 	hashes := 4 * int(binary.BigEndian.Uint16(b[messageAtKeyCount:]))
 	flags := binary.BigEndian.Uint16(b[messageAtFlags:])
-	stored := messagePrefix + hashes + int(flags)*SendKeySize
-	if flags > flagSendKey || stored > len(b) {
+	stored := messagePrefix + hashes + int(flags&flagSendKey)*SendKeySize
+	if flags > flagSendKey|flagLight || stored > len(b) {
 		return p, false
 	}
 	p.key = consumequeue.Key{
@@ -110,6 +128,12 @@ func decodeMessage(b []byte) (p messagePayload, ok bool) {
 	p.storeTime = int64(binary.BigEndian.Uint64(b[messageAtStoreTime:]))
 	p.keyHashes = b[messagePrefix : messagePrefix+hashes]
 	p.sendKey, p.stored = b[messagePrefix+hashes:stored], b[stored:]
+	if flags&flagLight != 0 {
+		r := reader{src: p.stored}
+		p.dispatch = r.bytes(int(r.uint32()))
+		p.stored = r.src
+		return p, !r.bad
+	}
 	return p, true
 }
 

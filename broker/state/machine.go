@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 )
@@ -77,7 +78,7 @@ type recordName struct {
 }
 
 func newMachine(q queues) *machine {
-	return &machine{
+	m := &machine{
 		tables:      newStateTables(),
 		queues:      q,
 		topics:      newTable[string, *Topic](),
@@ -87,6 +88,8 @@ func newMachine(q queues) *machine {
 		topicCaches: map[uint32]*topicCache{},
 		dirty:       map[recordName]*[]byte{},
 	}
+	lightOf(m).Table = light.NewTable(func(id uint32) bool { return m.ids.get(id) != nil })
+	return m
 }
 
 // publish shows readers the parts of meta that they read without the lock.
@@ -140,6 +143,7 @@ func (m *machine) topicCache(id uint32) *topicCache {
 func (m *machine) finish() {
 	slices.SortFunc(m.boundaries, func(a, b Boundary) int { return int(a.Index) - int(b.Index) })
 	catalogOf(m).rebuildHistory()
+	lightOf(m).Restored(m.numbering().base())
 	m.publish()
 }
 

@@ -230,7 +230,7 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	defer m.mu.Unlock()
 	old := m.numbering()
 	next := &numbering{ends: newTable[uint32, queueEnds]()}
-	highest := old.base()
+	highest := max(old.base(), lightOf(m).Highest())
 	ends := map[uint32]queueEnds{}
 	for _, k := range m.queues.Keys() {
 		if !m.renumbered(k.Topic) {
@@ -251,6 +251,7 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	next.steps = append(slices.Clone(old.steps), step)
 	m.putRecord(tableRenumberings, "", stepsValue(next.steps))
 	m.shiftConsumersLocked(old, next)
+	lightOf(m).Renumber(step.base)
 	numberingOf(m).Store(next)
 	e.out.applyCall++ // no Advance may span two numberings
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
@@ -36,6 +37,8 @@ type Options struct {
 	// OnAppend is called on the Apply goroutine after each call of Apply that appended messages. It must not block, nor
 	// keep advances. One whose From equals To is of a topic that was deleted in the same call.
 	OnAppend func(advances []Advance)
+	// OnLight is called like OnAppend, after it, with the light queues that changed. The same change may be listed more than once.
+	OnLight func(changes []light.Change)
 	// OnTopics and OnGroups are called on the Apply goroutine after the table changed, with the changed names.
 	OnTopics func(names []string)
 	OnGroups func(names []string)
@@ -193,6 +196,9 @@ func (s *State) tell(c *changes) {
 	}
 	if s.opts.OnAppend != nil && len(c.advances) > 0 {
 		s.opts.OnAppend(c.advances)
+	}
+	if s.opts.OnLight != nil && len(c.light) > 0 {
+		s.opts.OnLight(c.light)
 	}
 	if s.opts.OnLeaderStart != nil {
 		for _, l := range c.starts {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -22,6 +23,12 @@ type LeaderTask interface{ Lead(ctx context.Context) }
 // AppendListener is notified of messages that were applied. Appended runs on the Apply goroutine.
 type AppendListener interface {
 	Appended(advances []state.Advance)
+}
+
+// LightListener is notified of changes of light queues. LightChanged runs on the Apply goroutine, and must not block or keep the slice. It is called with nil
+// after a snapshot has replaced the state.
+type LightListener interface {
+	LightChanged(changes []light.Change)
 }
 
 // Rule describes how the requests with one code are served. docs/compat.md is generated from all rules.

@@ -1,0 +1,101 @@
+package light
+
+import "github.com/raftmq/raftmq/internal/offset"
+
+// FirstReadable returns the first ordinal of a parent topic's queue that retention has not removed.
+type FirstReadable func(topic uint32, queue int32) offset.Queue
+
+// Range returns the offsets of a light queue without the references at its beginning whose messages are gone.
+func (v View) Range(name string, first FirstReadable) offset.Range {
+	var buffer [runLength]Reference
+	for at, count := offset.Queue(0), 1; ; count = runLength {
+		references, q := v.References(buffer[:0], name, at, count)
+		at = max(at, q.First)
+		for _, ref := range references {
+			if ref.Ordinal >= first(q.Parent, ref.Queue) {
+				return offset.Range{Min: at, Max: q.Next}
+			}
+			at++
+		}
+		if at >= q.Next {
+			return offset.Range{Min: q.Next, Max: q.Next}
+		}
+	}
+}
+
+// Sweep is the leader's pass over all light queues, in steps that each give one small command (state.State.SweepLight). Without being asked it removes the
+// references whose messages are gone, the queues of deleted topics, and the queues that have neither messages nor consumers.
+type Sweep struct {
+	// Expired, unless nil, reports whether a queue is to be removed with its unread messages and its consumers. It is called without a lock, for every other
+	// queue, and First leaves out the messages that are gone. A queue that is written or read before the command is applied stays.
+	Expired func(Queue) bool
+	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound consumer group. Above three quarters of
+	// QueueBytesMax, a sweep removes the references that all consumers of a queue are done with, unless it is awaited or has no consumer.
+	Awaited func(Queue) bool
+
+	next uint32 // id
+}
+
+// sweepStep is how many ids one step examines. It bounds the time for which the command holds up Apply.
+const sweepStep = 1024
+
+// candidate is what a step copies of a queue under the lock.
+type candidate struct {
+	Queue
+	oldest       Reference
+	orphan       bool
+	hasConsumers bool         // set only if the queue is empty or space is short
+	read         offset.Queue // by all consumers; set only if space is short
+}
+
+// Step examines the next queues, and returns the command to propose, or nil if there is nothing to remove. After the last step of a pass more is false, and the
+// next call begins another pass.
+func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
+	candidates, more := v.t.candidates(s.next)
+	if s.next += sweepStep; !more {
+		s.next = 0
+	}
+	var all []removal
+	for _, c := range candidates {
+		q := c.Queue
+		if !c.orphan && q.First < q.Next && c.oldest.Ordinal < first(q.Parent, c.oldest.Queue) {
+			q.First = min(v.Range(q.Name, first).Min, q.Next)
+		}
+		switch {
+		case c.orphan, c.First == c.Next && !c.hasConsumers, s.Expired != nil && s.Expired(q):
+			all = append(all, expiryOf(q))
+		case q.First > c.First:
+			all = append(all, removal{queue: q.Name, what: removeReferences, offset: q.First})
+		case c.read > c.First && (s.Awaited == nil || !s.Awaited(q)):
+			all = append(all, removal{queue: q.Name, what: removeRead, offset: c.read})
+		}
+	}
+	if len(all) == 0 {
+		return nil, more
+	}
+	return appendRemovals(nil, all), more
+}
+
+func (t *Table) candidates(from uint32) (all []candidate, more bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	short := t.queueBytes() >= t.limits.queueBytes/4*3
+	for id := from; id < min(from+sweepStep, t.headers.end()); id++ {
+		h, ok := t.header(id)
+		if !ok {
+			continue
+		}
+		c := candidate{Queue: h.describe(string(t.names.get(id))), orphan: t.isOrphan(&h)}
+		if h.first < h.next {
+			var buffer [runLength]Reference
+			c.oldest = t.run(buffer[:0], id, &h, h.first)[0]
+		}
+		if h.first == h.next || short {
+			if c.read, c.hasConsumers = t.readByAll(id, &h); !c.hasConsumers {
+				c.read = 0
+			}
+		}
+		all = append(all, c)
+	}
+	return all, from+sweepStep < t.headers.end()
+}
