@@ -113,6 +113,8 @@ var arrows = map[string][]string{
 	"test/tier":         {},
 	"test/tier/latency": {},
 
+	"test/light": {},
+
 	"internal/objectstore":           {},
 	"internal/objectstore/memstore":  {"internal/objectstore"},
 	"internal/objectstore/dirstore":  {"internal/objectstore", "internal/vfs"},
