@@ -113,7 +113,8 @@ var arrows = map[string][]string{
 	"test/tier":         {},
 	"test/tier/latency": {},
 
-	"test/light": {},
+	"test/light":         {},
+	"internal/litetopic": {},
 
 	"internal/objectstore":           {},
 	"internal/objectstore/memstore":  {"internal/objectstore"},
