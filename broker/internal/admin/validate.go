@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -28,8 +29,8 @@ const (
 var TopicAttributes = map[string]func(value string) string{
 	"queue.type":     oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
 	"cleanup.policy": oneOf([]string{"DELETE"}, map[string]string{"COMPACTION": "compacted topics are not supported"}),
-	topics.AttributeType: oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"},
-		map[string]string{"PRIORITY": topics.NoPriorities, "LITE": topics.NoLiteTopics}),
+	topics.AttributeType: oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType},
+		map[string]string{"LITE": topics.NoLiteTopics}),
 	protocol.AttributeReserveTime: parsedBy(topicretention.ParseHours),
 	topicretention.Attribute:      parsedBy(topicretention.Parse),
 	"lite.topic.expiration":       onlyDefault("-1", topics.NoLiteTopics),

@@ -19,6 +19,7 @@
 // appended, settled or released, or a lease expires. A lease ends with an acknowledgement (ack.go) or, after the last retry, as a dead letter
 // (dead_letters.go). Leased messages hold back retention (retention.go). Peeks and notifications scan without leasing (peek.go).
 // A pop that is over quota waits in package quota before it scans (quota.go). Archived messages are fetched in the background (archive.go).
+// The queues of a priority topic are scanned from the highest to the lowest (priority.go).
 //
 // # Invariants
 //

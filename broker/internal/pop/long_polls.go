@@ -60,6 +60,8 @@ type waitQueue struct {
 	woken      bool      // serveWaiters has to run (again)
 	serving    bool
 	leaseTimer *time.Timer // wakes the wait queue when the next lease expires
+
+	priorityCache topics.PriorityCache // guarded by mu
 }
 
 // waitKey groups equivalent requests: if a scan finds nothing for one of them, the others are not tried.
@@ -214,7 +216,7 @@ func (lp *longPolls) wakeQueue(groupQueue state.GroupQueue) {
 // again. Since req has already scanned the queues, the limit never withholds a message from it.
 func (lp *longPolls) park(req *request, seen uint64) {
 	left := time.Until(req.deadline)
-	if left <= 0 {
+	if left <= 0 || req.priorityOrder.leavesMessages() {
 		req.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 		return
 	}

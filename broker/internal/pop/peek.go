@@ -5,8 +5,10 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"slices"
 )
 
 // notify serves NOTIFICATION: a long poll that reports whether a message is available, without leasing it.
@@ -18,9 +20,13 @@ func (h *handler) notify(r *rpc.Request) error {
 	if err := refuseLite(r); err != nil {
 		return err
 	}
+	initMode := protocol.InitFromFirst
+	if _, fromProxy := r.Ext.Get(priority.FloorField); fromProxy { // it precedes the proxy's first pop, and must not choose another start
+		initMode = protocol.InitFromLast
+	}
 	return h.serve(&request{rpc: r, notify: true, header: protocol.PopMessageHeader{
 		ConsumerGroup: header.ConsumerGroup, Topic: header.Topic, QueueID: header.QueueID, MaxMsgNums: 1, Order: header.Order, AttemptID: header.AttemptID,
-		ExpressionType: header.ExpressionType, Expression: header.Expression,
+		ExpressionType: header.ExpressionType, Expression: header.Expression, InitMode: initMode,
 	}})
 }
 
@@ -62,7 +68,11 @@ func (h *handler) peek(r *rpc.Request) error {
 	}
 	b := &batch{request: req, messages: r.Messages(h.State), peek: true, remaining: int(in.MaxMsgNums)}
 	header := protocol.PopMessageResponseHeader{PopTime: h.now().UnixMilli()}
-	for _, req := range h.queuesToScan(req) {
+	queues := h.queuesToScan(req)
+	if req.followsPriorities() {
+		queues = h.orderByPriority(b, slices.DeleteFunc(queues, (*queue).isRetry))
+	}
+	for _, req := range queues {
 		if req.isRetry() || !b.hasRoom() {
 			continue
 		}

@@ -53,6 +53,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	wq := req.waitQueue
 	wq.mu.Lock()
 	defer wq.mu.Unlock()
+	req.hasPriorities = wq.priorityCache.HasPriorities(h.State, req.topic)
 	retry := h.State.Topic(message.RetryTopic(req.group.Name))
 	count, ids := int(req.topic.ReadQueues), [2]uint32{req.topic.ID}
 	if retry != nil && retry.ID != req.topic.ID && h.consumers.Subscription(req.group.Name, retry.Name).Subscription == nil { // a subscribed retry topic is pulled instead

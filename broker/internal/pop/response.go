@@ -221,6 +221,6 @@ func (h *handler) proposeSkips(b *batch, then func()) error {
 }
 
 // respondHasMessage responds to a notification that a message is available.
-func (req *request) respondHasMessage() {
-	req.rpc.Succeed((&protocol.NotificationResponseHeader{HasMessage: true}).AppendFields(nil), nil)
+func (b *batch) respondHasMessage() {
+	b.rpc.Succeed((&protocol.NotificationResponseHeader{HasMessage: true}).AppendFields(b.nextPriority()), nil)
 }

@@ -63,6 +63,8 @@ type batch struct {
 	backlog            int64 // number of messages beyond the point where the scan of each queue stopped
 
 	generation uint32 // of the consumer offset in the queue being scanned
+
+	retryLevels map[*queue]int32 // in a scan in priority order: the levels of the retry queues that have messages
 }
 
 // batchPart is the part of a batch that one command leases or skips. All its messages are from one queue.
@@ -113,7 +115,14 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	if req.notify {
 		req.filter, _ = selector.Parse("", "") // see nothingMatches
 	}
+	byPriority := req.followsPriorities()
+	if byPriority {
+		queues = h.orderByPriority(b, queues)
+	}
 	for _, q := range queues {
+		if byPriority && b.incomplete { // a more urgent queue may have further messages
+			break
+		}
 		if req.notify && req.header.Expression != "" && h.scanner.nothingMatches(b, q, filter) {
 			continue
 		}
@@ -130,7 +139,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	switch {
 	case found && req.notify:
 		h.releaseParts(b.parts)
-		req.respondHasMessage()
+		b.respondHasMessage()
 		return true, nil
 	case found:
 		return true, h.proposeLeases(b)

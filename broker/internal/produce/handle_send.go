@@ -99,6 +99,9 @@ type draft struct {
 	records     []ingest.Record           // one element, to which Record points
 	windowCache settings.DedupWindowCache // survives clear, for the next send
 
+	hasPriorities bool                 // the topic is a priority topic
+	priorityCache topics.PriorityCache // survives clear
+
 	cancelDue int64 // ms; the delivery time of the message that props.CancelID names
 }
 
@@ -110,7 +113,7 @@ func newDraft() *draft {
 // clear resets d for another send and keeps its buffers.
 func (d *draft) clear() {
 	*d.Record = ingest.Record{KeyHashes: d.KeyHashes[:0]}
-	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache}
+	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache, priorityCache: d.priorityCache}
 }
 
 func (s *sender) serve(r *rpc.Request) error {

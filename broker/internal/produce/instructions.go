@@ -26,7 +26,7 @@ func isResend(topic, properties string) bool {
 }
 
 // checkInstructions refuses a message that asks for an unsupported feature. A resent message is never refused, and its sent.CancelID is cleared.
-func checkInstructions(topic, properties string, sent *ingest.Properties) error {
+func checkInstructions(topic, properties string, sent *ingest.Properties, hasPriorities bool) error {
 	if !sent.HasInstructions {
 		return nil
 	}
@@ -35,6 +35,9 @@ func checkInstructions(topic, properties string, sent *ingest.Properties) error 
 		return nil
 	}
 	for name, value := range message.Properties(properties) {
+		if hasPriorities && name == message.PropertyPriority {
+			continue // chooseQueueByPriority checks it
+		}
 		if why := unsupportedProperty(name, value, properties, sent); why != "" {
 			return rpc.Refuse(rpc.ErrIllegalMessage, "property %s is refused: %s", name, why)
 		}
@@ -51,7 +54,7 @@ func unsupportedProperty(name, value, properties string, sent *ingest.Properties
 	case message.PropertyPriority: // RocketMQ ignores a priority that is negative or not a number, or is on a message of another type
 		_, ordered := message.Property(properties, message.PropertyShardingKey)
 		if n, err := strconv.ParseInt(value, 10, 32); err == nil && n >= 0 && !ordered && !sent.Transaction && !sent.Scheduled && !sent.Delayed() {
-			return topics.NoPriorities
+			return "only a topic of type PRIORITY has priorities; set the type with raftmq topic create --type PRIORITY, when every member runs a release that has it"
 		}
 	case message.PropertyLiteTopic:
 		return topics.NoLiteTopics

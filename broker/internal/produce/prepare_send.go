@@ -116,6 +116,7 @@ func (s *sender) fill(d *draft, topic string) error {
 	if len(d.r.Body) > s.settings.MessageBytesMax() {
 		return s.tooLong(len(d.r.Body))
 	}
+	d.hasPriorities = d.priorityCache.HasPriorities(s.State, d.Topic)
 	if h.Batch {
 		return s.fillBatch(d)
 	}
@@ -124,7 +125,10 @@ func (s *sender) fill(d *draft, topic string) error {
 	}
 	h.Properties = s.markOrigin(d, h.Properties)
 	d.props = ingest.ScanProperties(h.Properties)
-	if err := checkInstructions(topic, h.Properties, &d.props); err != nil {
+	if err := checkInstructions(topic, h.Properties, &d.props, d.hasPriorities); err != nil {
+		return err
+	}
+	if err := d.chooseQueueByPriority(); err != nil {
 		return err
 	}
 	if !d.isReply {
@@ -212,12 +216,12 @@ func (s *sender) fillBatch(d *draft) error {
 	d.SendKey = s.sendKey(d, !slices.ContainsFunc(parts, lacksID))
 	for i := range parts {
 		parts[i].Properties = s.markOrigin(d, parts[i].Properties)
-		if err := s.fillPart(d.Msg.Topic, &parts[i]); err != nil {
+		if err := s.fillPart(d, &parts[i]); err != nil {
 			return err
 		}
 	}
 	d.Batch = parts
-	return nil
+	return d.chooseQueueByPriority()
 }
 
 func lacksID(part message.BatchPart) bool {
@@ -227,14 +231,14 @@ func lacksID(part message.BatchPart) bool {
 
 var errBatchKind = errors.New("a batch may hold ordinary messages only: no delay, no transaction")
 
-func (s *sender) fillPart(topic string, part *message.BatchPart) error {
+func (s *sender) fillPart(d *draft, part *message.BatchPart) error {
 	for _, name := range []string{message.PropertyDelay, message.PropertyTransaction, message.PropertyTimerDelaySec, message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis} {
 		if v, ok := message.Property(part.Properties, name); ok && v != "0" && !strings.EqualFold(v, "false") {
 			return rpc.Refuse(rpc.ErrIllegalMessage, "%s", errBatchKind)
 		}
 	}
 	sent := ingest.ScanProperties(part.Properties)
-	if err := checkInstructions(topic, part.Properties, &sent); err != nil {
+	if err := checkInstructions(d.Msg.Topic, part.Properties, &sent, d.hasPriorities); err != nil {
 		return err
 	}
 	if sent.CancelID != "" {

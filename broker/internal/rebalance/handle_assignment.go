@@ -10,7 +10,9 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -152,6 +154,9 @@ func readableQueues(topic string, route *protocol.TopicRouteData) (all []protoco
 // consistent answers.
 func (a *assignments) assign(q *protocol.QueryAssignmentRequest, queues []protocol.MessageQueue) (all []protocol.QueueAssignment) {
 	mode := a.mode(q.Topic, q.ConsumerGroup)
+	if a.popsByPriority(q.Topic, q.ConsumerGroup) { // a client with a share of the queues would have a share of the priorities
+		mode.ShareQueues = 0
+	}
 	if q.MessageModel != clients.ModelBroadcasting {
 		ids, _ := a.consumers.ConsumerIDs(q.ConsumerGroup, func(*clients.Client) bool { return false })
 		index := slices.Index(ids, q.ClientID)
@@ -164,6 +169,12 @@ func (a *assignments) assign(q *protocol.QueryAssignmentRequest, queues []protoc
 		all = append(all, protocol.QueueAssignment{MessageQueue: queue, Mode: mode.Mode})
 	}
 	return all
+}
+
+// popsByPriority reports whether the pops of a consumer group follow the priorities of a topic.
+func (a *assignments) popsByPriority(topic, group string) bool {
+	t, g := a.State.Topic(topic), a.State.Group(group)
+	return t != nil && topics.HasPriorities(a.State, t) && (g == nil || priority.Factor(g.Attributes) > 0)
 }
 
 // queuesForClient returns the queues of the client at index among count clients. In pop mode a client also gets the queues of the next mode.ShareQueues
