@@ -29,6 +29,7 @@ type Proxy struct {
 	types         *settings[[]pb.MessageType]
 	groups        *settings[protocol.SubscriptionGroupConfig]
 	spread        spread
+	silent        silentGroups
 	sends         unanswered
 	server        *grpc.Server
 	dial          func(ctx context.Context, addr string) (net.Conn, error)

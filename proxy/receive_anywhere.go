@@ -33,6 +33,9 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	until := time.Now().Add(time.Duration(r.header.PollTime) * time.Millisecond)
+	if messages := r.takeMostUrgent(ctx); len(messages) > 0 {
+		return messages, nil
+	}
 	results, turn := make(chan taken), make(chan struct{}, 1)
 	turn <- struct{}{} // for the named group
 	for i, broker := range append([]string{r.broker}, r.others...) {

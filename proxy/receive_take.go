@@ -67,7 +67,9 @@ func (r *receive) pop(wanted context.Context) ([]received, error) {
 func (r *receive) request() *remoting.Command {
 	h := r.header
 	h.PollTime = max(min(h.PollTime, time.Until(r.answerBy).Milliseconds()), 0)
-	return command(protocol.CodePopMessage, &h, nil)
+	pop := command(protocol.CodePopMessage, &h, nil)
+	pop.Ext = append(pop.Ext, r.fields...)
+	return pop
 }
 
 func (r *receive) decode(resp *remoting.Command) ([]received, error) {

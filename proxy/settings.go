@@ -56,6 +56,20 @@ func (s *settings[V]) of(ctx context.Context, name string) V {
 	return value
 }
 
+// cached is of for a caller that must not wait: it returns the last answer, and refreshes an old one in the background. It waits only for the first answer.
+func (s *settings[V]) cached(ctx context.Context, name string) V {
+	last, ok := s.last(name)
+	if !ok {
+		return s.of(ctx, name)
+	}
+	if time.Since(last.asked) >= settingsAge {
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		_, _ = s.renew(ended, name, last)
+	}
+	return last.value
+}
+
 // sure returns the settings of name for a client that starts. The client keeps them until it ends, so they come from a broker that was asked after the call
 // began. It waits for an election; only if no broker answers within startTime does the last answer count.
 func (s *settings[V]) sure(ctx context.Context, name string) V {

@@ -43,6 +43,7 @@ var mutants = slices.Concat(
 	rollbackMutants,
 	migrateMutants,
 	quotaMutants,
+	priorityMutants,
 	catalogMutants,
 	resizeMutants,
 	bucketBackupMutants,
