@@ -127,9 +127,8 @@ func (h *history) step() {
 	case 6:
 		table.wipeWrite(broker, h.IntN(2) == 0)
 	case 7:
-		if conf := pick(h, "", "g0:4", "g1:8"); conf == "" {
-			h.s.kv.store.delete(orderTopicNamespace, topic)
-		} else if err := h.s.kv.store.put(orderTopicNamespace, topic, conf); err != nil {
+		conf := pick(h, "", "g0:4", "g1:8")
+		if err := h.s.kv.keepInMemory(kvChange{orderTopicNamespace, topic, conf, conf == ""}, true); err != nil {
 			h.t.Fatal(err)
 		}
 	default:

@@ -12,6 +12,8 @@
 // handle_admin.go (cluster, topic lists, write permission), handle_kv.go. They work on the table (table.go: who may register;
 // liveness.go: who has gone; views.go: what clients see) under the Server's mutex and answer at once. expiry.go runs the clock.
 //
+// The KV configuration is stored by the catalog group, whose leader sends it here (kv.go). A change waits until that leader has replicated it (kv_writer.go).
+//
 // No frequent request scans all broker groups. route_index.go finds the broker groups of a topic, and member_index.go the members of a connection and the next
 // expiry. cache.go keeps encoded routes and cluster lists.
 //
@@ -25,11 +27,13 @@
 //  6. A pause of this process takes nobody out of the routes, and what is read late undoes nothing newer (expiry.go, table.go).
 //  7. With a secret, only a signed request, or an admin request from this machine or from AdminAllow, changes routes or KV entries.
 //  8. A cached response equals the one that a scan of the table would give. Whatever a route depends on is in cacheKey or cacheVersion, or advances a revision of routeIndex.
+//  9. Once a registration has named a broker group that stores the KV entries, a change is acknowledged only after it is replicated there and visible here, and no
+//     key is called unknown before the entries have arrived.
 //
 // # Concurrency
 //
 // Server.mu guards table and readiness. Clients' requests share it, and routes are encoded after it is released.
 // kvService, authorizer and responseCache have leaf locks of their own. No lock is held over I/O (Reply queues, it does
 // not write). Server.Run owns the
-// expiry loop and returns after it and all connections have ended. table and kvStore know no locks.
+// expiry loop and the KV writer, and returns after them and all connections have ended. table knows no locks.
 package namesrv

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -43,6 +44,7 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 		out, err := s.mu.table.register(s.clock.Now(), reg)
 		if err == nil {
 			doors = s.mu.table.groups[reg.broker].doors(s.opts.Doors)
+			s.kv.expect(s.mu.table.kvGroups.confirmed(s.mu.table.groups))
 		}
 		return out, err
 	}()
@@ -63,7 +65,10 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	if doors > 0 {
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
 	}
-	if order := s.kv.orderConfs(); order != nil {
+	if s.kv.expects(reg.broker) {
+		resp.Ext = resp.Ext.Set(namesrvkv.GroupField, reg.broker)
+	}
+	if order := s.kv.list(orderTopicNamespace); order != nil {
 		resp.Body = (&protocol.KVTable{Table: order}).Encode()
 	}
 	return resp, nil
@@ -101,7 +106,11 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 	reg.since, _ = r.Ext.Get(protocol.RegisterSinceField)
 	reg.node, _ = r.Ext.Get(protocol.RegisterNodeField)
 	reg.retired, _ = r.Ext.Get(queuelayout.RetiredField)
+	reg.kvGroup, _ = r.Ext.Get(namesrvkv.GroupField)
 	reg.own()
+	if reg.kvGroup != "" && !validName(reg.kvGroup) {
+		return nil, fmt.Errorf("%s %.64q", namesrvkv.GroupField, reg.kvGroup)
+	}
 	if reg.node != "" && !validNode(reg.node) {
 		return nil, fmt.Errorf("node %.64q", reg.node)
 	}

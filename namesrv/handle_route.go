@@ -51,6 +51,8 @@ func findRoute(s *Server, topic string, asker netip.Addr, doors int) (response, 
 		return response{}, noRoute(topic)
 	case len(groups) == 0 || !s.wholeLocked(now):
 		return response{}, errNotReady
+	case s.opts.OrderTopicConf && now.Sub(s.mu.started) < returnTime && s.kv.checkLearned(true) != nil: // the route may lack its orderTopicConf
+		return response{}, errNotReady
 	}
 	data := routeData(topic, groups, asker, doors)
 	if len(data.BrokerDatas) == 0 {

@@ -20,7 +20,7 @@ type Server struct {
 	logger  hclog.Logger
 	metrics *metrics
 	auth    authorizer
-	kv      kvService
+	kv      *kvService
 	clock   *awake.Clock
 	cache   *responseCache
 
@@ -46,7 +46,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.auth.sequences, s.auth.sequencesMax = map[string]uint64{}, o.Caps.Groups*o.Caps.Members
 	s.mu.table = newTable(o.Caps)
-	s.kv.logger, s.kv.store = s.logger, newKVStore(o.Caps)
+	s.kv = newKVService(o.Caps, s.logger)
 	s.cache = newResponseCache(cacheBytesMax)
 	s.mu.ready.Store(o.ReadyAfter < 0)
 	m, err := newMetrics(o.Metrics, s)
@@ -85,6 +85,7 @@ func (s *Server) Run(ctx context.Context) error {
 		stop()
 	})
 	loops.Go(func() { s.expireLoop(serving) })
+	loops.Go(func() { s.kv.run(serving, func() brokersDue { return dueAt(s) }) })
 
 	s.logger.Info(fmt.Sprintf("The Name Server boot success. serializeType=JSON, address %s", s.opts.Listener.Addr()))
 	err := server.Serve(serving, s.opts.Listener)
@@ -95,7 +96,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return err
 }
 
-// serve is the remoting handler. Every request is answered here and now: the table is in memory.
+// serve is the remoting handler. Every request is answered here and now, except for a change of a KV entry.
 func (s *Server) serve(r *remoting.Request) {
 	rule := rules[r.Code]
 	if rule == nil {
@@ -121,16 +122,18 @@ func (s *Server) serve(r *remoting.Request) {
 		r.Reply(reply(err))
 		return
 	}
-	r.Reply(resp)
+	if resp != nil {
+		r.Reply(resp)
+	}
 }
 
 // rule is one row of the table of requests. A file of handlers enters its rows with serves, and nothing else names them; docs/compat.md is made from them.
 type rule struct {
 	code   int32
-	class  protocol.Class // who may send it
-	handle func(*Server, *remoting.Request) (*remoting.Command, error)
-	note   string // what differs from RocketMQ
-	name   string // RocketMQ's, set by serves
+	class  protocol.Class                                              // who may send it
+	handle func(*Server, *remoting.Request) (*remoting.Command, error) // returns neither if it has arranged for a later answer
+	note   string                                                      // what differs from RocketMQ
+	name   string                                                      // RocketMQ's, set by serves; given only for a code that RocketMQ does not define
 }
 
 // rules has the rows by code. A code that is not here is answered 3.
@@ -138,8 +141,10 @@ var rules = map[int32]*rule{}
 
 func serves(rows ...rule) {
 	for _, r := range rows {
-		if info, known := protocol.Lookup(r.code); known && r.class != 0 {
+		if info, known := protocol.Lookup(r.code); known {
 			r.name = info.Name
+		}
+		if r.name != "" && r.class != 0 {
 			rules[r.code] = &r
 		}
 	}

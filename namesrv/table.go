@@ -25,10 +25,12 @@ type table struct {
 	names  []string          // keys of groups, sorted
 	topics int
 
-	index    routeIndex // makes all changes of group.topics
-	liveness memberIndex
-	awaited  atomic.Int32    // see registeredLeaders
-	retired  map[string]bool // CLUSTER/NAME of the broker groups that any remembered group calls retired
+	index     routeIndex // makes all changes of group.topics
+	liveness  memberIndex
+	awaited   atomic.Int32 // see registeredLeaders
+	kvGroups  kvGroupNames
+	hadLeader bool            // any leader has registered since the start
+	retired   map[string]bool // CLUSTER/NAME of the broker groups that any remembered group calls retired
 }
 
 // group is one broker group. It is remembered after its last member has gone, so that its term outlives expiry
@@ -46,6 +48,7 @@ type group struct {
 	topics        map[string]queues
 	writeWiped    bool           // by code 205, until 327 or until the group is empty
 	retired       string         // the broker groups that its leader calls retired, separated by commas
+	kvGroup       string         // the broker group that stores the KV entries, by its registrations
 	forget        deadline       // scheduled while it has no members
 	revision      uint64         // see routeIndex
 	networks      []netip.Prefix // of its members' views
@@ -108,6 +111,7 @@ type registration struct {
 	topics          map[string]queues
 	deleted         []string // with since
 	retired         string   // see group.retired
+	kvGroup         string   // see group.kvGroup
 	scope           scope
 	label           string // of the table of topics after this, "" if it has none
 	since           string // the table that the changed topics are the difference to, "": that of the same leader and term
@@ -138,7 +142,7 @@ var (
 
 func newTable(c Caps) *table {
 	return &table{
-		caps: c, groups: map[string]*group{},
+		caps: c, groups: map[string]*group{}, kvGroups: kvGroupNames{},
 		index:    routeIndex{topics: map[string]*indexedTopic{}},
 		liveness: memberIndex{byConn: map[uint64]map[*member]struct{}{}},
 	}
@@ -157,7 +161,11 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 		g = t.addGroup(r)
 	}
 	out := registered{changed: t.enter(now, g, r)}
+	if r.id == 0 || r.kvGroup != "" { // a follower that names none may merely lag
+		t.kvGroups.set(g, r.kvGroup)
+	}
 	if r.id == 0 {
+		t.hadLeader = true
 		t.setRetired(g, r.retired)
 		added, removed, refused := t.setTopics(g, r)
 		out.changed = out.changed || added+removed > 0
@@ -363,6 +371,7 @@ func (t *table) addGroup(r *registration) *group {
 
 func (t *table) dropGroup(g *group) {
 	t.setRetired(g, "")
+	t.kvGroups.set(g, "")
 	delete(t.groups, g.name)
 	at, _ := slices.BinarySearch(t.names, g.name)
 	t.names = slices.Delete(t.names, at, at+1)

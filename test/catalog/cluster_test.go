@@ -48,6 +48,9 @@ type cluster struct {
 	clients []*client.Client
 	client  *client.Client // the one that requests use
 	checker checker
+
+	nameServers    []string          // at which members register
+	stopNameServer map[string]func() // by address
 }
 
 type group struct {
@@ -81,11 +84,8 @@ func simulate(t *testing.T, sizes []int, test func(c *cluster)) {
 			}
 			c.groups = append(c.groups, g)
 		}
-		ln, err := c.net.Host("10.1.0.1").Listen(nameServer)
-		c.must(err)
-		server, err := namesrv.New(namesrv.Options{Listener: ln, ReadyAfter: -1, AdminAllow: []string{"10.0.0.0/8"}})
-		c.must(err)
-		c.running.Go(func() { _ = server.Run(ctx) })
+		c.nameServers, c.stopNameServer = []string{nameServer}, map[string]func(){}
+		c.startNameServer(nameServer, namesrv.Options{ReadyAfter: -1})
 		defer func() {
 			c.net.HealAll()
 			cancel()
@@ -97,6 +97,29 @@ func simulate(t *testing.T, sizes []int, test func(c *cluster)) {
 		c.client = c.newClient("", "")
 		test(c)
 	})
+}
+
+// startNameServer starts an empty NameServer, in place of the one that runs at the address.
+func (c *cluster) startNameServer(addr string, o namesrv.Options) {
+	if stop := c.stopNameServer[addr]; stop != nil {
+		stop()
+	}
+	host, _, _ := strings.Cut(addr, ":")
+	ln, err := c.net.Host(host).Listen(addr)
+	c.must(err)
+	o.Listener, o.AdminAllow = ln, []string{"10.0.0.0/8"}
+	server, err := namesrv.New(o)
+	c.must(err)
+	ctx, cancel := context.WithCancel(c.ctx)
+	ended := make(chan struct{})
+	c.running.Go(func() {
+		defer close(ended)
+		_ = server.Run(ctx)
+	})
+	c.stopNameServer[addr] = func() {
+		cancel()
+		<-ended
+	}
 }
 
 func newDisk() *vfs.Mem {
@@ -207,7 +230,7 @@ func (m *member) boot() {
 		return nil
 	})
 	o := broker.Options{
-		Cluster: clusterName, Name: m.g.name, Node: m.name, Advertise: m.host + ":10911", NameServers: []string{nameServer}, Dial: host.Dial,
+		Cluster: clusterName, Name: m.g.name, Node: m.name, Advertise: m.host + ":10911", NameServers: c.nameServers, Dial: host.Dial,
 		FS: m.disk, Dir: "/data", RealDir: m.databases, AutoCreateTopic: true, AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"}, Raft: m.raftOptions(),
 	}
 	if first := c.groups[0]; !m.g.alone {

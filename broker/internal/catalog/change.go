@@ -96,7 +96,7 @@ func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	return nil
 }
 
-// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it. An empty text deletes its name. The
+// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or StoreTexts. An empty text deletes its name. The
 // caller derived the texts from the given version of the table; if any text has changed since, anywhere in the cluster, r is served again.
 func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]string) error {
 	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true, Standalone: func() error {
@@ -108,6 +108,41 @@ func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]str
 			(&rpc.Responder{Request: r, Gate: c.deps.Gate}).Done(o)
 		}))
 	}})
+}
+
+// StoreTexts writes texts of the access table that depend on no other text, and returns once this broker group has applied them. Unlike PutAccess it serves
+// no request. An empty text deletes its name. After an error the change may still take effect.
+func (c *Catalog) StoreTexts(ctx context.Context, texts map[string]string) error {
+	c.mu.RLock()
+	s := c.session
+	if s != nil {
+		s.tasks.Add(1)
+		defer s.tasks.Done()
+	}
+	c.mu.RUnlock()
+	if s == nil {
+		return rpc.ErrNoLeader
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	if err := s.takeTurn(ctx); err != nil { // no adoption reads the table meanwhile
+		return err
+	}
+	defer s.endTurn()
+	if epoch := s.position().Epoch; epoch != "" {
+		req := (&Change{access: texts}).request(c.deps.Config.Name)
+		req.Epoch, req.Revision = epoch, s.applied.Load()
+		if _, err := s.request(ctx, req); err != nil {
+			return err
+		}
+		return s.catchUp(ctx)
+	}
+	results, err := rpc.ProposeAndWait(s.ctx, c.deps.Proposer.ProposeReserved, state.AppendPutAccess(nil, c.deps.State.Access().Version, texts), 1)
+	if err != nil {
+		return err
+	}
+	return rpc.ResultError(results[0])
 }
 
 func (change *Change) request(brokerGroup string) *catalogserver.Request {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/namesrvkv"
 )
 
 // The kinds of records that this release gives a meaning. Records of other kinds are stored and copied like these. docs/format/catalog.md has the values.
@@ -24,7 +25,7 @@ const (
 // IsAccessControl reports whether a record takes part in access decisions. For these the absence of a record matters as much as its value, so the records
 // of two broker groups are never merged.
 func IsAccessControl(k state.CatalogKey) bool {
-	return k.Kind == KindAccess || k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
+	return k.Kind == KindAccess && !namesrvkv.IsRecord(k.Name) || k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
 }
 
 // Op is what a request asks for.

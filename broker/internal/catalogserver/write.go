@@ -118,7 +118,7 @@ func membership(group string) *state.CatalogRecord {
 
 func (s *Server) planChange(req *Request) ([]*state.CatalogRecord, error) {
 	catalog, records := s.state.Catalog(), slices.Clip(req.Records)
-	isAccess := func(rec *state.CatalogRecord) bool { return rec.Kind == KindAccess }
+	isAccess := func(rec *state.CatalogRecord) bool { return rec.Kind == KindAccess && IsAccessControl(rec.CatalogKey) }
 	if slices.ContainsFunc(records, isAccess) {
 		if p, changes := catalog.Changes(req.Revision); req.Revision < p.Horizon || slices.ContainsFunc(changes, isAccess) {
 			return nil, &Error{Conflict, "users or rules were changed at the same time; try again"}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -48,12 +49,27 @@ type Client struct {
 	options   *settings.Config
 	transport *remoting.Client
 	signer    *signer
+	kvWrites  chan *remoting.Request // from NameServers, for KV.run
 }
 
 // NewClient returns a client that connects with dial, or over TCP if dial is nil. With an empty secret nothing is signed.
 func NewClient(o *settings.Config, dial func(ctx context.Context, addr string) (net.Conn, error), secret []byte, logger hclog.Logger) *Client {
-	client := remoting.NewClient(remoting.ClientOptions{Dial: dial, Language: protocol.Java, Version: protocol.Version, Logger: logger})
-	return &Client{options: o, transport: client, signer: newSigner(secret)}
+	c := &Client{options: o, signer: newSigner(secret), kvWrites: make(chan *remoting.Request, kvWritesMax)}
+	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: dial, Handler: remoting.HandlerFunc(c.serve), Language: protocol.Java, Version: protocol.Version, Logger: logger})
+	return c
+}
+
+// serve takes a request from a NameServer.
+func (c *Client) serve(r *remoting.Request) {
+	if r.Code != namesrvkv.CodeWrite {
+		r.ReplyCode(protocol.RequestCodeNotSupported, protocol.RemarkNotSupported(r.Code))
+		return
+	}
+	select {
+	case c.kvWrites <- r:
+	default:
+		r.ReplyCode(protocol.ServiceNotAvailable, "too many changes of key-value entries are waiting")
+	}
 }
 
 // Go sends an unsigned request, such as a route query. See remoting.Client.Go.

@@ -10,6 +10,8 @@
 //
 // [Registrar.AfterRegistered] delays a response until the NameServers have a topic change, so that the client finds the new route (barrier.go).
 //
+// The leader of the catalog group also stores the NameServers' key-value configuration, and sends it to them (kv.go).
+//
 // With follower aliases, a tool that sends a request to every broker name in a route reaches the same leader several times. [FanOuts] recognizes
 // those copies (fanout.go).
 //

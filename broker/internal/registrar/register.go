@@ -49,6 +49,7 @@ var errWithdrawn = errors.New("unregistered: the member is drained")
 type Registrar struct {
 	options   *settings.Config
 	Topics    *topicLog
+	KV        *KV
 	status    func() raftlog.Status
 	hasLease  func() bool // this member leads, LeaderStart is applied and its lease is valid
 	roles     *replica.Roles
@@ -76,6 +77,7 @@ func New(o *settings.Config, client *Client, st *state.State, settings *settings
 		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lastID: -1,
 		Joining: func() bool { return false },
 	}
+	g.KV = &KV{registrar: g, state: st}
 	for _, a := range g.addresses {
 		g.wakes = append(g.wakes, wait.NewBell())
 		g.states[a] = NotRegisteredYet
@@ -111,6 +113,9 @@ func (g *Registrar) TableReplaced() {
 	g.changed()
 }
 
+// LevelRaised triggers a registration, whose fields depend on the feature level. It never blocks.
+func (g *Registrar) LevelRaised() { g.changed() }
+
 // changed triggers an immediate registration at every NameServer.
 func (g *Registrar) changed() {
 	g.barrier.change()
@@ -123,6 +128,7 @@ func (g *Registrar) changed() {
 func (g *Registrar) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { g.followRole(ctx) })
+	wg.Go(func() { g.KV.run(ctx) })
 	for i := range g.addresses {
 		wg.Go(func() { g.keep(ctx, i) })
 	}
@@ -251,7 +257,7 @@ func (g *Registrar) tell(ctx context.Context, ns *nameServer) error {
 		return errNotYet
 	}
 	tell, limit := g.heartbeat, registerTimeout
-	if ns.registered.IsZero() || time.Since(ns.registered) >= g.options.RegisterInterval {
+	if ns.registered.IsZero() || ns.kvGroup != g.KV.group() || time.Since(ns.registered) >= g.options.RegisterInterval {
 		tell, limit = g.register, registerTimeout+time.Duration(g.Topics.state.TopicCount())*registerTopicTime
 	}
 	call, cancel := context.WithTimeout(ctx, limit)
@@ -259,6 +265,9 @@ func (g *Registrar) tell(ctx context.Context, ns *nameServer) error {
 	err := tell(call, ns, id, term)
 	if !errors.Is(err, remoting.ErrNotSent) {
 		ns.lastContact = time.Now()
+	}
+	if err == nil && id == 0 {
+		err = g.KV.send(ctx, ns)
 	}
 	if err != nil {
 		ns.reset()

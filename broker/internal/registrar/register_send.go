@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -31,6 +32,11 @@ type nameServer struct {
 	table       string    // the VersionLabel of the broker group's topic table that it has; "" if none
 	withdrawn   bool      // this withdrawn member has unregistered there
 	lastContact time.Time // when a request from this member may last have reached it
+
+	kvGroup   string // the namesrvkv.GroupField of the last registration
+	servesKV  bool   // it wants the key-value configuration from this broker group
+	hasKV     bool   // it was sent the key-value configuration in this term
+	kvVersion uint64 // of the access table at that time
 }
 
 func (n *nameServer) reset() { *n = nameServer{addr: n.addr, lastContact: n.lastContact} }
@@ -38,6 +44,7 @@ func (n *nameServer) reset() { *n = nameServer{addr: n.addr, lastContact: n.last
 // register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since the version it has, whichever leader
 // sent that, and a follower sends none. Any other NameServer gets all topics.
 func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term uint64) error {
+	ns.kvGroup = g.KV.group()
 	if ns.term != term {
 		if err := g.queryVersion(ctx, ns, id, term); err != nil {
 			return err
@@ -76,7 +83,7 @@ func (g *Registrar) queryVersion(ctx context.Context, ns *nameServer, id int64, 
 	if _, refused := resp.Ext.Get(protocol.RegisterRefusedField); refused {
 		return responseError(resp)
 	}
-	ns.term = term
+	ns.term, ns.hasKV = term, false
 	ns.table, ns.incremental = resp.Ext.Get(protocol.RegisterTableField)
 	_, ns.knowsNodes = resp.Ext.Get(protocol.RegisterNodeField)
 	return nil
@@ -107,6 +114,9 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if retired := g.Topics.settings.RetiredGroups(); id == 0 && len(retired) > 0 {
 		ext = ext.Set(queuelayout.RetiredField, strings.Join(retired, ","))
 	}
+	if ns.incremental && ns.kvGroup != "" {
+		ext = ext.Set(namesrvkv.GroupField, ns.kvGroup)
+	}
 	if scope == protocol.RegisterChanged {
 		ext = ext.Set(protocol.RegisterSinceField, ns.table)
 	}
@@ -117,6 +127,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if resp.Remark != "" {
 		g.logger.Warn("the name server accepted the registration only in part", "nameServer", ns.addr, "remark", rpc.Truncate(resp.Remark))
 	}
+	_, ns.servesKV = resp.Ext.Get(namesrvkv.GroupField)
 	if ns.registered = time.Now(); id == 0 {
 		ns.table = label
 	}
