@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,6 +175,45 @@ func TestProduceAndConsume(t *testing.T) {
 		some := c.do(Settings{Kind: Consume, Queues: -1, Messages: 100, Concurrency: 1})
 		if n := some.Main().Messages; n < 100 || n > 132 {
 			t.Errorf("asked for 100 messages: read %d", n)
+		}
+	})
+}
+
+// writeCounter counts the frames that are written to a connection.
+type writeCounter struct {
+	net.Conn
+	sends *atomic.Int64
+}
+
+func (w writeCounter) Write(b []byte) (int, error) {
+	w.sends.Add(int64(bytes.Count(b, []byte(`"code":310`))))
+	return w.Conn.Write(b)
+}
+
+func TestAliasesSpreadSendsOverAllMembers(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		c.do(Settings{Kind: Produce, Queues: 4, Messages: 1, Duration: seconds(60)})
+		time.Sleep(5 * time.Second) // virtual; all followers have registered then
+		for aliases, want := range map[bool][]int64{false: {0, 0, 120}, true: {40, 40, 40}} {
+			var sends [3]atomic.Int64
+			target := c.target()
+			dial := target.Dial
+			target.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				conn, err := dial(ctx, addr)
+				if i := slices.IndexFunc(c.members, func(m *testMember) bool { return strings.HasPrefix(addr, m.addr+":") }); err == nil && i >= 0 {
+					conn = writeCounter{conn, &sends[i]}
+				}
+				return conn, err
+			}
+			j := Job{Target: target, Settings: Settings{Kind: Produce, Queues: 4, Concurrency: 8, Messages: 120, Duration: seconds(60), Aliases: aliases}}
+			r, err := j.Do(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := []int64{sends[0].Load(), sends[1].Load(), sends[2].Load()}
+			if slices.Sort(got); !slices.Equal(got, want) || r.Main().Messages != 120 || r.Main().Errors != 0 {
+				t.Errorf("aliases %t: the members got %v sends, want %v; %d acknowledged, %v", aliases, got, want, r.Main().Messages, r.Failures)
+			}
 		}
 	})
 }

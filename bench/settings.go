@@ -57,6 +57,8 @@ type Settings struct {
 	CompressAbove int `json:"compress_above_bytes,omitempty"`
 	PullMax       int `json:"pull_messages,omitempty"` // messages of one pull [32]
 	Batch         int `json:"batch,omitempty"`         // messages of one send, for Produce [1]
+	// Aliases has Produce and EndToEnd send through every broker name of the route in turn, as stock 4.x producers do, and so also through follower aliases.
+	Aliases bool `json:"aliases,omitempty"`
 	// Keys, Tags and PropertyBytes add what RocketMQ's own benchmark adds: a key, one of Tags tags, a property of so many bytes.
 	Keys          bool `json:"keys,omitempty"`
 	Tags          int  `json:"tags,omitempty"`
@@ -185,6 +187,9 @@ func (s *Settings) Validate() error {
 	if s.Payload != "random" && s.Payload != "zero" && !strings.HasPrefix(s.Payload, "file:") {
 		problems = append(problems, fmt.Errorf("payload %q: use random, zero or file:PATH", s.Payload))
 	}
+	if s.Aliases && s.Kind != Produce && s.Kind != EndToEnd {
+		problems = append(problems, fmt.Errorf("aliases: %s does not send through follower aliases", s.Kind))
+	}
 	if s.Messages < 0 {
 		problems = append(problems, fmt.Errorf("messages %d: use 0 for no limit, or a number", s.Messages))
 	}
@@ -210,6 +215,9 @@ func (s *Settings) Name() string {
 	}
 	if s.Batch > 1 {
 		name += fmt.Sprintf(" b%d", s.Batch)
+	}
+	if s.Aliases {
+		name += " aliases"
 	}
 	return name + s.waitingName()
 }

@@ -25,7 +25,7 @@ type streams struct {
 	dial     func(ctx context.Context, addr string) (net.Conn, error)
 
 	brokers []string // by index
-	broker  []int    // of each queue
+	paths   []path   // which messages take in turn
 	lines   []line   // connection by connection, each with all brokers
 	lanes   []*sending
 	ending  *frameTemplate // of transactions; nil: nothing is to be ended
@@ -48,11 +48,11 @@ type line struct {
 
 // sending is what a lane has in flight.
 type sending struct {
-	lane  *lane
-	queue int
-	done  func(client.SendResult, error)
-	f     filling
-	half  bool // it begins a transaction
+	lane *lane
+	path path
+	done func(client.SendResult, error)
+	f    filling
+	half bool // it begins a transaction
 
 	batch, properties []byte // see streams.batch
 }
@@ -72,11 +72,8 @@ func (r *running) openStreams(ctx context.Context) (*streams, error) {
 	}
 	var ids message.UniqueIDs
 	s.unique = []byte(ids.Next()[:20])
-	for _, q := range r.links.queues {
-		if !slices.Contains(s.brokers, q.Broker) {
-			s.brokers = append(s.brokers, q.Broker)
-		}
-		s.broker = append(s.broker, slices.Index(s.brokers, q.Broker))
+	if err := s.findPaths(ctx); err != nil {
+		return nil, err
 	}
 	s.part = cut(propertiesOf(r.settings))
 	s.lines = make([]line, r.settings.Connections*len(s.brokers))
@@ -140,10 +137,10 @@ func (s *streams) watch(ctx context.Context) {
 			return
 		case <-s.stale:
 		}
-		if route, err := s.links.clients[0].RefreshRoute(ctx, s.settings.Topic); err == nil {
+		if now, err := s.fetchMasters(ctx, true); err == nil {
 			for i := range s.lines {
 				st := s.lines[i].open.Load()
-				if addr, ok := route.Leader(s.lines[i].broker); ok && st != nil && st.addr != addr {
+				if addr, ok := now[s.lines[i].broker]; ok && st != nil && st.addr != addr {
 					st.close(errMoved)
 				}
 			}
@@ -154,18 +151,14 @@ func (s *streams) watch(ctx context.Context) {
 
 // dialLeader opens a stream to the leader of a line's broker; fresh asks for the route.
 func (s *streams) dialLeader(ctx context.Context, i int, fresh bool) (*stream, error) {
-	c, l := s.links.clients[0], &s.lines[i]
-	ask := c.Route
-	if fresh {
-		ask = c.RefreshRoute
-	}
+	l := &s.lines[i]
 	dialling, cancel := context.WithTimeout(ctx, s.settings.Timeout.Duration)
 	defer cancel()
-	route, err := ask(dialling, s.settings.Topic)
+	now, err := s.fetchMasters(dialling, fresh)
 	if err != nil {
-		return nil, routeError(err)
+		return nil, err
 	}
-	addr, ok := route.Leader(l.broker)
+	addr, ok := now[l.broker]
 	if !ok {
 		return nil, fmt.Errorf("%w: broker %s has no leader", client.ErrNoRoute, l.broker)
 	}
@@ -187,9 +180,9 @@ func (s *streams) send(l *lane, body []byte, done func(client.SendResult, error)
 		m = &sending{lane: l, f: filling{unique: append(slices.Clone(s.unique), make([]byte, 12)...)}}
 		s.lanes[l.id] = m
 	}
-	m.queue, m.done = int(l.seq%int64(len(s.links.queues))), done
+	m.path, m.done = s.paths[l.seq%int64(len(s.paths))], done
 	l.size = int64(len(body) * s.settings.perSend())
-	m.f.queue, m.f.born = s.links.queues[m.queue].ID, time.Now().UnixMilli()
+	m.f.queue, m.f.born = s.links.queues[m.path.queue].ID, time.Now().UnixMilli()
 	s.number(m, l.seq)
 	hex48(m.f.unique[20:], s.uniques.Add(1))
 	switch {
@@ -217,7 +210,7 @@ func (s *streams) number(m *sending, n int64) {
 
 // line is where the lane's message goes.
 func (s *streams) line(m *sending) *line {
-	return &s.lines[m.lane.id%s.settings.Connections*len(s.brokers)+s.broker[m.queue]]
+	return &s.lines[m.lane.id%s.settings.Connections*len(s.brokers)+m.path.broker]
 }
 
 func (s *streams) request(m *sending, t *frameTemplate, body []byte) error {
@@ -242,7 +235,7 @@ func (s *streams) answered(lane int, a ack, err error) {
 	if err != nil || s.settings.waits() {
 		a.offset = -1
 	}
-	m.done(client.SendResult{Queue: s.links.queues[m.queue], QueueOffset: offset.Queue(a.offset)}, err)
+	m.done(client.SendResult{Queue: s.links.queues[m.path.queue], QueueOffset: offset.Queue(a.offset)}, err)
 }
 
 // hex48 writes the low 48 bits of n as 12 upper-case digits.

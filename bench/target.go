@@ -35,9 +35,11 @@ const reachTimeout = 15 * time.Second
 // links are the clients of one run. Each has one connection to each broker that it talks to.
 type links struct {
 	clients []*client.Client
-	queues  []client.Queue
-	index   map[client.Queue]int
-	note    string // what the run has to say about the topic; "": nothing
+	// routes asks for routes with follower aliases, which NameServers hide from a client that has listed the brokers. It is nil without Settings.Aliases.
+	routes *client.Client
+	queues []client.Queue
+	index  map[client.Queue]int
+	note   string // what the run has to say about the topic; "": nothing
 }
 
 // open makes the topic ready and connects. The caller closes the links.
@@ -51,7 +53,11 @@ func (t *Target) open(ctx context.Context, s *Settings) (*links, error) {
 		}
 		l.clients = append(l.clients, c)
 	}
-	if err := t.prepare(ctx, l, s); err != nil {
+	err := t.prepare(ctx, l, s)
+	if err == nil && s.Aliases {
+		l.routes, err = t.connect(s.Timeout.Duration)
+	}
+	if err != nil {
 		l.close()
 		return nil, err
 	}
@@ -187,6 +193,9 @@ func orTimeout(err error) error {
 func (l *links) close() {
 	for _, c := range l.clients {
 		c.Close()
+	}
+	if l.routes != nil {
+		l.routes.Close()
 	}
 }
 

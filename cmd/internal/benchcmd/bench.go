@@ -41,6 +41,7 @@ type benchFlags struct {
 	payload, endpoint                string
 	compressAbove                    string
 	compress                         bool
+	aliases                          bool
 	pullMax, batch                   int
 	keys                             bool
 	tags, propertyBytes              int
@@ -104,6 +105,9 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 		flags.StringVar(&f.filterType, "filter-type", "sql92", "type of --filter: sql92, or tag for expressions such as 'tag1 || tag2'")
 		command.CompleteFlag(cmd, "filter-type", "sql92", "tag")
 		flags.BoolVar(&f.ordered, "ordered", false, "lock each queue for --consumer-group and store its offsets, as an orderly consumer does")
+	}
+	if kind == bench.Produce || kind == bench.EndToEnd {
+		flags.BoolVar(&f.aliases, "aliases", false, "also send through follower aliases, as stock 4.x producers do")
 	}
 	switch kind {
 	case bench.Produce:
@@ -190,7 +194,7 @@ func (f *benchFlags) settings(kind bench.Kind) ([]bench.Settings, error) {
 	}
 	base := bench.Settings{Kind: kind, Topic: f.topic, Group: f.pullGroup, Messages: f.messages, Warmup: bench.Duration{Duration: f.warmup}, Duration: bench.Duration{Duration: f.duration},
 		Step: bench.Duration{Duration: f.step}, Timeout: bench.Duration{Duration: f.timeout}, Payload: f.payload, CompressAbove: above, PullMax: f.pullMax, Batch: f.batch, Endpoint: f.endpoint,
-		Keys: f.keys, Tags: f.tags, PropertyBytes: f.propertyBytes,
+		Aliases: f.aliases, Keys: f.keys, Tags: f.tags, PropertyBytes: f.propertyBytes,
 		Delay: bench.Duration{Duration: f.delay}, Together: f.together, Transaction: f.transaction, Filter: f.filter, FilterType: strings.ToLower(f.filterType), Ordered: f.ordered}
 	sweep := bench.Sweep{Sizes: sizes, Concurrency: f.concurrency, Connections: f.connections, Queues: queues, Rates: rates}
 	all := sweep.Runs(base)
