@@ -16,10 +16,10 @@ build() { CGO_ENABLED=0 go build -trimpath -o "$1" ./cmd/raftmq; }
 
 say() { echo "$(date +%T) $*, load average $(cut -d' ' -f1 /proc/loadavg)" >&2; }
 
-# group PROGRAM: a fresh group with segments of the default size; dev up makes smaller ones.
+# group PROGRAM [FLAG…]: a fresh cluster, with those flags of dev up and segments of the default size; dev up makes smaller ones.
 group() {
   "$raftmq" dev down --wipe --dir "$dir" >/dev/null 2>&1 || true
-  "$1" dev up --dir "$dir" --port-base "$port" >/dev/null
+  "$1" dev up --dir "$dir" --port-base "$port" "${@:2}" >/dev/null
   "$1" dev down --dir "$dir" >/dev/null
   sed -i '/commitlog_file_size/d' "$dir/cluster.hcl"
   "$1" dev up --dir "$dir" >/dev/null

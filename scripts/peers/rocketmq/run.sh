@@ -10,15 +10,10 @@ port=$1 dir=$(realpath -m "$2") here=$(cd "$(dirname "$0")" && pwd)
 fetch
 rm -rf "$dir"/n[012] "$dir/namesrv"
 
-printf '%s\n' "listenPort=$port" bindAddress=127.0.0.1 >"$dir/namesrv.conf"
-node namesrv -Xmx256m org.apache.rocketmq.namesrv.NamesrvStartup -c "$dir/namesrv.conf"
+start_namesrv
 peers="n0-127.0.0.1:$((port + 15));n1-127.0.0.1:$((port + 25));n2-127.0.0.1:$((port + 35))"
 for i in 0 1 2; do
-  { cat "$here/broker.conf"
-    printf '%s\n' "namesrvAddr=127.0.0.1:$port" "listenPort=$((port + 10 * i + 10))" "storePathRootDir=$dir/n$i/store" "dLegerPeers=$peers" "dLegerSelfId=n$i"
-  } >"$dir/n$i.conf"
-  # The options of RocketMQ's own runbroker.sh, with less memory and without touching all of it at the start.
-  node "n$i" -Xms"${HEAP:-2g}" -Xmx"${HEAP:-2g}" -XX:MaxDirectMemorySize="${DIRECT:-1g}" -XX:+UseG1GC -XX:G1HeapRegionSize=16m \
-    -XX:G1ReservePercent=25 -XX:InitiatingHeapOccupancyPercent=30 -XX:SoftRefLRUPolicyMSPerMB=0 org.apache.rocketmq.broker.BrokerStartup -c "$dir/n$i.conf"
+  { cat "$here/broker.conf"; printf '%s\n' "dLegerPeers=$peers" "dLegerSelfId=n$i"; } >"$dir/n$i.conf"
+  start_broker $i
 done
 wait

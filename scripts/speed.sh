@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# Measures sends as applications make them, each kind beside its yardstick in the same round: the stock Java producer beside one RocketMQ broker without a
+# replica or an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
+#
+#   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
+#
+# Let nothing else run meanwhile: a round takes 2 minutes, or 3.5 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (10) that of a JVM's warm-up.
+# PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+rounds=${1:-5} commit=${2:-} port=${PORT:-25800} each=${SECONDS_EACH:-3}
+# shellcheck source=scripts/members.sh
+. scripts/members.sh
+peer=127.0.0.1:$((port + 100)) programs=(raftmq)
+times=(--warmup 1s --duration "${each}s")
+
+# note KIND VALUE adds a row.
+note() { printf '%s\t%s\t%s\n' "$round" "$1" "$2" >>"$work/rows"; }
+
+# stock NAMESRV SYSTEM measures the stock Java producer.
+stock() {
+  "$raftmq" topic create stock --queues 8 -n "$1" >/dev/null 2>&1 || true # RocketMQ has it from the round before
+  java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java "$1" stock "${WARM_UP:-10}" "$each" 128 16 1 |
+    while read -r word threads rate; do [ "$word" != threads ] || note "stock $threads@$2" "$rate"; done
+}
+
+# disk measures how fast the disk takes synced writes into a file that was written before. Three members share that.
+disk() {
+  local write=(dd if=/dev/zero of="$work/disk" bs=4M count=128 conv=notrunc oflag=dsync status=none) from
+  "${write[@]}"
+  from=$EPOCHREALTIME
+  "${write[@]}"
+  note disk "$(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { print 128 * 4 * 4 / (to - from) / 3 }')" # in messages of 256 KiB
+  rm "$work/disk"
+}
+
+measure() { # PROGRAM
+  local endpoint groups
+  group "$work/$1"
+  stock "$NAMESRV_ADDR" "$1"
+  rate "plain@$1" produce -w 1024 "${times[@]}"
+  endpoint=$("$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $9 }')
+  rate "grpc@$1" receive --endpoint "$endpoint" -w 1024 --timeout 10s "${times[@]}"
+  rate "aliases@$1" produce -w 1024 --connections 1 --aliases "${times[@]}"
+  rate "leader@$1" produce -w 1024 --connections 3 "${times[@]}"
+  rate "connections@$1" produce -w 1000 --connections 1000 "${times[@]}"
+  rate "large@$1" produce --topic large --size 256KiB -w 16 "${times[@]}"
+  "$raftmq" dev down --wipe --dir "$dir" >/dev/null
+  for groups in 1 9; do
+    rm -f "$work/cluster.hcl"
+    "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups $groups >/dev/null 2>&1
+    "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
+    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
+    "$raftmq" dev down --wipe --dir "$dir" >/dev/null
+  done
+}
+
+# row TITLE KIND YARDSTICK prints the row of each program. A yardstick that ends in @ is one of the same program.
+row() {
+  local program
+  for program in "${programs[@]}"; do
+    ratios "${3/%@/@$program}" "$2@$program" | sed "s/^| [^|]*/| $1 | $program /"
+  done
+}
+
+build "$raftmq"
+if [ -n "$commit" ]; then
+  mkdir "$work/source"
+  git archive "$commit" | tar -x -C "$work/source"
+  (cd "$work/source" && build "$work/$commit")
+  programs+=("$commit")
+fi
+set -m
+scripts/peers/rocketmq/single.sh $((port + 100)) "$work/peer" >"$work/peer.log" 2>&1 </dev/null &
+rocketmq=$!
+set +m
+trap 'kill -CONT -- "-$rocketmq"; kill "$rocketmq"; wait; finish' EXIT
+until bench produce -n "$peer" --messages 1 >/dev/null 2>&1; do
+  kill -0 "$rocketmq" 2>/dev/null && [ $SECONDS -lt 600 ] || { cat "$work/peer.log" >&2; exit 1; }
+  sleep 1
+done
+bench produce -n "$peer" -w 128 --duration "$((3 * ${WARM_UP:-10}))s" >/dev/null
+
+for round in $(seq "$rounds"); do
+  say "round $round, RocketMQ"
+  kill -CONT -- "-$rocketmq"
+  until bench produce -n "$peer" --messages 1 >/dev/null 2>&1; do sleep 1; done # its registration may have expired
+  stock "$peer" rocketmq
+  kill -STOP -- "-$rocketmq"
+  sync
+  disk
+  for program in "${programs[@]}"; do
+    say "round $round, $program"
+    measure "$program"
+  done
+done
+
+echo '| Sends | Build | Ratio, median (lowest–highest) | msg/s |'
+echo '|---|---|---|---|'
+for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
+row "gRPC, beside remoting" grpc plain@
+row "through follower aliases, beside the leader alone" aliases leader@
+row "nine broker groups, beside one" "9 groups" "1 groups@"
+row "1,000 connections, beside four" connections plain@
+row "256 KiB, beside a third of the disk's rate" large disk
