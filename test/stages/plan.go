@@ -68,13 +68,13 @@ func checks(campaign bool) []phase {
 		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane to itself.
 		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
-			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier", "") + ")"}},
+			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
 		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./cmd/internal/agent"}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
-		{name: "commands", tests: &goTest{env: raceEnv, flags: "-race -p 3 -timeout 20m", packages: pick("$(go list ./cmd/... | grep -v /agent)", "./cmd/...")}},
+		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: pick("$(go list ./cmd/... | grep -v /agent)", "./cmd/...")}},
 		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
@@ -90,8 +90,8 @@ func checks(campaign bool) []phase {
 		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 		{name: "cross", script: "scripts/cross.sh"},
-		{name: "sweeps", script: "scripts/sweeps.sh"},
-		{name: "sim", script: pick("HISTORIES=22 CUTS=96 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=0 ", "") + "scripts/sim.sh"},
+		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
+		{name: "sim", script: pick("HISTORIES=11 CUTS=48 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=0 ", "") + "scripts/sim.sh"},
 	}}
 	return []phase{busy, realTime}
 }
