@@ -19,8 +19,11 @@
 //	{"n":7,"do":"ack","ref":1}
 //	{"n":8,"do":"change","ref":1,"lease":10000}
 //	{"n":9,"do":"stop","group":"G"}
+//	{"n":10,"do":"litePush","group":"G/2","topic":"T"}                              "/2" tells consumers of one group apart; Java also has "liteSimple"
+//	{"n":11,"do":"subscribe","group":"G/2","lite":"L","from":"offset","at":3}       "from" (Java, Node) is min, max, offset, tail or time; also "unsubscribe"
 //
-// A send may have a "priority". Times are milliseconds. The listener of a push consumer does what the body says: "x fails=2" fails at the first two attempts, "x takes=500" takes half a second.
+// A send may have a "priority" or a "lite" topic. Times are milliseconds. The listener of a push consumer does what the body says: "x fails=2" fails at the first
+// two attempts, "x takes=500" takes half a second, and "x suspends=3000" suspends its lite topic for three seconds when the driver first sees it.
 //
 // # Examples
 //

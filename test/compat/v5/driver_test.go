@@ -32,6 +32,7 @@ type message struct {
 	Keys       []string          `json:"keys"`
 	Lane       string            `json:"lane"`
 	Priority   int               `json:"priority"` // the Go client does not show it
+	Lite       string            `json:"lite"`
 	Attempt    int               `json:"attempt"`
 	Properties map[string]string `json:"properties"`
 }

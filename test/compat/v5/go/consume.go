@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	rmq "github.com/apache/rocketmq-clients/golang/v5"
@@ -20,30 +21,64 @@ func (d *driver) subscription(r *request) (*rmq.Config, map[string]*rmq.FilterEx
 	return &config, map[string]*rmq.FilterExpression{r.Topic: rmq.NewFilterExpressionWithType(r.Filter, kind)}
 }
 
-// push starts a consumer whose listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds.
-func (d *driver) push(r *request) error {
-	listener := func(m *rmq.MessageView) rmq.ConsumerResult {
-		d.write(answer{Got: []message{view(r.Group, m)}})
+// listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many.
+func (d *driver) listener(group string) rmq.PushConsumerOption {
+	return rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: func(m *rmq.MessageView) rmq.ConsumerResult {
+		d.write(answer{Got: []message{view(group, m)}})
+		if pause, _ := strconv.Atoi(word(string(m.GetBody()), "suspends")); pause > 0 {
+			if _, again := d.suspended.LoadOrStore(m.GetMessageId(), true); !again {
+				return rmq.NewConsumerResultSuspend(time.Duration(pause) * time.Millisecond)
+			}
+		}
 		takes, _ := strconv.Atoi(word(string(m.GetBody()), "takes"))
 		time.Sleep(time.Duration(takes) * time.Millisecond)
 		if fails, _ := strconv.Atoi(word(string(m.GetBody()), "fails")); int(m.GetDeliveryAttempt()) <= fails {
 			return rmq.FAILURE
 		}
 		return rmq.SUCCESS
-	}
+	}})
+}
+
+// push starts a push consumer.
+func (d *driver) push(r *request) error {
 	config, filter := d.subscription(r)
-	c, err := rmq.NewPushConsumer(config, rmq.WithPushSubscriptionExpressions(filter), rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: listener}))
-	if err == nil {
-		c.SetRequestTimeout(d.timeout)
-		err = c.Start()
-	}
+	c, err := rmq.NewPushConsumer(config, rmq.WithPushSubscriptionExpressions(filter), d.listener(r.Group))
 	if err != nil {
+		return err
+	}
+	return d.startPush(r.Group, c)
+}
+
+func (d *driver) startPush(name string, c rmq.PushConsumer) error {
+	c.SetRequestTimeout(d.timeout)
+	if err := c.Start(); err != nil {
 		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.stops[r.Group] = c.GracefulStop
+	d.stops[name] = c.GracefulStop
 	return nil
+}
+
+// litePush starts a push consumer of lite topics. This client asks for a fixed invisibility timeout instead of renewals.
+func (d *driver) litePush(r *request) error {
+	config := d.config
+	config.ConsumerGroup, _, _ = strings.Cut(r.Group, "/")
+	c, err := rmq.NewLitePushConsumer(&config, rmq.NewLitePushConsumerConfig(r.Topic, time.Minute), d.listener(r.Group))
+	if err != nil {
+		return err
+	}
+	d.lite.Store(r.Group, c)
+	return d.startPush(r.Group, c)
+}
+
+// subscribe adds a lite topic to a consumer, or removes it.
+func (d *driver) subscribe(r *request) error {
+	c, _ := d.lite.Load(r.Group)
+	if r.Do == "unsubscribe" {
+		return c.(rmq.LitePushConsumer).UnSubscribeLite(r.Lite)
+	}
+	return c.(rmq.LitePushConsumer).SubscribeLite(r.Lite)
 }
 
 // start starts a simple consumer.

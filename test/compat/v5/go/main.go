@@ -24,6 +24,7 @@ type request struct {
 	Keys       []string          `json:"keys"`
 	Lane       string            `json:"lane"`
 	Priority   *int32            `json:"priority"`
+	Lite       string            `json:"lite"`
 	After      int64             `json:"after"`
 	Properties map[string]string `json:"properties"`
 	Verdict    string            `json:"verdict"`
@@ -55,6 +56,7 @@ type message struct {
 	Tag        string            `json:"tag,omitempty"`
 	Keys       []string          `json:"keys,omitempty"`
 	Lane       string            `json:"lane,omitempty"`
+	Lite       string            `json:"lite,omitempty"`
 	Attempt    int32             `json:"attempt"`
 	Properties map[string]string `json:"properties,omitempty"`
 }
@@ -69,6 +71,9 @@ type driver struct {
 	simple   map[string]rmq.SimpleConsumer
 	stops    map[string]func() error
 	refs     []reference
+
+	lite      sync.Map // of rmq.LitePushConsumer, by name
+	suspended sync.Map // the ids of messages
 }
 
 // reference is a message that a simple consumer has.
@@ -123,6 +128,10 @@ func (d *driver) do(r *request) (answer, error) {
 		return d.recall(r)
 	case "push":
 		return answer{}, d.push(r)
+	case "litePush":
+		return answer{}, d.litePush(r)
+	case "subscribe", "unsubscribe":
+		return answer{}, d.subscribe(r)
 	case "simple":
 		return answer{}, d.start(r)
 	case "receive":
@@ -141,7 +150,7 @@ func (d *driver) do(r *request) (answer, error) {
 
 func view(group string, m *rmq.MessageView) message {
 	v := message{At: time.Now().UnixMilli(), Group: group, Topic: m.GetTopic(), ID: m.GetMessageId(), Body: string(m.GetBody()), Keys: m.GetKeys(),
-		Attempt: m.GetDeliveryAttempt(), Properties: m.GetProperties()}
+		Lite: m.GetLiteTopic(), Attempt: m.GetDeliveryAttempt(), Properties: m.GetProperties()}
 	if tag := m.GetTag(); tag != nil {
 		v.Tag = *tag
 	}

@@ -52,6 +52,9 @@ func (d *driver) send(r *request) (answer, error) {
 			return answer{}, err
 		}
 	}
+	if r.Lite != "" {
+		m.SetLiteTopic(r.Lite)
+	}
 	if r.After != 0 {
 		m.SetDelayTimestamp(time.Now().Add(time.Duration(r.After) * time.Millisecond))
 	}

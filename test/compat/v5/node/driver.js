@@ -2,7 +2,8 @@
 'use strict';
 
 const readline = require('readline');
-const { ConsumeResult, FilterExpression, Producer, PushConsumer, SimpleConsumer } = require('rocketmq-client-nodejs');
+const { ConsumeResult, ConsumeResultSuspend, FilterExpression, LitePushConsumerImpl, OffsetOption, Producer, PushConsumer, SimpleConsumer } =
+  require('rocketmq-client-nodejs');
 
 const endpoints = process.argv[2];
 const requestTimeout = 1000 * Number(process.env.REQUEST_TIMEOUT);
@@ -13,6 +14,7 @@ const sessionCredentials = accessKey ? { accessKey, accessSecret } : undefined;
 const options = { endpoints, requestTimeout, sessionCredentials, namespace: '', logger: process.env.VERBOSE ? console : quiet };
 const clients = new Map();
 const held = [];
+const suspended = new Set();
 
 const write = answer => process.stdout.write(JSON.stringify(answer) + '\n');
 const sleep = millis => new Promise(resolve => setTimeout(resolve, millis));
@@ -24,7 +26,7 @@ function word(body, name) {
 }
 
 const view = (group, m) => ({ at: Date.now(), group, topic: m.topic, id: m.messageId, body: m.body.toString(), tag: m.tag, keys: m.keys,
-  lane: m.messageGroup, priority: m.priority, attempt: m.deliveryAttempt, properties: Object.fromEntries(m.properties) });
+  lane: m.messageGroup, lite: m.liteTopic, priority: m.priority, attempt: m.deliveryAttempt, properties: Object.fromEntries(m.properties) });
 
 // producer begins with the first message.
 let starting;
@@ -43,22 +45,29 @@ function subscriptions(r) {
   return new Map([[r.topic, new FilterExpression(r.filter ?? '*', r.sql ? SQL : TAG)]]);
 }
 
-// listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds.
+// listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many.
 const listener = group => ({
   async consume(m) {
     write({ got: [view(group, m)] });
     const body = m.body.toString();
+    if (word(body, 'suspends') && !suspended.has(m.messageId)) {
+      suspended.add(m.messageId);
+      return ConsumeResultSuspend.of(Number(word(body, 'suspends')));
+    }
     await sleep(Number(word(body, 'takes')));
     return m.deliveryAttempt <= Number(word(body, 'fails')) ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
   },
 });
+
+const starts = { min: () => OffsetOption.MIN_OFFSET, max: () => OffsetOption.MAX_OFFSET, offset: OffsetOption.ofOffset, tail: OffsetOption.ofTailN,
+  time: OffsetOption.ofTimestamp };
 
 const actions = {
   // send stores a message. One with a verdict is a transaction; "none" leaves it open.
   async send(r) {
     const p = await producer(r.topic);
     const message = { topic: r.topic, body: Buffer.from(r.body), tag: r.tag, keys: r.keys, messageGroup: r.lane, delay: r.after,
-      priority: r.priority, properties: new Map(Object.entries(r.properties ?? {})) };
+      liteTopic: r.lite, priority: r.priority, properties: new Map(Object.entries(r.properties ?? {})) };
     let receipt;
     if (!r.verdict) {
       receipt = await p.send(message);
@@ -79,6 +88,13 @@ const actions = {
     await consumer.startup();
     clients.set(r.group, consumer);
   },
+  async litePush(r) {
+    const consumer = new LitePushConsumerImpl({ ...options, consumerGroup: r.group.split('/')[0], bindTopic: r.topic, messageListener: listener(r.group) });
+    await consumer.startup();
+    clients.set(r.group, consumer);
+  },
+  subscribe: r => clients.get(r.group).subscribeLite(r.lite, starts[r.from]?.(r.at)),
+  unsubscribe: r => clients.get(r.group).unsubscribeLite(r.lite),
   async simple(r) {
     const consumer = new SimpleConsumer({ ...options, consumerGroup: r.group, subscriptions: subscriptions(r), awaitDuration: r.wait });
     await consumer.startup();

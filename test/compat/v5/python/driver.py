@@ -8,8 +8,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message, MessageListener, Producer, PushConsumer,
-                      SimpleConsumer, TransactionChecker)
+from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, LitePushConsumer, Message, MessageListener, Producer,
+                      PushConsumer, SimpleConsumer, TransactionChecker)
 from rocketmq.grpc_protocol import FilterType, TransactionResolution
 
 endpoint = sys.argv[1]
@@ -32,7 +32,7 @@ def word(body, name, otherwise=""):
 
 def view(group, m):
     return dict(at=time.time_ns() // 1_000_000, group=group, topic=m.topic, id=m.message_id, body=m.body.decode(), tag=m.tag or "", keys=sorted(m.keys),
-                lane=m.message_group or "", priority=m.priority, attempt=m.delivery_attempt, properties=dict(m.properties))
+                lane=m.message_group or "", lite=m.lite_topic or "", priority=m.priority, attempt=m.delivery_attempt, properties=dict(m.properties))
 
 
 def configuration():
@@ -71,6 +71,8 @@ def send(r):
         m.message_group = r["lane"]
     if "priority" in r:
         m.priority = r["priority"]
+    if r.get("lite"):
+        m.lite_topic = r["lite"]
     if r.get("after"):
         m.delivery_timestamp = math.ceil(time.time() + r["after"] / 1000)
     for name, value in r.get("properties", {}).items():
@@ -124,6 +126,21 @@ def push(r):
     return start(r, PushConsumer(configuration(), r["group"], Listener(r["group"]), subscription(r)))
 
 
+def lite_push(r):
+    return start(r, LitePushConsumer(configuration(), r["group"].split("/")[0], r["topic"], Listener(r["group"])))
+
+
+def subscribe(r):
+    """The client only logs a refusal, so this succeeds in any case."""
+    clients[r["group"]].subscribe_lite(r["lite"])
+    return {}
+
+
+def unsubscribe(r):
+    clients[r["group"]].unsubscribe_lite(r["lite"])
+    return {}
+
+
 def simple(r):
     return start(r, SimpleConsumer(configuration(), r["group"], subscription(r), await_duration=r["wait"] // 1000))
 
@@ -154,9 +171,13 @@ def stop(r):
     return {}
 
 
+actions = dict(send=send, recall=recall, push=push, simple=simple, receive=receive, ack=ack, change=change, stop=stop,
+               litePush=lite_push, subscribe=subscribe, unsubscribe=unsubscribe)
+
+
 def serve(r):
     try:
-        answer = dict(send=send, recall=recall, push=push, simple=simple, receive=receive, ack=ack, change=change, stop=stop)[r["do"]](r)
+        answer = actions[r["do"]](r)
     except BaseException as error:
         answer = dict(error="%s: %s" % (type(error).__name__, error))
     write(dict(answer, n=r["n"]))

@@ -24,6 +24,7 @@ final class Answer {
         final String tag;
         final Collection<String> keys;
         final String lane;
+        final String lite;
         final Integer priority;
         final int attempt;
         final Map<String, String> properties;
@@ -37,6 +38,7 @@ final class Answer {
             keys = m.getKeys();
             lane = m.getMessageGroup().orElse(null);
             priority = m.getPriority().orElse(null);
+            lite = m.getLiteTopic().orElse(null);
             attempt = m.getDeliveryAttempt();
             properties = m.getProperties();
         }

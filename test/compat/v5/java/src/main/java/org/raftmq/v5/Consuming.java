@@ -5,23 +5,28 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResultSuspend;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
+import org.apache.rocketmq.client.apis.consumer.LitePushConsumer;
+import org.apache.rocketmq.client.apis.consumer.LiteSimpleConsumer;
+import org.apache.rocketmq.client.apis.consumer.OffsetOption;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.message.MessageView;
 
 /** What consumers do. */
 final class Consuming {
-    /** A message that a simple consumer has. */
-    private record Held(SimpleConsumer consumer, MessageView message) {
+    /** A message that a SimpleConsumer or a LiteSimpleConsumer has. The two share no interface. */
+    private record Held(AutoCloseable consumer, MessageView message) {
     }
 
     private final ClientServiceProvider provider = ClientServiceProvider.loadService();
     private final Driver driver;
-    private final Map<String, SimpleConsumer> simple = new ConcurrentHashMap<>();
+    private final Set<String> suspended = ConcurrentHashMap.newKeySet();
     private final List<Held> held = new ArrayList<>();
 
     Consuming(Driver driver) {
@@ -37,12 +42,52 @@ final class Consuming {
             .setSubscriptionExpressions(subscription(r)).setMessageListener(m -> consume(r.group, m)).build());
     }
 
-    /** Does what the body says: "fails=2" fails twice, "takes=500" takes so many milliseconds. */
+    void litePush(Request r) throws Exception {
+        driver.clients.put(r.group, provider.newLitePushConsumerBuilder().setClientConfiguration(driver.configuration)
+            .setConsumerGroup(r.group.split("/")[0]).bindTopic(r.topic).setMessageListener(m -> consume(r.group, m)).build());
+    }
+
+    void liteSimple(Request r) throws Exception {
+        driver.clients.put(r.group, provider.newLiteSimpleConsumerBuilder().setClientConfiguration(driver.configuration)
+            .setConsumerGroup(r.group.split("/")[0]).bindTopic(r.topic).setAwaitDuration(Duration.ofMillis(r.wait)).build());
+    }
+
+    void subscribe(Request r) throws Exception {
+        OffsetOption from = switch (r.from) {
+            case "min" -> OffsetOption.MIN_OFFSET;
+            case "max" -> OffsetOption.MAX_OFFSET;
+            case "offset" -> OffsetOption.ofOffset(r.at);
+            case "tail" -> OffsetOption.ofTailN(r.at);
+            case "time" -> OffsetOption.ofTimestamp(r.at);
+            default -> null;
+        };
+        AutoCloseable consumer = driver.clients.get(r.group);
+        if (consumer instanceof LiteSimpleConsumer simple) {
+            simple.subscribeLite(r.lite, from);
+        } else {
+            ((LitePushConsumer) consumer).subscribeLite(r.lite, from);
+        }
+    }
+
+    void unsubscribe(Request r) throws Exception {
+        AutoCloseable consumer = driver.clients.get(r.group);
+        if (consumer instanceof LiteSimpleConsumer simple) {
+            simple.unsubscribeLite(r.lite);
+        } else {
+            ((LitePushConsumer) consumer).unsubscribeLite(r.lite);
+        }
+    }
+
+    /** Does what the body says: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many. */
     private ConsumeResult consume(String group, MessageView m) {
         Answer a = new Answer();
         a.got = List.of(new Answer.Message(group, m));
         driver.write(a);
         String body = StandardCharsets.UTF_8.decode(m.getBody()).toString();
+        long pause = Long.parseLong(Driver.word(body, "suspends", "0"));
+        if (pause > 0 && suspended.add(m.getMessageId().toString())) {
+            return ConsumeResultSuspend.of(Duration.ofMillis(pause));
+        }
         try {
             Thread.sleep(Long.parseLong(Driver.word(body, "takes", "0")));
         } catch (InterruptedException e) {
@@ -54,14 +99,14 @@ final class Consuming {
     void simple(Request r) throws Exception {
         SimpleConsumer consumer = provider.newSimpleConsumerBuilder().setClientConfiguration(driver.configuration).setConsumerGroup(r.group)
             .setSubscriptionExpressions(subscription(r)).setAwaitDuration(Duration.ofMillis(r.wait)).build();
-        simple.put(r.group, consumer);
         driver.clients.put(r.group, consumer);
     }
 
     void receive(Request r, Answer a) throws Exception {
-        SimpleConsumer consumer = simple.get(r.group);
+        AutoCloseable consumer = driver.clients.get(r.group);
+        Duration lease = Duration.ofMillis(r.lease);
         a.got = new ArrayList<>();
-        for (MessageView m : consumer.receive(r.most, Duration.ofMillis(r.lease))) {
+        for (MessageView m : consumer instanceof LiteSimpleConsumer lite ? lite.receive(r.most, lease) : ((SimpleConsumer) consumer).receive(r.most, lease)) {
             Answer.Message seen = new Answer.Message(r.group, m);
             synchronized (held) {
                 held.add(new Held(consumer, m));
@@ -79,11 +124,19 @@ final class Consuming {
 
     void acknowledge(Request r) throws Exception {
         Held of = held(r.ref);
-        of.consumer.ack(of.message);
+        if (of.consumer instanceof LiteSimpleConsumer lite) {
+            lite.ack(of.message);
+        } else {
+            ((SimpleConsumer) of.consumer).ack(of.message);
+        }
     }
 
     void change(Request r) throws Exception {
         Held of = held(r.ref);
-        of.consumer.changeInvisibleDuration(of.message, Duration.ofMillis(r.lease));
+        if (of.consumer instanceof LiteSimpleConsumer lite) {
+            lite.changeInvisibleDuration(of.message, Duration.ofMillis(r.lease));
+        } else {
+            ((SimpleConsumer) of.consumer).changeInvisibleDuration(of.message, Duration.ofMillis(r.lease));
+        }
     }
 }

@@ -80,6 +80,10 @@ public final class Driver {
             case "recall" -> producing.recall(r, a);
             case "push" -> consuming.push(r);
             case "simple" -> consuming.simple(r);
+            case "litePush" -> consuming.litePush(r);
+            case "liteSimple" -> consuming.liteSimple(r);
+            case "subscribe" -> consuming.subscribe(r);
+            case "unsubscribe" -> consuming.unsubscribe(r);
             case "receive" -> consuming.receive(r, a);
             case "ack" -> consuming.acknowledge(r);
             case "change" -> consuming.change(r);

@@ -80,6 +80,9 @@ final class Producing {
         if (r.priority != null) {
             m.setPriority(r.priority);
         }
+        if (!r.lite.isEmpty()) {
+            m.setLiteTopic(r.lite);
+        }
         if (r.after != 0) {
             m.setDeliveryTimestamp(System.currentTimeMillis() + r.after);
         }

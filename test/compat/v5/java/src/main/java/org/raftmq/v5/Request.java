@@ -15,6 +15,9 @@ final class Request {
     List<String> keys = List.of();
     String lane = "";
     Integer priority;
+    String lite = "";
+    String from = "";
+    long at;
     long after;
     Map<String, String> properties = Map.of();
     String verdict = "";
