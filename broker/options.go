@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/dispatch"
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
@@ -80,6 +81,9 @@ type Options struct {
 	DiskFreeMin     int64            // below this much free space the oldest boundary intervals go, bytes
 	WallClock       func() time.Time // default time.Now
 
+	LightQueuesMax int           // most light queues and lite topics in the broker group, default 4 million
+	LightQueueIdle time.Duration // time without use after which a light queue expires, default 72 h
+
 	Metrics prometheus.Registerer // nil: none
 	Logger  hclog.Logger
 }
@@ -138,6 +142,8 @@ func (o *Options) EnsureDefaults() {
 	orNumber(&o.HotBytes, 256<<20)
 	orNumber(&o.TopicsMax, 110_000)
 	orNumber(&o.PullsParkedMax, 100_000)
+	orNumber(&o.LightQueuesMax, 4_000_000)
+	orDuration(&o.LightQueueIdle, 72*time.Hour)
 	orNumber(&o.BoundaryBytes, 1<<30)
 	orDuration(&o.Tier.LocalRetention, 6*time.Hour)
 	orDuration(&o.Tier.Interval, 15*time.Minute)
@@ -200,6 +206,7 @@ func (o *Options) config() *settings.Config {
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
 		DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
+		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
 		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention,
 	}
 }

@@ -58,7 +58,7 @@ func DefaultBroker() Broker {
 			ScrubRate:         8 * MiB,
 			BoundarySize:      GiB,
 		},
-		Topic: Topic{DefaultQueues: 8},
+		Topic: Topic{DefaultQueues: 8, LightQueueIdle: 72 * time.Hour},
 		Group: Group{AutoCreate: true, OffsetCommitInterval: 100 * time.Millisecond},
 		Limits: Limits{
 			MessageSize:      4 * MiB,
@@ -68,6 +68,7 @@ func DefaultBroker() Broker {
 			IdleTimeout:      2 * time.Minute,
 			ParkedPulls:      100_000,
 			DedupEntries:     10_000_000,
+			LightQueues:      4_000_000,
 			ForwardBudget:    2 * time.Second,
 		},
 		Read:        Read{FromFollowers: true, HotWindow: 256 * MiB},

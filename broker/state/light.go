@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -105,18 +107,21 @@ type LightRead struct {
 }
 
 // LightMessage is a message as the readers of a light queue get it. Stored has the parent's topic, queue id and queue offset. Its properties
-// INNER_MULTI_DISPATCH and INNER_MULTI_QUEUE_OFFSET name only the queue that was read, and Offset. A send must leave room for them: see [LightStampSize].
+// INNER_MULTI_DISPATCH and INNER_MULTI_QUEUE_OFFSET have the queue that was read and Offset, and -1 for each other queue that the sender named.
+// A send must leave room for them: see [LightStampSize].
 type LightMessage struct {
 	Offset offset.Queue
 	Stored []byte
 }
 
-// LightStampSize is the most bytes by which reading from the named light queue lengthens the properties of a message.
+// LightStampSize is the most bytes by which reading from the named light queue lengthens the properties of a message, besides three for each
+// other queue that they name.
 func LightStampSize(name string) int {
-	return 1 + len(message.PropertyMultiDispatch) + 2 + len(name) + len(propertyLightOffset) + 2 + len("9223372036854775807")
+	return 1 + len(message.PropertyMultiDispatch) + 2 + len(name) + len(PropertyLightOffset) + 2 + len("9223372036854775807")
 }
 
-const propertyLightOffset = "INNER_MULTI_QUEUE_OFFSET"
+// PropertyLightOffset has the offsets of a message in the light queues of INNER_MULTI_DISPATCH.
+const PropertyLightOffset = "INNER_MULTI_QUEUE_OFFSET"
 
 // LightBatch is the result of a read.
 type LightBatch struct {
@@ -197,8 +202,14 @@ func (s *State) isReferenceGone(k consumequeue.Key, at offset.Queue, err error) 
 // stampLight rewrites the properties, which end a stored message, and the two lengths that count them.
 func stampLight(stored []byte, name string, at offset.Queue) []byte {
 	old := message.StoredProperties(stored)
-	properties := message.SetProperties(old,
-		message.KeyValue{Name: message.PropertyMultiDispatch, Value: name}, message.KeyValue{Name: propertyLightOffset, Value: strconv.FormatInt(int64(at), 10)})
+	list, _ := message.Property(old, message.PropertyMultiDispatch) // kept, because rocketmq-mqtt takes the MQTT topic for a wildcard queue from it
+	names := strings.Split(list, ",")
+	place := slices.Index(names, name)
+	if place < 0 {
+		list, names, place = name, names[:1], 0
+	}
+	offsets := strings.Repeat("-1,", place) + strconv.FormatInt(int64(at), 10) + strings.Repeat(",-1", len(names)-place-1)
+	properties := message.SetProperties(old, message.KeyValue{Name: message.PropertyMultiDispatch, Value: list}, message.KeyValue{Name: PropertyLightOffset, Value: offsets})
 	stored = append(binary.BigEndian.AppendUint16(stored[:len(stored)-len(old)-2], uint16(len(properties))), properties...)
 	binary.BigEndian.PutUint32(stored, uint32(len(stored)))
 	return stored

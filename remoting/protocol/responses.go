@@ -41,6 +41,7 @@ const (
 	IllegalOperation  int32 = 604
 	GoAway            int32 = 1500
 
+	LightQueueQuotaExceeded       int32 = 2017
 	LiteSubscriptionQuotaExceeded int32 = 2018
 )
 

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/internal/topicretention"
@@ -27,14 +28,14 @@ const (
 
 // TopicAttributes lists the attributes that a topic may have (RocketMQ's TopicAttributes). Each function returns why a value is refused, or "" if it is valid.
 var TopicAttributes = map[string]func(value string) string{
-	"queue.type":     oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
-	"cleanup.policy": oneOf([]string{"DELETE"}, map[string]string{"COMPACTION": "compacted topics are not supported"}),
-	topics.AttributeType: oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType},
-		map[string]string{"LITE": topics.NoLiteTopics}),
-	protocol.AttributeReserveTime: parsedBy(topicretention.ParseHours),
-	topicretention.Attribute:      parsedBy(topicretention.Parse),
-	"lite.topic.expiration":       onlyDefault("-1", topics.NoLiteTopics),
-	protocol.AttributeAliases:     oneOf([]string{"on", protocol.AliasesOff}, nil),
+	"queue.type":                    oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
+	"cleanup.policy":                oneOf([]string{"DELETE"}, map[string]string{"COMPACTION": "compacted topics are not supported"}),
+	topics.AttributeType:            oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType, litetopic.Type}, nil),
+	protocol.AttributeReserveTime:   parsedBy(topicretention.ParseHours),
+	topicretention.Attribute:        parsedBy(topicretention.Parse),
+	litetopic.AttributeExpiration:   parsedBy(litetopic.ParseExpiration),
+	litetopic.AttributeExpireUnread: oneOf([]string{"true", "false"}, nil),
+	protocol.AttributeAliases:       oneOf([]string{"on", protocol.AliasesOff}, nil),
 	settings.AttributeDedupWindow: func(value string) string {
 		if _, ok := settings.ParseDedupWindow(value); !ok {
 			return "write 0, or whole seconds up to 24h with a unit, such as 90s or 2m"
@@ -60,16 +61,6 @@ func parsedBy(parse func(string) (time.Duration, error)) func(string) string {
 			return err.Error()
 		}
 		return ""
-	}
-}
-
-// onlyDefault returns a validator that accepts only the neutral value, which leaves an unsupported feature off.
-func onlyDefault(neutral, why string) func(string) string {
-	return func(value string) string {
-		if value == neutral {
-			return ""
-		}
-		return why + "; only " + neutral + " is accepted"
 	}
 }
 

@@ -18,7 +18,7 @@ func TestAlterAttributes(t *testing.T) {
 		{"+message.type", nil},
 		{"+queue.type=BatchCQ", nil},
 		{"+cleanup.policy=COMPACTION", nil},
-		{"+message.type=LITE", nil},
+		{"+message.type=LITE,+lite.topic.expiration=43201", nil},
 		{"+unknown=1", nil},
 		{"-unknown", nil},
 		{"+reserve.time=soon", nil},

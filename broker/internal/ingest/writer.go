@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -26,6 +27,8 @@ type Record struct {
 	TagsCode  int64               // the hash of the tags; in a staging topic, the due time in Unix ms
 	KeyHashes []uint32            // for the key index; unused for a batch
 	SendKey   state.SendKey       // of an idempotent send; stored with the first message
+
+	Dispatches []*light.Dispatch // for each message its light queues, or nil; nil if no message has any
 }
 
 // NewRecord returns the record for m, whose properties, topic and queue must be final. It computes the tags code and the key hashes.
@@ -60,6 +63,9 @@ func (r *Record) Size() int {
 	}
 	for i := range r.Count() {
 		size += state.MessageSize(r.Message(i), keys)
+		if d := r.dispatch(i); d != nil {
+			size += d.Size()
+		}
 	}
 	return size
 }
@@ -71,13 +77,13 @@ func (r *Record) append(dst []byte, scratch *[]uint32) []byte {
 		if r.Topic == nil {
 			return dst
 		}
-		return state.AppendSend(dst, r.Topic.ID, r.TagsCode, r.KeyHashes, &r.Msg, r.SendKey)
+		return state.AppendLightSend(dst, r.Topic.ID, r.TagsCode, r.KeyHashes, &r.Msg, r.SendKey, r.dispatch(0))
 	}
 	key := r.SendKey
 	for i := range r.Batch {
 		m := r.Message(i)
 		*scratch = msginfo.AppendKeyHashes((*scratch)[:0], m.Topic, m.Properties)
-		dst, key = state.AppendSend(dst, r.Topic.ID, msginfo.TagsCode(m.Properties), *scratch, m, key), state.SendKey{}
+		dst, key = state.AppendLightSend(dst, r.Topic.ID, msginfo.TagsCode(m.Properties), *scratch, m, key, r.dispatch(i)), state.SendKey{}
 	}
 	return dst
 }

@@ -8,7 +8,7 @@
 // A send starts in handle_send.go. prepare_send.go validates it, creates a missing topic, picks the queue and fills a draft. instructions.go refuses
 // properties that ask for an unsupported feature, and properties.go adds the broker's own. An idempotent send is then looked up (dedup.go) and compared with the stored candidate
 // (dedup_compare.go). Unless it is a duplicate or over quota (quota.go), it is proposed, and a sendCompletion answers it when the entry is applied. A send that cancels a scheduled message
-// stores nothing (cancel.go).
+// stores nothing (cancel.go). light.go admits a message to its light queues and its lite topic.
 //
 // handle_sendback.go stores a consumed message again, for the consumer group's retry topic or in its dead-letter topic. handle_reply.go pushes a reply to the
 // requester that reply_address.go selects, and then stores it.

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -92,7 +93,7 @@ type draft struct {
 	r      *rpc.Request
 	header protocol.SendMessageHeader
 	*ingest.Record
-	props       ingest.Properties         // the properties of a single message; unset for a batch
+	props       ingest.Properties         // the properties of a single message; for a batch only HasInstructions
 	hasIDs      bool                      // for an idempotent send: the client gave each message an id
 	sameCall    bool                      // for an idempotent send: the key includes a send id, so only attempts of one call share it
 	isReply     bool                      // the message is a reply to another client's request, and may have an empty body
@@ -200,7 +201,7 @@ func (p *sendCompletion) Done(o raftlog.Outcome) {
 			return
 		}
 		if err := rpc.ResultError(o.Results[i]); err != nil {
-			p.r.Fail(err)
+			p.r.Fail(cmp.Or(lightRefusal(p.sender, o.Results[i].Code, o.Results[i].Detail), err))
 			return
 		}
 	}

@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,21 +15,12 @@ import (
 // and this broker does not. Package admin does the same for topic attributes and consumer group settings. docs/instructions.md lists
 // them all, and a test compares that page with the code.
 
-// copyMarks are the properties with which `raftmq migrate` and `raftmq dlq` mark a copy of a stored message.
-var copyMarks = []string{message.PropertyMirroredFrom, message.PropertyDeadLetter}
-
-// isResend reports whether a send repeats a message that a broker has already accepted. The instructions in its properties were meant for the first send, and
-// refusing them now would strand the message.
-func isResend(topic, properties string) bool {
-	return msginfo.IsGroupTopic(topic) || slices.ContainsFunc(copyMarks, func(mark string) bool { _, marked := message.Property(properties, mark); return marked })
-}
-
 // checkInstructions refuses a message that asks for an unsupported feature. A resent message is never refused, and its sent.CancelID is cleared.
 func checkInstructions(topic, properties string, sent *ingest.Properties, hasPriorities bool) error {
 	if !sent.HasInstructions {
 		return nil
 	}
-	if isResend(topic, properties) {
+	if msginfo.IsResend(topic, properties) {
 		sent.CancelID = ""
 		return nil
 	}
@@ -56,10 +46,6 @@ func unsupportedProperty(name, value, properties string, sent *ingest.Properties
 		if n, err := strconv.ParseInt(value, 10, 32); err == nil && n >= 0 && !ordered && !sent.Transaction && !sent.Scheduled && !sent.Delayed() {
 			return "only a topic of type PRIORITY has priorities; set the type with raftmq topic create --type PRIORITY, when every member runs a release that has it"
 		}
-	case message.PropertyLiteTopic:
-		return topics.NoLiteTopics
-	case message.PropertyMultiDispatch:
-		return topics.NoLightQueues
 	case message.PropertyInnerNum:
 		return topics.NoBatchQueues
 	}

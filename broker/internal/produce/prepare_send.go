@@ -139,6 +139,9 @@ func (s *sender) fill(d *draft, topic string) error {
 	if d.props.CancelID != "" {
 		return s.checkCancel(d)
 	}
+	if err := d.listMessage(s); err != nil {
+		return err
+	}
 	if err := s.routeToStaging(d); err != nil {
 		return err
 	}
@@ -196,7 +199,7 @@ func (s *sender) routeToStaging(d *draft) (err error) {
 	}
 	topic, delay, err := route(&d.Msg, &d.props)
 	if topic != nil {
-		d.Topic, d.Delay = topic, delay
+		d.Topic, d.Delay, d.Dispatches = topic, delay, nil // it is listed in light queues when it is released
 	}
 	return err
 }
@@ -221,6 +224,9 @@ func (s *sender) fillBatch(d *draft) error {
 		}
 	}
 	d.Batch = parts
+	if err := d.listBatch(s); err != nil {
+		return err
+	}
 	return d.chooseQueueByPriority()
 }
 
@@ -241,6 +247,7 @@ func (s *sender) fillPart(d *draft, part *message.BatchPart) error {
 	if err := checkInstructions(d.Msg.Topic, part.Properties, &sent, d.hasPriorities); err != nil {
 		return err
 	}
+	d.props.HasInstructions = d.props.HasInstructions || sent.HasInstructions
 	if sent.CancelID != "" {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "a batch cannot cancel scheduled messages: send the message with %s alone", message.PropertyTimerDeleteKey)
 	}

@@ -3,6 +3,7 @@ package produce
 import (
 	"strings"
 
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -48,7 +49,7 @@ func priorityOf(topic, properties string, otherwise int32) (int32, error) {
 	p, err := priority.Parse(text)
 	messageGroup, _ := message.Property(properties, message.PropertyShardingKey)
 	switch {
-	case err == nil && messageGroup == "", isResend(topic, properties):
+	case err == nil && messageGroup == "", msginfo.IsResend(topic, properties):
 		return p, nil
 	case err != nil:
 		return 0, refusePriority(err.Error())

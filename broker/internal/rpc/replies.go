@@ -20,6 +20,7 @@ var replies = []struct {
 	{ErrNotSupported, protocol.RequestCodeNotSupported},
 	{ErrBusy, protocol.SystemBusy},
 	{ErrOverQuota, protocol.FlowControl},
+	{ErrLightLimit, protocol.LightQueueQuotaExceeded},
 	{ErrIllegalMessage, protocol.MessageIllegal},
 	{ErrUnavailable, protocol.ServiceNotAvailable},
 	{ErrNotLeader, protocol.ServiceNotAvailable},

@@ -21,7 +21,7 @@ func TestEveryErrorHasItsCode(t *testing.T) {
 		{ErrSystem, 1}, {ErrBusy, 2}, {ErrNotSupported, 3}, {ErrIllegalMessage, 13}, {ErrUnavailable, 14}, {ErrNoPermission, 16}, {ErrNoTopic, 17},
 		{ErrNotFound, 22}, {ErrFilter, 23}, {ErrNoSubscription, 24}, {ErrFilterUnknown, 28}, {ErrNoGroup, 26}, {ErrBadParameter, 29},
 		{ErrNotOnline, 206}, {ErrNoMessage, 208}, {ErrIllegal, 604}, {ErrClientTimeout, 207}, {ErrOutcomeUnknown, 1}, {ErrNotLeader, 14}, {ErrStopping, 14}, {ErrNoLeader, 14},
-		{ErrOverQuota, 215}, {tier.ErrUnavailable, 14},
+		{ErrOverQuota, 215}, {ErrLightLimit, 2017}, {tier.ErrUnavailable, 14},
 		{raftlog.ErrNotAppended, 14}, {raftlog.ErrUnknown, 1}, {raftlog.ErrBusy, 14}, {raftlog.ErrDiskFull, 14},
 		{commitlog.ErrNotFound, 1}, {commitlog.ErrCorrupt, 1},
 		{&protocol.FieldError{Name: "topic", Want: "a string"}, 1},

@@ -71,7 +71,7 @@ func (r *releaser) releases(all []ingest.Record, messages []message.Message) []i
 		}
 		m := messages[i]
 		m.Topic, m.QueueID, m.StoreHost = name, ingest.ReleaseQueue(m.Properties, topic), host
-		all = append(all, ingest.NewRecord(topic, m))
+		all = append(all, ingest.NewRelease(r.state, topic, m))
 	}
 	if dropped > 0 {
 		r.logger.Warn("delayed messages dropped: their topic was deleted", "count", dropped, "topic", rpc.Truncate(gone))

@@ -290,7 +290,7 @@ func (t *Timers) delivery(pending *message.Message) ingest.Replacement {
 	}
 	m := *pending
 	m.Topic, m.QueueID, m.StoreHost = name, ingest.ReleaseQueue(pending.Properties, topic), t.host()
-	return ingest.Replacement{Offset: pending.QueueOffset, Record: ingest.NewRecord(topic, m)}
+	return ingest.Replacement{Offset: pending.QueueOffset, Record: ingest.NewRelease(t.State, topic, m)}
 }
 
 // Move copies the pending messages before a position to the end of the log, so that retention can remove the originals. It delivers

@@ -22,6 +22,9 @@ type Config struct {
 	DelayLevels     string
 	MessageBytesMax int
 
+	LightQueuesMax int
+	LightQueueIdle time.Duration
+
 	ForwardBudget  time.Duration
 	FollowerReads  bool
 	HotBytes       int64

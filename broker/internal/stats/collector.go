@@ -92,6 +92,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.collectTraffic(out)
 	c.collectLags(out)
 	c.collectTier(out)
+	c.collectLight(out)
 	if c.sources.IsLeader() {
 		out.put(metricHalf, float64(msginfo.PendingCount(c.sources.State, message.HalfTopic, state.HalfMessages)))
 		out.put(metricScheduled, float64(msginfo.PendingCount(c.sources.State, message.TimerTopic, state.TimedMessages)))

@@ -35,6 +35,7 @@ type Metrics struct {
 	longestRead            atomic.Int64 // the longest read of a pull, in milliseconds
 	daily                  dailyTotals
 	store                  storeCounts
+	lightRefused           atomic.Int64
 }
 
 // New returns metrics with all counts at zero. Rates are available only while Run is running.

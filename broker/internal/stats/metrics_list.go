@@ -60,6 +60,10 @@ var (
 	metricDedupEntries = gauge("raftmq_dedup_entries", "Idempotent sends in the de-duplication index.")
 	metricDedupEvicted = counter("raftmq_dedup_evicted_total", "Entries evicted from the de-duplication index before their window ended, because limits.dedup_entries was reached. Retries of these sends are stored again.")
 
+	metricLightQueues  = gauge("raftmq_light_queues", "Light queues and lite topics of the broker group. limits.light_queues bounds them.")
+	metricLightBytes   = gauge("raftmq_light_queue_bytes", "Encoded size of the names, references and consumer offsets of all light queues and lite topics. Every member keeps them in memory.")
+	metricLightRefused = counter("raftmq_light_queue_refused_total", "Requests that this leader refused with code 2017 because of a limit of light queues.")
+
 	metricQuotaDelayed = counter("raftmq_quota_delayed_total", "Sends, pulls and pops that waited because of the subject's quota.", "subject", "direction")
 	metricQuotaRefused = counter("raftmq_quota_refused_total", "Requests that were refused with code 215 because of the subject's quota, including dropped one-way sends.", "subject", "direction")
 

@@ -2,8 +2,6 @@ package topics
 
 // Reasons for refusing the RocketMQ features that this broker lacks, whether a message property, a topic attribute or a consumer group setting asks for them.
 const (
-	NoLiteTopics  = "lite topics are not supported"
-	NoLightQueues = "light message queues (LMQ) are not supported"
 	NoBatchQueues = "batch consume queues are not supported"
 )
 

@@ -133,7 +133,7 @@ func (t *transactions) commitReplacement(half *message.Message) (ingest.Replacem
 	if staging != nil {
 		topic = staging
 	}
-	next := ingest.NewRecord(topic, m)
+	next := ingest.NewRelease(t.State, topic, m)
 	next.Delay = delay
 	return ingest.Replacement{Offset: half.QueueOffset, Record: next}, nil
 }

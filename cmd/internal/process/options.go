@@ -62,6 +62,8 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		AutoCreateTopic:   g.Topic.AutoCreate,
 		DedupWindow:       g.Topic.DedupWindow,
 		DedupEntriesMax:   g.Limits.DedupEntries,
+		LightQueuesMax:    g.Limits.LightQueues,
+		LightQueueIdle:    g.Topic.LightQueueIdle,
 		AutoCreateGroup:   g.Group.AutoCreate,
 		DefaultQueues:     int32(g.Topic.DefaultQueues),
 		DelayLevels:       g.Delay.Levels,

@@ -1,0 +1,26 @@
+package admin
+
+import (
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/litetopic"
+)
+
+// validateLight checks the name and the new attributes of a topic against the rules of light queues and lite topics. What the topic already has is accepted.
+func validateLight(s *state.State, name string, attributes map[string]string) error {
+	var old map[string]string
+	if t := s.Topic(name); t != nil {
+		old = t.Attributes
+	}
+	becomesParent := litetopic.IsParent(attributes) && !litetopic.IsParent(old)
+	config := litetopic.Of(attributes)
+	switch {
+	case s.FeatureLevel() < state.LevelTopicKinds && (becomesParent || config != litetopic.Of(old) && config != litetopic.Config{}):
+		return rpc.Refuse(rpc.ErrSystem, "%s", rpc.RemarkLightNotEnabled)
+	case becomesParent && (msginfo.IsGroupTopic(name) || msginfo.IsSharedTopic(name)):
+		return rpc.Refuse(rpc.ErrSystem, "a reply, retry or dead-letter topic cannot be of type %s", litetopic.Type)
+	}
+	return topics.CheckNewName(s, name)
+}

@@ -1,0 +1,123 @@
+package msginfo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/remoting/message"
+)
+
+// LightPrefix begins the name of every light queue, and of the consumer groups that read light queues without being created.
+const LightPrefix = "%LMQ%"
+
+var (
+	errLightName  = fmt.Errorf("the name of a light queue begins with %s, has at most %d bytes of UTF-8, and contains no slash, comma or control character", LightPrefix, light.NameBytesMax)
+	errLitePrefix = errors.New("names that begin with " + litetopic.QueuePrefix + " are reserved for lite topics")
+)
+
+// CheckLightName returns an error that states the rule for names unless name is that of a light queue, which may be a lite topic. Names are freer than those of
+// topics, because rocketmq-mqtt makes them from MQTT topic filters.
+func CheckLightName(name string) error {
+	illegal := func(c rune) bool { return c == '/' || c == ',' || unicode.IsControl(c) }
+	rest, ok := strings.CutPrefix(name, LightPrefix)
+	if !ok || rest == "" || len(name) > light.NameBytesMax || !utf8.ValidString(rest) || strings.ContainsFunc(rest, illegal) {
+		return errLightName
+	}
+	if strings.HasPrefix(name, litetopic.QueuePrefix) {
+		if parent, lite, _ := litetopic.Split(name); message.ValidateTopic(parent) != nil || litetopic.CheckName(lite) != nil {
+			return errLitePrefix
+		}
+	}
+	return nil
+}
+
+// copyMarks are the properties with which `raftmq migrate` and `raftmq dlq` mark a copy of a stored message.
+var copyMarks = []string{message.PropertyMirroredFrom, message.PropertyDeadLetter}
+
+// IsResend reports whether a send repeats a message that a broker has already accepted. The instructions in its properties were meant for the first send, and
+// refusing them now would strand the message.
+func IsResend(topic, properties string) bool {
+	return IsGroupTopic(topic) || slices.ContainsFunc(copyMarks, func(mark string) bool { _, marked := message.Property(properties, mark); return marked })
+}
+
+// LightQueues returns the light queues in which a message with these properties is listed when it becomes visible in topic t. The error says why the
+// properties are invalid. A send and the release of a pending message both use it, so a release lists only names for which the sender was authorized.
+//
+// A resent message never causes an error, and its INNER_MULTI_DISPATCH has no effect. A resend to the parent of lite topics does join its lite topic, because
+// lite consumers would not see it otherwise.
+func LightQueues(t *state.Topic, properties string) (names []string, err error) {
+	lite, _ := message.Property(properties, message.PropertyLiteTopic)
+	list, _ := message.Property(properties, message.PropertyMultiDispatch)
+	hasLite, hasList := strings.TrimSpace(lite) != "", strings.TrimSpace(list) != ""
+	if !hasLite && !hasList {
+		return nil, nil
+	}
+	if hasLite {
+		if err = checkLiteTopic(t, lite); err == nil {
+			names = []string{litetopic.Queue(t.Name, lite)}
+		}
+	}
+	switch {
+	case IsResend(t.Name, properties):
+		return names, nil
+	case err != nil:
+		return nil, fmt.Errorf("property %s is refused: %w", message.PropertyLiteTopic, err)
+	case !hasList:
+		return names, nil
+	}
+	if names, err = appendDispatched(names, t, list); err != nil {
+		return nil, fmt.Errorf("property %s is refused: %w", message.PropertyMultiDispatch, err)
+	}
+	return names, nil
+}
+
+func checkLiteTopic(t *state.Topic, name string) error {
+	if !litetopic.IsParent(t.Attributes) {
+		return fmt.Errorf("topic %s has no lite topics, because its message.type is not %s", t.Name, litetopic.Type)
+	}
+	if err := checkParent(t); err != nil {
+		return err
+	}
+	return litetopic.CheckName(name)
+}
+
+// checkParent returns an error unless light queues can refer to the messages of t.
+func checkParent(t *state.Topic) error {
+	switch {
+	case IsSharedTopic(t.Name) || IsGroupTopic(t.Name):
+		return errors.New("system, reply, retry and dead-letter topics have no light queues")
+	case t.Attributes["cleanup.policy"] == "COMPACTION":
+		return errors.New("a compacted topic has no light queues")
+	}
+	return nil
+}
+
+// appendDispatched appends the names in the value of INNER_MULTI_DISPATCH to own, which is empty or has the message's lite topic. The list may repeat that
+// name, as in a message that was read from the lite topic, but no other lite topic.
+func appendDispatched(own []string, t *state.Topic, list string) ([]string, error) {
+	if err := checkParent(t); err != nil {
+		return nil, err
+	}
+	names := own
+	for name := range strings.SplitSeq(list, ",") {
+		if name == "" || slices.Contains(own, name) {
+			continue
+		}
+		err := CheckLightName(name)
+		if strings.HasPrefix(name, litetopic.QueuePrefix) {
+			err = errLitePrefix
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%.64q: %w", name, err)
+		}
+		names = append(names, name)
+	}
+	return names, nil
+}
