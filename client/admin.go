@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -229,6 +231,8 @@ type QueueStats struct {
 	AliasesOff bool      // follower aliases are turned off for the topic in the queue's broker group
 	// Retention is the topic's own retention in the queue's broker group, or 0 if that of the broker group applies.
 	Retention time.Duration
+	// PriorityLevels is the number of priorities that a priority topic has in the queue's broker group, or 0 for other topics.
+	PriorityLevels int
 }
 
 // TopicStats lists the queues of a topic on all its brokers.
@@ -251,7 +255,10 @@ func (a *Admin) TopicStats(ctx context.Context, topic string) ([]QueueStats, err
 		aliases, _ := resp.Ext.Get(protocol.AttributeAliases)
 		text, _ := resp.Ext.Get(topicretention.Attribute)
 		retention, _ := topicretention.Parse(text) // 0 if it is not set
+		text, _ = resp.Ext.Get(priority.LevelsField)
+		levels, _ := strconv.Atoi(text) // 0 if it is not set
 		for i := range stats {
+			stats[i].PriorityLevels = levels
 			stats[i].AliasesOff, stats[i].Retention = aliases == protocol.AliasesOff, retention
 		}
 		out = append(out, stats...)

@@ -3,12 +3,15 @@ package group
 import (
 	"context"
 	"fmt"
+	"maps"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -25,6 +28,7 @@ func newCreate(env command.Environment) *cobra.Command {
 	var f flags
 	var retries int32
 	var ordered bool
+	var factor int
 	cmd := &cobra.Command{
 		Use: "create GROUP", Short: "Create a consumer group, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a consumer group in every broker group. For an existing consumer group, only the settings that are
@@ -37,6 +41,9 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 			if retries < 0 {
 				return command.Usagef("--max-retries %d: use 0 or more", retries)
 			}
+			if _, err := priority.ParseFactor(strconv.Itoa(factor)); err != nil {
+				return command.Usagef("--priority-factor %d: %w", factor, err)
+			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				made, err := newCluster(c).create(ctx, args[0], func(g *protocol.SubscriptionGroupConfig) {
 					if cmd.Flags().Changed("max-retries") {
@@ -44,6 +51,12 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 					}
 					if cmd.Flags().Changed("ordered") {
 						g.ConsumeMessageOrderly = ordered
+					}
+					if cmd.Flags().Changed("priority-factor") {
+						attributes := map[string]string{}
+						maps.Copy(attributes, g.Attributes)
+						attributes[priority.FactorAttribute] = strconv.Itoa(factor)
+						g.Attributes = attributes
 					}
 				})
 				if err != nil {
@@ -62,6 +75,7 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 	f.add(cmd, env)
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")
+	cmd.Flags().IntVar(&factor, "priority-factor", priority.DefaultFactor, "`PERCENT` of the pops from priority topics that get the most urgent messages first")
 	return cmd
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -57,6 +58,18 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 	}
 	p.addGroups(old, new)
 	return p
+}
+
+// checkPriorities refuses a plan that gives a queue of a priority topic another number, and with it another priority.
+func (p *plan) checkPriorities(old []broker) error {
+	for _, b := range old {
+		for name, t := range b.topics {
+			if to := p.queues[client.Queue{Topic: name, Broker: b.name}]; to.ID != 0 && priority.IsTopic(t.Attributes) {
+				return fmt.Errorf("priority topic %s is on more old brokers than the new cluster has broker groups, and its messages would change priority; add broker groups, or leave the topic out", name)
+			}
+		}
+	}
+	return nil
 }
 
 // names lists what any broker has in one of its tables.

@@ -129,7 +129,8 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	return old, new, planFor(old, new, topics), nil
+	p = planFor(old, new, topics)
+	return old, new, p, p.checkPriorities(old)
 }
 
 // Run mirrors until ctx ends, or with Once until all is copied. What fails later than at the first look is tried again, and reported.

@@ -141,3 +141,20 @@ func TestPropertiesOfACopy(t *testing.T) {
 		t.Error("the original was changed")
 	}
 }
+
+func TestQueuesOfAPriorityTopicKeepTheirNumbers(t *testing.T) {
+	old := brokers(4, "a", "b")
+	for _, b := range old {
+		b.topics["T"] = protocol.TopicConfig{TopicName: "T", ReadQueueNums: 4, WriteQueueNums: 4, Perm: 6, Attributes: map[string]string{"message.type": "PRIORITY"}}
+	}
+	all := map[string]bool{"T": true}
+	if err := planFor(old, brokers(0, "x", "y"), all).checkPriorities(old); err != nil {
+		t.Errorf("a broker group for each old broker: %v", err)
+	}
+	if err := planFor(old, brokers(0, "x"), nil).checkPriorities(old); err != nil {
+		t.Errorf("the topic is left out: %v", err)
+	}
+	if planFor(old, brokers(0, "x"), all).checkPriorities(old) == nil {
+		t.Error("the queues of two old brokers may share a broker group")
+	}
+}

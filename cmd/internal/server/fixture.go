@@ -139,7 +139,7 @@ func parseTopic(spec string) (client.TopicChange, error) {
 		topic.ReadQueues, topic.WriteQueues = &queues, &queues
 	}
 	if len(fields) > 2 {
-		types := []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"}
+		types := []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY"}
 		if !slices.Contains(types, fields[2]) {
 			return topic, fmt.Errorf("the message type must be one of %s", strings.Join(types, ", "))
 		}

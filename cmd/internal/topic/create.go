@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
 )
 
@@ -46,7 +47,9 @@ mqadmin consumerProgress show that all messages are consumed.
 
 With --groups, the topic is created only in that many broker groups, those with the fewest queues, or in the
 named ones. --ordered gives a new topic a fixed layout: no key moves to another queue while a broker group is
-down, and only topic resize changes its write queues. --groups with --type FIFO implies it.`,
+down, and only topic resize changes its write queues. --groups with --type FIFO implies it.
+
+With --type PRIORITY, each queue is a priority: 0 is the lowest, and pop consumers get the highest first.`,
 		Example: "  raftmq topic create orders --queues 4\n  raftmq topic create orders --perm r\n  raftmq topic create payments --groups 2 --ordered", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change, err := o.change(cmd, args[0])
@@ -115,7 +118,7 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 }
 
 // messageTypes are the values of the topic attribute message.type.
-var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"}
+var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType}
 
 // change validates the flags and returns the change that they describe.
 func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.TopicChange, error) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 type topicProduceCommand struct {
@@ -25,6 +27,7 @@ type topicProduceCommand struct {
 	tag        string
 	keys       keyList
 	delay      int
+	priority   int32
 	properties map[string]string
 }
 
@@ -52,6 +55,7 @@ as UTF-8. Other input is sent byte for byte.`,
 	cmd.Flags().StringVar(&o.tag, "tag", "", "`TAG` of the messages")
 	cmd.Flags().Var(&o.keys, "key", "`KEYS` of the messages, separated by commas; put a key that contains a comma in double quotes")
 	cmd.Flags().IntVar(&o.delay, "delay-level", 0, "delay `LEVEL` of the messages (1: 1s, 2: 5s, …)")
+	cmd.Flags().Int32Var(&o.priority, "priority", 0, "`PRIORITY` of the messages in a topic of type PRIORITY; higher is more urgent")
 	cmd.Flags().StringToStringVar(&o.properties, "property", nil, "message property as `NAME=VALUE`; may be repeated")
 	return cmd
 }
@@ -62,6 +66,15 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	}
 	if slices.Contains(o.messages, "") {
 		return command.Usagef(`-m "": a message needs a body`)
+	}
+	if o.priority < 0 {
+		return command.Usagef("--priority %d: use 0 or more", o.priority)
+	}
+	if cmd.Flags().Changed("priority") {
+		if o.properties == nil {
+			o.properties = map[string]string{}
+		}
+		o.properties[message.PropertyPriority] = strconv.Itoa(int(o.priority))
 	}
 	if err := o.output.Check(); err != nil {
 		return err

@@ -109,6 +109,7 @@ type queueView struct {
 
 	FollowerAliases string `json:"follower_aliases,omitempty"` // "off" if they are turned off for the topic
 	Retention       string `json:"retention,omitempty"`        // the topic's own, such as "30d"
+	PriorityLevels  int    `json:"priority_levels,omitempty"`  // of a priority topic
 }
 
 func newTopicDescribe(env command.Environment) *cobra.Command {
@@ -128,6 +129,7 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 					if !s.LastUpdate.IsZero() {
 						v.Updated = s.LastUpdate.Format(time.RFC3339)
 					}
+					v.PriorityLevels = s.PriorityLevels
 					if s.AliasesOff {
 						v.FollowerAliases = "off"
 					}
@@ -166,6 +168,20 @@ func printQueues(cmd *cobra.Command, views []queueView) {
 	}
 	for _, retention := range slices.Sorted(maps.Keys(byRetention)) {
 		fmt.Fprintf(cmd.OutOrStdout(), "\nretention: %s in %s\n", retention, strings.Join(byRetention[retention], ", "))
+	}
+	printPriorities(cmd, views)
+}
+
+// printPriorities prints the priorities that a priority topic has in each broker group.
+func printPriorities(cmd *cobra.Command, views []queueView) {
+	byLevels := map[int][]string{}
+	for _, v := range views {
+		if v.PriorityLevels > 0 && v.Queue == 0 {
+			byLevels[v.PriorityLevels] = append(byLevels[v.PriorityLevels], v.Broker)
+		}
+	}
+	for _, levels := range slices.Sorted(maps.Keys(byLevels)) {
+		fmt.Fprintf(cmd.OutOrStdout(), "\npriorities: 0 to %d in %s; the queue number is the priority\n", levels-1, strings.Join(byLevels[levels], ", "))
 	}
 }
 
