@@ -181,10 +181,15 @@ type NewMessage struct {
 	Body string `json:"body"`
 	Tag  string `json:"tag,omitempty"`
 	Keys string `json:"keys,omitempty"` // separated by spaces
+	// Priority is for a topic of type PRIORITY: 0 or more, and higher is more urgent.
+	Priority *int32 `json:"priority,omitempty"`
 }
 
-// check refuses property separators, which would inject other properties.
+// check refuses a negative priority, and property separators, which would inject other properties.
 func (m *NewMessage) check() error {
+	if m.Priority != nil && *m.Priority < 0 {
+		return badParameter{"priority", say("bad_priority", "a priority is 0 or more")}
+	}
 	for name, value := range map[string]string{"tag": m.Tag, "keys": m.Keys} {
 		if strings.ContainsAny(value, "\x01\x02") {
 			return badParameter{name, say("separator", "{text} contains a separator (0x01, 0x02)", "text", strconv.Quote(value))}
@@ -218,6 +223,9 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 			if kv.Value != "" {
 				pairs = append(pairs, kv)
 			}
+		}
+		if m.Priority != nil {
+			pairs = append(pairs, message.KeyValue{Name: message.PropertyPriority, Value: strconv.Itoa(int(*m.Priority))})
 		}
 		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: -1, BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
 		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, header, []byte(m.Body))

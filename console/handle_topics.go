@@ -105,7 +105,7 @@ func (h *topicHandler) getTopic() http.HandlerFunc {
 type TopicChange struct {
 	Queues int32  `json:"queues"`
 	Perm   int32  `json:"perm"`           // 6 read and write, 4 read, 2 write; 0 leaves it as it is
-	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION or MIXED; only for a new topic
+	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION, MIXED or PRIORITY; only for a new topic
 	// Retention is a duration such as "90m" or "30d", or "default" for that of the broker group. Empty leaves it as it is.
 	Retention string `json:"retention,omitempty"`
 }

@@ -48,6 +48,7 @@ export function MessagePage(props: { name: string }) {
                   [t("offset"), f.number(m.offset)],
                   [t("keys"), m.keys || "–"],
                   [t("tag"), m.tag || "–"],
+                  ...(m.properties._SYS_MSG_PRIORITY_ ? [[t("priority"), m.properties._SYS_MSG_PRIORITY_] as [string, string]] : []),
                   [t("size"), f.bytes(m.size)],
                   [t("producer"), m.sender],
                   [t("sendTime"), <Time of={m.sent} />],

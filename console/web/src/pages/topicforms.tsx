@@ -79,14 +79,14 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
           {taken && <Notice tone="warning">{t("topicExists")}</Notice>}
           <Field label={t("messageType")}>
             <select value={type} onChange={(e) => setType(e.currentTarget.value)}>
-              {["NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"].map((k) => (
+              {["NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY"].map((k) => (
                 <option value={k}>{k}</option>
               ))}
             </select>
           </Field>
         </>
       )}
-      <Field label={t("queueCount")} hint={t("queuesHint")}>
+      <Field label={t("queueCount")} hint={t((old?.type ?? type) === "PRIORITY" ? "priorityQueuesHint" : "queuesHint")}>
         <input type="number" min={1} max={65535} required value={queues} onInput={(e) => setQueues(e.currentTarget.valueAsNumber)} />
       </Field>
       {old && queues < old.write_queues && <Notice tone="warning">{t("fewerQueues")}</Notice>}
@@ -126,14 +126,16 @@ export function DeleteTopic(props: { topic: TopicDetail; close: () => void }) {
 /** SendMessage sends to the first broker group in which the topic is writable. */
 export function SendMessage(props: { topic: Parts<TopicDetail>; close: () => void }) {
   const t = useText();
-  const { group, value: { name } } = props.topic.find((p) => (p.value.perm & 2) !== 0) ?? props.topic[0];
+  const { group, value: { name, type, write_queues } } = props.topic.find((p) => (p.value.perm & 2) !== 0) ?? props.topic[0];
   const [message, set] = useState({ body: "", tag: "", keys: "" });
+  const [priority, setPriority] = useState(type === "PRIORITY" ? 0 : undefined);
   const [sent, setSent] = useState<{ queue: number; offset: number }>();
   const submit = async () => {
     setSent(undefined);
-    setSent(await request("POST", path("groups", group, "topics", name, "messages"), message));
+    setSent(await request("POST", path("groups", group, "topics", name, "messages"), { ...message, priority }));
   };
   const words = ["topic", "produce", "--broker", group, "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", csvQuote(message.keys)] : [])];
+  if (priority) words.push("--priority", String(priority));
   return (
     <FormDialog title={t("sendMessage") + ": " + name} verb={t("sendMessage")} submit={submit} close={props.close} result={sent && <Notice tone="ok">{t("messageSent", sent)}</Notice>} command={<Command words={words} names={[name]} />}>
       <Field label={t("body")}>
@@ -145,6 +147,11 @@ export function SendMessage(props: { topic: Parts<TopicDetail>; close: () => voi
       <Field label={t("keys")} hint={t("keysHint")}>
         <input value={message.keys} onInput={(e) => set({ ...message, keys: e.currentTarget.value })} />
       </Field>
+      {priority !== undefined && (
+        <Field label={t("priority")} hint={t("priorityHint", { highest: write_queues - 1 })}>
+          <input type="number" min={0} max={2147483647} required value={priority} onInput={(e) => setPriority(e.currentTarget.valueAsNumber)} />
+        </Field>
+      )}
     </FormDialog>
   );
 }

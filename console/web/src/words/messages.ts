@@ -18,6 +18,8 @@ export const messages = {
   body: ["Body", "消息体"],
   tag: ["Tag", "Tag"],
   keys: ["Keys", "Key"],
+  priority: ["Priority", "优先级"],
+  priorityHint: ["0 is the lowest, {highest} the highest. Larger numbers count as the highest.", "0 最低，{highest} 最高。更大的数字按最高处理。"],
   keysHint: ["Separate several keys with spaces.", "多个 Key 用空格分隔。"],
   producer: ["Producer", "生产者"],
   storeTime: ["Store time", "存储时间"],

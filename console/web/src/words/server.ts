@@ -53,6 +53,7 @@ const translations: Record<string, string> = {
   no_message: "该 Broker 组中没有这个 ID 的消息",
   no_number: "{text} 不是数字",
   no_queues: "主题至少要有一个队列",
+  bad_priority: "优先级必须大于或等于 0",
   bad_retention: "保留时间需要带单位，范围为 1m 到 36500d，例如 90m、12h 或 30d",
   no_reload: "该进程只在启动时读取配置；请重启",
   no_time: "{text} 不是时间；请写成 2026-01-31T14:00:00Z 或自 1970 年起的毫秒数",

@@ -41,6 +41,7 @@ export const topics = {
   editTopic: ["Edit topic", "编辑主题"],
   deleteTopic: ["Delete topic", "删除主题"],
   topicExists: ["A topic with this name already exists.", "已存在同名主题。"],
+  priorityQueuesHint: ["Per broker group. Each queue is one priority; queue 0 is the lowest.", "每个 Broker 组的队列数。每个队列对应一个优先级，队列 0 最低。"],
   queuesHint: ["Per broker group. More queues let more consumers work in parallel.", "每个 Broker 组的队列数。队列越多，可并行消费的消费者越多。"],
   fewerQueues: ["Consumers will no longer receive the messages in the removed queues.", "消费者将不再收到被移除队列中的消息。"],
   applyEverywhere: ["Apply to all broker groups", "应用到所有 Broker 组"],
