@@ -108,6 +108,8 @@ func search() []phase {
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
 		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize", packages: ".", args: "-groups 2 -resize go"}},
 		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes 10"}},
+		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'", packages: ".", args: "-groups 2 -priorities"}},
+		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories 100"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories 50"}},

@@ -2,6 +2,7 @@ package v5
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -11,7 +12,8 @@ import (
 // participant is a client that both sends and consumes while the leader dies.
 type participant struct {
 	*driver
-	group string
+	group  string
+	fields o // further fields of its sends
 }
 
 // The leader dies under load: every acknowledged message is delivered, and none twice. The node is started again before the other tests run.
@@ -50,7 +52,7 @@ func startParticipants(t *testing.T, topic string) (all []participant) {
 	start := func(name string, driverFor func(*testing.T) *driver) {
 		starting.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				p := participant{driverFor(t), cluster.consumers(t)}
+				p := participant{driver: driverFor(t), group: cluster.consumers(t)}
 				p.must(t, "push", o{"group": p.group, "topic": topic, "filter": "*"})
 				p.must(t, "send", o{"topic": warmUp, "body": "first"})
 				mu.Lock()
@@ -89,9 +91,11 @@ func sendAcrossKill(t *testing.T, producers []participant, topic string) (sent [
 		sent = append(sent, body)
 		sending.Go(func() {
 			defer func() { <-inFlight }()
+			request := o{"topic": topic, "body": body}
+			maps.Copy(request, p.fields)
 			var err error
 			for range 10 {
-				if _, err = p.ask("send", o{"topic": topic, "body": body}); err == nil || t.Failed() {
+				if _, err = p.ask("send", request); err == nil || t.Failed() {
 					return
 				}
 			}

@@ -34,6 +34,9 @@ func TestBehindRocketMQsProxy(t *testing.T) {
 				_, err := d.ask("send", o{"topic": topic, "body": "first"})
 				return err
 			})
+			if *withPriorities {
+				t.Run("priorities", func(t *testing.T) { urgentFirst(t, d, cluster.server()) })
+			}
 			for name, do := range cases {
 				if client == "go" && name == "order" {
 					continue // the fault of this client that docs/grpc.md names

@@ -16,6 +16,7 @@ import java.util.List;
  *   Main pair NAMESRV key=value...    a producer and a consumer for fail-over runs, see {@link Pair}
  *   Main ordered NAMESRV TOPIC GROUP KEYS LAG_MILLIS    ordered clients, see {@link OrderedRun}
  *   Main backlog NAMESRV TOPIC GROUP USER PASSWORD    ordered sends and a consumer with a backlog, see {@link OrderedLoad}
+ *   Main priorities NAMESRV TOPIC GROUP BACKLOG    priority messages and a pop consumer, see {@link PriorityRun}
  * </pre>
  *
  * Each case prints one JSON line (name, ok, detail, millis); the exit code is 1 if any failed.
@@ -46,6 +47,9 @@ public final class Main {
         }
         if (args[0].equals("ordered")) {
             OrderedRun.run(args[1], args[2], args[3], Integer.parseInt(args[4]), Long.parseLong(args[5]));
+        }
+        if (args[0].equals("priorities")) {
+            PriorityRun.run(args[1], args[2], args[3], Integer.parseInt(args[4]));
         }
         if (args[0].equals("replay")) {
             Replay.run(args[1], args[2], args[3], args[4], Integer.parseInt(args[5]));
