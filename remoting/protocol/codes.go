@@ -157,6 +157,7 @@ const (
 	CodeAuthDeleteACL                        int32 = 3008
 	CodeAuthGetACL                           int32 = 3009
 	CodeAuthListACL                          int32 = 3010
+	CodeSwitchTimerEngine                    int32 = 5001
 	CodePopMessage                           int32 = 200050
 	CodeAckMessage                           int32 = 200051
 	CodePeekMessage                          int32 = 200052

@@ -158,6 +158,7 @@ var Codes = []CodeInfo{
 	{Code: CodeAuthDeleteACL, Name: "AUTH_DELETE_ACL", To: ToBroker, Class: Admin},
 	{Code: CodeAuthGetACL, Name: "AUTH_GET_ACL", To: ToBroker, Class: Admin},
 	{Code: CodeAuthListACL, Name: "AUTH_LIST_ACL", To: ToBroker, Class: Admin},
+	{Code: CodeSwitchTimerEngine, Name: "SWITCH_TIMER_ENGINE", To: ToBroker, Class: Admin},
 	{Code: CodePopMessage, Name: "POP_MESSAGE", To: ToBroker, Class: Consume},
 	{Code: CodeAckMessage, Name: "ACK_MESSAGE", To: ToBroker, Class: Consume},
 	{Code: CodePeekMessage, Name: "PEEK_MESSAGE", To: ToBroker, Class: Consume},
