@@ -32,6 +32,19 @@ func TestMessagesByHand(t *testing.T) {
 			t.Errorf("messages were sent to the retry topic: %s", out)
 		}
 	})
+	t.Run("priorities", func(t *testing.T) {
+		commandtest.MustRun(t, "topic", "create", "jobs", "--type", "PRIORITY", "--queues", "4", "-n", c.namesrv)
+		if out := commandtest.MustRun(t, "topic", "produce", "jobs", "-m", "urgent", "--priority", "2", "-n", c.namesrv); !strings.Contains(out, " queue=2 ") {
+			t.Errorf("topic produce: %s", out)
+		}
+		if out := commandtest.MustRun(t, "topic", "describe", "jobs", "-n", c.namesrv); !strings.Contains(out, "priorities: 0 to 3 in ") {
+			t.Errorf("topic describe: %s", out)
+		}
+		commandtest.MustRun(t, "group", "create", "workers", "--priority-factor", "90", "-n", c.namesrv)
+		if out := commandtest.MustRun(t, "mqadmin", "getConsumerConfig", "-g", "workers", "-n", c.namesrv); !strings.Contains(out, "{priority.factor=90}") {
+			t.Errorf("getConsumerConfig: %s", out)
+		}
+	})
 	t.Run("follower aliases", func(t *testing.T) {
 		for _, step := range []struct {
 			flag string

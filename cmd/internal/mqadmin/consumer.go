@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -155,7 +156,7 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 			{"groupName", g.GroupName}, {"consumeEnable", g.ConsumeEnable}, {"consumeFromMinEnable", g.ConsumeFromMinEnable}, {"consumeBroadcastEnable", g.ConsumeBroadcastEnable},
 			{"consumeMessageOrderly", g.ConsumeMessageOrderly}, {"retryQueueNums", g.RetryQueueNums}, {"retryMaxTimes", g.RetryMaxTimes}, {"groupRetryPolicy", retry},
 			{"brokerId", g.BrokerID}, {"whichBrokerWhenConsumeSlowly", g.WhichBrokerWhenConsumeSlowly}, {"notifyConsumerIdsChangedEnable", g.NotifyConsumerIDsChangedEnable},
-			{"groupSysFlag", g.GroupSysFlag}, {"consumeTimeoutMinute", g.ConsumeTimeoutMinute}, {"subscriptionDataSet", ""}, {"attributes", "{}"},
+			{"groupSysFlag", g.GroupSysFlag}, {"consumeTimeoutMinute", g.ConsumeTimeoutMinute}, {"subscriptionDataSet", ""}, {"attributes", attributesText(g.Attributes)},
 		} {
 			c.printf("%-40s=  %v\n", field.name, field.value)
 		}
@@ -207,4 +208,13 @@ func allocateMQ(ctx context.Context, c *call) error {
 	text, err := json.Marshal(map[string]any{"result": result})
 	c.printf("%s\n", text)
 	return err
+}
+
+// attributesText prints attributes as Java prints a map.
+func attributesText(attributes map[string]string) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		pairs = append(pairs, name+"="+attributes[name])
+	}
+	return "{" + strings.Join(pairs, ", ") + "}"
 }
