@@ -10,7 +10,7 @@ import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 
 /**
- * A producer of priority messages and a pop consumer with one thread, for v5/priority_test.go, which judges the output. It needs a client from 5.4 on.
+ * A producer of priority messages and a pop consumer with one thread, for v5/priority_test.go, which judges the output. It needs a client that has Message.setPriority.
  * The producer sends a backlog before the consumer starts. A line on the standard input makes it send on, and the next line stops it. The end of the input ends
  * the program. The output lines are "sent BODY PRIORITY QUEUE", "consumed BODY PRIORITY BROKER" and "stopped".
  */
