@@ -409,3 +409,26 @@ func TestCloseDoesNotWaitForWhatIsStillRead(t *testing.T) {
 		}
 	})
 }
+
+// The reader decodes every response into a recycled Request, so the caller must get fields and a body of its own.
+func TestLaterResponsesLeaveEarlierOnesIntact(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipes(t)
+		p.serve("echo", func(r *Request) { r.Reply(&Command{Ext: r.Ext, Body: r.Body}) })
+		c := p.client(ClientOptions{})
+		var responses []*Command
+		for i := range 20 {
+			text := fmt.Sprint(i)
+			resp, err := c.Invoke(t.Context(), "echo", &Command{Ext: protocol.Fields{{Key: "n", Value: text}}, Body: []byte(text)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			responses = append(responses, resp)
+		}
+		for i, resp := range responses {
+			if n, _ := resp.Ext.Get("n"); n != fmt.Sprint(i) || string(resp.Body) != n {
+				t.Errorf("response %d has the field %q and the body %q", i, n, resp.Body)
+			}
+		}
+	})
+}

@@ -89,7 +89,7 @@ func (f *frameReader) dispatch(p prefix) error {
 		return err
 	}
 	if r.IsResponse() {
-		if !c.sender.calls.complete(&r.Command) {
+		if !c.sender.calls.complete(r.detach()) {
 			c.o.stats.UnknownOpaque.Add(1)
 		}
 		return nil

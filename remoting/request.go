@@ -63,6 +63,18 @@ func (r *Request) Recycle() {
 	pool.Put(r)
 }
 
+// detach returns the response that was decoded into r, and recycles r. The caller keeps the response for as long as it likes, and a copy is much smaller
+// than a Request with its room for fields.
+func (r *Request) detach() *Command {
+	resp := r.Command
+	resp.Ext = append(protocol.Fields{}, r.Ext...)
+	if len(resp.Body) > 0 {
+		r.body = nil // it now belongs to resp
+	}
+	r.Recycle()
+	return &resp
+}
+
 // Reply sends the response once; later calls do nothing. It fills Opaque, Flag, Serialize, Language and Version,
 // drops the response of a one-way request, and never blocks: the connection's writer sends it. A response that cannot be encoded or is
 // larger than a frame may be becomes one with code 1; one with a body for which the reply queue has no room becomes SYSTEM_BUSY. resp may be reused by the caller when Reply returns, and is not changed; resp.Body may not be reused,

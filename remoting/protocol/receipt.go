@@ -31,7 +31,14 @@ type Receipt struct {
 }
 
 func (r Receipt) String() string {
-	return fmt.Sprintf("%d %d %d %d %s %s %d %d", r.StartOffset, r.PopTime, r.InvisibleTime, r.ReviveQueue, r.Mark, r.BrokerName, r.QueueID, r.QueueOffset)
+	text := make([]byte, 0, 128) // on the stack; fmt.Sprintf would allocate for most of the parts
+	for _, n := range [...]int64{r.StartOffset, r.PopTime, r.InvisibleTime, int64(r.ReviveQueue)} {
+		text = append(strconv.AppendInt(text, n, 10), ' ')
+	}
+	text = append(append(text, r.Mark...), ' ')
+	text = append(append(text, r.BrokerName...), ' ')
+	text = append(strconv.AppendInt(text, int64(r.QueueID), 10), ' ')
+	return string(strconv.AppendInt(text, r.QueueOffset, 10))
 }
 
 // receiptMax is what the text of a receipt may have, many times what a client makes.
@@ -39,7 +46,7 @@ const receiptMax = 1024
 
 // ParseReceipt reads the text of a receipt. What clients append to it is ignored: RocketMQ's proxy adds the position in the log.
 func ParseReceipt(text string) (r Receipt, err error) {
-	parts := strings.Split(text[:min(len(text), receiptMax)], " ")
+	parts := slices.AppendSeq(make([]string, 0, 9), strings.SplitSeq(text[:min(len(text), receiptMax)], " "))
 	if len(parts) < 8 || len(text) > receiptMax {
 		return r, fmt.Errorf("receipt %s has not the form of POP_CK: eight parts between blanks", quote(text))
 	}
