@@ -101,8 +101,10 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 		if part.queue.isRetry() {
 			stored = h.restoreTopic(b, part, stored, &header)
 		}
-		if body = append(body, stored...); len(taken) == 1 {
+		if len(taken) == 1 {
 			body = stored
+		} else {
+			body = append(slices.Grow(body, max(len(b.body)-len(body), 0)), stored...)
 		}
 		count += len(part.Messages)
 		if i > 0 && taken[i-1].queue == part.queue { // clients want one entry for each queue

@@ -406,6 +406,8 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 			rejected = append(rejected, !matches(stored))
 			return !rejected[len(rejected)-1]
 		}
+	} else {
+		b.body = slices.Grow(b.body, min(sizeOf(run), responseBytesMax)) // growing by append would copy the messages several times
 	}
 	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(responseBytesMax), accept)
 	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
@@ -427,6 +429,14 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 		return n + 1, nil
 	}
 	return n, err
+}
+
+// sizeOf returns the bytes that the messages of units take in the log, which is a little more than in a response.
+func sizeOf(units []consumequeue.Unit) (size int) {
+	for i := range units {
+		size += int(units[i].Size)
+	}
+	return size
 }
 
 // release ends the reservations of candidates that b does not use.
