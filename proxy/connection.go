@@ -2,37 +2,48 @@ package proxy
 
 import (
 	"context"
+	"net"
 	"sync/atomic"
 
-	"google.golang.org/grpc/stats"
+	grpccredentials "google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
 )
 
 // connection is a client's HTTP/2 connection. gRPC reports that an answer was written as soon as it is buffered, so the end of the connection is the only
 // sign that the answer may have been lost.
-type connection struct{ closed atomic.Bool }
-
-type connectionKey struct{}
+type connection struct {
+	net.Conn
+	closed atomic.Bool
+}
 
 // connectionOf returns the connection on which a request arrived, or nil if it did not come through the gRPC server.
 func connectionOf(ctx context.Context) *connection {
-	c, _ := ctx.Value(connectionKey{}).(*connection)
+	from, ok := peer.FromContext(ctx)
+	if !ok {
+		return nil
+	}
+	c, _ := from.AuthInfo.(*connection)
 	return c
 }
 
 func (c *connection) isClosed() bool { return c != nil && c.closed.Load() }
 
-// connectionTracker is the stats.Handler that gives each request its connection.
-type connectionTracker struct{}
-
-func (connectionTracker) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
-	return context.WithValue(ctx, connectionKey{}, &connection{})
+// Close is called by gRPC when the connection has ended, whichever side ended it.
+func (c *connection) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
 }
 
-func (connectionTracker) HandleConn(ctx context.Context, event stats.ConnStats) {
-	if _, ended := event.(*stats.ConnEnd); ended {
-		connectionOf(ctx).closed.Store(true)
-	}
+// AuthType makes a connection an AuthInfo of gRPC.
+func (c *connection) AuthType() string { return "connection" }
+
+// connectionTracker gives each request its connection, as the AuthInfo of its peer. It does not encrypt: TLS is the listener's job. A stats.Handler could
+// track connections too, but with one installed gRPC copies the headers of every request and allocates an event for each of its steps.
+type connectionTracker struct {
+	grpccredentials.TransportCredentials
 }
 
-func (connectionTracker) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
-func (connectionTracker) HandleRPC(context.Context, stats.RPCStats)                       {}
+func (connectionTracker) ServerHandshake(raw net.Conn) (net.Conn, grpccredentials.AuthInfo, error) {
+	c := &connection{Conn: raw}
+	return c, c, nil
+}

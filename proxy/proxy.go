@@ -9,6 +9,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/raftmq/raftmq/client"
@@ -51,6 +52,14 @@ const (
 	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4: more wait in the client. A consumer has one for each of its queues,
 	// and each ends after pollMax.
 	streamsMax = 4096
+	// readBufferBytes is what each connection keeps for reading, also while it is idle. It holds one TLS record, the most that a read with TLS returns.
+	readBufferBytes = 16 << 10
+	// writeBufferBytes lets several answers to receives share a system call. A connection holds such a buffer only while it writes.
+	writeBufferBytes = 128 << 10
+	// The HTTP/2 flow control windows are fixed, because gRPC otherwise estimates them with a ping after nearly every request of a client that sends one at a
+	// time. That of a connection is the largest that the estimate reaches. That of a stream is extended for a larger message as soon as its length is read.
+	connectionWindowBytes = 16 << 20
+	streamWindowBytes     = 1 << 20
 	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their requests elsewhere.
 	stopMax = 5 * time.Second
 )
@@ -89,7 +98,11 @@ func New(o Options) (*Proxy, error) {
 		// C++ clients ping once a minute and Java's every five, also without a call.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute, Timeout: 20 * time.Second}),
-		grpc.StatsHandler(connectionTracker{}),
+		grpc.Creds(connectionTracker{insecure.NewCredentials()}),
+		grpc.ReadBufferSize(readBufferBytes),
+		grpc.WriteBufferSize(writeBufferBytes),
+		grpc.StaticStreamWindowSize(streamWindowBytes),
+		grpc.StaticConnWindowSize(connectionWindowBytes),
 		grpc.UnaryInterceptor(p.interceptor.answerUnary),
 		grpc.StreamInterceptor(p.interceptor.answerStream),
 	)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/peer"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -20,7 +21,7 @@ type pushClient struct {
 }
 
 func (c *pushClient) context() context.Context {
-	return c.clientWith(context.WithValue(c.t.Context(), connectionKey{}, c.connection), "x-mq-language", c.language)
+	return c.clientWith(peer.NewContext(c.t.Context(), &peer.Peer{AuthInfo: c.connection}), "x-mq-language", c.language)
 }
 
 // receive gets the messages at offsets from a queue, over a stream that breaks at an element, and returns their handles.
