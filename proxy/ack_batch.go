@@ -23,16 +23,20 @@ type acks []ack
 func (k *leaseKeeper) acknowledgeAll(ctx context.Context, byBroker map[string]acks) {
 	var all sync.WaitGroup
 	for name, held := range byBroker {
-		all.Go(func() {
-			if len(held) == 1 || !k.acknowledgeBatch(ctx, name, held) {
-				k.acknowledgeEach(ctx, held)
-			}
-		})
+		if len(byBroker) == 1 {
+			k.acknowledgeAt(ctx, name, held)
+			return
+		}
+		all.Go(func() { k.acknowledgeAt(ctx, name, held) })
 	}
 	all.Wait()
 }
 
-func (k *leaseKeeper) acknowledgeEach(ctx context.Context, held acks) {
+// acknowledgeAt sends the acknowledgements for one broker group: as a batch if it accepts that, else one by one.
+func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held acks) {
+	if len(held) > 1 && k.acknowledgeBatch(ctx, broker, held) {
+		return
+	}
 	for _, a := range held {
 		a.entry.Status = statusOf(k.acknowledge(ctx, a.lease, false))
 	}

@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"crypto/md5"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +18,7 @@ func delivery(m *message.Message) *pb.Message {
 	system := systemProperties(m, properties)
 	body := plainBody(m)
 	system.BodyEncoding = pb.Encoding_IDENTITY
-	system.BodyDigest = &pb.Digest{Type: pb.DigestType_MD5, Checksum: fmt.Sprintf("%X", md5.Sum(body))}
+	system.BodyDigest = &pb.Digest{Type: pb.DigestType_MD5, Checksum: md5Hex(body)}
 	return &pb.Message{
 		Topic:            &pb.Resource{Name: text(originalTopic(m.Topic, properties))},
 		UserProperties:   userProperties(properties),

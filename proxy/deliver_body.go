@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/md5"
 	"io"
 
 	"github.com/raftmq/raftmq/client"
@@ -25,6 +26,16 @@ func plainBody(m *message.Message) []byte {
 		return m.Body
 	}
 	return plain.Body
+}
+
+// md5Hex is the digest of a body as clients compare it, in upper case.
+func md5Hex(body []byte) string {
+	const digits = "0123456789ABCDEF"
+	var text [2 * md5.Size]byte
+	for i, b := range md5.Sum(body) {
+		text[2*i], text[2*i+1] = digits[b>>4], digits[b&15]
+	}
+	return string(text[:])
 }
 
 // gunzip is for clients that mean what they say: the encoding of RocketMQ 5 is called GZIP, and most who set it send zlib.

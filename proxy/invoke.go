@@ -21,6 +21,8 @@ const (
 	retryPause = 20 * time.Millisecond
 	// doubtsMax is how often a request is sent again that may have been executed: stock producers make three attempts. Then the client gets the error.
 	doubtsMax = 2
+	// fieldsUsual is how many header fields most requests have at most. Room for them is allocated at once.
+	fieldsUsual = 10
 )
 
 // brokerClient sends the requests of a session to broker groups. It signs them with the client's credentials and retries them across a fail-over.
@@ -88,7 +90,7 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 		return nil, fmt.Errorf("broker %s: %w", broker, err)
 	}
 	if resp.Code != protocol.Success && !slices.Contains(ok, resp.Code) {
-		return nil, &client.ResponseError{Code: resp.Code, Remark: resp.Remark, Addr: "broker " + broker}
+		return nil, &client.ResponseError{Code: resp.Code, Remark: text(resp.Remark), Addr: "broker " + broker} // a binary header may quote bytes that are not UTF-8
 	}
 	if own != nil && b.session != b.session.proxy.own {
 		b.admitted.Store(&admission{own, broker})

@@ -53,7 +53,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 // answer writes messages to the client, and ends the leases of those that it cannot have got.
 func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messages []received) error {
 	s := r.session
-	large := slices.IndexFunc(messages, func(m received) bool { return proto.Size(messageElement(m)) > elementMax })
+	large := slices.IndexFunc(messages, isOversize)
 	if large >= 0 {
 		keep := max(large, 1)
 		s.leases.giveBack(leasesOf(messages[keep:]))
@@ -80,6 +80,11 @@ func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messag
 		s.leases.giveBack(leasesOf(messages))
 	}
 	return err
+}
+
+// isOversize reports whether m exceeds elementMax. Only a large body is worth the exact count: properties have at most 32 KiB.
+func isOversize(m received) bool {
+	return len(m.message.Body) > elementMax/2 && proto.Size(messageElement(m)) > elementMax
 }
 
 // keepsPartialAnswers reports whether the client consumes the messages that arrived before a stream broke. The one for C++ does: ReceiveMessageStreamReader::OnDone

@@ -97,6 +97,9 @@ func messagesOf(resp *remoting.Command) (messages []message.Message, err error) 
 		if err != nil {
 			return nil, err
 		}
+		if messages == nil {
+			messages = make([]message.Message, 0, min(len(body)/size+1, batchMax))
+		}
 		messages, body = append(messages, m), body[size:]
 	}
 	return messages, nil

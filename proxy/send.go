@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strconv"
 	"time"
 
@@ -106,10 +105,7 @@ func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) 
 }
 
 // isOutdated reports whether a broker has refused a message because its queue was chosen by an old layout.
-func isOutdated(err error) bool {
-	var answer *client.ResponseError
-	return errors.As(err, &answer) && answer.Remark == queuelayout.RemarkOutdated
-}
+func isOutdated(err error) bool { return hasRemark(err, queuelayout.RemarkOutdated) }
 
 // store sends a message to the broker that it belongs to, or to one after the other until one can take it.
 func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message, h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
@@ -119,11 +115,12 @@ func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message,
 	for i, t := range targets {
 		h.QueueID = t.queue
 		share, cancel := shareOf(ctx, len(targets)-i)
-		fields := append(h.AppendFields(nil), protocol.Field{Key: protocol.FieldSendID, Value: "grpc"})
+		fields := append(h.AppendFields(make(protocol.Fields, 0, fieldsUsual)), protocol.Field{Key: protocol.FieldSendID, Value: "grpc"})
 		if m.SystemProperties.GetMessageGroup() != "" {
 			fields = fields.Set(queuelayout.FixedField, cmp.Or(route.FixedLayout, queuelayout.None))
 		}
-		resp, err = s.brokers.invokeIdempotent(share, t.broker, &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body}, storedCodes...)
+		req := &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body, Serialize: remoting.RocketMQ} // cheaper than JSON
+		resp, err = s.brokers.invokeIdempotent(share, t.broker, req, storedCodes...)
 		cancel()
 		if err == nil || effectOf(err) == refused {
 			return t.broker, resp, err
@@ -187,7 +184,7 @@ func sendHeader(m *pb.Message) protocol.SendMessageHeader {
 //
 // Source: SendMessageActivity#buildMessageProperty.
 func storedProperties(m *pb.Message) string {
-	var dst []byte
+	dst := make([]byte, 0, 256) // on the stack, and enough for most messages
 	put := func(name, value string) {
 		if value != "" {
 			dst = message.AppendProperty(dst, name, value)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func topicNamed(name string) *pb.Resource { return &pb.Resource{Name: name} }
@@ -73,6 +75,21 @@ func TestAGroupThatDoesNotAnswerComesLast(t *testing.T) {
 		}
 		if failed != 1 {
 			t.Errorf("%d of 6 messages went to a group that had just not answered", failed)
+		}
+	})
+}
+
+// Sends have a binary header, whose decoder leaves texts as they are, and gRPC cannot encode a status that is not UTF-8.
+func TestARefusalThatIsNotUTF8CanBeAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t)
+		refusing := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+			r.ReplyCode(protocol.NoPermission, "unknown user \xff")
+		})})
+		s.proxy.options.Members["b"] = refusing.ServeConn
+		resp, err := s.proxy.SendMessage(s.client(t.Context()), &pb.SendMessageRequest{Messages: []*pb.Message{newMessage("T", "a")}})
+		if err != nil || resp.Status.Code != pb.Code_FORBIDDEN || !strings.Contains(resp.Status.Message, "unknown user \uFFFD") {
+			t.Fatalf("%v, %v", resp, err)
 		}
 	})
 }

@@ -45,6 +45,9 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 			continue
 		}
 		brokers = append(brokers, target{b.Name, anyQueue})
+		if messageGroup == "" {
+			continue
+		}
 		for queue := range b.WriteQueues {
 			queues = append(queues, target{b.Name, queue})
 		}

@@ -77,7 +77,7 @@ func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.Messa
 
 // command is a request to a broker.
 func command(code int32, header protocol.Header, body []byte) *remoting.Command {
-	return &remoting.Command{Code: code, Ext: header.AppendFields(nil), Body: body}
+	return &remoting.Command{Code: code, Ext: header.AppendFields(make(protocol.Fields, 0, fieldsUsual)), Body: body}
 }
 
 // askGroup asks a broker how a consumer group consumes. All brokers know the same.
