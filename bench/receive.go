@@ -43,8 +43,7 @@ func (r *running) receive(ctx context.Context) error {
 	defer w.leave()
 	sent, received, acked := NewRecorder("sent", r.settings, r.settings.Connections), NewRecorder("received", r.settings, r.settings.Connections), NewRecorder("acknowledged", r.settings, r.settings.Connections)
 	r.begin(sent, received, acked)
-	r.generate(ctx, w, sent)
-	w.sending.Wait()
+	w.sendAll(ctx, sent)
 
 	received.startsAt(r.clock())
 	w.each(ctx, received, (r.settings.Concurrency+simpleBatch-1)/simpleBatch, w.take)
@@ -64,7 +63,7 @@ type leaseWork struct {
 	payload *payload
 	clients []*simple
 	ids     message.UniqueIDs
-	sending sync.WaitGroup
+	due     chan *lane // lanes whose next message is to be sent; it has room for all
 
 	mu       sync.Mutex
 	messages map[string]fate // by id
@@ -118,25 +117,42 @@ func (w *leaseWork) leave() {
 
 func (w *leaseWork) client(worker int) *simple { return w.clients[worker%len(w.clients)] }
 
-// send sends the lane's next message.
-func (w *leaseWork) send(l *lane) {
+// sendAll sends until the run is over. Like the threads of an application, its goroutines send one message after another.
+func (w *leaseWork) sendAll(ctx context.Context, sent *Recorder) {
+	w.due = make(chan *lane, w.r.settings.Concurrency)
+	var sending sync.WaitGroup
+	for range w.r.settings.Concurrency {
+		sending.Go(func() {
+			for l := range w.due {
+				l.done(client.SendResult{}, w.store(l))
+			}
+		})
+	}
+	w.r.generate(ctx, w, sent)
+	close(w.due)
+	sending.Wait()
+}
+
+// send has a goroutine of sendAll send the lane's next message.
+func (w *leaseWork) send(l *lane) { w.due <- l }
+
+// store sends the lane's next message and waits for the answer.
+func (w *leaseWork) store(l *lane) error {
 	body := w.payload.body(l.seq)
 	l.size = int64(len(body))
-	w.sending.Go(func() {
-		id := "01" + w.ids.Next() // as clients of RocketMQ 5 make them
-		w.mu.Lock()
-		w.messages[id] = underWay
-		w.mu.Unlock()
-		err := w.client(l.id).send(context.Background(), id, body)
-		if err == nil {
-			w.mu.Lock()
-			w.messages[id] = stored
-			w.missing++
-			w.checks.Acked++
-			w.mu.Unlock()
-		}
-		l.done(client.SendResult{}, err)
-	})
+	id := "01" + w.ids.Next() // as clients of RocketMQ 5 make them
+	w.mu.Lock()
+	w.messages[id] = underWay
+	w.mu.Unlock()
+	if err := w.client(l.id).send(context.Background(), id, body); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.messages[id] = stored
+	w.missing++
+	w.checks.Acked++
+	return nil
 }
 
 // each has workers repeat one step until it is done or ctx ends.
