@@ -96,6 +96,7 @@ var arrows = map[string][]string{
 	"test/sim":                   {"*"},
 	"test/catalog":               {},
 	"test/cluster":               {"*"},
+	"test/emptygrpc":             {},
 	"test/grpcapp":               {},
 	"test/upgrade":               {},
 	"test/history":               {"client", "test/linear"},
@@ -231,8 +232,8 @@ var homes = []struct {
 	{"net/http", []string{"console", "cmd", "bench", "test/pages", "internal/objectstore/s3store"}},
 	{"github.com/minio/minio-go", []string{"internal/objectstore/s3store", "test/s3"}},
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
-	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp"}},
-	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp"}}, // it registers its file names, so no second copy may be linked
+	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc"}},
+	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc"}}, // it registers its file names, so no second copy may be linked
 	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3"}},
 	{"unsafe", nil},
 }

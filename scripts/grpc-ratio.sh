@@ -1,0 +1,88 @@
+#!/usr/bin/env bash
+# Compares gRPC with remoting on a three-node group: this tree, an earlier binary, and a gRPC server that does no work (test/emptygrpc), in alternating
+# runs with this tree's load generator. Prints medians. It needs Linux. Let nothing else run meanwhile.
+#
+#   scripts/grpc-ratio.sh EARLIER_BINARY [ROUNDS]   default: 5 rounds
+#
+# CONCURRENCY (1024). ROLE (leader) is that of the member whose gRPC port is used. TMPDIR is where the data lies. PORT (25000) to PORT+199 are used.
+set -euo pipefail
+[ -x "${1:-}" ] || { sed -n '5,7s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+earlier=$(realpath "$1") rounds=${2:-5} port=${PORT:-25000}
+cd "$(dirname "$0")/.."
+
+work=$(mktemp -d)
+raftmq=$work/raftmq empty=
+finish() {
+  [ -z "$empty" ] || kill "$empty"
+  "$raftmq" dev down --wipe --dir "$work/dev" >/dev/null 2>&1 || true
+  wait
+  rm -rf "$work"
+}
+trap finish EXIT
+
+# ticks PID...: the CPU time of these processes and of their children, such as the member of a supervisor.
+ticks() {
+  for pid in "$@" $(pgrep -P "$(IFS=,; echo "$*")"); do cat "/proc/$pid/stat"; done | awk '{ sum += $14 + $15 } END { print sum }'
+}
+
+# sample SERVER GENERATOR: the time, and the CPU time of the server, of the generator and of the other members.
+sample() { echo "$(date +%s.%N) $(ticks "$1") $(ticks "$2") $(ticks $(awk -v server="$1" '$1 != server { print $1 }' "$work/nodes"))"; }
+
+# load SYSTEM PROTOCOL SERVER_PID ARGUMENT...: adds a row for each step. CPU time is sampled while messages are sent.
+load() {
+  local system=$1 protocol=$2 server=$3 generator before after
+  shift 3
+  runs=$((runs + 1))
+  "$raftmq" bench "$@" -n "127.0.0.1:$port" -t "load-$runs" -w "${CONCURRENCY:-1024}" --warmup 1s --duration 4s --timeout 10s --no-progress -o csv >"$work/csv" &
+  generator=$!
+  sleep 1.5
+  before=$(sample "$server" $generator)
+  sleep 3
+  after=$(sample "$server" $generator)
+  wait $generator
+  awk -F, -v OFS='\t' -v name="$system" -v protocol="$protocol" -v samples="$before $after" -v hz="$(getconf CLK_TCK)" '
+    function micros(i) { return NR == 2 ? (s[i + 4] - s[i]) / hz / (s[5] - s[1]) / $11 * 1e6 : "" }
+    NR == 1 { split(samples, s, " ") }
+    NR > 1 { print name, protocol " " (NR == 2 ? "send" : NR == 3 ? "receive" : "acknowledge"), $11, micros(2), micros(4), micros(3) }' "$work/csv" >>"$work/rows"
+}
+
+# measure SYSTEM BINARY: leaves its cluster running.
+measure() {
+  "$2" dev up --dir "$work/dev" --port-base "$port" >/dev/null
+  "$2" dev status --dir "$work/dev" -o json | tr -d ' "' | tr ',' '\n' |
+    awk -F: '$1 == "pid" { pid = $2 } $1 == "role" { role = $2 } $1 == "grpc" { print pid, role, $2 ":" $3 }' >"$work/nodes"
+  read -r pid _ < <(grep ' leader ' "$work/nodes")
+  load "$1" remoting "$pid" produce
+  read -r pid _ endpoint < <(grep " ${ROLE:-leader} " "$work/nodes")
+  load "$1" gRPC "$pid" receive --endpoint "$endpoint"
+}
+
+CGO_ENABLED=0 go build -trimpath -o "$work/" ./cmd/raftmq ./test/emptygrpc
+"$work/emptygrpc" "127.0.0.1:$((port + 190))" &
+empty=$! runs=0
+for round in $(seq "$rounds"); do
+  echo "round $round, load average $(cut -d' ' -f1 /proc/loadavg)" >&2
+  measure earlier "$earlier"
+  "$earlier" dev down --wipe --dir "$work/dev" >/dev/null
+  measure 'this tree' "$raftmq"
+  load 'empty server' gRPC "$empty" receive --endpoint "127.0.0.1:$((port + 190))" # the generator creates its topic in the cluster
+  "$raftmq" dev down --wipe --dir "$work/dev" >/dev/null
+done
+
+echo '| System | Step | msg/s | Relative to remoting sends | CPU per message, µs: server | other members | generator |'
+echo '|---|---|---|---|---|---|---|'
+awk -F '\t' '
+  function median(row, column, v, i, j, x) {
+    for (i = 1; i <= count[row]; i++) { x = value[row, column, i] + 0; for (j = i - 1; j > 0 && v[j] > x; j--) v[j + 1] = v[j]; v[j + 1] = x }
+    return v[int((count[row] + 1) / 2)]
+  }
+  { row = $1 " | " $2; if (!count[row]++) rows[++n] = row; for (c = 3; c <= 6; c++) value[row, c, count[row]] = $c }
+  END {
+    for (r = 1; r <= n; r++) {
+      row = rows[r]
+      if (row ~ /remoting/) remoting = median(row, 3)
+      printf "| %s | %.0f | %.2f |", row, median(row, 3), median(row, 3) / remoting
+      for (c = 4; c <= 6; c++) printf row ~ /send/ ? " %.1f |" : " |", median(row, c)
+      print ""
+    }
+  }' "$work/rows"
