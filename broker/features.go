@@ -5,6 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/lite"
 	"github.com/raftmq/raftmq/broker/internal/nodes"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/placement"
@@ -88,6 +89,12 @@ var features = []feature{
 	}),
 	newFeature(placement.Feature, func(m *member) placement.Deps {
 		return placement.Deps{State: m.State, Config: m.config, Settings: m.settings, GroupClock: m.groupClock, InitialOffsets: m.initialOffsets, Catalog: catalog.Placements{Catalog: m.catalog}}
+	}),
+	newFeature(lite.Feature, func(m *member) lite.Deps {
+		return lite.Deps{
+			Replicated: m.Replicated, Settings: m.settings, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock, Workers: m.workers, Auth: m.auth,
+			Clients: m.clients, FanOuts: m.fanOuts, Writer: m.writer, Metrics: m.metrics, Quotas: m.quotas, Logger: m.logger,
+		}
 	}),
 	newFeature(catalog.Feature, func(m *member) *catalog.Catalog { return m.catalog }),
 }

@@ -25,7 +25,7 @@ func TestUnsupportedPopInstructionsAreRefused(t *testing.T) {
 		}{
 			{protocol.CodeAckMessage, held().Set("liteTopic", "l"), nil, "lite topics"},
 			{protocol.CodeChangeMessageInvisibleTime, held().Set("liteTopic", "l"), nil, "lite topics"},
-			{protocol.CodeNotification, held().Set("isLiteConsumer", "true"), nil, "lite topics"},
+			{protocol.CodeNotification, held().Set("isLiteConsumer", "true").Set("clientId", "c"), nil, "lite topics"},
 			{protocol.CodeBatchAckMessage, nil, batch.Encode(), "retry is"},
 		} {
 			if resp := g.call(0, c.code, c.ext, c.body); resp.Code != protocol.InvalidParameter || !strings.Contains(resp.Remark, c.says) {

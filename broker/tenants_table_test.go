@@ -83,6 +83,16 @@ var probes = map[int32]probe{
 	protocol.CodeViewMessageByID:            {fields: "topic=$topic;offset=$position"},
 	protocol.CodeQueryConsumeQueue:          {fields: queueProbe + ";index=0;count=10"},
 
+	// The topics of the scene have no lite topics. test/light has the tenants of those.
+	protocol.CodePopLiteMessage:      {fields: queueProbe + ";clientId=$client;maxMsgNum=32;invisibleTime=10000;pollTime=0;bornTime=0", answer: protocol.InvalidParameter},
+	protocol.CodeLiteSubscriptionCtl: {body: `{"subscriptionSet":[{"action":"COMPLETE_REMOVE","clientId":"$client","group":"$group","topic":"$topic"}]}`},
+	protocol.CodeGetBrokerLiteInfo:   {},
+	protocol.CodeGetParentTopicInfo:  {fields: "topic=$topic", answer: protocol.InvalidParameter},
+	protocol.CodeGetLiteTopicInfo:    {fields: "parentTopic=$topic;liteTopic=a", answer: protocol.InvalidParameter},
+	protocol.CodeGetLiteClientInfo:   {fields: "parentTopic=$topic;group=$group;clientId=$client", answer: protocol.InvalidParameter},
+	protocol.CodeGetLiteGroupInfo:    {fields: "group=$group", answer: protocol.InvalidParameter},
+	protocol.CodeTriggerLiteDispatch: {fields: "group=$group", answer: protocol.InvalidParameter},
+
 	protocol.CodeGetConsumerRunningInfo:          {fields: "consumerGroup=$group;clientId=$client"},
 	protocol.CodeConsumeMessageDirectly:          {fields: "consumerGroup=$group;clientId=$client;msgId=$msgId;topic=$topic"},
 	protocol.CodeInvokeBrokerToGetConsumerStatus: {fields: "group=$group;topic=$topic;clientAddr=$client"},

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
@@ -26,4 +27,19 @@ func Redeliver(m *message.Message, target *state.Topic, host netip.AddrPort) {
 	m.PreparedTransactionOffset = 0
 	m.ReconsumeTimes++
 	m.StoreHost = host
+}
+
+// ToDeadLetter rewrites the popped message m for the dead-letter topic. The properties that the broker adds are dropped if they would exceed message.PropertiesMax.
+func ToDeadLetter(m *message.Message, target *state.Topic, host netip.AddrPort, deliveries int) {
+	origin := msginfo.OriginTopic(m)
+	id, ok := message.Property(m.Properties, message.PropertyUniqueKey)
+	if !ok {
+		id = message.OffsetID(m.StoreHost, m.PhysicalOffset)
+	}
+	original := msginfo.WithoutClaimedOrigin(m)
+	Redeliver(m, target, host)
+	m.ReconsumeTimes += int32(max(deliveries, 1)) - 1
+	withOrigin := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin}, message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
+	choices := []string{withOrigin, m.Properties, original}
+	m.Properties = choices[slices.IndexFunc(choices, func(p string) bool { return len(p) <= message.PropertiesMax })]
 }

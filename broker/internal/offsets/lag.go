@@ -19,6 +19,9 @@ type QueueLag struct {
 // Lag returns the lag of a consumer group in a queue. It is zero while the clients have yet to decide where the group starts, except in a retry topic, which is
 // always read from its first message.
 func (in *Initial) Lag(group string, t *state.Topic, queue int32) QueueLag {
+	if IsLiteGroupOf(in.State, group, t.Name) {
+		return in.liteLags.lag(in.State, group, t, queue)
+	}
 	retained := in.State.Range(consumequeue.Key{Topic: t.ID, Queue: queue})
 	next, known := in.Next(group, t.Name, queue)
 	if !known && !message.IsRetryTopic(t.Name) {

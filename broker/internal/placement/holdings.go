@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/placement"
@@ -32,6 +34,9 @@ func (h *handler) subscribers() map[string][]string {
 		subscribed := h.State.SubscribedTopics(g.Name)
 		for _, c := range h.State.ConsumerOffsets(g.Name) {
 			subscribed = append(subscribed, c.Topic)
+		}
+		if parent := topics.LiteParent(g); parent != "" {
+			subscribed = append(subscribed, parent)
 		}
 		for _, topic := range slices.Compact(subscribed) {
 			all[topic] = append(all[topic], g.Name)
@@ -62,6 +67,14 @@ func (h *handler) ends(t *state.Topic) []int64 {
 func (h *handler) lag(t *state.Topic, groups []string, ends []int64) map[string]int64 {
 	lag := map[string]int64{}
 	for _, group := range groups {
+		if offsets.IsLiteGroupOf(h.State, group, t.Name) {
+			for queue, of := range offsets.LiteLags(h.State, group, t) {
+				if queue < len(ends) && int64(of.Next) < ends[queue] && of.Messages > 0 {
+					lag[group] += min(of.Messages, ends[queue]-int64(of.Next))
+				}
+			}
+			continue
+		}
 		for queue, end := range ends[:min(len(ends), int(t.Queues()))] {
 			if next, _ := h.InitialOffsets.Next(group, t.Name, int32(queue)); int64(next) < end { // invariant 2
 				lag[group] += end - int64(next)

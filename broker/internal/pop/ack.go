@@ -87,9 +87,6 @@ func (a *ackHandler) ack(r *rpc.Request) error {
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
-	if err := refuseLite(r); err != nil {
-		return err
-	}
 	receipt, err := parseReceipt(header.Receipt, header.QueueID, header.Offset)
 	if err != nil {
 		return err
@@ -240,9 +237,6 @@ const popTimeStepMax = 10_000
 func (a *ackHandler) changeInvisibleTime(r *rpc.Request) error {
 	var header protocol.ChangeInvisibleTimeHeader
 	if err := header.Decode(r.Ext); err != nil {
-		return err
-	}
-	if err := refuseLite(r); err != nil {
 		return err
 	}
 	if header.InvisibleTime < 0 || header.InvisibleTime > InvisibleMillisMax {

@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
-	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
@@ -137,25 +136,10 @@ func (dl *deadLetterWriter) move(messages state.MessageReader, target *state.Top
 	if err != nil {
 		return err
 	}
-	dl.toDeadLetter(m, target, leased.Deliveries)
+	ingest.ToDeadLetter(m, target, dl.host(), leased.Deliveries)
 	letter := ingest.NewRecord(target, *m)
 	letter.Command = settle(true)
 	return dl.writer.PutCopies([]ingest.Record{letter}, done)
-}
-
-// toDeadLetter rewrites m for the dead-letter topic. The properties that the broker adds are dropped if they would exceed message.PropertiesMax.
-func (dl *deadLetterWriter) toDeadLetter(m *message.Message, target *state.Topic, deliveries int) {
-	origin := msginfo.OriginTopic(m)
-	id, ok := message.Property(m.Properties, message.PropertyUniqueKey)
-	if !ok {
-		id = message.OffsetID(m.StoreHost, m.PhysicalOffset)
-	}
-	original := msginfo.WithoutClaimedOrigin(m)
-	ingest.Redeliver(m, target, dl.host())
-	m.ReconsumeTimes += int32(max(deliveries, 1)) - 1
-	withOrigin := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin}, message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
-	choices := []string{withOrigin, m.Properties, original}
-	m.Properties = choices[slices.IndexFunc(choices, func(p string) bool { return len(p) <= message.PropertiesMax })]
 }
 
 // readMessage reads one message of a queue.

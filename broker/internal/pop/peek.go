@@ -17,9 +17,6 @@ func (h *handler) notify(r *rpc.Request) error {
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
-	if err := refuseLite(r); err != nil {
-		return err
-	}
 	initMode := protocol.InitFromFirst
 	if _, fromProxy := r.Ext.Get(priority.FloorField); fromProxy { // it precedes the proxy's first pop, and must not choose another start
 		initMode = protocol.InitFromLast

@@ -45,6 +45,9 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 	if !q.group.ConsumeEnable {
 		return rpc.Forbidden(protocol.ForbiddenGroup, "subscription group no permission, "+h.ConsumerGroup)
 	}
+	if topics.LiteParent(q.group) != "" {
+		return rpc.Forbidden(protocol.ForbiddenGroup, topics.RemarkLiteGroup(q.group))
+	}
 	if q.topic = p.State.Topic(h.Topic); q.topic == nil {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(h.Topic))
 	}

@@ -36,6 +36,7 @@ var replies = []struct {
 	{ErrNoMessage, protocol.NoMessage},
 	{ErrNotOnline, protocol.ConsumerNotOnline},
 	{ErrIllegal, protocol.IllegalOperation},
+	{ErrLiteSubscriptionQuota, protocol.LiteSubscriptionQuotaExceeded},
 	{ErrClientTimeout, protocol.ConsumeMsgTimeout},
 	{ErrOutcomeUnknown, protocol.SystemError},
 	{ErrSystem, protocol.SystemError},

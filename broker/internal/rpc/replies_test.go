@@ -23,6 +23,7 @@ func TestEveryErrorHasItsCode(t *testing.T) {
 		{ErrNotOnline, 206}, {ErrNoMessage, 208}, {ErrIllegal, 604}, {ErrClientTimeout, 207}, {ErrOutcomeUnknown, 1}, {ErrNotLeader, 14}, {ErrStopping, 14}, {ErrNoLeader, 14},
 		{ErrOverQuota, 215}, {ErrLightLimit, 2017}, {tier.ErrUnavailable, 14},
 		{raftlog.ErrNotAppended, 14}, {raftlog.ErrUnknown, 1}, {raftlog.ErrBusy, 14}, {raftlog.ErrDiskFull, 14},
+		{ErrLiteSubscriptionQuota, 2018},
 		{commitlog.ErrNotFound, 1}, {commitlog.ErrCorrupt, 1},
 		{&protocol.FieldError{Name: "topic", Want: "a string"}, 1},
 		{Forbidden(2, "no"), 16},

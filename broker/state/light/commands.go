@@ -84,6 +84,7 @@ type Take struct {
 	From, To offset.Queue
 	Messages []offset.Queue // to lease, ascending. Those outside [From, To) must have a lease that Consumer.Deliverable returns
 	Dropped  []offset.Queue // ascending; such leases too, whose messages are done without a delivery because they are gone or filtered out
+	Followed bool           // the next command takes effect only if this one does
 }
 
 // IsEmpty reports whether t would change nothing.
@@ -92,7 +93,11 @@ func (t *Take) IsEmpty() bool { return t.From == t.To && len(t.Messages)+len(t.D
 // AppendTake appends the command that leases messages, all or none. A consumer group without an offset begins at the queue's First. The result is
 // state.Stale if a condition of [Take] does not hold, or TooManyLeases or Full. On success its Detail is the []Lease of t.Messages.
 func AppendTake(dst []byte, t *Take) []byte {
-	dst, start := begin(dst, KindTake, 0)
+	span := uint16(0)
+	if t.Followed {
+		span = 1
+	}
+	dst, start := begin(dst, KindTake, span)
 	dst = appendFlag(appendText(appendText(dst, t.Queue), t.Group), t.Ordered)
 	dst = appendNumber(appendNumber(appendNumber(dst, t.Attempt), t.Fence), t.Lease.Milliseconds())
 	dst = appendNumber(appendNumber(dst, t.From), t.To-t.From)

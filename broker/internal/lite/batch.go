@@ -1,0 +1,236 @@
+package lite
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/quota"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/stats"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// topicsPerBatchMax is how many lite topics a pop tries before it lets other polls have their turn.
+const topicsPerBatchMax = 2 * messagesMax
+
+// batch is the messages that one pop has selected. It is also the completion of their leases' proposal.
+type batch struct {
+	*Deps
+	poll         *poll
+	bytesMax     int
+	parts        []part
+	count, bytes int
+	fence        int64
+}
+
+// part is what a batch takes from one lite topic. It may have no messages, and only pass over some that retention has removed.
+type part struct {
+	liteTopic string
+	take      light.Take
+	messages  []state.LightMessage
+	leases    []light.Lease    // of messages, once they are granted
+	behind    []light.Delivery // expired leases after messages
+	result    int              // the index of take among the proposal's commands
+}
+
+// collect selects and reads messages. Ready lite topics get equal shares of the batch, so that a long one does not fill the client's room.
+func (b *batch) collect(grant *quota.Grant) {
+	p := b.poll
+	repeated, room := p.begin(grant.Messages(int(p.header.MaxMsgNum)))
+	for _, t := range repeated {
+		if count := min(t.count, int(p.header.MaxMsgNum)-b.count); count > 0 {
+			b.read(t.name, nil, count, responseBytesMax)
+		}
+	}
+	for tried := 0; tried < topicsPerBatchMax && b.count < room && (b.count == 0 || b.bytes < b.bytesMax); tried++ {
+		name, others, ok := p.claim()
+		if !ok {
+			return
+		}
+		share := (room - b.count + others) / (1 + others)
+		if p.header.OnePerLiteTopic {
+			share = 1
+		}
+		_, c, _ := b.State.Light().Consumer(p.binding.queue(name), p.binding.group.Name)
+		if count := b.limitRetries(name, c.Leases, share); count > 0 {
+			b.read(name, c.Leases, count, b.bytesMax-b.bytes)
+		}
+	}
+}
+
+// limitRetries returns how many of the wanted messages a ready lite topic may give. A message whose delivery has failed comes again alone: if it keeps failing,
+// it must not use up the retries of those behind it. After its last retry it is moved to the dead-letter queue, and the result is 0.
+func (b *batch) limitRetries(name string, expired []light.Lease, wanted int) int {
+	bound := &b.poll.binding
+	failed := slices.IndexFunc(expired, func(l light.Lease) bool { return !l.Suspended })
+	switch {
+	case failed < 0:
+		return wanted
+	case failed > 0:
+		return min(wanted, failed)
+	case expired[0].Deliveries <= max(bound.group.RetryMaxTimes, 0):
+		return 1
+	case expired[0].End <= b.GroupClock.Now(): // otherwise its holder has just renewed it
+		b.poll.startJob(name, exhaustedJob(bound.queue(name), bound.group.Name, expired[0]))
+	}
+	return 0
+}
+
+// read adds up to count messages of a reserved lite topic. If the first cannot be read now, it leaves the lite topic to a job.
+func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
+	p := b.poll
+	pop := state.LightPop{
+		LightRead: state.LightRead{Queue: p.binding.queue(name), Count: count, BytesMax: bytesMax},
+		Group:     p.binding.group.Name, Ordered: true, Attempt: p.attempt, GroupTime: b.GroupClock.Now(),
+	}
+	take, found, err := b.State.NonBlocking().PlanLightPop(pop)
+	switch {
+	case !take.IsEmpty() && found.Queue.Parent == p.binding.parent.ID:
+		one := part{liteTopic: name, take: take, messages: found.Messages}
+		for _, l := range expired {
+			if l.Offset >= found.Next {
+				one.behind, one.take.Fence = append(one.behind, light.Delivery{Offset: l.Offset, Fence: l.Fence}), max(one.take.Fence, l.Fence+1)
+			}
+		}
+		for _, m := range found.Messages {
+			b.count, b.bytes = b.count+1, b.bytes+len(m.Stored)
+		}
+		b.parts = append(b.parts, one)
+	case err != nil:
+		p.startJob(name, fetchJob(pop))
+	}
+}
+
+// propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every earlier delivery of these messages. Expired
+// leases behind them get the new fence too. Their previous holder could otherwise renew one, and the lite topic would have two holders.
+func (b *batch) propose() {
+	b.fence = b.Now().UnixMilli()
+	for i := range b.parts {
+		b.fence = max(b.fence, b.parts[i].take.Fence)
+	}
+	var commands []byte
+	count := 0
+	for i := range b.parts {
+		one, take := &b.parts[i], &b.parts[i].take
+		take.Fence, take.Lease, take.Followed = b.fence, leaseDuration(b.poll.header.InvisibleTime), len(one.behind) > 0
+		commands, one.result, count = light.AppendTake(commands, take), count, count+1
+		if take.Followed {
+			commands, count = light.AppendRenewal(commands, &light.Renewal{Queue: take.Queue, Group: take.Group, Fence: b.fence, Messages: one.behind}), count+1
+		}
+	}
+	if err := b.Proposer.ProposeReserved(commands, count, b); err != nil {
+		b.poll.leave()
+		b.Gate.RetryOrFail(b.poll.rpc, err)
+	}
+}
+
+// leaseDuration converts an invisibility timeout. Group time has a resolution of one millisecond, so a lease that is one longer never expires early.
+func leaseDuration(invisibleMillis int64) time.Duration {
+	if invisibleMillis == 0 {
+		return 0
+	}
+	return time.Duration(invisibleMillis+1) * time.Millisecond
+}
+
+// Done implements raftlog.Completion.
+func (b *batch) Done(o raftlog.Outcome) {
+	p := b.poll
+	defer p.rpc.Recover()
+	if o.Err != nil {
+		p.leave()
+		b.Gate.Park(p.rpc, o.Err) // if the leases were granted after all, the next leader recognizes the attempt id
+		return
+	}
+	var granted, unwanted []part
+	var failure error
+	for _, one := range b.parts {
+		result := o.Results[one.result]
+		switch one.leases, _ = result.Detail.([]light.Lease); {
+		case result.Code == state.Stale: // for example after a reset of the offset
+		case result.Code != state.OK:
+			failure = resultError(result)
+		case len(one.messages) == 0:
+		case p.group.receives(p.session, one.liteTopic):
+			granted = append(granted, one)
+		default:
+			unwanted = append(unwanted, one)
+		}
+	}
+	if len(granted) > 0 {
+		failure = b.Auth.Reauthorize(p.rpc) // the messages may be newer than the last authorization
+	}
+	closed := p.rpc.Conn.Closed()
+	if failure != nil || closed {
+		unwanted = append(unwanted, granted...)
+	}
+	b.giveBack(unwanted)
+	switch {
+	case closed:
+		p.leave()
+		p.rpc.Discard()
+	case failure != nil:
+		p.leave()
+		p.rpc.Fail(failure)
+	case len(granted) == 0:
+		p.wait()
+	default:
+		b.respond(granted)
+	}
+}
+
+// giveBack ends leases whose messages are not sent, without counting the delivery. If that fails, they expire.
+func (b *batch) giveBack(parts []part) {
+	var commands []byte
+	for _, one := range parts {
+		end := light.Renewal{Queue: one.take.Queue, Group: one.take.Group, Suspend: true}
+		for _, l := range one.leases {
+			end.Messages = append(end.Messages, light.Delivery{Offset: l.Offset, Fence: l.Fence})
+		}
+		commands = light.AppendRenewal(commands, &end)
+	}
+	if len(parts) > 0 {
+		_ = b.Proposer.ProposeReserved(commands, len(parts), rpc.OutcomeFunc(func(raftlog.Outcome) {}))
+	}
+}
+
+func (b *batch) respond(granted []part) {
+	p := b.poll
+	var lost string
+	p.ix.locked(func() {
+		lost, p.session.lastDelivery = p.lostLocked(), b.Now()
+		p.leaveLocked()
+	})
+	body := make([]byte, 0, b.bytes)
+	var counts []string
+	for _, one := range granted {
+		for i, m := range one.messages {
+			earlier := max(one.leases[i].Deliveries-1, 0)
+			body, counts = appendLiteMessage(body, m, one.liteTopic, earlier), append(counts, strconv.Itoa(int(earlier)))
+		}
+	}
+	header := p.responseHeader(b.fence, lost)
+	header.OrderCounts = strings.Join(counts, ";")
+	b.Metrics.RecordDelivery(stats.GroupTopic{Group: p.binding.group.Name, Topic: p.binding.parent.ID}, len(counts), len(body), time.Since(p.rpc.Received))
+	p.rpc.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
+}
+
+// appendLiteMessage appends a message with its place in the lite topic instead of that in the parent topic, and with its earlier deliveries.
+func appendLiteMessage(dst []byte, from state.LightMessage, liteTopic string, earlier int32) []byte {
+	m, _, err := message.DecodeStored(from.Stored)
+	if err != nil {
+		return append(dst, from.Stored...) // the client reports the error
+	}
+	m.QueueID, m.QueueOffset, m.ReconsumeTimes = 0, from.Offset, m.ReconsumeTimes+earlier
+	if named, _ := message.Property(m.Properties, message.PropertyLiteTopic); named != liteTopic { // it was sent with the name of the light queue
+		if p := message.SetProperty(m.Properties, message.PropertyLiteTopic, liteTopic); len(p) <= message.PropertiesMax {
+			m.Properties = p
+		}
+	}
+	return message.AppendStored(dst, &m)
+}
