@@ -119,6 +119,7 @@ func (d *database) check() (err error) {
 func (d *database) each(except uint8, fn func(record) error) (err error) {
 	defer faultsAreErrors(&err)()
 	return d.db.View(func(tx *bolt.Tx) error {
+		read := 0
 		for table := tableMeta; table <= tableLast; table++ {
 			b := tx.Bucket(bucketName(table))
 			if b == nil || table == except {
@@ -129,6 +130,10 @@ func (d *database) each(except uint8, fn func(record) error) (err error) {
 				if !ok {
 					return fmt.Errorf("%w: table %d, key %x", errDatabase, table, k)
 				}
+				if read += len(k) + len(v); read >= residentBytesMax {
+					read = 0
+					release(tx)
+				}
 				return fn(rec)
 			})
 			if err != nil {
@@ -137,6 +142,17 @@ func (d *database) each(except uint8, fn func(record) error) (err error) {
 		}
 		return nil
 	})
+}
+
+// residentBytesMax is the size from which the mapped pages of state.db are not left in the resident memory of the process. The state is in memory already, and
+// with a million light queues the file would double that.
+const residentBytesMax = 16 << 20
+
+// release needs a file that passed check or was written by this process: tx.Size is then within the mapping, which tx keeps in place.
+func release(tx *bolt.Tx) {
+	if tx.Size() > residentBytesMax {
+		vfs.ReleaseMapped(tx.DB().Info().Data, tx.Size())
+	}
 }
 
 // A stored key has a byte before it, since bbolt takes no empty ones; a stored value ends with the CRC-32C of table, key and value.
@@ -193,7 +209,7 @@ func (d *database) reserve(bytes int64) error {
 	return file.Preallocate(used + bytes)
 }
 
-// commit makes one checkpoint durable.
+// commit makes one checkpoint durable. It empties f.records.
 func (d *database) commit(f *frozen) error {
 	// bbolt splits pages only when a transaction commits, so inserting many keys out of order takes quadratic time.
 	names := slices.SortedFunc(maps.Keys(f.records), func(a, b recordName) int { return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.key, b.key)) })
@@ -201,6 +217,7 @@ func (d *database) commit(f *frozen) error {
 		return cmp.Or(cmp.Compare(a.Key.Topic, b.Key.Topic), cmp.Compare(a.Key.Queue, b.Key.Queue))
 	})
 	return d.db.Update(func(tx *bolt.Tx) error {
+		release(tx) // what the last checkpoint has read
 		w := writer{tx: tx}
 		for _, name := range names {
 			if value := f.records[name]; value == nil {
@@ -208,6 +225,7 @@ func (d *database) commit(f *frozen) error {
 			} else {
 				w.put(name.table, name.key, *value)
 			}
+			delete(f.records, name) // the transaction has a copy
 		}
 		for i := range f.tails {
 			w.tail(&f.tails[i])
@@ -251,7 +269,9 @@ func (w *writer) bucket(table uint8) *bolt.Bucket {
 		return nil
 	}
 	b, err := w.tx.CreateBucketIfNotExists(bucketName(table))
-	w.err = err
+	if w.err = err; err == nil && table == tableLight {
+		b.FillPercent = 0.9 // a checkpoint may rewrite most pages of this table, and holds them all in memory
+	}
 	return b
 }
 

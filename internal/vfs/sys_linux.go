@@ -58,3 +58,9 @@ func space(st *unix.Statfs_t) (total, available int64) {
 	}
 	return int64(st.Blocks) * block, int64(st.Bavail) * block
 }
+
+// ReleaseMapped takes pages out of the process's resident memory. They stay in the page cache and are mapped again when they are read. The range must lie
+// within a shared mapping of a file, and begin at a page: other memory would be zeroed. It does nothing on systems other than Linux.
+func ReleaseMapped(address uintptr, size int64) {
+	_, _, _ = unix.Syscall(unix.SYS_MADVISE, address, uintptr(size), unix.MADV_DONTNEED) // if it fails, they merely stay
+}

@@ -17,3 +17,6 @@ func readCached(int, []byte, int64) bool { return false }
 func seekData(int, int64) (at int64, none bool, err error) { return 0, false, errors.ErrUnsupported }
 
 func willNeed(int, int64, int64) {}
+
+// ReleaseMapped does nothing; see the Linux version.
+func ReleaseMapped(uintptr, int64) {}
