@@ -29,6 +29,7 @@
 //	start.go       whether to resume or rebuild at startup; damage.go, rebuild.go: damaged files are made again; install.go: an image takes the place of the state
 //	numbering.go   queue offsets after a restore or a recovery, and the command that moves them
 //	expire.go      retention per topic: the first ordinal of each queue
+//	light.go       light queues, whose data and commands are in package light
 //	keys.go        the key index, which follows what was applied
 //	query*.go      what handlers ask, from the log or the archive; verify.go: checks a stopped member's files against its log
 //

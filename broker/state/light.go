@@ -59,6 +59,12 @@ func (t *lightTable) gather(m *machine) {
 	})
 }
 
+func (s *State) unsavedLightBytes() int64 {
+	s.apply.Lock()
+	defer s.apply.Unlock()
+	return lightOf(s.live.Load()).UnsavedBytes()
+}
+
 func (m *machine) lightEntry(e *entry) light.Entry {
 	return light.Entry{GroupTime: m.meta.groupTime, Changes: &e.out.light}
 }

@@ -38,6 +38,11 @@ func (r *reader) require(holds bool) {
 }
 
 func (r *reader) upTo(most uint64) uint64 {
+	if len(r.src) > 0 && uint64(r.src[0]) <= min(most, 127) {
+		n := uint64(r.src[0])
+		r.src = r.src[1:]
+		return n
+	}
 	n, size := binary.Uvarint(r.src)
 	if size <= 0 || n > most {
 		r.require(false)

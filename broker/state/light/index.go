@@ -2,6 +2,9 @@ package light
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
+	"hash/maphash"
 	"math/bits"
 	"slices"
 	"sort"
@@ -17,7 +20,14 @@ type names struct {
 	used     []uint64 // a bit for each id
 	freeFrom int      // no earlier word of used has a free id
 	count    int
+	// byHash spares find the search of the leaves, which misses the processor's cache at each step. Of names with equal hashes it has at most one.
+	byHash map[uint32]uint32
+	seed   maphash.Seed // no state depends on it
 }
+
+func newNames() names { return names{byHash: map[uint32]uint32{}, seed: maphash.MakeSeed()} }
+
+func (n *names) hash(name []byte) uint32 { return uint32(maphash.Bytes(n.seed, name)) }
 
 type leaf struct {
 	low []byte // above the names of earlier leaves, and not above its own. That of the first leaf is not used
@@ -35,6 +45,9 @@ func (n *names) seek(name []byte) (leaf, at int, found bool) {
 }
 
 func (n *names) find(name []byte) (id uint32, ok bool) {
+	if id, ok = n.byHash[n.hash(name)]; ok && bytes.Equal(n.get(id), name) {
+		return id, true
+	}
 	leaf, at, ok := n.seek(name)
 	if !ok {
 		return 0, false
@@ -86,6 +99,7 @@ func (n *names) markUsed(id uint32) {
 		n.used = append(n.used, 0)
 	}
 	n.used[id/64] |= 1 << (id % 64)
+	n.byHash[n.hash(n.get(id))] = id
 	n.count++
 }
 
@@ -94,6 +108,7 @@ func (n *names) remove(id uint32) {
 	if n.leaves[i].ids = slices.Delete(n.leaves[i].ids, at, at+1); len(n.leaves[i].ids) == 0 {
 		n.leaves = slices.Delete(n.leaves, i, i+1)
 	}
+	delete(n.byHash, n.hash(n.get(id)))
 	n.set(id, nil)
 	n.used[id/64] &^= 1 << (id % 64)
 	n.freeFrom = min(n.freeFrom, int(id/64))
@@ -102,15 +117,47 @@ func (n *names) remove(id uint32) {
 
 // reindex derives the rest from the restored slots.
 func (n *names) reindex() {
-	var ids []uint32
+	var all []sortKey
 	for id := range n.end() {
 		if len(n.get(id)) > 0 {
-			ids = append(ids, id)
+			all = append(all, sortKey{id: id})
 			n.markUsed(id)
 		}
 	}
-	slices.SortFunc(ids, func(a, b uint32) int { return bytes.Compare(n.get(a), n.get(b)) })
-	for some := range slices.Chunk(ids, leafIDsMax/2) {
-		n.leaves = append(n.leaves, n.newLeaf(some))
+	n.sort(all, 0)
+	var ids []uint32
+	for some := range slices.Chunk(all, leafIDsMax/2) {
+		ids = ids[:0]
+		for _, k := range some {
+			ids = append(ids, k.id)
+		}
+		n.leaves = append(n.leaves, n.newLeaf(ids))
+	}
+}
+
+type sortKey struct {
+	part uint64 // the next 7 bytes of the name, and then how many it has left, at most 8
+	id   uint32
+}
+
+// sort orders ids whose names have the same first bytes. It compares copied parts of the names, so it visits each name a few times instead of once for
+// each comparison.
+func (n *names) sort(all []sortKey, same int) {
+	for i := range all {
+		var part [8]byte
+		left := copy(part[:], n.get(all[i].id)[same:])
+		part[7] = byte(left)
+		all[i].part = binary.BigEndian.Uint64(part[:])
+	}
+	slices.SortFunc(all, func(a, b sortKey) int { return cmp.Compare(a.part, b.part) })
+	for len(all) > 0 {
+		equal := 1
+		for equal < len(all) && all[equal].part == all[0].part {
+			equal++
+		}
+		if equal > 1 && byte(all[0].part) == 8 {
+			n.sort(all[:equal], same+7)
+		}
+		all = all[equal:]
 	}
 }

@@ -2,6 +2,7 @@ package light
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"sort"
 )
@@ -24,14 +25,24 @@ type page struct {
 
 // entryAt decodes the entry that begins at a position of a page, and returns where the next one begins.
 func (p *page) entryAt(at int) (key, value []byte, next int) {
-	r := reader{src: p.data[at:]}
-	key, value = r.text(), r.text()
-	return key, value, len(p.data) - len(r.src)
+	key, at = p.textAt(at)
+	value, next = p.textAt(at)
+	return key, value, next
+}
+
+// textAt is reader.text without its checks, which restore has made.
+func (p *page) textAt(at int) (text []byte, next int) {
+	length, size := uint64(p.data[at]), 1
+	if length > 127 {
+		length, size = binary.Uvarint(p.data[at:])
+	}
+	next = at + size + int(length)
+	return p.data[at+size : next : next], next
 }
 
 func (p *page) firstKey() []byte {
-	r := reader{src: p.data}
-	return r.text()
+	key, _ := p.textAt(0)
+	return key
 }
 
 // seek returns the page in which key belongs, and the position of the first entry there that is not below key. There must be a page.
@@ -79,8 +90,10 @@ func (s *pages) set(key, value []byte) {
 	}
 	i, at := s.seek(key)
 	end := at
-	if k, _, next := s.all[i].entryAt(at); bytes.Equal(k, key) {
-		end = next
+	if at < len(s.all[i].data) {
+		if k, _, next := s.all[i].entryAt(at); bytes.Equal(k, key) {
+			end = next
+		}
 	}
 	var buffer [256]byte
 	s.replace(s.all[i], at, end, appendText(appendText(buffer[:0], key), value))

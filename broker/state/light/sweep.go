@@ -29,8 +29,8 @@ type Sweep struct {
 	// Expired, unless nil, reports whether a queue is to be removed with its unread messages and its consumers. It is called without a lock, for every other
 	// queue, and First leaves out the messages that are gone. A queue that is written or read before the command is applied stays.
 	Expired func(Queue) bool
-	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound consumer group. Above three quarters of
-	// QueueBytesMax, a sweep removes the references that all consumers of a queue are done with, unless it is awaited or has no consumer.
+	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound consumer group. While the full runs of
+	// references take more than a quarter of QueueBytesMax, a sweep removes those that all consumers of a queue are done with, unless it is awaited or has none.
 	Awaited func(Queue) bool
 
 	next uint32 // id
@@ -45,7 +45,7 @@ type candidate struct {
 	oldest       Reference
 	orphan       bool
 	hasConsumers bool         // set only if the queue is empty or space is short
-	read         offset.Queue // by all consumers; set only if space is short
+	read         offset.Queue // the end of the runs that all consumers are done with; set only if space is short
 }
 
 // Step examines the next queues, and returns the command to propose, or nil if there is nothing to remove. After the last step of a pass more is false, and the
@@ -79,7 +79,7 @@ func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
 func (t *Table) candidates(from uint32) (all []candidate, more bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	short := t.queueBytes() >= t.limits.queueBytes/4*3
+	short := t.runs.bytes >= t.limits.queueBytes/4
 	for id := from; id < min(from+sweepStep, t.headers.end()); id++ {
 		h, ok := t.header(id)
 		if !ok {
@@ -90,9 +90,10 @@ func (t *Table) candidates(from uint32) (all []candidate, more bool) {
 			var buffer [runLength]Reference
 			c.oldest = t.run(buffer[:0], id, &h, h.first)[0]
 		}
-		if h.first == h.next || short {
-			if c.read, c.hasConsumers = t.readByAll(id, &h); !c.hasConsumers {
-				c.read = 0
+		if h.first == h.next || short && h.first < h.runStart(h.next) {
+			var read offset.Queue
+			if read, c.hasConsumers = t.readByAll(id, &h); c.hasConsumers {
+				c.read = h.origin + h.runStart(read-h.origin)
 			}
 		}
 		all = append(all, c)

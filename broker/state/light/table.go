@@ -75,7 +75,7 @@ type Table struct {
 
 // NewTable returns an empty table. topicExists must not block.
 func NewTable(topicExists func(id uint32) bool) *Table {
-	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, perParent: map[uint32]int{}}
+	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, names: newNames(), perParent: map[uint32]int{}}
 }
 
 // Restore takes a copy of one record, in the order of their keys, and reports whether it decodes. [Table.Restored] follows the last one.
@@ -132,6 +132,23 @@ func (t *Table) Flush(put func(key string, value []byte)) {
 	t.headers.flush(partHeaders, put)
 	t.runs.flush(partRuns, put)
 	t.consumers.flush(partConsumers, put)
+}
+
+// UnsavedBytes estimates, rather too high, the disk space that the records of the next [Table.Flush] take in a B-tree.
+func (t *Table) UnsavedBytes() int64 {
+	const nodeBytes = 4096 // what is rewritten around a record
+	changed := 0
+	for _, s := range []*slots{&t.names.slots, &t.headers} {
+		for _, number := range s.changed {
+			changed += nodeBytes + len(s.blocks[number].data)
+		}
+	}
+	for _, s := range []*pages{&t.runs, &t.consumers} {
+		for _, p := range s.changed {
+			changed += nodeBytes + len(p.data)
+		}
+	}
+	return min(2*int64(changed), 3*(t.queueBytes()+t.consumers.bytes))
 }
 
 func (t *Table) floorRecord() []byte {
