@@ -48,6 +48,7 @@ var mutants = slices.Concat(
 	resizeMutants,
 	bucketBackupMutants,
 	expiryMutants,
+	lightStateMutants,
 	archiveMutants,
 	coldReadMutants,
 	nodesMutants,

@@ -115,6 +115,7 @@ func search() []phase {
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories 50"}},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
+		{name: "light-state", tests: &goTest{flags: "-timeout 20m -run TestTableAgainstModel", packages: "./broker/state/light", args: "-seeds 200"}},
 		{name: "fuzz", script: "scripts/fuzz.sh 20"},
 		{name: "bucket-size", tests: &goTest{flags: "-timeout 20m -run TestBucketHoldsLittleMore", packages: "./test/tier", args: "-time-scale 60"}},
 		{name: "rounds", script: `scripts/campaign.sh "${HOURS:-1}"`},
