@@ -138,10 +138,11 @@ var probes = map[int32]probe{
 	admin.CodeDeleteQuota: {fields: "subject=User:$user"},
 	admin.CodeListQuotas:  {},
 
-	placement.CodeStatus:   {fields: "topic=$topic", body: `{}`},
-	placement.CodeChange:   {fields: "topic=$topic", body: `{"version":1,"groups":{"RaftNode00":{"write":1}}}`},
-	placement.CodeHoldings: {body: `{}`},
-	placement.CodeSetState: {body: `{"group":"RaftNode00","to":"draining"}`, answer: protocol.InvalidParameter}, // there is no catalog
+	placement.CodeStatus:    {fields: "topic=$topic", body: `{}`},
+	placement.CodeChange:    {fields: "topic=$topic", body: `{"version":1,"groups":{"RaftNode00":{"write":1}}}`},
+	placement.CodeHoldings:  {body: `{}`},
+	placement.CodeFixLayout: {fields: "topic=$topic;brokerGroups=1", answer: protocol.InvalidParameter},          // it is no LITE topic
+	placement.CodeSetState:  {body: `{"group":"RaftNode00","to":"draining"}`, answer: protocol.InvalidParameter}, // there is no catalog
 
 	protocol.CodeAuthListUser: {}, protocol.CodeAuthListACL: {}, protocol.CodeGetBrokerClusterACLInfo: {}, protocol.CodeGetBrokerClusterACLConfig: {},
 	layout.CodeShow: {body: `{}`}, layout.CodeChange: {body: `{}`},

@@ -32,8 +32,16 @@ func (c Placements) TopicCreated(name string) uint64 {
 
 // Place changes the placement of a topic on behalf of r, as Submit does.
 func (c Placements) Place(r *rpc.Request, change placement.Change, topic state.Topic) error {
-	p := &catalogserver.Placement{Change: change, Topic: topic}
-	return c.Submit(r, Change{special: &catalogserver.Request{Op: catalogserver.OpPlace, Placement: p}, Reserved: true, Standalone: func() error {
+	return c.submitPlacement(r, catalogserver.OpPlace, &catalogserver.Placement{Change: change, Topic: topic})
+}
+
+// FixLayout makes the write queues of a topic its fixed layout on behalf of r, as Submit does. alone is that change for a broker group that follows no catalog.
+func (c Placements) FixLayout(r *rpc.Request, alone placement.Change, topic state.Topic) error {
+	return c.submitPlacement(r, catalogserver.OpFixLayout, &catalogserver.Placement{Change: alone, Topic: topic})
+}
+
+func (c Placements) submitPlacement(r *rpc.Request, op catalogserver.Op, p *catalogserver.Placement) error {
+	return c.Submit(r, Change{special: &catalogserver.Request{Op: op, Placement: p}, Reserved: true, Standalone: func() error {
 		if _, own := p.Groups[c.deps.Config.Name]; !own || len(p.Names()) > 1 {
 			return c.errStandalone()
 		}

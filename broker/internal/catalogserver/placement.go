@@ -138,6 +138,29 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	return records, nil
 }
 
+// planFixedLayout returns the records that fix the layout of a topic. The catalog knows the queues of broker groups that are down, which no route shows.
+// A broker group that is being retired loses its write queues.
+func (s placements) planFixedLayout(req *Request) ([]*state.CatalogRecord, error) {
+	p, layout := *req.Placement, queuelayout.Layout{}
+	p.Groups = map[string]placement.Queues{}
+	for group, rec := range s.topicRecords(p.Topic.Name) {
+		if isPlaced(rec) {
+			return nil, nil
+		}
+		t := decodeTopic(rec)
+		if s.stateOf(group) == placement.Active {
+			layout[group] = t.WriteQueues
+		}
+		version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute])
+		p.Expected, p.Groups[group] = max(p.Expected, version), placement.Queues{Write: layout[group]}
+	}
+	p.Version, p.Layout = max(p.Version, p.Expected+1), layout.String()
+	if _, err := queuelayout.Parse(p.Layout); err != nil || p.Layout == "" {
+		return nil, invalid("topic %s has %d write queues in the cluster catalog, allowed are 1 to %d", p.Topic.Name, layout.Total(), queuelayout.QueuesMax)
+	}
+	return s.planPlacement(&Request{Placement: &p})
+}
+
 // placeInGroup returns the record of one broker group. old is its present record, or nil.
 func (s placements) placeInGroup(p *Placement, group string, old *state.CatalogRecord) (*state.CatalogRecord, error) {
 	q, before := p.Groups[group], decodeTopic(old)

@@ -44,6 +44,8 @@ const (
 	OpChange Op = "change"
 	// OpPlace writes the Placement of a topic. It returns Conflict if the topic has another version than the expected one.
 	OpPlace Op = "place"
+	// OpFixLayout makes the write queues of a topic its fixed layout, unless it has one or is being resized. It reads only Topic and Version of the Placement.
+	OpFixLayout Op = "fixLayout"
 	// OpSetState makes the StateChange of a broker group. It returns Conflict if that is in another state than the expected one.
 	OpSetState Op = "setState"
 	// OpNodeReport passes Body from a node to package nodes, which may wait for WatchTime before it answers.
@@ -63,7 +65,7 @@ type Request struct {
 	DeleteTopic         string // delete this topic in every broker group
 	DeleteSubscriptions string // delete the subscriptions of this consumer group
 
-	Placement   *Placement             // for OpPlace
+	Placement   *Placement             // for OpPlace and OpFixLayout
 	StateChange *placement.StateChange // for OpSetState
 	Body        []byte                 // for OpNodeReport
 }

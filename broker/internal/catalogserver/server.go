@@ -84,6 +84,8 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 		return s.write(ctx, req, s.planChange)
 	case OpPlace:
 		return s.write(ctx, req, placements{s.state, s.group}.planPlacement)
+	case OpFixLayout:
+		return s.write(ctx, req, placements{s.state, s.group}.planFixedLayout)
 	case OpSetState:
 		return s.write(ctx, req, placements{s.state, s.group}.planState)
 	case OpJoin:

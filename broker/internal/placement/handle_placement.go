@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
@@ -15,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -46,6 +48,7 @@ func (h *handler) Rules() []rpc.Rule {
 		{Code: placement.CodeStatus, Name: "PLACEMENT_STATUS", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update), Follower: rpc.FollowerForwards, ConfirmLeader: true, ChangesCatalog: true, Handle: h.status,
 			AuditsItself: true}, // it changes nothing
 		{Code: placement.CodeChange, Name: "PLACEMENT_CHANGE", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.change},
+		{Code: placement.CodeFixLayout, Name: "PLACEMENT_FIX_LAYOUT", Class: protocol.Produce, Needs: rpc.OnTopic(access.Pub), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.fixLayout},
 		{Code: placement.CodeHoldings, Name: "BROKER_GROUP_HOLDINGS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.holdings},
 		{Code: placement.CodeSetState, Name: "BROKER_GROUP_SET_STATE", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.setState},
 	}
@@ -122,8 +125,8 @@ func (h *handler) whyOrdered(t *state.Topic, subscribers []string) string {
 		return "it has a fixed layout"
 	case t.Order:
 		return "it has the order flag"
-	case t.Attributes[topics.AttributeType] == "FIFO":
-		return "it has the type FIFO"
+	case t.Attributes[topics.AttributeType] == "FIFO", litetopic.IsParent(t.Attributes):
+		return "it has the type " + t.Attributes[topics.AttributeType]
 	}
 	now := h.GroupClock.Now()
 	for _, group := range subscribers {
@@ -155,6 +158,33 @@ func (h *handler) change(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)
 	}
 	return h.Catalog.Place(r, change, *t)
+}
+
+// fixLayout gives a LITE topic a fixed layout, so that no lite topic moves to another broker group while its own is down. RocketMQ's tools create a topic in one
+// broker group after the other, so the layout is known only when the first message comes.
+func (h *handler) fixLayout(r *rpc.Request) error {
+	t := h.State.Topic(topicOf(r))
+	brokerGroups, _ := r.Ext.Get(placement.FieldBrokerGroups)
+	switch alone := h.Catalog.Group() == ""; {
+	case t == nil:
+		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
+	case !litetopic.IsParent(t.Attributes):
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s does not have the type LITE in broker group %s", t.Name, h.Config.Name)
+	case h.State.FeatureLevel() < state.LevelTopicKinds:
+		return rpc.Refuse(rpc.ErrBadParameter, "lite topics need all members of broker group %s to be running release 0.7 or later", h.Config.Name)
+	case queuelayout.IsFixed(t.Attributes), queuelayout.IsResizing(t.Attributes):
+		r.Succeed(nil, nil)
+		return nil
+	case alone && brokerGroups != "1":
+		return rpc.Refuse(rpc.ErrBadParameter, "lite topics in several broker groups need the cluster catalog, which %s does not follow; run raftmq cluster adopt", h.Config.Name)
+	case alone && t.WriteQueues == 0:
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has no write queues", t.Name)
+	}
+	version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute])
+	return h.Catalog.FixLayout(r, placement.Change{
+		Expected: version, Version: max(version+1, time.Now().UnixMilli()),
+		Groups: map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}}, Layout: queuelayout.Layout{h.Config.Name: t.WriteQueues}.String(),
+	}, *t)
 }
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmq/raftmq/internal/queuelayout"
 )
 
-// These requests are raftmq's own. Their bodies are JSON, and the first two name a topic in the extField "topic".
+// These requests are raftmq's own. Their bodies are JSON, and those about a topic name it in the extField "topic".
 const (
 	// CodeStatus takes a StatusRequest and returns a Status.
 	CodeStatus int32 = 32_120
@@ -17,7 +17,13 @@ const (
 	CodeHoldings int32 = 32_122
 	// CodeSetState takes a StateChange. It may go to any broker group that follows the catalog.
 	CodeSetState int32 = 32_123
+	// CodeFixLayout makes the write queues of a LITE topic its fixed layout, unless it has one. It has no body, and must go to a broker group that has the topic.
+	// The gRPC proxy sends it before the first message.
+	CodeFixLayout int32 = 32_124
 )
+
+// FieldBrokerGroups in a request with CodeFixLayout is the number of broker groups in the sender's route. Without a catalog, only a single one can fix a layout.
+const FieldBrokerGroups = "brokerGroups"
 
 // The states of a broker group, in the order of a retirement.
 const (
