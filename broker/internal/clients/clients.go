@@ -67,7 +67,7 @@ type Producers struct {
 
 // table is the state that a Registry shares with its Consumers and Producers. Its methods keep the indexes consistent.
 type table struct {
-	// notices reports whether the consumers of a group want to be told of changes.
+	// notices reports whether the consumers of a group want to be told of changes. It is called with mu held, and must take no lock.
 	notices        func(group string) bool
 	isLeader       func() bool                // the leader also notifies the clients of other members
 	reportToPeers  func(conn uint64)          // reports a changed connection to the other members
@@ -363,10 +363,10 @@ type notice struct {
 }
 
 // noticeLocked addresses a notice to every local connection of the group. The leader also addresses the clients that are connected only to other members.
-// A broadcasting group gets no notice.
+// A broadcasting group gets no notice, nor does one that wants none.
 func (c *table) noticeLocked(group string) notice {
 	g := c.consumers[group]
-	if g == nil || g.broadcasts() {
+	if g == nil || g.broadcasts() || !c.notices(group) {
 		return notice{}
 	}
 	n := notice{group: group}
@@ -389,9 +389,6 @@ func (c *table) send(notices []notice) {
 	for _, n := range notices {
 		if n.departed != "" {
 			c.onConsumerLeft(n.group, n.departed)
-		}
-		if len(n.to) == 0 || !c.notices(n.group) {
-			continue
 		}
 		for _, conn := range n.to {
 			// Lost if the connection is going: its client rebalances by itself every 20 s.
