@@ -21,10 +21,7 @@ func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.
 	held := map[string]acks{} // by broker
 	for i, e := range req.Entries {
 		resp.Entries[i] = &pb.AckMessageResultEntry{MessageId: e.MessageId, ReceiptHandle: e.ReceiptHandle}
-		l, err := leaseOf(req.Group, req.Topic, e.ReceiptHandle)
-		if e.GetLiteTopic() != "" {
-			err = errNoLite
-		}
+		l, err := leaseOf(req.Group, req.Topic, e.ReceiptHandle, e.GetLiteTopic())
 		if err != nil {
 			resp.Entries[i].Status = statusOf(err)
 			continue
@@ -41,6 +38,7 @@ func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.
 func (k *leaseKeeper) acknowledge(ctx context.Context, l lease, dead bool) error {
 	h := protocol.AckMessageHeader{
 		ConsumerGroup: l.group, Topic: l.topic, QueueID: l.receipt.QueueID, Receipt: l.receipt.String(), Offset: l.receipt.QueueOffset, DeadLetter: dead,
+		LiteTopic: l.liteTopic,
 	}
 	_, err := k.session.brokers.invokeIdempotent(ctx, l.receipt.BrokerName, command(protocol.CodeAckMessage, &h, nil))
 	if err = leaseError(err); err == nil {

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,7 +35,8 @@ func (k *leaseKeeper) acknowledgeAll(ctx context.Context, byBroker map[string]ac
 
 // acknowledgeAt sends the acknowledgements for one broker group: as a batch if it accepts that, else one by one.
 func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held acks) {
-	if len(held) > 1 && k.acknowledgeBatch(ctx, broker, held) {
+	hasLite := slices.ContainsFunc(held, func(a ack) bool { return a.lease.liteTopic != "" }) // a batch cannot name lite topics
+	if len(held) > 1 && !hasLite && k.acknowledgeBatch(ctx, broker, held) {
 		return
 	}
 	for _, a := range held {

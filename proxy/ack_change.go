@@ -20,25 +20,25 @@ func (p *Proxy) changeInvisible(ctx context.Context, req *pb.ChangeInvisibleDura
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return handle, err
 	}
-	if req.GetLiteTopic() != "" {
-		return handle, errNoLite
-	}
 	lasts := req.InvisibleDuration.AsDuration()
 	if err := checkInvisible(lasts, 0); err != nil {
 		return handle, err
 	}
-	l, err := leaseOf(req.Group, req.Topic, handle)
+	l, err := leaseOf(req.Group, req.Topic, handle, req.GetLiteTopic())
 	if err != nil {
 		return handle, err
 	}
 	s := sessionOf(ctx)
-	lasts = max(lasts, s.leases.retryDelay(ctx, l))
+	if l.liteTopic == "" || !req.GetSuspend() {
+		lasts = max(lasts, s.leases.retryDelay(ctx, l))
+	}
 	changed, err := s.leases.changeLease(ctx, l, leaseChange{lasts: lasts, suspend: req.GetSuspend()})
 	if err != nil {
 		return handle, err
 	}
 	s.leases.renewals.settle(l)
-	return changed.String(), nil
+	l.receipt = changed
+	return l.handle(), nil
 }
 
 // retryDelay is how long a message has to stay away from a push consumer for Node that could not consume it, and 0 for others: they ask for the time themselves.

@@ -11,9 +11,6 @@ func (p *Proxy) ForwardMessageToDeadLetterQueue(ctx context.Context, req *pb.For
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return nil, err
 	}
-	if req.GetLiteTopic() != "" {
-		return nil, errNoLite
-	}
 	s := sessionOf(ctx)
 	l, known := lease{}, false
 	if req.ReceiptHandle == "" { // C++
@@ -21,7 +18,7 @@ func (p *Proxy) ForwardMessageToDeadLetterQueue(ctx context.Context, req *pb.For
 	}
 	if !known {
 		var err error
-		if l, err = leaseOf(req.Group, req.Topic, req.ReceiptHandle); err != nil {
+		if l, err = leaseOf(req.Group, req.Topic, req.ReceiptHandle, req.GetLiteTopic()); err != nil {
 			return nil, err
 		}
 	}

@@ -83,7 +83,7 @@ func TestChangesAlwaysHaveAHandle(t *testing.T) {
 func TestDeadLetters(t *testing.T) {
 	s := newScript(t)
 	const handle = "10 1000 60000 0 0 b 1 10"
-	l, err := leaseOf(groupG, topicT, handle)
+	l, err := leaseOf(groupG, topicT, handle, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestMessagesStayAwayFromNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)
 		const handle = "10 1000 60000 0 0 b 1 10"
-		l, err := leaseOf(groupG, topicT, handle)
+		l, err := leaseOf(groupG, topicT, handle, "")
 		if err != nil {
 			t.Fatal(err)
 		}

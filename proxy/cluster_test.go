@@ -95,7 +95,7 @@ func (c *cluster) start(ctx context.Context, i int) {
 		Cluster: "c", Name: groupName, Node: m.name, Advertise: hostOf(i) + ":10911", Listener: c.listen(m.host, 10911),
 		NameServers: []string{"ns:9876"}, Dial: m.host.Dial, FS: m.fs, Dir: "/data", RealDir: c.t.TempDir(), AutoCreateTopic: true, AutoCreateGroup: true,
 		Raft:       raftlog.Options{Listener: c.listen(m.host, 10912), Dial: m.host.Dial, Secret: []byte("a secret of the tests"), SegmentBytes: 4 << 20},
-		AdminAllow: []string{"0.0.0.0/0"}, HotBytes: hotBytes,
+		AdminAllow: []string{"0.0.0.0/0"}, HotBytes: hotBytes, Catalog: c.catalog(),
 	}
 	for at, peer := range c.members {
 		o.Raft.Peers = append(o.Raft.Peers, raftlog.Peer{Name: peer.name, Address: hostOf(at) + ":10912"})
@@ -111,6 +111,15 @@ func (c *cluster) start(ctx context.Context, i int) {
 	}
 	c.running.Go(func() { _ = b.Run(ctx) })
 	c.running.Go(func() { _ = p.Run(ctx) })
+}
+
+// catalog returns the options with which a broker group follows the catalog of the first.
+func (c *cluster) catalog() broker.CatalogOptions {
+	o := broker.CatalogOptions{Group: groupName, Secret: []byte("a secret of the tests")}
+	for i := range c.members {
+		o.Addresses = append(o.Addresses, hostOf(i)+":10912")
+	}
+	return o
 }
 
 // dial returns a client of the proxy of member i.

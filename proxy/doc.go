@@ -11,8 +11,8 @@
 // client by its id (session.go); what the method returns as an error becomes the status of its answer (status.go). The method asks the NameServers for
 // routes, and brokers through the session (invoke.go): to them each client looks like one of their own, with its id, address, language and groups.
 //
-// A session has four parts: brokerClient sends its requests, registration sends its heartbeats, telemetryRelay passes the requests of brokers to the client, and
-// leaseKeeper manages the messages that the client has received.
+// A session has five parts: brokerClient sends its requests, registration sends its heartbeats, telemetryRelay passes the requests of brokers to the client,
+// leaseKeeper manages the messages that the client has received, and liteConsumer passes on its lite subscriptions.
 //
 // # Invariants
 //
@@ -22,9 +22,10 @@
 //  4. Routes name the address that the client itself has dialled.
 //  5. A session belongs to one user. A request uses it, and a stream gets what brokers have for it, only while brokers accept its credentials (authenticate.go).
 //  6. A message is given back only if its consumer cannot have it, or has left its group. In doubt its lease runs out (renewals.go, renew.go).
+//  7. A message for a lite topic is placed only by a fixed layout, so all messages of a lite topic go to one broker group (lite_send.go).
 //
 // # Concurrency
 //
-// gRPC runs each method on a goroutine of its own. A session and all its methods may be used from any goroutine. Locks are leaves: none is held while a
+// gRPC runs each method on a goroutine of its own. A session and all its methods may be used from any goroutine. Mutexes are leaves: none is held while a
 // broker is asked. All goroutines end with Run.
 package proxy

@@ -10,6 +10,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -33,6 +34,7 @@ type registration struct {
 type presence struct {
 	publishes   map[string]bool // topics
 	consumer    *protocol.ConsumerData
+	parents     []string             // of a lite consumer. They are no subscriptions: its group has no offsets in their queues
 	pollTimeout *durationpb.Duration // its long-poll timeout; nil if it has not sent one
 }
 
@@ -41,22 +43,31 @@ type presence struct {
 // Source: ClientActivity#heartbeat. Difference: clients without settings are no error.
 func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
 	s := sessionOf(ctx)
-	if isLite(req.GetClientType()) {
-		return nil, errNoLite
-	}
+	var mismatch error
 	if req.GetClientType() != pb.ClientType_PRODUCER && req.GetGroup() != nil {
 		if err := checkGroup(req.Group); err != nil {
 			return nil, err
 		}
 		s.registration.setGroup(req.Group.Name, req.ClientType)
+		mismatch = p.checkGroupType(ctx, req.Group.Name, req.ClientType)
 	}
-	s.registration.register(ctx)
-	return &pb.HeartbeatResponse{}, nil
+	s.registration.register(ctx) // also after a mismatch, which may rest on old settings of the consumer group
+	return &pb.HeartbeatResponse{}, mismatch
+}
+
+// checkGroupType refuses a lite consumer in an ordinary consumer group.
+func (p *Proxy) checkGroupType(ctx context.Context, group string, is pb.ClientType) error {
+	if isLite(is) && p.parentOf(ctx, group) == "" {
+		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, litegroup.AttributeParent)
+	}
+	return nil
 }
 
 // NotifyClientTermination is the good-bye of a client.
-func (p *Proxy) NotifyClientTermination(ctx context.Context, _ *pb.NotifyClientTerminationRequest) (*pb.NotifyClientTerminationResponse, error) {
-	p.sessions.end(ctx, sessionOf(ctx))
+func (p *Proxy) NotifyClientTermination(ctx context.Context, req *pb.NotifyClientTerminationRequest) (*pb.NotifyClientTerminationResponse, error) {
+	s := sessionOf(ctx)
+	s.lite.terminate(ctx, req.GetGroup().GetName())
+	p.sessions.end(ctx, s)
 	return &pb.NotifyClientTerminationResponse{}, nil
 }
 
@@ -72,8 +83,14 @@ func (g *registration) applySettings(settings *pb.Settings) {
 	}
 	subscription := settings.GetSubscription()
 	consumer := consumerData(subscription.Group.Name, settings.GetClientType())
+	g.session.declaredType.Store(int32(settings.GetClientType()))
+	g.presence.parents = nil
 	for _, entry := range subscription.Subscriptions {
-		consumer.SubscriptionDataSet = append(consumer.SubscriptionDataSet, subscriptionData(entry))
+		if isLite(settings.GetClientType()) {
+			g.presence.parents = append(g.presence.parents, entry.Topic.Name)
+		} else {
+			consumer.SubscriptionDataSet = append(consumer.SubscriptionDataSet, subscriptionData(entry))
+		}
 	}
 	g.presence.consumer, g.presence.pollTimeout = consumer, subscription.LongPollingTimeout
 }
@@ -90,7 +107,7 @@ func (g *registration) pollTimeout() *durationpb.Duration {
 
 func consumerData(group string, is pb.ClientType) *protocol.ConsumerData {
 	consumer := &protocol.ConsumerData{GroupName: group, ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET", MessageModel: "CLUSTERING", ConsumeType: "CONSUME_PASSIVELY"}
-	if is == pb.ClientType_SIMPLE_CONSUMER {
+	if is == pb.ClientType_SIMPLE_CONSUMER || is == pb.ClientType_LITE_SIMPLE_CONSUMER {
 		// Unlike other active consumers it cannot choose its offsets. With the second value, brokers fix its start at this heartbeat.
 		consumer.ConsumeType, consumer.ConsumeFromWhere = "CONSUME_ACTIVELY", "CONSUME_FROM_MAX_OFFSET"
 	}
@@ -114,6 +131,7 @@ func (g *registration) setGroup(group string, is pb.ClientType) {
 	defer g.mu.Unlock()
 	if g.presence.consumer == nil {
 		g.presence.consumer = consumerData(group, is)
+		g.session.declaredType.Store(int32(is))
 	}
 }
 
@@ -145,7 +163,8 @@ func (g *registration) heartbeat() (data protocol.HeartbeatData, topics []string
 		for i := range consumer.SubscriptionDataSet {
 			topics = append(topics, consumer.SubscriptionDataSet[i].Topic)
 		}
-		if len(consumer.SubscriptionDataSet) == 0 { // it has not said what it wants: the group has a topic where its clients are known
+		topics = append(topics, g.presence.parents...)
+		if len(consumer.SubscriptionDataSet)+len(g.presence.parents) == 0 { // it has not said what it wants: the group has a topic where its clients are known
 			data.WithoutSub = true
 			topics = append(topics, message.RetryTopic(consumer.GroupName))
 		}
@@ -245,14 +264,3 @@ func (g *registration) unregister(ctx context.Context, topics []string, h *proto
 type noHeader struct{}
 
 func (noHeader) AppendFields(dst protocol.Fields) protocol.Fields { return dst }
-
-// SyncLiteSubscription is for lite topics, which do not exist here.
-func (p *Proxy) SyncLiteSubscription(context.Context, *pb.SyncLiteSubscriptionRequest) (*pb.SyncLiteSubscriptionResponse, error) {
-	return nil, errNoLite
-}
-
-var errNoLite = refuse(pb.Code_NOT_IMPLEMENTED, "lite topics are not supported")
-
-func isLite(t pb.ClientType) bool {
-	return t == pb.ClientType_LITE_PUSH_CONSUMER || t == pb.ClientType_LITE_SIMPLE_CONSUMER
-}

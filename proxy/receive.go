@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -44,6 +47,10 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || err == nil && len(messages) == 0:
 		return errNoMessage
+	case err != nil && r.lite:
+		return p.liteError(ctx, err, r.header.ConsumerGroup, r.topic.Name)
+	case client.IsCode(err, protocol.NoPermission) && strings.Contains(err.Error(), litegroup.AttributeParent):
+		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err) // an ordinary consumer in a lite group
 	case err != nil:
 		return err
 	}

@@ -122,6 +122,9 @@ func (r *receive) awaitMessage(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollMax+requestTimeout)
 	defer cancel()
 	h := protocol.NotificationHeader{ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, PollTime: pollMax.Milliseconds()}
+	if r.lite {
+		h.LiteConsumer, h.ClientID = true, r.session.id
+	}
 	request := func() *remoting.Command { return command(protocol.CodeNotification, &h, nil) }
 	resp, err := r.session.brokers.retry(ctx, r.session.left, r.broker, doubtsMax, request, nil)
 	if err != nil {

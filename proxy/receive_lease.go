@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -18,19 +19,35 @@ type leaseKeeper struct {
 	renewals renewals
 }
 
-// lease is a delivery of a message to a client. Its receipt, as text, is the handle that the client quotes.
+// lease is a delivery of a message to a client.
 type lease struct {
 	group, topic string
+	liteTopic    string // "" unless a lite consumer has the message
 	receipt      protocol.Receipt
 }
 
-// leaseOf reads a handle. One that is not ours will never be: clients try again after any other code.
-func leaseOf(group, topic *pb.Resource, handle string) (lease, error) {
+// liteHandleMark separates the receipt from the lite topic in a handle. Not every client repeats the lite topic in all its requests.
+const liteHandleMark = " lite="
+
+// handle returns the text that the client quotes.
+func (l lease) handle() string {
+	if l.liteTopic == "" {
+		return l.receipt.String()
+	}
+	return l.receipt.String() + liteHandleMark + l.liteTopic
+}
+
+// leaseOf reads a handle, beside which the request may name a lite topic. A handle that is not ours will never be: clients try again after any other code.
+func leaseOf(group, topic *pb.Resource, handle, named string) (lease, error) {
+	handle, liteTopic, _ := strings.Cut(handle, liteHandleMark)
+	if named != "" && named != liteTopic {
+		return lease{}, refuse(pb.Code_INVALID_RECEIPT_HANDLE, "the receipt handle does not belong to a message of lite topic %q", clip(named))
+	}
 	receipt, err := protocol.ParseReceipt(handle)
 	if err != nil {
 		return lease{}, refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
 	}
-	return lease{group.GetName(), topic.GetName(), receipt}, nil
+	return lease{group.GetName(), topic.GetName(), liteTopic, receipt}, nil
 }
 
 // leaseChange is how a lease goes on.
@@ -44,7 +61,7 @@ type leaseChange struct {
 func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (protocol.Receipt, error) {
 	h := protocol.ChangeInvisibleTimeHeader{
 		ConsumerGroup: l.group, Topic: l.topic, QueueID: l.receipt.QueueID, Receipt: l.receipt.String(), Offset: l.receipt.QueueOffset,
-		InvisibleTime: c.lasts.Milliseconds(), Renew: c.keeps, Suspend: c.suspend,
+		InvisibleTime: c.lasts.Milliseconds(), Renew: c.keeps, Suspend: c.suspend, LiteTopic: l.liteTopic,
 	}
 	if !c.keeps {
 		h.NextPopTime = k.nextPopTime(l)

@@ -57,7 +57,10 @@ func (r *receive) pop(wanted context.Context) ([]received, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(wanted), time.Until(r.answerBy)+requestTimeout)
 	defer cancel()
 	resp, err := r.session.brokers.retry(ctx, wanted.Done(), r.broker, doubtsMax, r.request, []int32{protocol.PullNotFound, protocol.PollingTimeout})
-	if err != nil || resp.Code != protocol.Success {
+	switch {
+	case r.lite && err == nil:
+		return r.decodeLite(ctx, resp)
+	case err != nil || resp.Code != protocol.Success:
 		return nil, err
 	}
 	return r.decode(resp)
@@ -67,6 +70,9 @@ func (r *receive) pop(wanted context.Context) ([]received, error) {
 func (r *receive) request() *remoting.Command {
 	h := r.header
 	h.PollTime = max(min(h.PollTime, time.Until(r.answerBy).Milliseconds()), 0)
+	if r.lite {
+		return r.litePop(&h)
+	}
 	pop := command(protocol.CodePopMessage, &h, nil)
 	pop.Ext = append(pop.Ext, r.fields...)
 	return pop
@@ -114,10 +120,15 @@ func (r *receive) one(h *protocol.PopMessageResponseHeader, m *message.Message) 
 			return received{}, err
 		}
 	}
-	out, handle := delivery(m), l.receipt.String()
+	return r.delivered(m, l), nil
+}
+
+// delivered returns a message as the client gets it under a lease.
+func (r *receive) delivered(m *message.Message, l lease) received {
+	out, handle := delivery(m), l.handle()
 	if out.Topic.Name == r.topic.Name {
 		out.Topic = r.topic // with the namespace that the client knows
 	}
 	out.SystemProperties.ReceiptHandle = &handle
-	return received{l, out}, nil
+	return received{l, out}
 }

@@ -111,12 +111,18 @@ func isOutdated(err error) bool { return hasRemark(err, queuelayout.RemarkOutdat
 func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message, h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
 	ctx, cancel := earlier(ctx)
 	defer cancel()
-	targets, err := s.proxy.spread.targets(route, m.SystemProperties.GetMessageId(), m.SystemProperties.GetMessageGroup())
+	if m.SystemProperties.GetLiteTopic() != "" {
+		if route, err = s.withFixedLayout(ctx, route); err != nil {
+			return "", nil, err
+		}
+	}
+	key := orderKey(m.SystemProperties)
+	targets, err := s.proxy.spread.targets(route, m.SystemProperties.GetMessageId(), key)
 	for i, t := range targets {
 		h.QueueID = t.queue
 		share, cancel := shareOf(ctx, len(targets)-i)
 		fields := append(h.AppendFields(make(protocol.Fields, 0, fieldsUsual)), protocol.Field{Key: protocol.FieldSendID, Value: "grpc"})
-		if m.SystemProperties.GetMessageGroup() != "" {
+		if key != "" {
 			fields = fields.Set(queuelayout.FixedField, cmp.Or(route.FixedLayout, queuelayout.None))
 		}
 		req := &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body, Serialize: remoting.RocketMQ} // cheaper than JSON
@@ -198,6 +204,7 @@ func storedProperties(m *pb.Message) string {
 	put(message.PropertyTags, system.GetTag())
 	put(message.PropertyKeys, joinKeys(system.Keys))
 	put(message.PropertyShardingKey, system.GetMessageGroup())
+	put(propertyLiteTopic, system.GetLiteTopic())
 	put(message.PropertyProducerGroup, m.Topic.Name)
 	put(propertyTraceContext, system.GetTraceContext())
 	put(propertyBornHost, system.BornHost)

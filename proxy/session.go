@@ -52,7 +52,9 @@ type session struct {
 	registration registration
 	telemetry    telemetryRelay
 	leases       leaseKeeper
+	lite         liteConsumer
 
+	declaredType  atomic.Int32       // the pb.ClientType of its settings or heartbeats
 	seenElsewhere atomic.Int64       // when a broker last knew the client through another member, ns since came
 	notifications singleflight.Group // see receive_anywhere.go
 
@@ -66,12 +68,15 @@ type session struct {
 
 func newSession(p *Proxy, id sessionID, language protocol.Language) *session {
 	s := &session{proxy: p, sessionID: id, came: time.Now(), language: language, left: make(chan struct{})}
-	s.brokers.session, s.registration.session, s.telemetry.session, s.leases.session = s, s, s, s
+	s.brokers.session, s.registration.session, s.telemetry.session, s.leases.session, s.lite.session = s, s, s, s, s
 	s.registration.presence.publishes = map[string]bool{}
 	o := remoting.ClientOptions{Dial: s.brokers.dial, Handler: remoting.HandlerFunc(s.telemetry.serve), Language: language, Version: protocol.Version, Logger: p.logger}
 	s.brokers.general, s.brokers.sends = remoting.NewClient(o), remoting.NewClient(o)
 	return s
 }
+
+// clientType returns the type that the client has declared, which is unspecified until its settings or a heartbeat have arrived.
+func (s *session) clientType() pb.ClientType { return pb.ClientType(s.declaredType.Load()) }
 
 // heard notes a request.
 func (s *session) heard() { s.seen.Store(int64(time.Since(s.came))) }

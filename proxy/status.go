@@ -51,6 +51,9 @@ var answerCodes = map[int32]pb.Code{
 	protocol.PullNotFound:              pb.Code_MESSAGE_NOT_FOUND,
 	protocol.PollingTimeout:            pb.Code_MESSAGE_NOT_FOUND,
 	protocol.NoMessage:                 pb.Code_MESSAGE_NOT_FOUND,
+
+	protocol.LightQueueQuotaExceeded:       pb.Code_LITE_TOPIC_QUOTA_EXCEEDED,
+	protocol.LiteSubscriptionQuotaExceeded: pb.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
 }
 
 // codeOf is the code for the client of whatever a method failed with.

@@ -10,6 +10,8 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // telemetryRelay holds the telemetry streams of a session, and relays the requests of brokers to the client over them.
@@ -181,9 +183,6 @@ func (t *telemetryRelay) listen(stream pb.MessagingService_TelemetryServer, l *t
 
 // handleSettings registers the client with its brokers, and returns its settings with the server's values filled in.
 func (t *telemetryRelay) handleSettings(ctx context.Context, settings *pb.Settings) (*pb.TelemetryCommand, error) {
-	if isLite(settings.GetClientType()) { // a client that gets an error instead opens the next stream at once
-		return &pb.TelemetryCommand{Status: statusOf(errNoLite)}, nil
-	}
 	if err := checkSettings(settings); err != nil {
 		return nil, err
 	}
@@ -241,6 +240,15 @@ func (t *telemetryRelay) remove(l *telemetryStream) (last bool) {
 // send queues a command on the newest stream that has room, and reports false if none has. broker is the broker group whose message it contains, or "".
 func (t *telemetryRelay) send(broker string, c *pb.TelemetryCommand) bool {
 	return t.queue(outgoing{command: c, broker: broker})
+}
+
+// sendWaiting is send for a command that waits for room until ctx ends.
+func (t *telemetryRelay) sendWaiting(ctx context.Context, broker string, c *pb.TelemetryCommand) (sent bool) {
+	_ = wait.Until(ctx, func() bool {
+		sent = t.send(broker, c)
+		return sent || !t.isOpen()
+	})
+	return sent
 }
 
 // queue is send for a command with an expiry time or a completion callback.

@@ -19,14 +19,18 @@ import (
 )
 
 // otherGroup starts a broker group of one member on a host, and returns its address.
-func (c *cluster) otherGroup(ctx context.Context, name, ip string) string {
+func (c *cluster) otherGroup(ctx context.Context, name, ip string, change ...func(*broker.Options)) string {
 	host, addr := c.net.Host(ip), ip+":10911"
-	b, err := broker.New(broker.Options{
+	o := broker.Options{
 		Cluster: "c", Name: name, Node: "n0", Advertise: addr, Listener: c.listen(host, 10911), NameServers: []string{"ns:9876"}, Dial: host.Dial,
 		FS: vfs.NewMem(), Dir: "/data", RealDir: c.t.TempDir(), AdminAllow: []string{"0.0.0.0/0"},
 		Raft: raftlog.Options{Listener: c.listen(host, 10912), Dial: host.Dial, Secret: []byte("a secret of the tests"), SegmentBytes: 4 << 20,
 			Peers: []raftlog.Peer{{Name: "n0", Address: ip + ":10912"}}},
-	})
+	}
+	for _, apply := range change {
+		apply(&o)
+	}
+	b, err := broker.New(o)
 	if err != nil {
 		c.t.Fatal(err)
 	}

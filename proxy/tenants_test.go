@@ -311,7 +311,7 @@ func TestTwoTenants(t *testing.T) {
 				ctx, cancel := context.WithTimeout(pay.ctx(), 40*time.Second)
 				answer, err := probes[name](ctx, to, pay.subject)
 				cancel()
-				want := map[string]string{"SyncLiteSubscription": "NOT_IMPLEMENTED", "ReceiveMessage": "MESSAGE_NOT_FOUND"}[name]
+				want := map[string]string{"SyncLiteSubscription": "ILLEGAL_CONSUMER_GROUP", "ReceiveMessage": "MESSAGE_NOT_FOUND"}[name]
 				if err != nil || !strings.Contains(strings.ReplaceAll(fmt.Sprint(answer), " ", ""), "code:"+cmp.Or(want, "OK")) {
 					t.Errorf("%s of pay itself: %v, %v", name, answer, err)
 				}

@@ -59,6 +59,8 @@ func typeOf(system *pb.SystemProperties) pb.MessageType {
 		return pb.MessageType_FIFO
 	case system.Priority != nil:
 		return pb.MessageType_PRIORITY
+	case system.GetLiteTopic() != "":
+		return pb.MessageType_LITE
 	}
 	return pb.MessageType_NORMAL
 }

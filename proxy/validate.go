@@ -74,8 +74,9 @@ func (v *sendValidator) checkMessage(m *pb.Message) error {
 		return refuse(pb.Code_ILLEGAL_DELIVERY_TIME, "the max delay time of message is too large, max is %v: it is due in %v", v.delayMax, ahead.Round(time.Second))
 	case system.GetOrphanedTransactionRecoveryDuration().AsDuration() > recoveryMax:
 		return refuse(pb.Code_BAD_REQUEST, "the max transaction recovery time of message is too large, max is %v: it is %v", recoveryMax, system.OrphanedTransactionRecoveryDuration.AsDuration())
-	case system.LiteTopic != nil:
-		return errNoLite
+	}
+	if err := checkLiteMessage(system); err != nil {
+		return err
 	}
 	return checkInstructions(m)
 }

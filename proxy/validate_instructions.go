@@ -28,8 +28,6 @@ func checkDeclaredType(system *pb.SystemProperties) error {
 	switch _, known := pb.MessageType_name[int32(declared)]; {
 	case !known:
 		return refuse(pb.Code_BAD_REQUEST, "message_type %d is unknown", declared)
-	case declared == pb.MessageType_LITE:
-		return errNoLite
 	case declared == pb.MessageType_FIFO && system.MessageGroup == nil: // an empty one, as from Go's SetMessageGroup(""), asks for no order
 		missing = "message_group"
 	case declared == pb.MessageType_DELAY && system.DeliveryTimestamp == nil:

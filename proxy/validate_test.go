@@ -56,7 +56,12 @@ func TestWhatIsWrongWithAMessage(t *testing.T) {
 		{"a transaction to be asked about late", func(m *pb.Message) {
 			m.SystemProperties.OrphanedTransactionRecoveryDuration = durationpb.New(time.Hour + time.Second)
 		}, pb.Code_BAD_REQUEST},
-		{"a lite topic", func(m *pb.Message) { m.SystemProperties.LiteTopic = proto.String("l") }, pb.Code_NOT_IMPLEMENTED},
+		{"the longest lite topic", func(m *pb.Message) { m.SystemProperties.LiteTopic = proto.String(strings.Repeat("l", 64)) }, pb.Code_OK},
+		{"a longer lite topic", func(m *pb.Message) { m.SystemProperties.LiteTopic = proto.String(strings.Repeat("l", 65)) }, pb.Code_ILLEGAL_LITE_TOPIC},
+		{"a separator in the lite topic", func(m *pb.Message) { m.SystemProperties.LiteTopic = proto.String("l\x02DELAY\x013") }, pb.Code_ILLEGAL_LITE_TOPIC},
+		{"a lite topic and a message group", func(m *pb.Message) {
+			m.SystemProperties.LiteTopic, m.SystemProperties.MessageGroup = proto.String("l"), proto.String("g")
+		}, pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE},
 		{"a separator in the id", func(m *pb.Message) { m.SystemProperties.MessageId = "id\x02DELAY\x013" }, pb.Code_ILLEGAL_MESSAGE_ID},
 		{"a separator in the trace context", func(m *pb.Message) { m.SystemProperties.TraceContext = proto.String("t\x02DELAY\x013") }, pb.Code_BAD_REQUEST},
 		{"FIFO with an empty group", func(m *pb.Message) {
@@ -65,7 +70,7 @@ func TestWhatIsWrongWithAMessage(t *testing.T) {
 		{"FIFO without a group", func(m *pb.Message) { m.SystemProperties.MessageType = pb.MessageType_FIFO }, pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE},
 		{"DELAY without a time", func(m *pb.Message) { m.SystemProperties.MessageType = pb.MessageType_DELAY }, pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE},
 		{"PRIORITY without one", func(m *pb.Message) { m.SystemProperties.MessageType = pb.MessageType_PRIORITY }, pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE},
-		{"type LITE", func(m *pb.Message) { m.SystemProperties.MessageType = pb.MessageType_LITE }, pb.Code_NOT_IMPLEMENTED},
+		{"LITE without a lite topic", func(m *pb.Message) { m.SystemProperties.MessageType = pb.MessageType_LITE }, pb.Code_ILLEGAL_LITE_TOPIC},
 		{"an unknown type", func(m *pb.Message) { m.SystemProperties.MessageType = 99 }, pb.Code_BAD_REQUEST},
 		{"an unknown encoding", func(m *pb.Message) { m.SystemProperties.BodyEncoding = 99 }, pb.Code_BAD_REQUEST},
 		{"the right CRC32", digest(pb.DigestType_CRC32, "352441c2"), pb.Code_OK},
@@ -93,25 +98,7 @@ func TestSendsThatAreNoMessages(t *testing.T) {
 			}
 		}
 		send(t, app, newMessage("rmq_sys_x", "3"), pb.Code_ILLEGAL_TOPIC)
-		lite, err := app.SyncLiteSubscription(as(t.Context(), "consumer"), &pb.SyncLiteSubscriptionRequest{})
-		if err != nil || lite.Status.GetCode() != pb.Code_NOT_IMPLEMENTED {
-			t.Errorf("lite: %v, %v", lite, err)
-		}
 	})
-}
-
-func TestLiteTopicsAreRefusedInEveryRequest(t *testing.T) {
-	s := newScript(t)
-	ctx, lite := s.client(t.Context()), proto.String("l")
-	const handle = "10 1000 60000 0 0 b 1 10"
-	acked, _ := s.proxy.AckMessage(ctx, &pb.AckMessageRequest{Group: groupG, Topic: topicT, Entries: []*pb.AckMessageEntry{{ReceiptHandle: handle, LiteTopic: lite}}})
-	changed, _ := s.proxy.ChangeInvisibleDuration(ctx, &pb.ChangeInvisibleDurationRequest{Group: groupG, Topic: topicT, ReceiptHandle: handle, LiteTopic: lite})
-	_, err := s.proxy.ForwardMessageToDeadLetterQueue(ctx, &pb.ForwardMessageToDeadLetterQueueRequest{Group: groupG, Topic: topicT, ReceiptHandle: handle, LiteTopic: lite})
-	for i, code := range []pb.Code{acked.GetStatus().GetCode(), changed.GetStatus().GetCode(), codeOf(err)} {
-		if code != pb.Code_NOT_IMPLEMENTED {
-			t.Errorf("request %d: %v", i, code)
-		}
-	}
 }
 
 func TestInvisibleTimeIsRefusedInRocketMQsWords(t *testing.T) {

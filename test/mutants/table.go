@@ -46,6 +46,7 @@ var mutants = slices.Concat(
 	priorityMutants,
 	catalogMutants,
 	resizeMutants,
+	liteProxyMutants,
 	bucketBackupMutants,
 	expiryMutants,
 	lightStateMutants,

@@ -1,0 +1,91 @@
+package proxy
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// A receive of a lite consumer names the parent topic, and gets messages of all lite topics that the client has subscribed to. It differs from other receives
+// only in its request to the brokers and in its receipts, which name the lite topic.
+
+func isLite(t pb.ClientType) bool {
+	return t == pb.ClientType_LITE_PUSH_CONSUMER || t == pb.ClientType_LITE_SIMPLE_CONSUMER
+}
+
+// readsLiteTopics reports whether the client is a lite consumer. If it has told its type only to another member, its consumer group decides.
+func (s *session) readsLiteTopics(ctx context.Context, group string) bool {
+	if is := s.clientType(); is != pb.ClientType_CLIENT_TYPE_UNSPECIFIED {
+		return isLite(is)
+	}
+	return s.proxy.parentOf(ctx, group) != ""
+}
+
+// parentOf returns the topic to which a consumer group is bound, or "" if it is no lite group.
+func (p *Proxy) parentOf(ctx context.Context, group string) string {
+	return p.groups.of(ctx, group).Attributes[litegroup.AttributeParent]
+}
+
+// forLiteTopics turns r into the receive of a lite consumer. brokers are the readable broker groups, and named is the one in the request.
+func (r *receive) forLiteTopics(brokers []string, named string) error {
+	h, s := &r.header, r.session
+	if expression := strings.TrimSpace(h.Expression); h.ExpressionType != "TAG" || expression != "" && expression != "*" {
+		return refuse(pb.Code_ILLEGAL_FILTER_EXPRESSION, "a lite consumer cannot filter messages, but its filter is %q", clip(h.Expression))
+	}
+	r.lite = true
+	// The Go push consumer does not ask for renewals, and goes on with the next message while a failed one waits.
+	pushes := r.push != nil || s.clientType() == pb.ClientType_LITE_PUSH_CONSUMER
+	h.OnePerMessageGroup = pushes || s.language == protocol.Go && s.clientType() != pb.ClientType_LITE_SIMPLE_CONSUMER
+	if r.push != nil {
+		h.InvisibleTime = renewedLease.Milliseconds() // an early end would break the order
+	}
+	if h.AttemptID == "" {
+		h.AttemptID = rand.Text() // so that a pop which is repeated after a fail-over gets the messages of its first attempt
+	}
+	if r.others = nil; pushes && r.broker == named {
+		return nil // it has a receive for each broker group
+	}
+	// Lite simple consumers always name the first broker group, which must not starve the others.
+	first := int(s.lite.receives.Add(1) % uint32(len(brokers)))
+	r.broker, r.others = brokers[first], slices.Concat(brokers[first+1:], brokers[:first])
+	return nil
+}
+
+// litePop returns the request for lite topics that corresponds to h.
+func (r *receive) litePop(h *protocol.PopMessageHeader) *remoting.Command {
+	return command(protocol.CodePopLiteMessage, &protocol.PopLiteMessageHeader{
+		ClientID: r.session.id, ConsumerGroup: h.ConsumerGroup, Topic: h.Topic, MaxMsgNum: h.MaxMsgNums, InvisibleTime: h.InvisibleTime, PollTime: h.PollTime,
+		AttemptID: h.AttemptID, OnePerLiteTopic: h.OnePerMessageGroup,
+	}, nil)
+}
+
+// decodeLite returns the messages of an answer to litePop, and tells the client of the lite topics that it has lost.
+func (r *receive) decodeLite(ctx context.Context, resp *remoting.Command) ([]received, error) {
+	var h protocol.PopLiteMessageResponseHeader
+	if err := h.Decode(resp.Ext); err != nil {
+		return nil, fmt.Errorf("messages from broker %s: %w", r.broker, err)
+	}
+	if h.Unsubscribed != "" {
+		r.session.lite.lost(ctx, r.topic.Name, r.broker, strings.Split(h.Unsubscribed, ","))
+	}
+	messages, err := messagesOf(resp)
+	if err != nil {
+		return nil, fmt.Errorf("messages from broker %s: %w", r.broker, err)
+	}
+	all := make([]received, len(messages))
+	for i := range messages {
+		m := &messages[i]
+		name, _ := message.Property(m.Properties, propertyLiteTopic)
+		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name), receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
+	}
+	return all, nil
+}

@@ -1,0 +1,76 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// A lite topic is placed like a message group: its name chooses one queue of the parent topic's fixed layout. That queue's broker group is its home.
+
+// checkLiteTopic refuses names that no lite topic may have. Source: GrpcValidator#validateLiteTopic.
+func checkLiteTopic(name string) error {
+	if err := litetopic.CheckName(name); err != nil {
+		return refuse(pb.Code_ILLEGAL_LITE_TOPIC, "lite topic %q: %s", clip(name), err)
+	}
+	return nil
+}
+
+// checkLiteMessage refuses a message for a lite topic that has an illegal name, or that also asks for another kind of delivery.
+func checkLiteMessage(system *pb.SystemProperties) error {
+	if system.GetLiteTopic() == "" && system.GetMessageType() != pb.MessageType_LITE {
+		return nil
+	}
+	if is := typeOf(system); is != pb.MessageType_LITE && is != pb.MessageType_NORMAL {
+		return refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a message for a lite topic cannot also be of type %v", is)
+	}
+	return checkLiteTopic(system.GetLiteTopic())
+}
+
+// orderKey returns the key whose messages must stay in one queue, or "" if the message may go to any.
+func orderKey(system *pb.SystemProperties) string {
+	return cmp.Or(system.GetMessageGroup(), system.GetLiteTopic())
+}
+
+// withFixedLayout returns a route of the parent topic that has a fixed layout, and asks the brokers to fix one if there is none yet. Without it, a lite topic
+// would move whenever a broker group drops out of the route.
+func (s *session) withFixedLayout(ctx context.Context, route *client.Route) (_ *client.Route, err error) {
+	for attempt := 0; route.FixedLayout == ""; attempt++ {
+		if attempt > 0 && !wait.Sleep(ctx, retryPause) {
+			return nil, cmp.Or(err, refuse(pb.Code_PROXY_TIMEOUT, "topic %s has no fixed layout yet, which lite topics need; it may be being resized", route.Topic))
+		}
+		if len(route.Brokers) == 0 {
+			return nil, fmt.Errorf("topic %s: %w", route.Topic, client.ErrNoRoute)
+		}
+		req := command(placement.CodeFixLayout, &protocol.TopicHeader{Topic: route.Topic}, nil)
+		req.Ext = req.Ext.Set(placement.FieldBrokerGroups, strconv.Itoa(len(route.Brokers)))
+		share, cancel := shareOf(ctx, len(route.Brokers))
+		_, err = s.brokers.invokeIdempotent(share, route.Brokers[attempt%len(route.Brokers)].Name, req)
+		cancel()
+		if fresh, stale := s.proxy.routes.client.RefreshRoute(ctx, route.Topic); stale == nil {
+			route = fresh
+		}
+		if route.FixedLayout == "" && effectOf(err) == refused {
+			return nil, err
+		}
+	}
+	return route, nil
+}
+
+// homeOf returns the broker group that gets the messages of a lite topic, or "" if the parent topic has no write queue.
+func homeOf(route *client.Route, liteTopic string) string {
+	targets, err := new(spread).targets(route, "", liteTopic)
+	if err != nil {
+		return ""
+	}
+	return targets[0].broker
+}
