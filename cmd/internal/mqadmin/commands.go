@@ -55,7 +55,7 @@ var commands = []command{
 	{"statsAll", "Show the traffic of topics and their consumer groups", "[-a] [-t TOPIC]", statsAll},
 	{"deleteTopic", "Delete a topic and its consumer offsets", "-c CLUSTER -t TOPIC", everywhere(deleteTopic)},
 
-	{"updateSubGroup", "Create or update a consumer group", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-i N] [-w N] [-a BOOL]", everywhere(updateSubGroup)},
+	{"updateSubGroup", "Create or update a consumer group", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-i N] [-w N] [-a BOOL] [--attributes ATTRIBUTES]", everywhere(updateSubGroup)},
 	{"updateSubGroupList", "Create or update consumer groups from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateSubGroupList)},
 	{"setConsumeMode", "Set a consumer group's consume mode for a topic: PULL or POP", "(-b ADDR | -c CLUSTER) -t TOPIC -g GROUP -m MODE [-q N]", everywhere(setConsumeMode)},
 	{"getConsumerConfig", "Show the settings of a consumer group", "-g GROUP", getConsumerConfig},

@@ -65,6 +65,17 @@ func alterGroup(c *call, g *protocol.SubscriptionGroupConfig) {
 	g.RetryMaxTimes = int32(c.number('r', int64(g.RetryMaxTimes)))
 	g.BrokerID = c.number('i', g.BrokerID)
 	g.WhichBrokerWhenConsumeSlowly = c.number('w', g.WhichBrokerWhenConsumeSlowly)
+	if !c.has('A') {
+		return
+	}
+	attributes := map[string]string{}
+	maps.Copy(attributes, g.Attributes) // a broker that lacks the group gets those of the others
+	for change := range strings.SplitSeq(c.text('A', ""), ",") {
+		key, value, _ := strings.Cut(strings.TrimSpace(change), "=")
+		delete(attributes, strings.TrimLeft(key, "+-"))
+		attributes[key] = value
+	}
+	g.Attributes = attributes
 }
 
 func deleteSubGroup(ctx context.Context, c *call) error {

@@ -51,9 +51,9 @@ func (v values) bool(letter byte, otherwise bool) bool {
 }
 
 // synopsisOption matches one option of a synopsis: what stands before it, its name, and the kind of its value, if it takes one.
-var synopsisOption = regexp.MustCompile(`([\[(|]?) ?-(\w+)(?: (\w+))?`)
+var synopsisOption = regexp.MustCompile(`([\[(|]?) ?-(-?\w+)(?: (\w+))?`)
 
-// letterOf is under what an option is kept. Of those with two letters it is the second, as a capital, which no other option has: N for -bn.
+// letterOf is under what an option is kept. Of longer names it is the second character, as a capital, which no other option has: N for -bn, A for --attributes.
 func letterOf(name string) byte {
 	if len(name) == 1 {
 		return name[0]
@@ -129,7 +129,7 @@ func (c *command) names(letters string) string {
 // split takes the value that stands in one word with its option off.
 func (c *command) split(word string) (letter byte, value string) {
 	name, value, _ := strings.Cut(word, "=")
-	if len(name) == 2 && strings.Contains(c.synopsis, "-"+name+" ") {
+	if len(name) >= 2 && strings.Contains(c.synopsis, "-"+name+" ") {
 		return letterOf(name), value
 	}
 	return word[0], strings.TrimPrefix(word[1:], "=")

@@ -43,7 +43,7 @@ func TestEveryCommandIsFoundAndExplained(t *testing.T) {
 		if err := Run(t.Context(), []string{"help", strings.ToUpper(c.name)}, &out, nil); err != nil || !strings.Contains(out.String(), "usage: mqadmin "+c.name+" ") {
 			t.Errorf("%s: %v %s", c.name, err, out.String())
 		}
-		if kinds, _ := c.options(); len(kinds) != 1+strings.Count(c.synopsis, "-") {
+		if kinds, _ := c.options(); len(kinds) != 1+strings.Count(strings.ReplaceAll(c.synopsis, "--", "-"), "-") {
 			t.Errorf("%s: %v of %s", c.name, kinds, c.synopsis)
 		}
 	}

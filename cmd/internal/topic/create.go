@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
 )
@@ -118,7 +119,7 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 }
 
 // messageTypes are the values of the topic attribute message.type.
-var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType}
+var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType, litetopic.Type}
 
 // change validates the flags and returns the change that they describe.
 func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.TopicChange, error) {
