@@ -103,6 +103,7 @@ func search() []phase {
 		{name: "latency", script: "scripts/availability.sh 5"},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
 		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
+		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'", packages: ".", args: "-groups 2 -lite"}},
 		{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
 			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},

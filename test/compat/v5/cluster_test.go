@@ -31,6 +31,8 @@ var cluster group
 
 var brokerGroups = flag.Int("groups", 1, "number of broker groups, at most 3")
 
+var rocketMQ = flag.String("rocketmq", "", "NAMESRV,ENDPOINT of a running RocketMQ 5.5.0 without authentication, for TestPrioritiesOfRocketMQ, or for TestLiteTopics with -anonymous")
+
 func brokerName(i int) string { return fmt.Sprintf("RaftNode%02d", i) }
 
 const (
@@ -115,6 +117,12 @@ func run(m *testing.M) error {
 	}
 	if cluster.binary, err = program(work); err != nil {
 		return err
+	}
+	if *rocketMQ != "" {
+		cluster.namesrv, cluster.endpoint, _ = strings.Cut(*rocketMQ, ",")
+		defer killSharedDrivers()
+		m.Run()
+		return nil
 	}
 	defer cluster.remove()
 	if err := cluster.start(filepath.Join(work, "cluster.hcl")); err != nil {

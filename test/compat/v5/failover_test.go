@@ -13,10 +13,11 @@ import (
 type participant struct {
 	*driver
 	group  string
-	fields o // further fields of its sends
+	fields o         // further fields of its sends
+	lite   *liteLoad // may be nil
 }
 
-// The leader dies under load: every acknowledged message is delivered, and none twice. The node is started again before the other tests run.
+// The leader dies under load: every acknowledged message is delivered, and none twice; lite topics keep their order. The node is started again before the other tests run.
 func TestLeaderDies(t *testing.T) {
 	topic := cluster.topic(t, 8)
 	all := startParticipants(t, topic)
@@ -30,6 +31,7 @@ func TestLeaderDies(t *testing.T) {
 			}
 			return nil
 		})
+		p.lite.await(t)
 	}
 	for _, p := range all {
 		ids := map[string]int{}
@@ -43,7 +45,7 @@ func TestLeaderDies(t *testing.T) {
 
 // startParticipants starts a push consumer and a producer of each client, and of a Go client that reaches the brokers through "raftmq proxy".
 func startParticipants(t *testing.T, topic string) (all []participant) {
-	port, warmUp := cluster.ports+ownProxyOffset, cluster.topic(t, 1)
+	port, warmUp, parent := cluster.ports+ownProxyOffset, cluster.topic(t, 1), cluster.parentTopic(t)
 	serveOwnProxy(t, port)
 	var (
 		mu       sync.Mutex
@@ -55,6 +57,7 @@ func startParticipants(t *testing.T, topic string) (all []participant) {
 				p := participant{driver: driverFor(t), group: cluster.consumers(t)}
 				p.must(t, "push", o{"group": p.group, "topic": topic, "filter": "*"})
 				p.must(t, "send", o{"topic": warmUp, "body": "first"})
+				p.lite = startLiteLoad(t, p.driver, parent)
 				mu.Lock()
 				defer mu.Unlock()
 				all = append(all, p)
@@ -103,6 +106,12 @@ func sendAcrossKill(t *testing.T, producers []participant, topic string) (sent [
 		})
 	}
 
+	stopLite := make(chan struct{})
+	for _, p := range producers {
+		if p.lite != nil {
+			sending.Go(func() { p.lite.sendUntil(t, stopLite) })
+		}
+	}
 	for range before {
 		send()
 	}
@@ -119,6 +128,7 @@ func sendAcrossKill(t *testing.T, producers []participant, topic string) (sent [
 	for range after {
 		send()
 	}
+	close(stopLite)
 	sending.Wait()
 	cluster.revive(t, leader)
 	if t.Failed() {

@@ -14,10 +14,7 @@ import (
 	"time"
 )
 
-var (
-	withPriorities = flag.Bool("priorities", false, "run the tests of priority topics")
-	rocketMQ       = flag.String("rocketmq", "", "NAMESRV,ENDPOINT of a running RocketMQ 5.5.0 without authentication, on which TestPrioritiesOfRocketMQ runs")
-)
+var withPriorities = flag.Bool("priorities", false, "run the tests of priority topics")
 
 const compatJava = "../../../scripts/compat-java.sh"
 
