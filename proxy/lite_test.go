@@ -328,3 +328,26 @@ func TestLiteRequestsAreRefusedWithTheirOwnCodes(t *testing.T) {
 		send(t, app, misplaced, pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE)
 	})
 }
+
+// Every request that the proxy sends for lite topics is accepted with a client's signature, and only for the client's own topic and consumer group.
+func TestLiteTopicsWithAuthentication(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.withTenants()
+		c.tell(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: "payroll", ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, Attributes: "+message.type=LITE"}, nil)
+		group := protocol.DefaultSubscriptionGroupConfig("hr")
+		group.Attributes = map[string]string{"+lite.bind.topic": "payroll"}
+		c.tell(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, group.Encode())
+		c.enforce()
+		app, m, req := c.dial(0), liteMessage("a", "0"), receiveOf("payroll", time.Minute)
+		m.Topic, req.Group = topicNamed("payroll"), topicNamed("hr")
+		for _, user := range []string{"shop", "pay", "shop"} {
+			ctx, allowed := asUser(t.Context(), "same id", user, user+"-password"), user == "pay"
+			sent, _ := app.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{m}})
+			synced, _ := app.SyncLiteSubscription(ctx, &pb.SyncLiteSubscriptionRequest{Topic: m.Topic, Group: req.Group, LiteTopicSet: []string{"a"}})
+			got, err := messagesFor(ctx, app, req)
+			if (sent.GetStatus().GetCode() == pb.Code_OK) != allowed || (synced.GetStatus().GetCode() == pb.Code_OK) != allowed || (err == nil) != allowed || (len(got) == 1) != allowed {
+				t.Errorf("user %s: send %v, subscription %v, receive %v, %v", user, sent, synced, got, err)
+			}
+		}
+	})
+}

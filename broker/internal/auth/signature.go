@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/users"
+	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -76,7 +77,7 @@ var GRPCCodes = []int32{
 	protocol.CodePullMessage, protocol.CodeEndTransaction, protocol.CodeRecallMessage, protocol.CodeHeartBeat, protocol.CodeUnregisterClient,
 	protocol.CodeCheckClientConfig, protocol.CodeGetTopicConfig, protocol.CodeGetSubscriptionGroupConfig, protocol.CodeQueryConsumerOffset,
 	protocol.CodeUpdateConsumerOffset, protocol.CodeGetMinOffset, protocol.CodeGetMaxOffset, protocol.CodeSearchOffsetByTimestamp,
-	protocol.CodeNotification, protocol.CodeGetConsumerListByGroup, protocol.CodePopLiteMessage, protocol.CodeLiteSubscriptionCtl,
+	protocol.CodeNotification, protocol.CodeGetConsumerListByGroup, protocol.CodePopLiteMessage, protocol.CodeLiteSubscriptionCtl, placement.CodeFixLayout,
 }
 
 const (

@@ -255,7 +255,7 @@ func liteRefusals(t *testing.T, d *driver) {
 	d.must(t, "subscribe", o{"group": group, "lite": "b"})
 	refused("subscribe", o{"group": group, "lite": "c"}, "quota")
 	d.liteConsumer(t, group+"/other", other)
-	refused("subscribe", o{"group": group + "/other", "lite": "a"}, parent)
+	refused("subscribe", o{"group": group + "/other", "lite": "a"}, "not bound to topic "+other)
 }
 
 func liteStartingPoints(t *testing.T, d *driver) {
