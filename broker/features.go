@@ -85,6 +85,7 @@ var features = []feature{
 			Topics: m.topics, Scheduled: m.scheduled, InitialOffsets: m.initialOffsets, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			AfterRegistered: m.registrar.AfterRegistered, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
+			WithoutStaticTopics: m.registrar.WithoutStaticTopics,
 		}
 	}),
 	newFeature(placement.Feature, func(m *member) placement.Deps {

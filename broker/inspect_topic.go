@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/statictopic"
 )
 
 // Topic describes a topic, its queues and the consumer groups that consume it.
@@ -19,8 +20,10 @@ type Topic struct {
 	Ordered     bool              `json:"ordered,omitempty"`    // RocketMQ's order flag
 	Type        string            `json:"type"`                 // NORMAL, FIFO, DELAY, TRANSACTION or MIXED; empty if the topic accepts all message types
 	Attributes  map[string]string `json:"attributes,omitempty"` // shared with the broker's state: do not modify
-	Queues      []TopicQueue      `json:"queues"`
-	Readers     []TopicReader     `json:"readers"`
+	// StaticQueues is the number of logical queues of a static topic in all broker groups, and 0 for any other topic.
+	StaticQueues int32         `json:"static_queues,omitempty"`
+	Queues       []TopicQueue  `json:"queues"`
+	Readers      []TopicReader `json:"readers"`
 
 	Bytes  int64     `json:"bytes"`           // size of the retained messages, estimated from the oldest and the newest of each queue
 	Oldest time.Time `json:"oldest,omitzero"` // store time of the oldest retained message
@@ -56,7 +59,12 @@ func (i *Inspector) Topic(name string) *Topic {
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
+	mapping := statictopic.Of(t.Attributes)
+	result.StaticQueues = mapping.Queues
 	for queue := range t.Queues() {
+		if mapping.Hides(queue) {
+			continue
+		}
 		result.Queues = append(result.Queues, describeQueue(i.state, messages, consumequeue.Key{Topic: t.ID, Queue: queue}))
 	}
 	result.Bytes, result.Oldest = measureTopic(i.state, messages, t)

@@ -112,6 +112,7 @@ var probes = map[int32]probe{
 	protocol.CodeGetTopicConfig:                  {fields: "topic=$topic"},
 	protocol.CodeGetSubscriptionGroupConfig:      {fields: "group=$group"},
 
+	protocol.CodeUpdateAndCreateStaticTopic:           {fields: "topic=$topic;readQueueNums=2;writeQueueNums=2;perm=6", body: `{"topic":"$topic","bname":"RaftNode00","totalQueues":1}`, answer: protocol.InvalidParameter}, // it exists
 	protocol.CodeUpdateAndCreateTopic:                 {fields: "topic=$topic;readQueueNums=2;writeQueueNums=2;perm=6"},
 	protocol.CodeUpdateAndCreateTopicList:             {body: `{"topicConfigList":[{"topicName":"$topic","readQueueNums":2,"writeQueueNums":2,"perm":6}]}`},
 	protocol.CodeDeleteTopicInBroker:                  {fields: "topic=$topic"},

@@ -16,6 +16,8 @@ type Route struct {
 	// FixedLayout lists the write queues of a topic with a fixed layout, including those of broker groups that are down, such as "g0:4;g1:4". It is
 	// empty for other topics.
 	FixedLayout string
+	// StaticQueues is the number of logical queues of a static topic, and 0 for other topics.
+	StaticQueues int32
 
 	write, read []Queue
 }

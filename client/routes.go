@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -195,6 +197,10 @@ func askRoute(c *Client, topic string, e *routeEntry, at, left int, last error) 
 		}
 		if err == nil {
 			r.FixedLayout, _ = resp.Ext.Get(queuelayout.FixedField)
+			if text, static := resp.Ext.Get(statictopic.Field); static {
+				queues, _ := strconv.ParseInt(text, 10, 32) // 0 if it is malformed
+				r.StaticQueues = int32(queues)
+			}
 		}
 		endFetch(c, topic, e, r, err)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -64,6 +65,7 @@ func roundRate(rate float32) float32 { return float32(math.Round(float64(rate)*1
 func viewTopic(st *state.State, t *state.Topic, of broker.Status) Topic {
 	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes["message.type"],
 		System: isSystemTopic(t.Name, of)}
+	v.StaticQueues = statictopic.Of(t.Attributes).Queues
 	if topicretention.IsInactive(t.Attributes) {
 		v.InactiveReserveTime = t.Attributes[protocol.AttributeReserveTime]
 	}

@@ -118,6 +118,8 @@ type Topic struct {
 	RateOut     float32 `json:"rate_out,omitempty"` // messages consumed per second, by all consumer groups
 	// InactiveReserveTime is a reserve.time, in hours, that a release before 0.6 stored and that has no effect.
 	InactiveReserveTime string `json:"inactive_reserve_time,omitempty"`
+	// StaticQueues is the number of logical queues of a static topic in all broker groups.
+	StaticQueues int32 `json:"static_queues,omitempty"`
 }
 
 // Boundary is the answer of POST /v1/groups/{group}/raft/boundary.

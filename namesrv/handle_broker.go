@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -64,6 +65,9 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	}
 	if doors > 0 {
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
+	}
+	if reg.groupID != "" {
+		resp.Ext = resp.Ext.Set(statictopic.Field, "true")
 	}
 	if s.kv.expects(reg.broker) {
 		resp.Ext = resp.Ext.Set(namesrvkv.GroupField, reg.broker)
@@ -140,7 +144,7 @@ func (reg *registration) take(topics []protocol.TopicConfig) error {
 		if !validName(t.TopicName) || !validQueues(t.ReadQueueNums) || !validQueues(t.WriteQueueNums) {
 			return fmt.Errorf("topic %.64q with %d read and %d write queues", t.TopicName, t.ReadQueueNums, t.WriteQueueNums)
 		}
-		placement, err := parsePlacement(t.Attributes[queuelayout.Attribute])
+		placement, err := parsePlacement(t.Attributes)
 		if err != nil {
 			return fmt.Errorf("topic %.64q: %w", t.TopicName, err)
 		}

@@ -60,6 +60,9 @@ func findRoute(s *Server, topic string, asker netip.Addr, doors int) (response, 
 	}
 	data.OrderTopicConf = orderConf(groups, version.orderConf)
 	found.data = routeJSON(data)
+	if mappings := staticMappings(groups); mappings != nil {
+		found.data = staticRoute{routeJSON(data), topic, mappings}
+	}
 	return found, nil
 }
 

@@ -8,26 +8,29 @@ import (
 	"unique"
 
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Every broker group of a placed topic registers its whole layout, so a NameServer knows the queues of those that are down, also after a restart. Likewise
 // every leader registers the names of the retired broker groups.
 
-// topicPlacement is a topic's queuelayout.Attribute.
+// topicPlacement is a topic's queuelayout.Attribute or statictopic.Attribute.
 type topicPlacement struct {
 	version int64
 	fixed   string // "" unless the topic has a fixed layout
+	static  statictopic.Mapping
 }
 
-// parsePlacement returns the zero handle for an empty attribute.
-func parsePlacement(attribute string) (h unique.Handle[topicPlacement], err error) {
-	if attribute == "" {
+// parsePlacement returns the zero handle for a topic that is neither placed nor static.
+func parsePlacement(attributes map[string]string) (h unique.Handle[topicPlacement], err error) {
+	attribute, static := attributes[queuelayout.Attribute], statictopic.Of(attributes)
+	if attribute == "" && !static.IsStatic() {
 		return h, nil
 	}
 	version, text := queuelayout.Split(attribute)
 	_, err = queuelayout.Parse(text)
-	return unique.Make(topicPlacement{version, text}), err
+	return unique.Make(topicPlacement{version, text, static}), err
 }
 
 // orderConf returns the orderTopicConf of a route. entered is the topic's key-value entry, which no resize updates, so a fixed layout overrides it.
@@ -64,7 +67,7 @@ func newestPlacement(groups []routed) (newest topicPlacement, lowest int64) {
 	return newest, lowest
 }
 
-// placementFields returns those of queuelayout.VersionField and queuelayout.FixedField that a route request asks for.
+// placementFields returns those of queuelayout.VersionField and queuelayout.FixedField that a route request asks for. The latter also asks for statictopic.Field.
 func placementFields(s *Server, topic string, asked protocol.Fields) (ext protocol.Fields) {
 	_, wantsVersion := asked.Get(queuelayout.VersionField)
 	_, wantsFixed := asked.Get(queuelayout.FixedField)
@@ -73,12 +76,20 @@ func placementFields(s *Server, topic string, asked protocol.Fields) (ext protoc
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	newest, lowest := newestPlacement(s.mu.table.route(topic))
+	groups := s.mu.table.route(topic)
+	newest, lowest := newestPlacement(groups)
 	if wantsVersion {
 		ext = ext.Set(queuelayout.VersionField, strconv.FormatInt(lowest, 10))
 	}
 	if wantsFixed && newest.fixed != "" {
 		ext = ext.Set(queuelayout.FixedField, newest.fixed)
+	}
+	var logical int32
+	for _, m := range staticMappings(groups) {
+		logical = max(logical, m.Queues)
+	}
+	if wantsFixed && logical > 0 {
+		ext = ext.Set(statictopic.Field, strconv.Itoa(int(logical)))
 	}
 	return ext
 }

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
@@ -114,6 +115,8 @@ func (c *TopicConfig) appendLine(dst []byte, withFlags bool) []byte {
 	}
 	dst = append(append(dst, ' '), filter...)
 	switch {
+	case withFlags && c.Attributes[statictopic.Attribute] != "":
+		dst = fmt.Appendf(dst, ` {%q:"%d",%q:%q,%q:%q}`, attributeSysFlag, c.TopicSysFlag, AttributeAliases, c.Attributes[AttributeAliases], statictopic.Attribute, c.Attributes[statictopic.Attribute])
 	case withFlags && c.Attributes[queuelayout.Attribute] != "":
 		attributes, _ := json.Marshal(map[string]string{ // strings always encode
 			attributeSysFlag: strconv.Itoa(int(c.TopicSysFlag)), AttributeAliases: c.Attributes[AttributeAliases], queuelayout.Attribute: c.Attributes[queuelayout.Attribute],

@@ -45,6 +45,7 @@ var mutants = slices.Concat(
 	quotaMutants,
 	priorityMutants,
 	catalogMutants,
+	staticMutants,
 	resizeMutants,
 	liteProxyMutants,
 	bucketBackupMutants,

@@ -22,32 +22,33 @@ import (
 // Deps holds what the handlers of this package need from the member.
 type Deps struct {
 	rpc.Replicated
-	Config             *settings.Config // the configuration at start-up; reloads do not change it
-	Settings           *settings.Settings
-	Self               *replica.Member
-	Roles              *replica.Roles
-	Node               *raftlog.Node
-	Started            time.Time
-	Now                func() time.Time // the wall clock
-	Workers            *rpc.Workers
-	Forward            func(*rpc.Request) bool // forwards a request to the leader; false if no leader is known
-	Auth               *auth.Authorizer
-	Consumers          clients.Consumers
-	Clients            *clients.Registry
-	Topics             *topics.Creator
-	Scheduled          ingest.Pending
-	InitialOffsets     *offsets.Initial
-	Committer          *offsets.Committer
-	LongPollCount      func() int
-	AfterRegistered    func(then func())       // calls then once the NameServers know all topics
-	ViaAlias           func(*rpc.Request) bool // reports whether the request may have come through a follower alias
-	HasAliases         func() bool             // reports whether routes list follower aliases
-	FanOuts            *registrar.FanOuts
-	TransferLeadership func(ctx context.Context, to, by string) error
-	DiskUsage          func() (total, free int64)
-	Events             *events.Recorder
-	Metrics            *stats.Metrics
-	Catalog            *catalog.Catalog
+	Config              *settings.Config // the configuration at start-up; reloads do not change it
+	Settings            *settings.Settings
+	Self                *replica.Member
+	Roles               *replica.Roles
+	Node                *raftlog.Node
+	Started             time.Time
+	Now                 func() time.Time // the wall clock
+	Workers             *rpc.Workers
+	Forward             func(*rpc.Request) bool // forwards a request to the leader; false if no leader is known
+	Auth                *auth.Authorizer
+	Consumers           clients.Consumers
+	Clients             *clients.Registry
+	Topics              *topics.Creator
+	Scheduled           ingest.Pending
+	InitialOffsets      *offsets.Initial
+	Committer           *offsets.Committer
+	LongPollCount       func() int
+	AfterRegistered     func(then func())       // calls then once the NameServers know all topics
+	ViaAlias            func(*rpc.Request) bool // reports whether the request may have come through a follower alias
+	HasAliases          func() bool             // reports whether routes list follower aliases
+	WithoutStaticTopics func() []string         // returns the NameServers that know no static topics
+	FanOuts             *registrar.FanOuts
+	TransferLeadership  func(ctx context.Context, to, by string) error
+	DiskUsage           func() (total, free int64)
+	Events              *events.Recorder
+	Metrics             *stats.Metrics
+	Catalog             *catalog.Catalog
 }
 
 // Feature lists the handlers of this package.

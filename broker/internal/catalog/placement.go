@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 )
 
 // Placements is the part of the catalog service that resizes and retirements use.
@@ -96,10 +97,14 @@ func (s *session) placeStandalone(ctx context.Context, p *catalogserver.Placemen
 	return rpc.ResultError(results[0])
 }
 
-// overwritesPlacement reports whether one of topics was derived from an earlier placement than the present one.
+// overwritesPlacement reports whether one of topics was derived from an earlier placement or static mapping than the present one.
 func overwritesPlacement(s *state.State, topics []state.Topic) bool {
 	return slices.ContainsFunc(topics, func(t state.Topic) bool {
 		now := s.Topic(t.Name)
-		return now != nil && now.Attributes[queuelayout.Attribute] != t.Attributes[queuelayout.Attribute]
+		if now == nil {
+			return false
+		}
+		was, mapping := statictopic.Of(now.Attributes), statictopic.Of(t.Attributes)
+		return now.Attributes[queuelayout.Attribute] != t.Attributes[queuelayout.Attribute] || mapping.IsStatic() != was.IsStatic() || mapping.CheckFollows(was) != nil
 	})
 }

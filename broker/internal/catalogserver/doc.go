@@ -12,6 +12,7 @@
 //	server.go      answers requests: reads, and the long poll
 //	write.go       turns a change, a new broker group or an adoption into records, and proposes them
 //	placement.go   does the same for the placement of a topic and the retirement of a broker group
+//	static_topic.go  checks the mappings of a static topic across its broker groups
 //	invalidate.go  notices that the catalog has lost changes
 //
 // # Invariants

@@ -77,6 +77,9 @@ func (s placements) topicRecords(name string) map[string]*state.CatalogRecord {
 
 // checkTopicUpdate keeps an ordinary update of a topic from overwriting its placement, and from adding a broker group to a fixed layout.
 func (s placements) checkTopicUpdate(rec *state.CatalogRecord) error {
+	if err := s.checkStaticTopic(rec); err != nil {
+		return err
+	}
 	if old := s.state.Catalog().Get(rec.CatalogKey); old != nil {
 		if decodeTopic(old).Attributes[queuelayout.Attribute] != decodeTopic(rec).Attributes[queuelayout.Attribute] {
 			return ErrPlacementChanged
@@ -250,6 +253,9 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 		return nil, &Error{Conflict, "the state of the broker group was changed at the same time; try again"}
 	case change.To == placement.Draining:
 		for _, rec := range s.state.Catalog().Records(KindTopic) {
+			if rec.Scope == group && len(mappingIn(rec).Hosted()) > 0 {
+				return nil, invalid("%s", placement.RemarkStaticTopic(rec.Name, group))
+			}
 			if rec.Scope != group || !isPlaced(rec) {
 				continue
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -153,6 +154,8 @@ func (h *handler) change(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
 	case h.isManaged(t.Name):
 		return rpc.Refuse(rpc.ErrBadParameter, "the brokers manage the queues of topic %s", t.Name)
+	case statictopic.Of(t.Attributes).IsStatic():
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static; its logical queues cannot move, and only mqadmin updateStaticTopic adds to them", t.Name)
 	}
 	if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)

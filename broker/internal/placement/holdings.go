@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -97,7 +98,11 @@ func (h *handler) holdings(r *rpc.Request) error {
 			result.Stored += end
 		}
 		result.Remaining = append(result.Remaining, h.remaining(t, subscribers[t.Name], ends)...)
-		if t.WriteQueues > 0 && !h.isManaged(t.Name) {
+		if mapping := statictopic.Of(t.Attributes); mapping.IsStatic() {
+			if len(mapping.Hosted()) > 0 {
+				result.Topics = append(result.Topics, placement.HeldTopic{Name: t.Name, Static: true})
+			}
+		} else if t.WriteQueues > 0 && !h.isManaged(t.Name) {
 			result.Topics = append(result.Topics, placement.HeldTopic{
 				Name: t.Name, Queues: h.queues(t), ReadOnly: t.Perm&protocol.PermWrite == 0, Ordered: h.whyOrdered(t, subscribers[t.Name]),
 			})

@@ -100,6 +100,8 @@ type draft struct {
 	records     []ingest.Record           // one element, to which Record points
 	windowCache settings.DedupWindowCache // survives clear, for the next send
 
+	mappingCache mappingCache // survives clear
+
 	hasPriorities bool                 // the topic is a priority topic
 	priorityCache topics.PriorityCache // survives clear
 
@@ -114,7 +116,7 @@ func newDraft() *draft {
 // clear resets d for another send and keeps its buffers.
 func (d *draft) clear() {
 	*d.Record = ingest.Record{KeyHashes: d.KeyHashes[:0]}
-	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache, priorityCache: d.priorityCache}
+	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache, mappingCache: d.mappingCache, priorityCache: d.priorityCache}
 }
 
 func (s *sender) serve(r *rpc.Request) error {

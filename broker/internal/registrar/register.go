@@ -66,6 +66,7 @@ type Registrar struct {
 	states       map[string]string    // address → "ok" or the last error
 	withdrawnAt  map[string]time.Time // by NameServer: since when it has not listed this withdrawn member
 	listsAliases map[string]bool      // the NameServers whose routes list follower aliases
+	lacksStatic  map[string]bool      // the NameServers that know no static topics
 	lastID       int64                // under which it registered last, -1 if it did not
 }
 
@@ -74,7 +75,7 @@ type Registrar struct {
 func New(o *settings.Config, client *Client, st *state.State, settings *settings.Settings, status func() raftlog.Status, hasLease func() bool, roles *replica.Roles, logger hclog.Logger) *Registrar {
 	g := &Registrar{
 		options: o, client: client, Topics: NewTopicLog(st, settings), status: status, hasLease: hasLease, roles: roles, logger: logger, addresses: o.NameServers,
-		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lastID: -1,
+		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lacksStatic: map[string]bool{}, lastID: -1,
 		Joining: func() bool { return false },
 	}
 	g.KV = &KV{registrar: g, state: st}
@@ -341,4 +342,16 @@ func (g *Registrar) HasAliases() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return len(g.listsAliases) > 0
+}
+
+// WithoutStaticTopics returns the NameServers whose last response to a registration showed that they know no static topics.
+func (g *Registrar) WithoutStaticTopics() (addresses []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, addr := range g.addresses {
+		if g.lacksStatic[addr] {
+			addresses = append(addresses, addr)
+		}
+	}
+	return addresses
 }

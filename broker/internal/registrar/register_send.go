@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -137,6 +138,8 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	} else {
 		delete(g.listsAliases, ns.addr)
 	}
+	_, knowsStatic := resp.Ext.Get(statictopic.Field)
+	g.lacksStatic[ns.addr] = !knowsStatic
 	changed := g.lastID != id
 	g.lastID = id
 	g.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -26,12 +27,13 @@ func TopicConfig(t *state.Topic) protocol.TopicConfig {
 
 // PublicAttributes returns the attributes of t without those of its placement. Tools copy attributes into updates, which refuse those.
 func PublicAttributes(t *state.Topic) map[string]string {
-	if t.Attributes[queuelayout.Attribute] == "" {
+	if t.Attributes[queuelayout.Attribute] == "" && t.Attributes[statictopic.Attribute] == "" {
 		return t.Attributes
 	}
 	public := maps.Clone(t.Attributes)
 	delete(public, queuelayout.Attribute)
 	delete(public, queuelayout.AttributeResize)
+	delete(public, statictopic.Attribute)
 	return public
 }
 

@@ -31,6 +31,7 @@ type topicView struct {
 	Queues  int32    `json:"queues"` // to write to, over all brokers
 	Perm    string   `json:"perm"`
 	Brokers []string `json:"brokers"`
+	Static  bool     `json:"static,omitempty"` // Queues are logical queues
 }
 
 func newTopicList(env command.Environment) *cobra.Command {
@@ -48,7 +49,11 @@ func newTopicList(env command.Environment) *cobra.Command {
 				return output.Print(cmd, views, func() {
 					rows := [][]string{{"TOPIC", "QUEUES", "PERM", "BROKERS"}}
 					for _, v := range views {
-						rows = append(rows, []string{v.Topic, strconv.Itoa(int(v.Queues)), v.Perm, strings.Join(v.Brokers, ",")})
+						queues := strconv.Itoa(int(v.Queues))
+						if v.Static {
+							queues += " (static)"
+						}
+						rows = append(rows, []string{v.Topic, queues, v.Perm, strings.Join(v.Brokers, ",")})
 					}
 					command.Table(cmd.OutOrStdout(), rows)
 				})
@@ -95,6 +100,9 @@ func viewRoute(r *client.Route) topicView {
 		v.Perm = permName(b.Perm)
 		v.Brokers = append(v.Brokers, b.Name)
 	}
+	if v.Static = r.StaticQueues > 0; v.Static {
+		v.Queues = r.StaticQueues
+	}
 	return v
 }
 
@@ -110,6 +118,7 @@ type queueView struct {
 	FollowerAliases string `json:"follower_aliases,omitempty"` // "off" if they are turned off for the topic
 	Retention       string `json:"retention,omitempty"`        // the topic's own, such as "30d"
 	PriorityLevels  int    `json:"priority_levels,omitempty"`  // of a priority topic
+	StaticQueues    int32  `json:"static_queues,omitempty"`    // the number of logical queues of a static topic
 }
 
 func newTopicDescribe(env command.Environment) *cobra.Command {
@@ -123,9 +132,14 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				route, err := c.Route(ctx, args[0])
+				if err != nil {
+					return err
+				}
 				views := []queueView{}
 				for _, s := range stats {
 					v := queueView{Broker: s.Queue.Broker, Queue: s.Queue.ID, Min: int64(s.Bounds.Min), Max: int64(s.Bounds.Max), Messages: int64(s.Bounds.Max - s.Bounds.Min)}
+					v.StaticQueues = route.StaticQueues
 					if !s.LastUpdate.IsZero() {
 						v.Updated = s.LastUpdate.Format(time.RFC3339)
 					}
@@ -151,6 +165,9 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 // printQueues prints the table of topic describe, and the broker groups in which the topic has follower aliases turned off or a retention of its own.
 func printQueues(cmd *cobra.Command, views []queueView) {
 	command.Table(cmd.OutOrStdout(), queueTable(views))
+	if len(views) > 0 && views[0].StaticQueues > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "\nstatic topic: %d logical queues\n", views[0].StaticQueues)
+	}
 	var off []string
 	for _, v := range views {
 		if v.FollowerAliases != "" && !slices.Contains(off, v.Broker) {

@@ -118,6 +118,7 @@ type HeldTopic struct {
 	Name     string `json:"name"`
 	ReadOnly bool   `json:"readOnly,omitempty"` // the topic's permission forbids writing
 	Ordered  string `json:"ordered,omitempty"`  // why the topic counts as ordered
+	Static   bool   `json:"static,omitempty"`   // the broker group hosts logical queues of it
 }
 
 // StateChange moves a broker group to another state. It has no effect unless the broker group is in the state From.

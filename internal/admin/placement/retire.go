@@ -65,6 +65,11 @@ func RemarkCatalogGroup(group string) string {
 	return "broker group " + group + " holds the cluster catalog; move that first: put another broker group at the top of the cluster file, restart all nodes, and run raftmq cluster adopt"
 }
 
+// RemarkStaticTopic says why a broker group that hosts a part of a static topic cannot be retired, and what to do.
+func RemarkStaticTopic(topic, group string) string {
+	return "broker group " + group + " hosts logical queues of static topic " + topic + ", which cannot move; delete the topic first"
+}
+
 // Check returns an error if Run would be refused. It changes nothing.
 func (r *Retirer) Check(ctx context.Context) error {
 	s, _, retired, err := r.look(ctx)
@@ -90,6 +95,9 @@ func (r *Retirer) checkStart(ctx context.Context, s *survey) ([]HeldTopic, error
 	}
 	var ordered []string
 	for _, t := range h.Topics {
+		if t.Static {
+			return nil, refuse("%s", RemarkStaticTopic(t.Name, r.Group))
+		}
 		if t.Ordered != "" {
 			ordered = append(ordered, fmt.Sprintf("topic %s is ordered, because %s", t.Name, t.Ordered))
 		}

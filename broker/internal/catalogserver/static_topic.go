@@ -1,0 +1,44 @@
+package catalogserver
+
+import (
+	"strings"
+
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/statictopic"
+)
+
+// mappingIn returns the static mapping of the topic in a record, which may be nil.
+func mappingIn(rec *state.CatalogRecord) statictopic.Mapping {
+	if rec == nil || !strings.Contains(rec.Value, statictopic.Attribute) {
+		return statictopic.Mapping{}
+	}
+	return statictopic.Of(decodeTopic(rec).Attributes)
+}
+
+// checkStaticTopic enforces invariants 1 and 3 of package statictopic for a topic's new record. Only the catalog sees all broker groups, and the changes of
+// concurrent tools in one order.
+func (s placements) checkStaticTopic(rec *state.CatalogRecord) error {
+	mapping := mappingIn(rec)
+	for group, other := range s.topicRecords(rec.Name) {
+		theirs := mappingIn(other)
+		switch {
+		case group == rec.Scope:
+			if mapping.IsStatic() != theirs.IsStatic() || mapping.CheckFollows(theirs) != nil {
+				return ErrPlacementChanged // the sender validates its request again
+			}
+		case theirs.IsStatic() && !mapping.IsStatic():
+			return invalid("topic %s is static in broker group %s; only mqadmin updateStaticTopic adds it to %s", rec.Name, group, rec.Scope)
+		case mapping.IsStatic() && !theirs.IsStatic():
+			return invalid("static topic %s: an ordinary topic of that name exists in broker group %s; delete it first", rec.Name, group)
+		default:
+			if err := mapping.CheckDisjoint(group, theirs); err != nil {
+				return invalid("static topic %s: %s", rec.Name, err)
+			}
+		}
+	}
+	if len(mapping.Hosted()) > 0 && s.stateOf(rec.Scope) != placement.Active {
+		return invalid("static topic %s: broker group %s is being retired", rec.Name, rec.Scope)
+	}
+	return nil
+}
