@@ -49,6 +49,7 @@ var commands = []command{
 	{"updateTopic", "Create or update a topic", "(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-w N] [-p N] [-o BOOL] [-a ATTRIBUTES]", everywhere(updateTopic)},
 	{"updateTopicList", "Create or update topics from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateTopicList)},
 	{"updateTopicPerm", "Change a topic's permission: 2 write, 4 read, 6 both", "(-b ADDR | -c CLUSTER) -t TOPIC -p N", everywhere(updateTopicPerm)},
+	{"updateStaticTopic", "Create a static topic, or add logical queues to it", "(-b BROKERS | -c CLUSTER) -t TOPIC -qn N", updateStaticTopic},
 	{"updateOrderConf", "Set, show or remove the queues of an ordered topic: put, get, delete", "-t TOPIC [-v QUEUES] -m METHOD", updateOrderConf},
 	{"allocateMQ", "Show how a topic's queues would be allocated to clients", "-t TOPIC -i CLIENTS", allocateMQ},
 	{"queryCq", "Show the entries of a consume queue", "-t TOPIC -q N -i N [-c N] [-b ADDR] [-g GROUP]", queryCq},

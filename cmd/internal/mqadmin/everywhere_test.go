@@ -24,7 +24,7 @@ import (
 // Commands that begin with these words change something, and these do it elsewhere than in every broker group.
 var (
 	changing  = []string{"update", "create", "delete", "set", "reset", "skip"}
-	elsewhere = []string{"updateNamesrvConfig", "updateKvConfig", "deleteKvConfig", "updateOrderConf", "deleteExpiredCommitLog"}
+	elsewhere = []string{"updateNamesrvConfig", "updateKvConfig", "deleteKvConfig", "updateOrderConf", "updateStaticTopic", "deleteExpiredCommitLog"}
 )
 
 // changes calls do with a line for every command that changes something in every broker group.
