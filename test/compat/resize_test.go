@@ -148,9 +148,9 @@ func (c *ownCluster) startOrderedGo(topic string, l *orderLedger) (stop func()) 
 	}
 }
 
-func (c *ownCluster) startOrderedJava(topic string, l *orderLedger) (stop func()) {
+func (c *ownCluster) startOrderedJava(version, topic string, l *orderLedger) (stop func()) {
 	t := c.t
-	command := exec.Command(compatJava, *resizeWith, c.namesrvList(), "ordered", topic, unique(t, "g"), fmt.Sprint(orderedKeys), fmt.Sprint(orderedLag.Milliseconds()))
+	command := exec.Command(compatJava, version, c.namesrvList(), "ordered", topic, unique(t, "g"), fmt.Sprint(orderedKeys), fmt.Sprint(orderedLag.Milliseconds()))
 	command.Env, command.Stderr = c.environment(), os.Stderr
 	in, _ := command.StdinPipe() // these fail only after Start
 	out, _ := command.StdoutPipe()
@@ -188,7 +188,7 @@ func TestResizeAndRetire(t *testing.T) {
 		return err
 	})
 	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}}, queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
-	stopGo, stopJava := c.startOrderedGo(topic, l), c.startOrderedJava(topic, l)
+	stopGo, stopJava := c.startOrderedGo(topic, l), c.startOrderedJava(*resizeWith, topic, l)
 	l.awaitFlow(t, "with 12 queues")
 
 	first := exec.CommandContext(t.Context(), c.binary, "topic", "resize", topic, "--total-queues", "16", "--yes", "--dir", c.dir)
