@@ -14,11 +14,12 @@ export interface Peer { id: string; node: string; address: string; admin?: strin
 export interface Nodes { members: Member[] | null; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[] }
 export interface Topic {
   name: string; read_queues: number; write_queues: number; perm: string; messages: number; stored: number; type?: string; system?: boolean; rate_in?: number; rate_out?: number;
+  static_queues?: number;
 }
 export interface TopicDetail {
   name: string; read_queues: number; write_queues: number; perm: number; ordered?: boolean; type: string; attributes?: Record<string, string>;
   queues: { queue: number; first: number; next: number; last?: string }[]; readers: { group: string; clients: number; lag: number }[];
-  bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
+  static_queues?: number; bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
 }
 export interface ConsumerGroup {
   /** partlyPaused is set by the page, if only some broker groups have paused it. */

@@ -29,6 +29,7 @@ export function TopicPage(props: { name: string }) {
   const badges = x && (
     <span>
       <Badge>{x.type || t("anyType")}</Badge>
+      {!!x.static_queues && <Badge>{t("staticTopic")}</Badge>}
       <Badge tone={(x.perm & 6) === 6 ? undefined : "warning"}>{t(permissionLabel((x.perm & 4) !== 0, (x.perm & 2) !== 0))}</Badge>
     </span>
   );
@@ -70,7 +71,7 @@ function Tiles(props: { of: TopicDetail; parts: Parts<TopicDetail>; history?: Hi
   const limits = [x.retention_seconds ? f.duration(x.retention_seconds) : "", x.retention_bytes ? f.bytes(x.retention_bytes) : ""].filter((limit) => limit);
   return (
     <dl class="tiles">
-      <RateTile label={t("messagesIn")} rate={props.history?.latest.in} note={t("inQueues", { n: x.write_queues })} />
+      <RateTile label={t("messagesIn")} rate={props.history?.latest.in} note={t("inQueues", { n: x.static_queues ?? x.write_queues })} />
       <RateTile label={t("messagesOut")} rate={props.history?.latest.out} note={t("groupCount", { n: x.readers.length })} />
       <Tile label={t("messageCount")} value={f.number(x.queues.reduce((n, q) => n + q.next - q.first, 0))} note={x.oldest && t("oldestStored", { when: f.relative(x.oldest) })} />
       <Tile label={t("size")} value={x.bytes === undefined ? "–" : f.bytes(x.bytes)} note={t("sizeEstimated")} />

@@ -86,8 +86,8 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
           </Field>
         </>
       )}
-      <Field label={t("queueCount")} hint={t((old?.type ?? type) === "PRIORITY" ? "priorityQueuesHint" : "queuesHint")}>
-        <input type="number" min={1} max={65535} required value={queues} onInput={(e) => setQueues(e.currentTarget.valueAsNumber)} />
+      <Field label={t("queueCount")} hint={t(old?.static_queues ? "staticQueuesHint" : (old?.type ?? type) === "PRIORITY" ? "priorityQueuesHint" : "queuesHint")}>
+        <input type="number" min={1} max={65535} required disabled={!!old?.static_queues} value={old?.static_queues ?? queues} onInput={(e) => setQueues(e.currentTarget.valueAsNumber)} />
       </Field>
       {old && queues < old.write_queues && <Notice tone="warning">{t("fewerQueues")}</Notice>}
       <Field label={t("permission")}>

@@ -28,10 +28,10 @@ export function TopicsPage() {
             tools={<Checkbox label={t("showSystemTopics")} checked={system} set={setSystem} />}
             empty={<FirstSteps />}
             columns={[
-              { name: t("topic"), value: (x) => x.name, show: (x) => [<a class="clip" title={x.name} href={link("topics", x.name)}>{x.name}</a>, " ", x.system && <Badge>{t("system")}</Badge>] },
+              { name: t("topic"), value: (x) => x.name, show: (x) => [<a class="clip" title={x.name} href={link("topics", x.name)}>{x.name}</a>, " ", x.system && <Badge>{t("system")}</Badge>, !!x.static_queues && <Badge>{t("staticTopic")}</Badge>] },
               { name: t("messageType"), value: (x) => x.type || t("anyType"), show: (x) => <Badge>{x.type || t("anyType")}</Badge> },
               { name: t("permission"), value: permission, show: (x) => (x.perm.startsWith("rw") ? permission(x) : <Badge tone="warning">{permission(x)}</Badge>) },
-              { name: t("queueCount"), value: (x) => x.write_queues, kind: "number" },
+              { name: t("queueCount"), value: (x) => x.static_queues ?? x.write_queues, kind: "number" },
               { name: t("messageCount"), value: (x) => x.messages, kind: "number" },
               { name: t("rateIn"), value: (x) => x.rate_in ?? 0, kind: "number" },
               { name: t("rateOut"), value: (x) => x.rate_out ?? 0, kind: "number" },

@@ -24,6 +24,8 @@ export const topics = {
   retentionHint: ["Such as 90m, 12h or 30d. Older messages expire, even unread ones. Leave it empty for the retention of the broker group.", "例如 90m、12h 或 30d。更早的消息即使未被消费也会过期。留空则使用 Broker 组的保留时间。"],
   retentionAlso: ["Or {size} for the broker group", "或整个 Broker 组达到 {size}"],
   unlimited: ["Unlimited", "不限"],
+  staticTopic: ["Static", "静态"],
+  staticQueuesHint: ["Only mqadmin updateStaticTopic adds logical queues to a static topic.", "只有 mqadmin updateStaticTopic 可以为静态主题增加逻辑队列。"],
   showSystemTopics: ["Show system topics", "显示系统主题"],
 
   noTopics: ["No topics yet", "还没有主题"],
