@@ -227,6 +227,12 @@ func TestStockClientsOnAStaticTopic(t *testing.T) {
 	c := newOwnCluster(t, clusterOptions{twoGroups: true, credentials: true})
 	c.awaitStaticTopics()
 	tool, topic := &stockAdmin{t: t, cluster: &c.cluster, version: staticClient}, unique(t, "topic")
+	t.Cleanup(func() {
+		mappings, _ := filepath.Glob("/tmp/" + topic + "-*") // the tool writes them
+		for _, file := range mappings {
+			os.Remove(file)
+		}
+	})
 	mqadmin := func(line, want string) {
 		t.Helper()
 		var out string

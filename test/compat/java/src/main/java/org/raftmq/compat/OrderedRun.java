@@ -34,11 +34,13 @@ final class OrderedRun {
             System.out.println("consumed " + new String(m.getBody(), StandardCharsets.UTF_8) + " " + queue);
             return ConsumeOrderlyStatus.SUCCESS;
         });
+        consumer.setMqClientApiTimeout(20_000); // a cold JVM can use up the default of 3 s
         consumer.start();
 
         DefaultMQProducer producer = new DefaultMQProducer(group + "_p", Users.PUBLISHER.hook());
         producer.setNamesrvAddr(namesrv);
         producer.setInstanceName(group + "_p");
+        producer.setMqClientApiTimeout(20_000); // a cold JVM can use up the default of 3 s
         producer.start();
         AtomicBoolean sending = new AtomicBoolean(true);
         new Thread(() -> produce(producer, topic, keys, sending)).start();
