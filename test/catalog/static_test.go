@@ -129,6 +129,7 @@ func TestUpdatesOfAStaticTopicKeepItsMapping(t *testing.T) {
 		c.refused(g0.at().sendTo(orders, 3, ""), "forbidden")
 		c.refused(g0.updateAsJava(2, 2, 6, ""), "is static, with 4 logical queues")
 		c.refused(g0.updateAsJava(8, 8, 6, "+message.type=PRIORITY"), "PRIORITY")
+		c.refused(g0.updateAsJava(8, 8, 6, "+message.type=LITE"), "LITE")
 		c.refused(g0.updateAsJava(8, 8, 6, "-"+statictopic.Attribute), "unknown")
 		more := int32(9)
 		_, err := c.client.Admin().ChangeTopic(c.ctx, []string{g0.at().addr}, client.TopicChange{Name: orders, ReadQueues: &more, WriteQueues: &more})

@@ -89,8 +89,8 @@ func validateStaticUpdate(r *rpc.Request, t *state.Topic, c *protocol.TopicConfi
 	switch {
 	case min(c.ReadQueueNums, c.WriteQueueNums) < mapping.Queues || changed && r.Language == protocol.Go:
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static, with %d logical queues; only mqadmin updateStaticTopic changes its queues", t.Name, mapping.Queues)
-	case attributes[topics.AttributeType] == "PRIORITY":
-		return refuseStatic(t.Name, "it cannot have the type PRIORITY, whose queues are priority levels")
+	case attributes[topics.AttributeType] == "PRIORITY" || attributes[topics.AttributeType] == "LITE":
+		return refuseStatic(t.Name, "it cannot have the type PRIORITY or LITE, which choose their queues by rules of their own")
 	}
 	return nil
 }
