@@ -5,6 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/lite"
 	"github.com/raftmq/raftmq/broker/internal/nodes"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
@@ -33,7 +34,7 @@ var features = []feature{
 		return pull.Deps{
 			Replicated: m.Replicated, Settings: m.settings, Self: m.self, Replicas: m.replicas, Node: m.node, Workers: m.workers,
 			Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Committer: m.committer, LongPolls: m.longPolls,
-			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics, Quotas: m.quotas,
+			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics, Quotas: m.quotas, LightQueues: m.lightQueues,
 		}
 	}),
 	newFeature(pop.Feature, func(m *member) pop.Deps {
@@ -96,6 +97,9 @@ var features = []feature{
 			Replicated: m.Replicated, Settings: m.settings, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock, Workers: m.workers, Auth: m.auth,
 			Clients: m.clients, FanOuts: m.fanOuts, Writer: m.writer, Metrics: m.metrics, Quotas: m.quotas, Logger: m.logger,
 		}
+	}),
+	newFeature(lightqueue.Feature, func(m *member) lightqueue.Deps {
+		return lightqueue.Deps{Queues: m.lightQueues, Host: m.host, Now: m.wallClock.Now, Workers: m.workers, Topics: m.topics, Writer: m.writer, Quotas: m.quotas}
 	}),
 	newFeature(catalog.Feature, func(m *member) *catalog.Catalog { return m.catalog }),
 }

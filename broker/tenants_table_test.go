@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -138,6 +139,10 @@ var probes = map[int32]probe{
 	admin.CodeSetQuota:    {fields: "subject=User:$user;sendMessages=1000000"},
 	admin.CodeDeleteQuota: {fields: "subject=User:$user"},
 	admin.CodeListQuotas:  {},
+
+	lightadmin.CodeList:     {fields: "topic=$topic"},
+	lightadmin.CodeDescribe: {fields: "topic=$topic", answer: protocol.InvalidParameter}, // test/light has the tenants of light queues
+	lightadmin.CodeDelete:   {fields: "topic=$topic", answer: protocol.InvalidParameter},
 
 	placement.CodeStatus:    {fields: "topic=$topic", body: `{}`},
 	placement.CodeChange:    {fields: "topic=$topic", body: `{"version":1,"groups":{"RaftNode00":{"write":1}}}`},

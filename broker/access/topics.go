@@ -4,16 +4,21 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Resolve returns the resource and the actions that the rules are asked about. They differ from the arguments only for the topics of a consumer group:
+// Resolve returns the resource and the actions that the rules are asked about. They differ from the arguments only for these topics:
 //
 //   - A retry topic belongs to its consumer group, and publishing to it counts as consuming.
 //   - The same holds for a dead-letter topic, unless one of the rules names it, as Topic:%DLQ%billing and Topic:%DLQ%* do. Then it is an ordinary topic.
+//   - A lite topic, which is the light queue %LMQ%$parent$name, belongs to its parent topic.
 func (r *Rules) Resolve(on Resource, actions Action) (Resource, Action) {
 	if on.Kind != Topic {
 		return on, actions
+	}
+	if parent, _, ok := litetopic.Split(on.Name); ok {
+		return Resource{Kind: Topic, Name: parent}, actions
 	}
 	group, ok := strings.CutPrefix(on.Name, message.RetryPrefix)
 	if !ok {

@@ -54,13 +54,13 @@ var arrows = map[string][]string{
 	"cmd/internal/mqadmin":       {"internal/statictopic", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
 	"console":                    {"internal/statictopic", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "internal/topicretention"},
 	"console/web":                {},
-	"broker":                     {"internal/statictopic", "internal/namesrvkv", "internal/priority", "broker/state/light", "broker/state", "broker/filter", "broker/access", "raftlog", "raftlog/commitlog", "consumequeue", "client", "remoting", "remoting/protocol", "remoting/message", "internal/admin", "internal/offset", "internal/vfs", "internal/awake", "internal/metric", "internal/release", "internal/wait", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "internal/objectstore", "internal/tier*", "internal/nodes/layout", "internal/litegroup", "internal/litetopic", "broker/state/litesub"},
+	"broker":                     {"internal/statictopic", "internal/namesrvkv", "internal/priority", "broker/state/light", "broker/state", "broker/filter", "broker/access", "raftlog", "raftlog/commitlog", "consumequeue", "client", "remoting", "remoting/protocol", "remoting/message", "internal/admin", "internal/offset", "internal/vfs", "internal/awake", "internal/metric", "internal/release", "internal/wait", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "internal/objectstore", "internal/tier*", "internal/nodes/layout", "internal/litegroup", "internal/litetopic", "broker/state/litesub", "internal/admin/lightadmin"},
 	"console/internal/history":   {"broker", "internal/vfs"},
 	"internal/health":            {},
 	"broker/brokertest":          {"broker", "client", "namesrv", "proxy", "raftlog", "remoting/message", "remoting/protocol", "internal/wait"},
 	"broker/state/litesub":       {},
 	"broker/filter":              {},
-	"broker/access":              {"remoting/message"},
+	"broker/access":              {"remoting/message", "internal/litetopic"},
 	"broker/state":               {"broker/state/light", "raftlog", "raftlog/commitlog", "consumequeue", "consumequeue/keyindex", "remoting/message", "internal/offset", "internal/vfs", "internal/wait", "internal/tier", "broker/state/litesub"},
 	"broker/state/light":         {"raftlog/commitlog", "internal/offset"},
 	"proxy":                      {"internal/priority", "client", "remoting", "remoting/protocol", "remoting/message", "internal/metric", "internal/offset", "internal/wait", "internal/queuelayout", "internal/litegroup", "internal/litetopic", "internal/admin/placement"},
@@ -123,6 +123,8 @@ var arrows = map[string][]string{
 	"test/light":         {},
 	"internal/litetopic": {},
 
+	"internal/admin/lightadmin": {"internal/admin", "remoting/protocol"},
+
 	"internal/objectstore":           {},
 	"internal/objectstore/memstore":  {"internal/objectstore"},
 	"internal/objectstore/dirstore":  {"internal/objectstore", "internal/vfs"},
@@ -149,7 +151,7 @@ var brokerLayers = [][]string{
 	{"auth", "ingest", "registrar"},
 	{"clients", "dispatch"},
 	{"events", "offsets"},
-	{"retention"},
+	{"retention", "lightqueue"},
 }
 
 // brokerImports returns what package broker or one of its internal packages may import.

@@ -8,4 +8,5 @@
 //
 //	cluster_test.go   starts, crashes, replaces and restores members, and moves messages to the archive
 //	requests_test.go  sends raw requests to one member
+//	queue_*_test.go   light queues: sends, reads, expiry, and seeded histories, whose number -queue-histories sets
 package light

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -122,6 +123,7 @@ func (h *handler) remaining(t *state.Topic, subscribers []string, ends []int64) 
 			all = append(all, fmt.Sprintf(format, append(args, n)...))
 		}
 	}
+	add(lightqueue.Unread(h.State, t.ID), "the light queues of topic %s have %d messages to consume", t.Name)
 	switch {
 	case t.Name == message.HalfTopic:
 		add(h.State.WaitCount(state.HalfMessages, offset.Queue(ends[0])), "%d transactions are open")

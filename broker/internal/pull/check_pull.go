@@ -3,6 +3,7 @@ package pull
 import (
 	"errors"
 
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -36,7 +37,11 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 	if p.settings.Permission()&protocol.PermRead == 0 {
 		return rpc.Forbidden(protocol.ForbiddenBroker, "the broker["+p.settings.Config().Advertise+"] pulling message is forbidden")
 	}
-	if q.group = p.State.Group(h.ConsumerGroup); q.group == nil {
+	isLight := q.light != nil || q.topic == nil && lightqueue.IsLight(p.State, h.Topic)
+	if q.group = p.State.Group(h.ConsumerGroup); isLight {
+		q.group = p.lightQueues.Group(h.ConsumerGroup)
+	}
+	if q.group == nil {
 		if q.leads && p.settings.CreatesGroup(h.ConsumerGroup) {
 			return topics.ErrGroupMissing
 		}
@@ -47,6 +52,12 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 	}
 	if topics.LiteParent(q.group) != "" {
 		return rpc.Forbidden(protocol.ForbiddenGroup, topics.RemarkLiteGroup(q.group))
+	}
+	if isLight {
+		if err := q.checkLight(p, r); err != nil {
+			return err
+		}
+		return p.subscribe(q)
 	}
 	if q.topic = p.State.Topic(h.Topic); q.topic == nil {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(h.Topic))

@@ -3,6 +3,7 @@ package pull
 import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
@@ -31,6 +32,8 @@ type Deps struct {
 	HasAliases func() bool // reports whether routes list follower aliases
 	Metrics    *stats.Metrics
 	Quotas     *quota.Limiter
+
+	LightQueues *lightqueue.Queues
 }
 
 // Feature lists the handlers of this package.

@@ -7,7 +7,7 @@
 // A pull (handle_pull.go) is validated and given its filter (check_pull.go). If the consumer group's offset was reset, the client is sent to the new
 // offset (reset.go). Otherwise messages are read (read_pull.go) into a pooled buffer (buffer_pool.go). A pull at the end of its queue is parked in
 // [LongPolls] (hold.go) until the queue grows, its suspend time ends or leadership changes. A pull that is over quota waits in package quota (quota.go).
-// One that needs archived messages waits for the object store on a goroutine of its own (archive.go).
+// One that needs archived messages waits for the object store on a goroutine of its own (archive.go). light.go has what differs for a light queue.
 //
 // # Invariants
 //

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/replica"
@@ -59,13 +60,15 @@ type puller struct {
 	quotas     *quota.Limiter
 	units      sync.Pool // *[]consumequeue.Unit
 	buffers    bufferPool
+
+	lightQueues *lightqueue.Queues
 }
 
 func newPuller(d *Deps) *puller {
 	p := &puller{
 		Replicated: d.Replicated, topics: d.Topics, consumers: d.Consumers, owners: d.Owners, offsets: d.Committer, replicas: d.Replicas, longPolls: d.LongPolls, leads: d.Self.HasLease,
 		confirm: d.Node.ConfirmLeader, forward: d.Forward, hasAliases: d.HasAliases, settings: d.Settings, workers: d.Workers, metrics: d.Metrics, auth: d.Auth,
-		quotas: d.Quotas,
+		quotas: d.Quotas, lightQueues: d.LightQueues,
 	}
 	p.longPolls.grown, p.longPolls.look = p.grown, p.look
 	return p
@@ -95,6 +98,9 @@ type pull struct {
 	pinned  bool         // a client redirected to broker id 0 would reach this member again, see isPinned
 	resets  uint32       // the next generation of the group's offset that is a reset after this pull came; 0: not looked up yet
 	checked atomic.Int64 // units below this queue offset were seen and did not match, by a parked pull
+
+	lightName string            // of the light queue that is pulled; never changes once it is set
+	light     *lightqueue.Queue // that queue when it was checked last; topic is then its parent
 }
 
 func pullErrorFields(r *rpc.Request) protocol.Fields {
@@ -125,8 +131,14 @@ func (p *puller) serve(r *rpc.Request) error {
 	if p.redirect(r, q, false) {
 		return nil
 	}
-	p.owners.Record(q.group.Name, q.key, r.Client)
-	if q.header.SysFlag&protocol.PullCommitOffset != 0 && q.leads {
+	if q.light == nil {
+		p.owners.Record(q.group.Name, q.key, r.Client)
+	}
+	switch {
+	case q.header.SysFlag&protocol.PullCommitOffset == 0 || !q.leads:
+	case q.light != nil:
+		p.lightQueues.Commit(r, q.light, q.group.Name, offset.Queue(q.header.CommitOffset))
+	default:
 		p.offsets.Add(state.OffsetCommit{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue, Offset: offset.Queue(q.header.CommitOffset)}, r)
 	}
 	if p.cold(q) && p.workers.Submit(r, func() { p.first(r, q) }) {
@@ -145,7 +157,7 @@ func (p *puller) isPinned(r *rpc.Request) bool {
 
 // first answers a pull that just came, parks it, or hands it to the leader if only that one can say where the client should go on.
 func (p *puller) first(r *rpc.Request, q *pull) {
-	if p.State.Range(q.key).Max > q.from && p.deferForBackpressure(r, q) {
+	if q.hasFrom(p.State, q.from) && p.deferForBackpressure(r, q) {
 		return
 	}
 	if p.deferForQuota(r, q) {
@@ -166,7 +178,7 @@ func (p *puller) first(r *rpc.Request, q *pull) {
 	if wait := p.wait(r, q, &res); wait > 0 {
 		q.checked.Store(int64(q.from))
 		if home && q.pinned { // otherwise the existing messages would end the wait, and the client would pull again at once
-			q.checked.Store(int64(max(q.from, p.State.Range(q.key).Max)))
+			q.checked.Store(int64(max(q.from, q.held(p.State).Max)))
 		}
 		if r.Park() {
 			w := &parked{r: r, pull: q, key: q.key, deadline: time.Now().Add(wait)}
@@ -264,13 +276,16 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 		p.answer(w.r, q, homeResult(q))
 		return true
 	case wakeAppend:
-		if q.filter.Expression == nil && !p.matches(q) {
+		if (q.filter.Expression == nil || q.light != nil) && !p.matches(q) {
 			return false
 		}
 	case wakeRecheck:
 		if !q.leads && p.replicas.View().Stale { // other members may have newer messages by now
 			p.answer(w.r, q, homeResult(q))
 			return true
+		}
+		if q.light != nil && !p.grown(w) {
+			return false
 		}
 		t := p.State.Topic(q.header.Topic) // a topic that was deleted and created again has another id
 		if t != nil && t.ID == w.key.Topic && p.State.Range(w.key).Max <= q.from {
@@ -306,7 +321,7 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 		}
 		return true
 	}
-	if why == wakeAppend && q.filter.Expression != nil && res.status == statusNoMatch { // stay parked, and do not read these messages again
+	if why == wakeAppend && (q.filter.Expression != nil || q.light != nil) && res.status == statusNoMatch { // stay parked, and do not read these messages again
 		q.from = res.next
 		q.checked.Store(int64(q.from))
 		return false
@@ -334,6 +349,9 @@ func (p *puller) deferForBackpressure(r *rpc.Request, q *pull) bool {
 
 // matches looks at the units that came since the last look; it moves q.checked past those that do not match.
 func (p *puller) matches(q *pull) bool {
+	if q.light != nil { // the read applies the filter
+		return q.hasFrom(p.State, offset.Queue(q.checked.Load()))
+	}
 	buf := p.unitBuffer()
 	defer p.units.Put(buf)
 	for {
@@ -355,7 +373,11 @@ func (p *puller) matches(q *pull) bool {
 
 // grown implements LongPolls.grown.
 func (p *puller) grown(w *parked) bool {
-	return p.State.Range(w.key).Max > offset.Queue(w.pull.checked.Load())
+	checked := offset.Queue(w.pull.checked.Load())
+	if w.pull.lightName != "" {
+		return w.pull.hasFrom(p.State, checked)
+	}
+	return p.State.Range(w.key).Max > checked
 }
 
 // answer replies with a result; that an offset lies beyond the end is said when the followers have confirmed that this member leads.
@@ -366,7 +388,7 @@ func (p *puller) answer(r *rpc.Request, q *pull, res pullResult) {
 	}
 	p.confirm(func(leads bool) {
 		defer r.Recover()
-		if q.leads = leads; !leads || p.State.Range(q.key).Max >= q.from {
+		if q.leads = leads; !leads || q.held(p.State).Max >= q.from {
 			res = homeResult(q)
 		}
 		p.reply(r, q, res)
@@ -378,6 +400,9 @@ func (p *puller) answer(r *rpc.Request, q *pull, res pullResult) {
 func (p *puller) reply(r *rpc.Request, q *pull, res pullResult) {
 	if res.count > 0 && res.err == nil {
 		res.err = p.auth.Reauthorize(r) // check again: the messages may be newer than the last authorization
+	}
+	if res.count > 0 && res.err == nil && q.light != nil {
+		res.err = p.lightQueues.MayReceive(r, q.light)
 	}
 	if res.err != nil {
 		r.Fail(res.err)
@@ -394,12 +419,15 @@ func (p *puller) reply(r *rpc.Request, q *pull, res pullResult) {
 	if q.group != nil && p.settings.FollowerReads() {
 		suggested = p.suggest(q, &res)
 	}
-	if code == protocol.Success {
+	switch {
+	case code != protocol.Success:
+		p.metrics.RecordEmptyPull()
+	case q.light != nil:
+		p.lightQueues.RecordDelivery(r, q.light, q.group.Name, res.count, len(res.body))
+	default:
 		by := stats.GroupTopic{Group: q.group.Name, Topic: q.key.Topic}
 		p.metrics.RecordQueueRead(by, q.key.Queue, res.readTime)
 		p.metrics.RecordDelivery(by, res.count, len(res.body), time.Since(r.Received))
-	} else {
-		p.metrics.RecordEmptyPull()
 	}
 	fields := protocol.Fields{
 		{Key: "suggestWhichBrokerId", Value: strconv.FormatInt(suggested, 10)},
@@ -428,6 +456,9 @@ func (p *puller) suggest(q *pull, res *pullResult) int64 {
 
 // cold reports whether the read begins outside the hot window: it may wait for the disk and must not hold up the connection.
 func (p *puller) cold(q *pull) bool {
+	if q.light != nil { // its messages lie anywhere in the log
+		return q.hasFrom(p.State, q.from)
+	}
 	buf := p.unitBuffer()
 	defer p.units.Put(buf)
 	units, err := p.State.Units((*buf)[:0], q.key, q.from, 1)

@@ -17,7 +17,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
 		Messages: q.max, Bytes: BytesMax, Idle: !p.hasMessages(q),
 		Resume: func() { p.resumeAfterQuota(r, q) },
-		Expire: func(remark string) { p.answer(r, q, overQuotaResult(q, p.State.Range(q.key), remark)) },
+		Expire: func(remark string) { p.answer(r, q, overQuotaResult(q, q.held(p.State), remark)) },
 	}
 	if q.header.SysFlag&protocol.PullSuspend != 0 {
 		read.PollTime = q.suspendTime()
@@ -31,7 +31,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 
 // hasMessages reports whether a read for q can return messages. Any other pull must not wait for a quota: a follower forwards or redirects it on arrival only.
 func (p *puller) hasMessages(q *pull) bool {
-	held := p.State.Range(q.key)
+	held := q.held(p.State)
 	return held.Min <= q.from && q.from < held.Max && (q.leads || !p.replicas.View().Stale)
 }
 

@@ -76,6 +76,11 @@ func (p *puller) read(q *pull) pullResult {
 		q.grant.Settle(0, 0)
 		return homeResult(q)
 	}
+	if q.light != nil {
+		res := q.readLight(p)
+		q.grant.Settle(res.count, len(res.body))
+		return res
+	}
 	res := pullResult{held: p.State.Range(q.key)}
 	switch from := q.from; {
 	case res.held.Max == 0:

@@ -14,6 +14,9 @@ import (
 // A new pull that already asks for the new offset is served normally, but also only after that replication. Otherwise the client's next pull could
 // arrive first and be sent back to the new offset. A parked pull at the new offset is left as it is, because serving it again would repeat its commit.
 func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
+	if q.light != nil {
+		return false
+	}
 	current, generation, _ := p.State.ConsumerOffset(q.group.Name, q.topic.Name, q.key.Queue)
 	if q.resets == 0 {
 		q.resets = generation + 1 + generation%2

@@ -9,6 +9,8 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
+	"github.com/raftmq/raftmq/broker/internal/lightqueue"
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
@@ -30,13 +32,14 @@ const routeTimeout = time.Second
 type assignments struct {
 	rpc.Replicated
 	consumers      clients.Consumers
+	brokerName     string
 	nameServers    []string
 	catalog        *catalog.Catalog
 	callNameServer func(addr string, req *remoting.Command, timeout time.Duration, done func(*remoting.Command, error))
 }
 
 func newAssignments(d *Deps) *assignments {
-	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
+	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, brokerName: d.Config.Name, nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
 }
 
 func (a *assignments) Rules() []rpc.Rule {
@@ -68,7 +71,7 @@ func (a *assignments) setMode(r *rpc.Request) error {
 	switch {
 	case message.IsRetryTopic(q.Topic):
 		return rpc.Refuse(rpc.ErrNoPermission, "retry topic is not allowed to set mode")
-	case a.State.Topic(q.Topic) == nil:
+	case a.State.Topic(q.Topic) == nil && msginfo.CheckLightName(q.Topic) != nil:
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", q.Topic)
 	case a.State.Group(q.ConsumerGroup) == nil:
 		return rpc.Refuse(rpc.ErrNoGroup, "subscription group does not exist")
@@ -109,11 +112,30 @@ func (a *assignments) query(r *rpc.Request) error {
 	if err := q.Decode(r.Body); err != nil {
 		return rpc.Refuse(rpc.ErrSystem, "request does not decode: %s", err)
 	}
+	if lightqueue.IsLight(a.State, q.Topic) && msginfo.CheckLightName(q.Topic) == nil {
+		return a.queryLight(r, &q)
+	}
 	if err := message.ValidateTopic(q.Topic); err != nil {
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", err)
 	}
 	a.fetchRoute(r, q.Topic, a.nameServers, func(route *protocol.TopicRouteData) {
 		_ = r.SucceedWith(protocol.QueryAssignmentResponse{Assignments: a.assign(&q, readableQueues(q.Topic, route))})
+	})
+	return nil
+}
+
+// queryLight assigns a light queue, which has no route. It is queue 0 of each broker group of its parent topic, or of this one while the parent is unknown.
+func (a *assignments) queryLight(r *rpc.Request, q *protocol.QueryAssignmentRequest) error {
+	answer := func(queues []protocol.MessageQueue) error {
+		return r.SucceedWith(protocol.QueryAssignmentResponse{Assignments: a.assign(q, queues)})
+	}
+	queue, _ := a.State.Light().Queue(q.Topic)
+	parent := a.State.TopicByID(queue.Parent)
+	if parent == nil {
+		return answer([]protocol.MessageQueue{{Topic: q.Topic, BrokerName: a.brokerName}})
+	}
+	a.fetchRoute(r, parent.Name, a.nameServers, func(route *protocol.TopicRouteData) {
+		_ = answer(slices.DeleteFunc(readableQueues(q.Topic, route), func(mq protocol.MessageQueue) bool { return mq.QueueID != 0 }))
 	})
 	return nil
 }

@@ -92,7 +92,16 @@ func (m *Metrics) TimedApplier(a raftlog.Applier) raftlog.Applier {
 
 // RecordDelivery counts one response that delivered messages to a consumer group.
 func (m *Metrics) RecordDelivery(to GroupTopic, messages, bytes int, took time.Duration) {
-	m.Traffic.Out.For(to).Add(messages, bytes)
+	m.recordDelivery(m.Traffic.Out.For(to), messages, bytes, took)
+}
+
+// RecordOtherDelivery is [Metrics.RecordDelivery] for a consumer group that gets no counter of its own.
+func (m *Metrics) RecordOtherDelivery(messages, bytes int, took time.Duration) {
+	m.recordDelivery(&m.Traffic.Out.Others, messages, bytes, took)
+}
+
+func (m *Metrics) recordDelivery(to *Counter, messages, bytes int, took time.Duration) {
+	to.Add(messages, bytes)
 	m.found.Add(1)
 	m.gets.Add(int64(messages))
 	m.getBytes.Add(int64(bytes))

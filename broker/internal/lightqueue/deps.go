@@ -1,0 +1,25 @@
+package lightqueue
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/quota"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+)
+
+// Deps is what the handlers of this package need from the member.
+type Deps struct {
+	*Queues
+	Host    func() netip.AddrPort // the advertised address
+	Now     func() time.Time      // the wall clock
+	Workers *rpc.Workers
+	Topics  *topics.Creator
+	Writer  *ingest.Writer
+	Quotas  *quota.Limiter
+}
+
+// Feature lists the handlers of this package. It must follow the features that have the main rules for their request codes.
+var Feature = rpc.Feature[Deps]{rpc.Factory(newOffsetHandler), rpc.Factory(newPopHandler), rpc.Factory(newAckHandler), rpc.Factory(newAdminHandler), rpc.Factory(newExpirer)}

@@ -1,0 +1,145 @@
+package lightqueue
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
+)
+
+const (
+	// sweepInterval is the time between two passes over all light queues.
+	sweepInterval = 30 * time.Second
+	// sweepPause follows each step of a pass, which examines about a thousand queues. A pass over a million takes 20 s longer for it.
+	sweepPause = 20 * time.Millisecond
+	// consumersPage is how many consumers are read at a time.
+	consumersPage = 256
+)
+
+// expirer removes idle light queues and lite topics, and the references to messages that retention has removed.
+type expirer struct{ *Queues }
+
+func newExpirer(d *Deps) *expirer { return &expirer{d.Queues} }
+
+func (e *expirer) Rules() []rpc.Rule { return nil }
+
+// Lead sweeps until ctx ends. The next pass makes up for a step that fails.
+func (e *expirer) Lead(ctx context.Context) {
+	for wait.Sleep(ctx, sweepInterval) {
+		if e.State.Light().Usage().Queues == 0 {
+			continue
+		}
+		bound := boundGroups(e.State)
+		sweep := light.Sweep{
+			Expired: func(q light.Queue) bool { return e.isExpired(q, bound) },
+			Awaited: func(q light.Queue) bool { return e.isAwaited(q, bound) },
+		}
+		for more := true; more && wait.Sleep(ctx, sweepPause); {
+			var command []byte
+			if command, more = e.State.SweepLight(&sweep); command != nil {
+				_, _ = rpc.ProposeAndWait(ctx, e.Proposer.ProposeReserved, command, 1)
+			}
+		}
+	}
+}
+
+// isExpired is the rule of docs/light-queues.md, section Expiry.
+func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
+	now := e.groupTime()
+	isIdle := now-q.LastUse >= e.settings.Config().LightQueueIdle.Milliseconds()
+	if _, _, isLite := litetopic.Split(q.Name); isLite {
+		parent := e.State.TopicByID(q.Parent)
+		if parent == nil {
+			return isIdle
+		}
+		config := litetopic.Of(parent.Attributes)
+		if config.Expiration == 0 {
+			return isIdle && q.First == q.Next
+		}
+		if isIdle = now-q.LastWrite >= config.Expiration.Milliseconds(); config.ExpireUnread {
+			return isIdle
+		}
+	}
+	if !isIdle || q.First == q.Next {
+		return isIdle
+	}
+	lowest, hasReaders := lowestOffset(e.State.Light(), q, bound)
+	return !hasReaders || lowest >= q.Next // invariant 3
+}
+
+// isAwaited reports whether a consumer group is bound to the parent of a lite topic and has no offset in it yet.
+func (e *expirer) isAwaited(q light.Queue, bound bindings) bool {
+	for _, group := range bound.of(q.Name) {
+		if _, _, started := e.State.Light().Consumer(q.Name, group); !started {
+			return true
+		}
+	}
+	return false
+}
+
+// bindings has the consumer groups that read lite topics, by parent topic.
+type bindings map[string][]string
+
+func boundGroups(s *state.State) bindings {
+	bound := bindings{}
+	groups, _ := s.Groups()
+	for _, g := range groups {
+		if parent := topics.LiteParent(g); parent != "" {
+			bound[parent] = append(bound[parent], g.Name)
+		}
+	}
+	return bound
+}
+
+// of returns the consumer groups that are bound to the parent of a lite topic, and nil for any other light queue.
+func (b bindings) of(queue string) []string {
+	parent, _, _ := litetopic.Split(queue)
+	return b[parent]
+}
+
+// lowestOffset returns the first message of q that one of its readers has not consumed, or the end of q. Its readers are the consumer groups that have an
+// offset in it or are bound to its parent.
+func lowestOffset(view light.View, q light.Queue, bound bindings) (lowest offset.Queue, hasReaders bool) {
+	lowest = q.Next
+	for _, group := range bound.of(q.Name) {
+		_, c, _ := view.Consumer(q.Name, group)
+		lowest, hasReaders = min(lowest, c.Offset()), true
+	}
+	for after := ""; lowest > q.First; {
+		page := view.Consumers(q.Name, after, consumersPage)
+		for _, c := range page {
+			lowest, hasReaders, after = min(lowest, c.Offset()), true, c.Group
+		}
+		if len(page) < consumersPage {
+			break
+		}
+	}
+	return lowest, hasReaders
+}
+
+// Unread returns how many messages in the light queues of a topic have yet to be consumed: by a consumer group with an offset in the queue, or by anybody if
+// there is none. A message counts once for each queue. Lite topics do not count.
+func Unread(s *state.State, parent uint32) (count int64) {
+	view := s.Light()
+	if view.Count(parent) == 0 {
+		return 0
+	}
+	for q := range view.Queues(light.Filter{Parent: parent}) {
+		if strings.HasPrefix(q.Name, litetopic.QueuePrefix) {
+			continue
+		}
+		lowest, hasReaders := lowestOffset(view, q, nil)
+		if !hasReaders {
+			lowest = q.First
+		}
+		count += offset.Lag(s.LightRange(q.Name), lowest, 0)
+	}
+	return count
+}

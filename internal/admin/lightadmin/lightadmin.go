@@ -1,0 +1,115 @@
+package lightadmin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strconv"
+
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// The request codes. Their header is a [Request].
+const (
+	CodeList     int32 = 32_130 // returns a Page as JSON
+	CodeDescribe int32 = 32_131 // returns Details as JSON, or response code 17
+	CodeDelete   int32 = 32_132 // a missing queue or offset is no error
+)
+
+// The default and the maximum of Request.Limit.
+const (
+	LimitDefault = 100
+	LimitMax     = 10_000
+)
+
+// Request is the header of all three requests.
+type Request struct {
+	// Topic is the light queue, with its prefix %LMQ%; litetopic.Queue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
+	Topic  string
+	Prefix string // CodeList: of the names
+	After  string // the last name, or for CodeDescribe the last consumer group, of the previous page
+	Limit  int    // of a page; 0 means LimitDefault
+	Group  string // CodeDelete: remove only the offset and the leases of this consumer group
+}
+
+// AppendFields implements protocol.Header.
+func (r *Request) AppendFields(dst protocol.Fields) protocol.Fields {
+	for _, f := range (protocol.Fields{{Key: "topic", Value: r.Topic}, {Key: "prefix", Value: r.Prefix}, {Key: "after", Value: r.After}, {Key: "consumerGroup", Value: r.Group}}) {
+		if f.Value != "" {
+			dst = append(dst, f)
+		}
+	}
+	return append(dst, protocol.Field{Key: "limit", Value: strconv.Itoa(cmp.Or(r.Limit, LimitDefault))})
+}
+
+// Decode implements protocol.HeaderDecoder.
+func (r *Request) Decode(fields protocol.Fields) (err error) {
+	r.Topic, _ = fields.Get("topic")
+	r.Prefix, _ = fields.Get("prefix")
+	r.After, _ = fields.Get("after")
+	r.Group, _ = fields.Get("consumerGroup")
+	r.Limit = LimitDefault
+	if text, given := fields.Get("limit"); given {
+		if r.Limit, err = strconv.Atoi(text); err != nil {
+			return &protocol.FieldError{Name: "limit", Value: text, Want: "a number"}
+		}
+	}
+	return nil
+}
+
+// Queue is a light queue or a lite topic in one broker group. Its times leave out periods without a leader.
+type Queue struct {
+	Name             string `json:"name"`
+	Parent           string `json:"parent"` // empty while the queue has only had consumer offsets
+	MinOffset        int64  `json:"minOffset"`
+	MaxOffset        int64  `json:"maxOffset"`        // that of the next message
+	SinceWriteMillis int64  `json:"sinceWriteMillis"` // since the last message
+	SinceUseMillis   int64  `json:"sinceUseMillis"`   // since the last message, offset commit or change of a lease
+}
+
+// Page has light queues in the order of their names.
+type Page struct {
+	Queues []Queue `json:"queues"`
+	More   bool    `json:"more"`
+	Total  int     `json:"total"` // of the parent topic or the broker group, whatever the prefix
+}
+
+// Details is a light queue with a page of its consumers, in the order of their names.
+type Details struct {
+	Queue
+	Consumers []Consumer `json:"consumers"`
+	More      bool       `json:"more"`
+}
+
+// Consumer is the progress of a consumer group in a light queue.
+type Consumer struct {
+	Group    string `json:"group"`
+	Offset   int64  `json:"offset"`
+	Lag      int64  `json:"lag"`      // retained messages that are not consumed, including those in flight
+	InFlight int    `json:"inFlight"` // popped and not acknowledged
+}
+
+// List returns a page of the light queues in the leader's broker group.
+func List(ctx context.Context, leader admin.Leader, r Request) (Page, error) {
+	return query[Page](ctx, leader, CodeList, r)
+}
+
+// Describe returns a light queue in the leader's broker group.
+func Describe(ctx context.Context, leader admin.Leader, r Request) (Details, error) {
+	return query[Details](ctx, leader, CodeDescribe, r)
+}
+
+// Delete removes a light queue with its consumer offsets from the leader's broker group. Its messages stay in the parent topic.
+func Delete(ctx context.Context, leader admin.Leader, r Request) error {
+	_, err := leader.Invoke(ctx, CodeDelete, &r, nil)
+	return err
+}
+
+func query[T any](ctx context.Context, leader admin.Leader, code int32, r Request) (result T, err error) {
+	resp, err := leader.Invoke(ctx, code, &r, nil)
+	if err == nil {
+		err = json.Unmarshal(resp.Body, &result)
+	}
+	return result, err
+}
