@@ -40,6 +40,9 @@ type queueHistory struct {
 // consumers. Members crash and leadership moves. Every acknowledged message must reach both kinds of consumer and keep its order and its offset, and no
 // message may be popped after its acknowledgement.
 func TestLightQueueHistories(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the scenarios cover each fault once")
+	}
 	for seed := range *queueHistories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			simulate(t, 3, func(c *cluster) {

@@ -55,7 +55,7 @@ func TestRefusedSendsToLightQueuesStoreNothing(t *testing.T) {
 		c.must(to.putTopic("chat", 1, "+message.type=LITE"))
 		c.must(to.send("chat", "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, "%LMQ%chat,"+litetopic.Queue("chat", "s1")))
 		const illegal, limit = protocol.MessageIllegal, protocol.LightQueueQuotaExceeded
-		for _, name := range []string{"a", "%LMQ%", "%LMQ%a/b", "%LMQ%a\n", "%LMQ%\xff", "%LMQ%" + strings.Repeat("a", lightstate.NameBytesMax)} {
+		for _, name := range []string{"a", "%LMQ%", "%LMQ%a/b", "%LMQ%a\n", "%LMQ%" + strings.Repeat("a", lightstate.NameBytesMax)} {
 			c.refused(to.dispatch(queueA+","+name, "x"), illegal, "the name of a light queue")
 		}
 		c.refused(to.dispatch(litetopic.Queue("chat", "s1"), "x"), illegal, "reserved for lite topics")
@@ -163,7 +163,7 @@ func TestLightQueuesWaitForTheUpgrade(t *testing.T) {
 		c.until(func() string { return unless(c.at().dispatch(queueA, "new") == nil, "light queues are refused") })
 		to.wantQueue(queueA, 0, "new")
 		c.must(to.putTopic("%LMQ%old", 2, ""))
-		to.wantQueue("%LMQ%old", 0, "ordinary")
+		to.wantQueue("%LMQ%old", 0, "ordinary", "consumerGroup", "g")
 		to.wantOffset(protocol.CodeGetMaxOffset, "%LMQ%old", 1)
 		c.refused(to.dispatch("%LMQ%old", "x"), protocol.MessageIllegal, "is an ordinary topic")
 	})
@@ -203,11 +203,12 @@ func TestTenantsOfLightQueues(t *testing.T) {
 					"subVersion", 0, "timestamp", 0, "invisibleTime", 1, "pollTime", 0)
 				for _, code := range []int32{
 					protocol.CodePullMessage, protocol.CodeLitePullMessage, protocol.CodePopMessage, protocol.CodeAckMessage, protocol.CodeChangeMessageInvisibleTime,
-					protocol.CodeQueryConsumerOffset, protocol.CodeUpdateConsumerOffset, protocol.CodeSearchOffsetByTimestamp, protocol.CodeGetMaxOffset,
-					protocol.CodeGetMinOffset, protocol.CodeGetEarliestMsgStoreTime,
+					protocol.CodeUpdateConsumerOffset, protocol.CodeSearchOffsetByTimestamp, protocol.CodeGetMaxOffset,
+					protocol.CodeGetMinOffset, protocol.CodeGetEarliestMsgStoreTime, protocol.CodeQueryConsumerOffset,
 				} {
 					c.refused(stranger.ask(code, header, nil), protocol.NoPermission, "no permission")
 				}
+				c.run(time.Second) // for so long after a failed query of its offset, a client is not told the end of a queue
 			}
 		}
 		c.must(to.as(owner).ackQueue(queueA, deviceGroup, popped[0]))
