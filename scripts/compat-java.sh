@@ -9,6 +9,7 @@
 #   compat-java.sh VERSION NAMESRV replay GROUP TOPIC TAGS PAUSE   a pull consumer that prints what it reads (Replay.java)
 #   compat-java.sh VERSION NAMESRV backlog TOPIC GROUP USER PASSWORD   ordered sends and a lagging consumer, until the input ends (OrderedLoad.java)
 #   compat-java.sh VERSION NAMESRV priorities TOPIC GROUP BACKLOG   priority messages and a pop consumer (PriorityRun.java)
+#   compat-java.sh VERSION NAMESRV light PARENT QUEUE POP_GROUP   consumers of a light queue (LightRun.java)
 #   compat-java.sh VERSION build                            only builds; exit 3 if what it needs cannot be fetched
 #
 # VERSION is the client's, or spring-VERSION for Spring's starter, whose cases are for fail-over runs, too.
@@ -55,7 +56,7 @@ mkdir -p "$project/target"
 [ "$namesrv" = build ] && exit
 mode=cases
 case ${1:-} in
-pair | admin | access | ordered | replay | backlog | priorities)
+pair | admin | access | ordered | replay | backlog | priorities | light)
   mode=$1
   shift
   ;;

@@ -17,6 +17,7 @@ import java.util.List;
  *   Main ordered NAMESRV TOPIC GROUP KEYS LAG_MILLIS    ordered clients, see {@link OrderedRun}
  *   Main backlog NAMESRV TOPIC GROUP USER PASSWORD    ordered sends and a consumer with a backlog, see {@link OrderedLoad}
  *   Main priorities NAMESRV TOPIC GROUP BACKLOG    priority messages and a pop consumer, see {@link PriorityRun}
+ *   Main light NAMESRV PARENT QUEUE POP_GROUP    consumers of a light queue, see {@link LightRun}
  * </pre>
  *
  * Each case prints one JSON line (name, ok, detail, millis); the exit code is 1 if any failed.
@@ -50,6 +51,9 @@ public final class Main {
         }
         if (args[0].equals("priorities")) {
             PriorityRun.run(args[1], args[2], args[3], Integer.parseInt(args[4]));
+        }
+        if (args[0].equals("light")) {
+            LightRun.run(args[1], args[2], args[3], args[4]);
         }
         if (args[0].equals("replay")) {
             Replay.run(args[1], args[2], args[3], args[4], Integer.parseInt(args[5]));
