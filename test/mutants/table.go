@@ -44,6 +44,7 @@ var mutants = slices.Concat(
 	migrateMutants,
 	quotaMutants,
 	priorityMutants,
+	lightQueueMutants,
 	catalogMutants,
 	staticMutants,
 	resizeMutants,

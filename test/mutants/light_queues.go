@@ -1,0 +1,40 @@
+package main
+
+// lightQueueMutants list a message in the wrong light queues, show it to the wrong reader, or make a reader miss it.
+var lightQueueMutants = []mutant{
+	{
+		name: "light-send-any-name", what: "a sender lists a message in a light queue for which it has no permission",
+		file: "broker/internal/produce/light.go", is: "s.auth.May(d.r, rpc.TopicResource(name), access.Pub)", becomes: "s.auth.May(d.r, rpc.TopicResource(d.Topic.Name), access.Pub)",
+		pkg: "test/light", test: "TestTenantsOfLightQueues",
+	},
+	{
+		name: "light-read-any-parent", what: "a client reads a light queue without permission for its parent topic",
+		file: "broker/internal/lightqueue/queues.go", is: "return q, s.auth.May(r, rpc.TopicResource(q.Topic.Name), actions)", becomes: "return q, nil",
+		pkg: "test/light", test: "TestTenantsOfLightQueues",
+	},
+	{
+		name: "light-copy-listed", what: "a migrated or resent copy is listed in its light queues again",
+		file: "broker/internal/msginfo/light.go", is: "case IsResend(t.Name, properties):", becomes: "case IsGroupTopic(t.Name):",
+		pkg: "test/light", test: "TestCopiesAreNotListedAgain",
+	},
+	{
+		name: "light-release-unlisted", what: "a delayed message is not listed when it is released",
+		file: "broker/internal/schedule/release.go", is: "ingest.NewRelease(r.state, topic, m)", becomes: "ingest.NewRecord(topic, m)",
+		pkg: "test/light", test: "TestPendingMessagesAreListedWhenTheyAreReleased",
+	},
+	{
+		name: "light-new-reader-at-end", what: "a consumer group whose offset has expired is told the end of the light queue",
+		file: "broker/internal/lightqueue/handle_offset.go", is: "	return answerOffset(r, c.Offset())", becomes: "	if !started {\n		c.Next = h.State.LightRange(header.Topic).Max\n	}\n	return answerOffset(r, c.Offset())",
+		pkg: "test/light", test: "TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages",
+	},
+	{
+		name: "light-expire-unread", what: "an idle light queue expires with unread messages",
+		file: "broker/internal/lightqueue/expiry.go", is: "return !hasReaders || lowest >= q.Next", becomes: "return !hasReaders || lowest >= q.First",
+		pkg: "test/light", test: "TestLiteTopicsExpireByTheAttributesOfTheirParent",
+	},
+	{
+		name: "light-pop-unleased", what: "the lease of a popped message does not keep it from other pops",
+		file: "broker/internal/lightqueue/handle_pop.go", is: "h.Now().UnixMilli()), leaseDuration(p.header.InvisibleTime)", becomes: "h.Now().UnixMilli()), 0",
+		pkg: "test/light", test: "TestPopsOfLightQueues",
+	},
+}
