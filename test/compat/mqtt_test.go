@@ -1,11 +1,13 @@
 package compat
 
 import (
+	"bufio"
 	"crypto/hmac"
 	"crypto/sha1"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -116,15 +118,32 @@ func (c *ownCluster) startGateway(classPath string) *gateway {
 			t.Fatal(err)
 		}
 	}
-	command := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.home="+home,
+	eventually(t, catchUp, func() error { return launchGateway(t, home, classPath) }) // on a busy machine its first request may time out, which it does not survive
+	return &gateway{t, fmt.Sprint("tcp://127.0.0.1:", ports[0])}
+}
+
+// launchGateway returns when the gateway has started, or has failed to and was killed.
+func launchGateway(t *testing.T, home, classPath string) error {
+	command := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xverify:none", "-Duser.home="+home,
 		"--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED",
 		"-cp", home+":"+classPath, "org.apache.rocketmq.mqtt.cs.starter.Startup")
-	command.Stdout, command.Stderr = os.Stderr, os.Stderr
+	out, _ := command.StdoutPipe() // fails only after Start
+	command.Stderr = command.Stdout
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { command.Wait() })
-	return &gateway{t, fmt.Sprint("tcp://127.0.0.1:", ports[0])}
+	lines := bufio.NewScanner(out)
+	for lines.Scan() && !strings.HasPrefix(lines.Text(), `Exception in thread "main"`) {
+		if strings.HasPrefix(lines.Text(), "start rocketmq mqtt") {
+			go io.Copy(io.Discard, out)
+			t.Cleanup(func() { command.Wait() })
+			return nil
+		}
+	}
+	command.Process.Kill()
+	err := fmt.Errorf("the gateway has not started: %s, %w", lines.Text(), command.Wait())
+	t.Log(err)
+	return err
 }
 
 func unusedPorts(t *testing.T, count int) (ports []int) {
