@@ -20,30 +20,42 @@ finish() {
 }
 trap finish EXIT
 
-# ticks PID...: the CPU time of these processes and of their children, such as the member of a supervisor.
-ticks() {
-  for pid in "$@" $(pgrep -P "$(IFS=,; echo "$*")"); do cat "/proc/$pid/stat"; done | awk '{ sum += $14 + $15 } END { print sum }'
-}
+# family PID: that process and its children, such as the member of a supervisor.
+family() { echo "$1" $(pgrep -P "$1"); }
 
-# sample SERVER GENERATOR: the time, and the CPU time of the server, of the generator and of the other members.
-sample() { echo "$(date +%s.%N) $(ticks "$1") $(ticks "$2") $(ticks $(awk -v server="$1" '$1 != server { print $1 }' "$work/nodes"))"; }
+# sample PIDS...: appends the time to samples, and the CPU time of each list of processes. It starts no process, so that it takes no time.
+sample() {
+  local now pids pid stat ticks
+  read -r now _ </proc/uptime
+  samples+=" $now"
+  for pids; do
+    ticks=0
+    for pid in $pids; do
+      read -ra stat <"/proc/$pid/stat"
+      ticks=$((ticks + stat[13] + stat[14]))
+    done
+    samples+=" $ticks"
+  done
+}
 
 # load SYSTEM PROTOCOL SERVER_PID ARGUMENT...: adds a row for each step. CPU time is sampled while messages are sent.
 load() {
-  local system=$1 protocol=$2 server=$3 generator before after
+  local system=$1 protocol=$2 server others= samples= generator member
+  server=$(family "$3")
+  while read -r member _; do [ "$member" = "$3" ] || others+=" $(family "$member")"; done <"$work/nodes"
   shift 3
   runs=$((runs + 1))
   "$raftmq" bench "$@" -n "127.0.0.1:$port" -t "load-$runs" -w "${CONCURRENCY:-1024}" --warmup 1s --duration 4s --timeout 10s --no-progress -o csv >"$work/csv" &
   generator=$!
   sleep 1.5
-  before=$(sample "$server" $generator)
+  sample "$server" "$others" $generator
   sleep 3
-  after=$(sample "$server" $generator)
+  sample "$server" "$others" $generator
   wait $generator
-  awk -F, -v OFS='\t' -v name="$system" -v protocol="$protocol" -v samples="$before $after" -v hz="$(getconf CLK_TCK)" '
+  awk -F, -v OFS='\t' -v name="$system" -v protocol="$protocol" -v samples="$samples" -v hz="$(getconf CLK_TCK)" '
     function micros(i) { return NR == 2 ? (s[i + 4] - s[i]) / hz / (s[5] - s[1]) / $11 * 1e6 : "" }
     NR == 1 { split(samples, s, " ") }
-    NR > 1 { print name, protocol " " (NR == 2 ? "send" : NR == 3 ? "receive" : "acknowledge"), $11, micros(2), micros(4), micros(3) }' "$work/csv" >>"$work/rows"
+    NR > 1 { print name, protocol " " (NR == 2 ? "send" : NR == 3 ? "receive" : "acknowledge"), $11, micros(2), micros(3), micros(4) }' "$work/csv" >>"$work/rows"
 }
 
 # measure SYSTEM BINARY: leaves its cluster running.
