@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 func TestRelaxedRate(t *testing.T) {
