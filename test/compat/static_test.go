@@ -249,7 +249,7 @@ func TestStockClientsOnAStaticTopic(t *testing.T) {
 	mqadmin("updateStaticTopic -b RaftNode00 -t TOPIC -qn 2", "new mapping")
 	mqadmin("updateStaticTopic -b RaftNode00,RaftNode01 -t TOPIC -qn 6", "new mapping")
 	mqadmin("remappingStaticTopic -b RaftNode01 -t TOPIC", "remapping a static topic between broker groups is not supported")
-	mqadmin("updateKvConfig -s LMQ -k ALL_FIRST_TOPICS -v TOPIC", "success")
+	mqadmin("updateKvConfig -s LMQ -k LMQ_CONNECT_NODES -v TOPIC", "success")
 
 	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}}, queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
 	stopGo, stopJava := c.startOrderedGo(topic, l), c.startOrderedJava(staticClient, topic, l)
@@ -271,7 +271,7 @@ func TestStockClientsOnAStaticTopic(t *testing.T) {
 
 	c.restartNameServer()
 	eventually(t, settle, func() error {
-		answer, err := frame.Call(c.namesrv[0], frame.Header{Code: 101, Version: 401, ExtFields: fieldsOf("namespace", "LMQ", "key", "ALL_FIRST_TOPICS")}, nil)
+		answer, err := frame.Call(c.namesrv[0], frame.Header{Code: 101, Version: 401, ExtFields: fieldsOf("namespace", "LMQ", "key", "LMQ_CONNECT_NODES")}, nil)
 		if err == nil && answer.Code == 22 {
 			t.Fatal("the restarted NameServer calls the key unknown")
 		}

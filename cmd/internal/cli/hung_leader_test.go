@@ -87,7 +87,7 @@ mqadmin listAcl -c C
 `
 
 // otherCommands ask NameServers, each member about itself, or who is named by an address.
-const otherCommands = `topic_list getNamesrvConfig updateNamesrvConfig updateKvConfig deleteKvConfig wipeWritePerm addWritePerm topicList topicRoute topicClusterList updateOrderConf allocateMQ
+const otherCommands = `topic_list getNamesrvConfig updateNamesrvConfig updateKvConfig deleteKvConfig wipeWritePerm addWritePerm topicList topicRoute topicClusterList updateOrderConf updateStaticTopic allocateMQ
 clusterList clusterRT brokerStatus getBrokerConfig cleanExpiredCQ cleanUnusedTopic deleteExpiredCommitLog haStatus getBrokerEpoch statsAll
 brokerConsumeStats sendMsgStatus getSyncStateSet getControllerMetaData electMaster producer consumerStatus queryMsgById copyUser copyAcl`
 
