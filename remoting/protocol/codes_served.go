@@ -74,6 +74,7 @@ var served = map[int32]CodeInfo{
 	400:    {Class: 3, Broker: 1, NameServer: 0, Note: ""},
 	401:    {Class: 4, Broker: 1, NameServer: 0, Note: "The mode is replicated"},
 	402:    {Class: 4, Broker: 1, NameServer: 0, Note: ""},
+	513:    {Class: 4, Broker: 1, NameServer: 0, Note: "A logical queue cannot be remapped to another broker group"},
 	907:    {Class: 4, Broker: 1, NameServer: 0, Note: "Takes one second, during which the transfer rate is measured"},
 	1002:   {Class: 4, Broker: 1, NameServer: 0, Note: "Transfers leadership to the member with this broker id in the route"},
 	1005:   {Class: 4, Broker: 1, NameServer: 0, Note: "Each member acts as the Controller of its broker group"},
