@@ -18,7 +18,8 @@ import (
 )
 
 // BenchmarkMillionLightQueues runs Apply and state.db, without a log and consume queues, with a checkpoint after every 250,000 commands. It creates a million
-// queues with random names of 50 bytes, sends two million messages to them at random, commits an offset in each and has 10,000 read. Times are CPU times of the process,
+// queues with random names of 50 bytes, sends a million messages to them at random, and has 10,000 of them read. Then it commits an offset in every
+// queue and reads again. Times are CPU times of the process,
 // including the encoding of commands, checkpoints and garbage collection. Run it alone, with -benchtime 1x: it reports the peak RSS.
 func BenchmarkMillionLightQueues(b *testing.B) {
 	const queues, active, perEntry, perCheckpoint = 1_000_000, 10_000, 100, 250_000
@@ -85,9 +86,8 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 
 	run("plain", perCheckpoint, func(i int) []byte { name(i); return sendTo(i, nil) })
 	run("create", queues, sendLight)
-	run("send", 2*queues, func(int) []byte { return sendLight(random.IntN(queues)) })
-	run("commit", queues, func(i int) []byte { return light.AppendCommits(nil, light.Commit{Queue: name(i), Group: "consumers"}) })
-	run("active", 3*perCheckpoint, func(i int) []byte { // a send, a pop and an acknowledgement
+	run("send", queues, func(int) []byte { return sendLight(random.IntN(queues)) })
+	consume := func(i int) []byte { // a send, a pop and an acknowledgement
 		queue := i / 3 % active * (queues / active)
 		if i%3 == 0 {
 			return sendLight(queue)
@@ -98,7 +98,8 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 			return light.AppendTake(nil, &light.Take{Queue: name(queue), Group: "consumers", Ordered: true, Fence: 1, From: at, To: at + 1, Messages: []offset.Queue{at}})
 		}
 		return light.AppendSettle(nil, name(queue), "consumers", []light.Delivery{{Offset: at, Fence: 1}}, false)
-	})
+	}
+	run("active", 3*perCheckpoint, consume)
 	measure("cpu-ms/snapshot", time.Millisecond, func() {
 		_, err = db.writeImage(io.Discard, m.meta.applied)
 		check(err)
@@ -114,6 +115,10 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 	b.ReportMetric(float64(processStatus(b).VmHWM-idle)/(1<<20), "peak-rss-MiB")
 	b.ReportMetric(float64(liveHeap()-idleHeap)/(1<<20), "heap-MiB")
 	b.ReportMetric(float64(usage.QueueBytes+usage.ConsumerBytes)/(1<<20), "encoded-MiB")
+
+	run("commit", queues, func(i int) []byte { return light.AppendCommits(nil, light.Commit{Queue: name(i), Group: "consumers"}) })
+	run("active-all-read", 3*perCheckpoint, consume)
+	b.ReportMetric(float64(processStatus(b).VmHWM-idle)/(1<<20), "peak-rss-all-read-MiB")
 	measure("cpu-ms/restart", time.Millisecond, func() {
 		if m, _, err = db.load(); err != nil || lightOf(m).View().Count(1) != queues {
 			b.Fatalf("not restored: %v", err)

@@ -50,7 +50,7 @@ var lightStateMutants = []mutant{
 	{
 		name: "light-id-by-history", what: "the id of a new light queue depends on whether the member has restarted",
 		file: "broker/state/light/index.go", is: "n.freeFrom = min(n.freeFrom, int(id/64))", becomes: "",
-		pkg: "broker/state/light", test: "TestTableAgainstModel",
+		pkg: "broker/state/light", test: "TestIDsDoNotDependOnRestarts",
 	},
 	{
 		name: "light-page-stays", what: "a checkpoint keeps the record of a page whose first key has changed",

@@ -5,7 +5,7 @@
 //
 // # What it is not
 //
-// It reads no message and knows no policy. broker/state (light.go) applies its commands and reads the messages; the broker's leader checks names and
+// It reads no message and knows no policy. broker/state/light.go applies its commands and reads the messages; the broker's leader checks names and
 // permissions, and decides when a queue is idle.
 //
 // # Flow

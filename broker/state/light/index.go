@@ -77,7 +77,10 @@ func (n *names) add(name []byte) uint32 {
 		id += uint32(bits.TrailingZeros64(^n.used[n.freeFrom]))
 	}
 	i, at, _ := n.seek(name)
-	n.set(id, name)
+	if n.set(id, name); id%blockSlots == blockSlots-1 {
+		b := n.block(id / blockSlots)
+		b.data = bytes.Clone(b.data) // the block is full and needs no room to grow
+	}
 	n.markUsed(id)
 	if len(n.leaves) == 0 {
 		n.leaves = []leaf{{}}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -247,6 +248,24 @@ func TestUseAfterTheDecisionPreventsExpiry(t *testing.T) {
 	f.expect(codeOK, command)
 	if !slices.Equal(f.names(), []string{"read", "written"}) || !slices.Equal(f.changes, []Change{{Kind: Removed, Queue: "idle", Parent: 1}}) {
 		t.Errorf("queues %v, changes %v", f.names(), f.changes)
+	}
+}
+
+func TestIDsDoNotDependOnRestarts(t *testing.T) {
+	steady, restarted := newFixture(t), newFixture(t)
+	for _, f := range []*fixture{steady, restarted} {
+		for i := range 200 {
+			f.send(strconv.Itoa(i), 1)
+		}
+		if f.expect(codeOK, AppendDelete(nil, "150", "3", "70")); f == restarted {
+			f.restart()
+		}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			f.send(name, 1)
+		}
+	}
+	if !maps.EqualFunc(steady.records(), restarted.records(), bytes.Equal) {
+		t.Error("a restart has changed the records")
 	}
 }
 
