@@ -136,6 +136,10 @@ func (a *consumerStats) queueProgress(times *storeTimes, group string, t *state.
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	held := a.state.Range(k)
 	o, _, ok := a.state.ConsumerOffset(group, t.Name, queue)
+	lag := a.initialOffsets.Lag(group, t, queue)
+	if offsets.IsLiteGroupOf(a.state, group, t.Name) {
+		o, ok, held.Max = lag.Next, true, lag.End
+	}
 	if !ok {
 		o = a.state.Origin(k)
 		if first, begins := a.initialOffsets.Next(group, t.Name, queue); begins {
@@ -143,7 +147,6 @@ func (a *consumerStats) queueProgress(times *storeTimes, group string, t *state.
 		}
 	}
 	w := protocol.OffsetWrapper{BrokerOffset: int64(held.Max), ConsumerOffset: int64(o), PullOffset: int64(o)}
-	lag := a.initialOffsets.Lag(group, t, queue)
 	w.AckedCount = lag.Acked
 	w.PullOffset += lag.InFlight // tools show the difference as messages in flight
 	if !ok {

@@ -73,7 +73,8 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	}
 	queues := h.State.Light().Usage().Queues
 	info := protocol.BrokerLiteInfo{
-		StoreType: "raftmq", QueueCount: queues, LightQueues: queues, LightQueuesMax: light.QueuesMax, Groups: map[string][]string{}, Expirations: map[string]int{},
+		StoreType: "raftmq", QueueCount: queues, LightQueues: queues, LightQueuesMax: cmp.Or(h.Settings.Config().LightQueuesMax, light.QueuesMax),
+		Groups: map[string][]string{}, Expirations: map[string]int{},
 	}
 	all, _ := h.State.Topics()
 	for _, t := range all {

@@ -77,9 +77,6 @@ type liteMeasurement struct {
 	lags    []QueueLag
 }
 
-// liteLagReuseFactor is how long a measurement is reused, as a multiple of its duration.
-const liteLagReuseFactor = 10
-
 func (c *liteLagCache) lag(s *state.State, group string, parent *state.Topic, queue int32) QueueLag {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +84,7 @@ func (c *liteLagCache) lag(s *state.State, group string, parent *state.Topic, qu
 	if m.parent != parent || m.applied != s.Applied() && !began.Before(m.until) {
 		m = liteMeasurement{parent: parent, applied: s.Applied()}
 		m.lags = LiteLags(s, group, parent)
-		m.until = time.Now().Add(liteLagReuseFactor * time.Since(began))
+		m.until = time.Now().Add(lagPauseFactor * time.Since(began))
 		if _, known := c.byGroup[group]; !known {
 			maps.DeleteFunc(c.byGroup, func(name string, _ liteMeasurement) bool { return s.Group(name) == nil })
 		}
