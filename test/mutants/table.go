@@ -38,6 +38,7 @@ var mutants = slices.Concat(
 	filterMutants,
 	grpcMutants,
 	leaseMutants,
+	liteMutants,
 	popMutants,
 	interfaceMutants,
 	rollbackMutants,
