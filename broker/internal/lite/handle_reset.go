@@ -2,16 +2,19 @@ package lite
 
 import (
 	"context"
+	"iter"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// 222 INVOKE_BROKER_TO_RESET_OFFSET for a lite group and its parent topic, which moves the group's offsets in all lite topics. RocketMQ changes offsets in the
-// parent's queues, which a lite group does not use. The reset of one lite topic names its light queue, and is served by package lightqueue.
+// 222 INVOKE_BROKER_TO_RESET_OFFSET for a lite group. If its topic is the light queue of a lite topic, it moves the group's offset there. If it is the parent
+// topic, it moves the offsets in all lite topics; RocketMQ changes those in the parent's queues, which a lite group does not use.
 
 const (
 	// resetsPerEntry bounds the time for which one entry holds up Apply.
@@ -20,31 +23,54 @@ const (
 	resetTimeMax = 10 * time.Minute
 )
 
-// isResetOfParent is false while the member starts. The request's rule is looked up again after that.
-func (h *handler) isResetOfParent(ext protocol.Fields) bool {
-	if h == nil {
-		return false
+// resetTarget splits the topic of a reset. liteTopic is empty if that is the parent topic.
+func resetTarget(topic string) (parent, liteTopic string) {
+	if parent, liteTopic, _ := litetopic.Split(topic); liteTopic != "" {
+		return parent, liteTopic
 	}
-	group, _ := ext.Get("group")
-	topic, _ := ext.Get("topic")
-	return topic != "" && offsets.IsLiteGroupOf(h.State, group, topic)
+	return topic, ""
 }
 
-func (h *handler) resetAll(r *rpc.Request) error {
+// isLiteReset is false while the member starts. The request's rule is looked up again after that.
+func (h *handler) isLiteReset(ext protocol.Fields) bool {
+	group, _ := ext.Get("group")
+	topic, _ := ext.Get("topic")
+	parent, _ := resetTarget(topic)
+	return h != nil && parent != "" && offsets.IsLiteGroupOf(h.State, group, parent)
+}
+
+var resetPermissions = rpc.AllOf(rpc.OnGroup(access.Update), func(r *rpc.Request, need rpc.Require) {
+	topic, _ := r.Ext.Get("topic")
+	parent, _ := resetTarget(topic)
+	need(rpc.TopicResource(parent), access.Update)
+})
+
+func (h *handler) reset(r *rpc.Request) error {
 	var header protocol.ResetOffsetHeader
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
-	b, err := bind(h.State, header.Group, header.Topic)
+	parent, liteTopic := resetTarget(header.Topic)
+	b, err := bind(h.State, header.Group, parent)
 	if err != nil {
 		return err
 	}
-	if header.QueueID >= 0 {
-		return rpc.Refuse(rpc.ErrBadParameter, "lite group %s has no offsets in the queues of topic %s. Reset all its lite topics by time, or one as the topic %s", b.group.Name, b.parent.Name, b.queue("NAME"))
-	}
 	to := &protocol.LiteOffsetOption{Type: protocol.LiteOffsetTimestamp, Value: header.Timestamp}
-	if header.Timestamp < 0 {
+	switch {
+	case header.QueueID > 0 || header.QueueID == 0 && liteTopic == "":
+		return rpc.Refuse(rpc.ErrBadParameter, "lite group %s has no offsets in the queues of topic %s. Reset all its lite topics by time, or one as queue 0 of the topic %s", b.group.Name, b.parent.Name, b.queue("NAME"))
+	case header.QueueID == 0 && header.Offset >= 0:
+		to = &protocol.LiteOffsetOption{Type: protocol.LiteOffsetAt, Value: header.Offset}
+	case header.Timestamp < 0:
 		to = &protocol.LiteOffsetOption{Type: protocol.LiteOffsetPolicy, Value: protocol.LitePolicyMax}
+	}
+	selected := h.State.Light().Progress(light.Filter{Parent: b.parent.ID, Prefix: b.queue("")}, b.group.Name, false)
+	if liteTopic != "" {
+		selected = func(yield func(light.Progress) bool) { // another broker group may be the one that has the lite topic
+			if q, c, started := h.State.Light().Consumer(b.queue(liteTopic), b.group.Name); q.Parent == b.parent.ID {
+				yield(light.Progress{Queue: q, Consumer: c, Started: started})
+			}
+		}
 	}
 	fanOut, first := h.FanOuts.Join(r, header, 0)
 	if done := h.FanOuts.Response(fanOut); !first && done != nil {
@@ -52,7 +78,7 @@ func (h *handler) resetAll(r *rpc.Request) error {
 		return nil
 	}
 	h.Workers.Go(r, time.Now().Add(resetTimeMax), func(ctx context.Context) {
-		if err := resetLiteTopics(ctx, h.Deps, &b, to); err != nil {
+		if err := resetLiteTopics(ctx, h.Deps, &b, selected, to); err != nil {
 			h.Gate.RetryOrFail(r, err)
 			return
 		}
@@ -63,7 +89,7 @@ func (h *handler) resetAll(r *rpc.Request) error {
 	return nil
 }
 
-func resetLiteTopics(ctx context.Context, d *Deps, b *binding, to *protocol.LiteOffsetOption) error {
+func resetLiteTopics(ctx context.Context, d *Deps, b *binding, selected iter.Seq[light.Progress], to *protocol.LiteOffsetOption) error {
 	var commits []light.Commit
 	flush := func() error {
 		if len(commits) == 0 {
@@ -75,7 +101,7 @@ func resetLiteTopics(ctx context.Context, d *Deps, b *binding, to *protocol.Lite
 		}
 		return resultError(results[0])
 	}
-	for p := range d.State.Light().Progress(light.Filter{Parent: b.parent.ID, Prefix: b.queue("")}, b.group.Name, false) {
+	for p := range selected {
 		at, err := offsetFor(d.State.Blocking(ctx), p.Queue, to)
 		if err == nil && (at != p.Consumer.Next || len(p.Consumer.Leases) > 0) {
 			commits = append(commits, light.Commit{Queue: p.Queue.Name, Group: b.group.Name, Mode: light.Reset, Offset: at, Parent: b.parent.ID})

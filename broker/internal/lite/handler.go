@@ -40,8 +40,8 @@ func (h *handler) Rules() []rpc.Rule {
 		{Code: protocol.CodeAckMessage, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.ack},
 		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime,
 			ErrorFields: emptyFields(&protocol.ChangeInvisibleTimeResponseHeader{})},
-		{Code: protocol.CodeInvokeBrokerToResetOffset, Claims: h.isResetOfParent, Class: protocol.Admin, Needs: rpc.OnTopicAndGroup(access.Update), Follower: rpc.FollowerForwards,
-			ConfirmLeader: true, SearchesArchive: true, Handle: h.resetAll},
+		{Code: protocol.CodeInvokeBrokerToResetOffset, Claims: h.isLiteReset, Class: protocol.Admin, Needs: resetPermissions, Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, SearchesArchive: true, Handle: h.reset},
 
 		{Code: protocol.CodeGetBrokerLiteInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.broker,
 			Note: "offsetTableSize is always 0. eventMapSize counts the polling clients"},
