@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/produce"
 	"github.com/raftmq/raftmq/broker/internal/pull"
 	"github.com/raftmq/raftmq/broker/internal/rebalance"
+	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/schedule"
 	"github.com/raftmq/raftmq/broker/internal/stats"
@@ -86,7 +87,7 @@ var features = []feature{
 			Topics: m.topics, Scheduled: m.scheduled, InitialOffsets: m.initialOffsets, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			AfterRegistered: m.registrar.AfterRegistered, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
-			WithoutStaticTopics: m.registrar.WithoutStaticTopics,
+			WithoutStaticTopics: func() []string { return registrar.WithoutStaticTopics(m.registrar) },
 		}
 	}),
 	newFeature(placement.Feature, func(m *member) placement.Deps {

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// fromTool has the form in which RocketMQ's tool writes a mapping: with bare numbers as keys, and physical ids that count from 0.
+// fromTool is a mapping as RocketMQ's tool makes it, with physical ids that count from 0.
 const fromTool = `{"bname":"g0","currIdMap":{},"dirty":false,"epoch":17,"hostedQueues":{` +
-	`1:[{"bname":"g0","endOffset":-1,"gen":0,"logicOffset":0,"queueId":0,"startOffset":0,"timeOfEnd":-1,"timeOfStart":-1}],` +
-	`4:[{"bname":"g0","endOffset":-1,"gen":0,"logicOffset":0,"queueId":1,"startOffset":0,"timeOfEnd":-1,"timeOfStart":-1}]},` +
+	`"1":[{"bname":"g0","endOffset":-1,"gen":0,"logicOffset":0,"queueId":0,"startOffset":0,"timeOfEnd":-1,"timeOfStart":-1}],` +
+	`"4":[{"bname":"g0","endOffset":-1,"gen":0,"logicOffset":0,"queueId":1,"startOffset":0,"timeOfEnd":-1,"timeOfStart":-1}]},` +
 	`"scope":"__global__","topic":"T","totalQueues":5}`
 
 func TestAMappingSurvivesItsEncodings(t *testing.T) {
@@ -49,10 +49,10 @@ func TestDecodeDetailRefusals(t *testing.T) {
 		{`"totalQueues":5`, `"totalQueues":0`, "allowed are 1 to"},
 		{`"totalQueues":5`, `"totalQueues":16385`, "allowed are 1 to"},
 		{`"totalQueues":5`, `"totalQueues":4`, "queue 4 is not one of"},
-		{`1:[`, `-1:[`, "queue -1 is not one of"},
-		{`1:[`, `1:[{"bname":"g1"},`, "remapping"},
-		{`1:[`, `2:[],1:[`, "remapping"},
-		{`1:[{"bname":"g0"`, `1:[{"bname":"g1"`, "remapping"},
+		{`"1":[`, `"-1":[`, "queue -1 is not one of"},
+		{`"1":[`, `"1":[{"bname":"g1"},`, "remapping"},
+		{`"1":[`, `"2":[],"1":[`, "remapping"},
+		{`"1":[{"bname":"g0"`, `"1":[{"bname":"g1"`, "remapping"},
 		{`"logicOffset":0`, `"logicOffset":-1`, "remapping"},
 		{`"epoch":17`, `"epoch":[`, "does not decode"},
 	} {

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-
-	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
 var errRemapping = errors.New("remapping a static topic between broker groups is not supported")
@@ -60,11 +58,11 @@ func (m Mapping) EncodeDetail(topic, group string) []byte {
 	return body
 }
 
-// DecodeDetail decodes a TopicQueueMappingDetail, which must be that of the topic in the broker group and must move no logical queue. It disregards the
+// DecodeDetail decodes a TopicQueueMappingDetail in standard JSON, which must be that of the topic in the broker group and must move no logical queue. It disregards the
 // physical queue ids, which are the broker's to choose.
 func DecodeDetail(body []byte, topic, group string) (Mapping, error) {
 	var d detail
-	switch err := fastjson.Unmarshal(body, &d, fastjson.Limits{}); {
+	switch err := json.Unmarshal(body, &d); {
 	case err != nil:
 		return Mapping{}, fmt.Errorf("the mapping does not decode: %w", err)
 	case d.Topic != topic || d.Broker != group:
@@ -99,7 +97,7 @@ func FromConfig(config []byte, topic, group string) (Mapping, error) {
 	var c struct {
 		Detail json.RawMessage `json:"mappingDetail"`
 	}
-	if err := fastjson.Unmarshal(config, &c, fastjson.Limits{}); err != nil || c.Detail == nil {
+	if err := json.Unmarshal(config, &c); err != nil || c.Detail == nil {
 		return Mapping{}, err
 	}
 	return DecodeDetail(c.Detail, topic, group)

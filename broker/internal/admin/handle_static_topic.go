@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
 // Static topics: 513 UPDATE_AND_CREATE_STATIC_TOPIC.
@@ -26,7 +27,11 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	if err := cmp.Or(validateNewTopic(h.Topic, a.fixed), a.checkStaticSupport()); err != nil {
 		return err
 	}
-	mapping, err := statictopic.DecodeDetail(r.Body, h.Topic, a.brokerName)
+	body, err := fastjson.Standard(r.Body, fastjson.Limits{})
+	if err != nil {
+		return refuseStatic(h.Topic, "the mapping does not decode: "+err.Error())
+	}
+	mapping, err := statictopic.DecodeDetail(body, h.Topic, a.brokerName)
 	if err != nil {
 		return refuseStatic(h.Topic, err.Error())
 	}

@@ -96,7 +96,7 @@ func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	return nil
 }
 
-// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or StoreTexts. An empty text deletes its name. The
+// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or Texts.Store. An empty text deletes its name. The
 // caller derived the texts from the given version of the table; if any text has changed since, anywhere in the cluster, r is served again.
 func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]string) error {
 	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true, Standalone: func() error {
@@ -110,9 +110,12 @@ func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]str
 	}})
 }
 
-// StoreTexts writes texts of the access table that depend on no other text, and returns once this broker group has applied them. Unlike PutAccess it serves
+// Texts is the part of the catalog service that stores the NameServers' key-value entries.
+type Texts struct{ *Catalog }
+
+// Store writes texts of the access table that depend on no other text, and returns once this broker group has applied them. Unlike PutAccess it serves
 // no request. An empty text deletes its name. After an error the change may still take effect.
-func (c *Catalog) StoreTexts(ctx context.Context, texts map[string]string) error {
+func (c Texts) Store(ctx context.Context, texts map[string]string) error {
 	c.mu.RLock()
 	s := c.session
 	if s != nil {

@@ -62,7 +62,7 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 	if err := checkPlacement(r, h, d.Topic, s.settings); err != nil {
 		return false, err
 	}
-	if err := s.checkStaticQueue(d); err != nil {
+	if err := d.checkStaticQueue(s); err != nil {
 		return false, err
 	}
 	return false, s.fill(d, topic)

@@ -15,7 +15,7 @@ type mappingCache struct {
 
 // checkStaticQueue refuses a send to a queue of a static topic that this broker group does not host, and chooses a queue if the send names none. It also
 // enforces the write permissions, which producers of a static topic do not take from the route.
-func (s *sender) checkStaticQueue(d *draft) error {
+func (d *draft) checkStaticQueue(s *sender) error {
 	h, t := &d.header, d.Topic
 	if d.mappingCache.topic != t {
 		d.mappingCache = mappingCache{t, statictopic.Of(t.Attributes)}

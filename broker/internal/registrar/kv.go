@@ -40,6 +40,9 @@ func (kv *KV) group() string {
 	return kv.CatalogGroup
 }
 
+// LevelRaised triggers a registration, because its namesrvkv.GroupField depends on the feature level. It never blocks.
+func (kv *KV) LevelRaised() { kv.registrar.changed() }
+
 func (kv *KV) isStoredHere() bool { return kv.group() == kv.registrar.options.Name }
 
 // send sends the entries to a NameServer at which this member is registered as the leader, unless it has them.

@@ -114,9 +114,6 @@ func (g *Registrar) TableReplaced() {
 	g.changed()
 }
 
-// LevelRaised triggers a registration, whose fields depend on the feature level. It never blocks.
-func (g *Registrar) LevelRaised() { g.changed() }
-
 // changed triggers an immediate registration at every NameServer.
 func (g *Registrar) changed() {
 	g.barrier.change()
@@ -345,7 +342,7 @@ func (g *Registrar) HasAliases() bool {
 }
 
 // WithoutStaticTopics returns the NameServers whose last response to a registration showed that they know no static topics.
-func (g *Registrar) WithoutStaticTopics() (addresses []string) {
+func WithoutStaticTopics(g *Registrar) (addresses []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, addr := range g.addresses {
