@@ -211,7 +211,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "retry-stored-twice", what: "only the leader that stored an idempotent send knows of it",
-		file: "broker/internal/ingest/writer.go", is: "r.TagsCode, r.KeyHashes, &r.Msg, r.SendKey)", becomes: "r.TagsCode, r.KeyHashes, &r.Msg, state.SendKey{})",
+		file: "broker/internal/ingest/writer.go", is: "r.TagsCode, r.KeyHashes, &r.Msg, r.SendKey,", becomes: "r.TagsCode, r.KeyHashes, &r.Msg, state.SendKey{},",
 		pkg: simTests, test: "TestIdempotentSendsUnderFaults",
 	},
 	{
