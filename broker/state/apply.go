@@ -82,6 +82,9 @@ func (m *machine) apply(c *raftlog.Committed, out *changes) ([]raftlog.Result, e
 			cancelled = int(sub.Span)
 		}
 	}
+	if out.boundary { // after the whole entry, whose messages are all removed with the snapshot point
+		survivorsOf(m).Mark(e.end(), m.queues.Next)
+	}
 	m.mu.Lock()
 	m.meta.applied, m.meta.end = c.Index, e.end()
 	m.mu.Unlock()

@@ -99,6 +99,10 @@ func (m *machine) applyRetain(e entry, payload []byte, r *raftlog.Result) {
 		r.Code = Stale
 		return
 	}
+	if survivorsOf(m).Needs(m.boundaries[at].End) {
+		r.Code = Stale
+		return
+	}
 	r.Code = OK
 	for _, b := range m.boundaries[:at] {
 		m.removeRecord(tableBoundaries, boundaryKey(b.Index))
@@ -123,4 +127,5 @@ func (m *machine) applyFeatureLevel(_ entry, payload []byte, r *raftlog.Result) 
 	}
 	r.Code = OK
 	m.meta.featureLevel = level
+	m.topics.each(func(_ string, t *Topic) { m.beginCompaction(t) })
 }

@@ -28,6 +28,10 @@ func (m *machine) applyPutTopic(e entry, payload []byte, r *raftlog.Result) {
 	m.meta.topicVersion = m.meta.topicVersion.next(e.wallTime)
 	m.setTopic(t)
 	m.beginAtFloor(t)
+	m.beginCompaction(t)
+	if old != nil && old.compacted && !t.compacted {
+		survivorsOf(m).RemoveTopic(t.ID)
+	}
 	m.mu.Unlock()
 	m.putRecord(tableTopics, topicKey(t.ID), appendTopic(nil, t))
 	e.out.topics = append(e.out.topics, t.Name)
@@ -61,6 +65,9 @@ func (m *machine) applyDeleteTopic(e entry, payload []byte, r *raftlog.Result) {
 	m.mu.Lock()
 	m.removeTopic(t)
 	m.removeEnds(t.ID)
+	if t.compacted {
+		survivorsOf(m).RemoveTopic(t.ID)
+	}
 	m.meta.topicVersion = m.meta.topicVersion.next(e.wallTime)
 	if m.meta.featureLevel >= levelFloors {
 		m.leaveFloorLocked(name, next, e.wallTime)

@@ -24,7 +24,7 @@ func init() {
 		commandSpec{kind: KindBoundary, name: "boundary", apply: (*machine).applyBoundary,
 			payload: "nothing", onlyIf: "always"},
 		commandSpec{kind: KindRetain, name: "retain", apply: (*machine).applyRetain,
-			payload: "u64 index", onlyIf: "index is a known boundary above the present start and below this entry, and not beyond the end of an archive", otherwise: "3"},
+			payload: "u64 index", onlyIf: "index is a known boundary above the present start and below this entry, not beyond the end of an archive, and no compacted queue needs the log before it", otherwise: "3"},
 		commandSpec{kind: KindFeatureLevel, name: "featureLevel", apply: (*machine).applyFeatureLevel,
 			payload: "u32 level", onlyIf: "level is above the present one", otherwise: "3"},
 	)

@@ -108,6 +108,8 @@ type messagePayload struct {
 	sendKey   []byte // SendKeySize bytes, or none
 	dispatch  []byte // an encoded light.Dispatch, or nil
 	stored    []byte
+
+	copyHeader []byte // of a copySurvivor command, the fields before the message; else nil
 }
 
 func decodeMessage(b []byte) (p messagePayload, ok bool) {

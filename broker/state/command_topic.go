@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 
+	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
@@ -32,6 +33,8 @@ type Topic struct {
 	SysFlag     int32
 	Order       bool
 	Attributes  map[string]string
+
+	compacted bool // derived from Attributes
 }
 
 // Queues is the number of queue ids that exist: those to write and those that are still read.
@@ -76,6 +79,7 @@ func (r *reader) topic() *Topic {
 		FilterType:  r.string(),
 		Attributes:  r.strings(),
 	}
+	t.compacted = compacted.Is(t.Attributes)
 	r.bad = r.bad || t.ReadQueues < 0 || t.WriteQueues < 0 || t.Queues() > queuesMax
 	return t
 }

@@ -30,6 +30,7 @@
 //	numbering.go   queue offsets after a restore or a recovery, and the command that moves them
 //	expire.go      retention per topic: the first ordinal of each queue
 //	light.go       light queues, whose data and commands are in package light
+//	compaction.go  compacted topics: the copies of the messages that outlive retention, and reads around the holes between them
 //	keys.go        the key index, which follows what was applied
 //	query*.go      what handlers ask, from the log or the archive; verify.go: checks a stopped member's files against its log
 //

@@ -26,7 +26,7 @@ const LevelExpire = 11
 func init() {
 	registerCommands(commandSpec{kind: KindExpireQueues, name: "expireQueues", level: LevelExpire, apply: (*machine).applyExpireQueues,
 		payload:   "i64 counter of the topics' version; for each queue u32 topic id, i32 queue id, i64 first ordinal",
-		onlyIf:    "the counter is the present one; each: the ordinal is above the present first ordinal and not beyond the queue's end. It stops at a leased or pending message",
+		onlyIf:    "the counter is the present one; each: the ordinal is above the present first ordinal and not beyond the queue's end. It stops at a leased or pending message, in a compacted queue at the horizon",
 		otherwise: "3; 0, that queue skipped"})
 }
 
@@ -137,7 +137,9 @@ func (m *machine) applyExpireQueues(_ entry, payload []byte, r *raftlog.Result) 
 			continue
 		}
 		first := m.stopAtPending(t, e.Queue.Queue, present, e.First)
-		if at, ok := leased[e.Queue]; ok {
+		if _, horizon, isCompacted := survivorsOf(m).Bounds(e.Queue); isCompacted { // a leased message either survives or has been superseded
+			first = min(first, horizon)
+		} else if at, ok := leased[e.Queue]; ok {
 			first = min(first, at)
 		}
 		if first > present {

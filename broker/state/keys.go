@@ -244,11 +244,11 @@ func appendKeys(dst []keyindex.Entry, data []byte, position offset.Physical) []k
 		if !ok || err != nil {
 			return dst
 		}
-		if Kind(sub.Kind) != KindMessage {
+		if kind := Kind(sub.Kind); kind != KindMessage && kind != kindCopySurvivor {
 			continue
 		}
-		m, ok := decodeMessage(sub.Payload)
-		if !ok {
+		m, err := messageOf(sub, nil)
+		if err != nil {
 			continue
 		}
 		for hashes := m.keyHashes; len(hashes) > 0; hashes = hashes[4:] {

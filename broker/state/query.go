@@ -155,17 +155,21 @@ func (s *State) Digest() (offset.Index, [32]byte) {
 	return m.meta.applied, m.digest()
 }
 
-// Range returns a queue's retained offsets, in the log and in the archive.
+// Range returns a queue's retained offsets, in the log and in the archive. A compacted queue keeps its start for ever, and has holes below [State.DenseFrom].
 func (s *State) Range(k consumequeue.Key) offset.Range {
 	if !s.ready.Load() {
 		return offset.Range{}
 	}
 	local, shift := s.store.Range(k), s.Origin(k)
+	if first, _, isCompacted := s.Survivors().Bounds(k); isCompacted {
+		return offset.Range{Min: min(first, local.Max) + shift, Max: local.Max + shift}
+	}
 	return offset.Range{Min: s.firstReadable(k, local) + shift, Max: local.Max + shift}
 }
 
 // Units reads up to max units from queue offset from on; see consumequeue.Store.Read. Damage ends the process, which makes the queues again
-// when it starts. With an error of the archive (query_archive.go), it returns the units before the one that failed.
+// when it starts. With an error of the archive (query_archive.go), it returns the units before the one that failed. So it does with a GivenUpError at a hole of a
+// compacted queue, where it may also return fewer units than the queue has.
 func (s *State) Units(dst []consumequeue.Unit, k consumequeue.Key, from offset.Queue, max int) ([]consumequeue.Unit, error) {
 	return s.NonBlocking().Units(dst, k, from, max)
 }
@@ -173,6 +177,16 @@ func (s *State) Units(dst []consumequeue.Unit, k consumequeue.Key, from offset.Q
 // Units is [State.Units].
 func (rd MessageReader) Units(dst []consumequeue.Unit, k consumequeue.Key, from offset.Queue, max int) ([]consumequeue.Unit, error) {
 	from -= rd.state.Origin(k)
+	units, err := rd.denseUnits(dst, k, from, max)
+	if err == nil || !errors.Is(err, consumequeue.ErrOutOfRange) {
+		return units, err
+	}
+	read := len(units) - len(dst)
+	return rd.state.survivorUnits(units, k, from+offset.Queue(read), max-read, err)
+}
+
+// denseUnits reads units of the log and the archive from an ordinal on.
+func (rd MessageReader) denseUnits(dst []consumequeue.Unit, k consumequeue.Key, from offset.Queue, max int) ([]consumequeue.Unit, error) {
 	for {
 		local, err := rd.state.localUnits(dst, k, from, max)
 		if !errors.Is(err, consumequeue.ErrOutOfRange) {

@@ -41,13 +41,17 @@ func (s *State) Await(ctx context.Context, try func() error) error {
 	return s.opts.ArchiveReader.Await(ctx, try)
 }
 
-// GivenUpError reports messages inside a queue's range that an operator has given up, because their object is damaged or missing. Consumers pass over them.
-// It wraps consumequeue.ErrOutOfRange and commitlog.ErrNotFound.
+// GivenUpError reports messages inside a queue's range that an operator has given up, because their object is damaged or missing. It also reports a hole of a
+// compacted queue. Consumers pass over both. It wraps consumequeue.ErrOutOfRange and commitlog.ErrNotFound.
 type GivenUpError struct {
-	Next offset.Queue // where reading goes on
+	Next      offset.Queue // where reading goes on
+	Compacted bool         // later messages with the same keys have replaced them, so nothing is lost
 }
 
 func (e *GivenUpError) Error() string {
+	if e.Compacted {
+		return fmt.Sprintf("compaction has removed the messages before queue offset %d", e.Next)
+	}
 	return fmt.Sprintf("the archived messages before queue offset %d were given up", e.Next)
 }
 
@@ -118,9 +122,14 @@ func (s *State) firstReadable(k consumequeue.Key, local offset.Range) offset.Que
 	return min(max(first, s.FirstOrdinal(k)), local.Max)
 }
 
-// IsOnlyArchived reports whether the message at a queue offset is before the start of the log in a broker group that has an archive.
+// IsOnlyArchived reports whether the message at a queue offset is before the start of the log in a broker group that has an archive. The survivors of a
+// compacted queue are in the log.
 func (s *State) IsOnlyArchived(k consumequeue.Key, at offset.Queue) bool {
-	return s.Archive() != nil && s.ready.Load() && at-s.Origin(k) < s.store.Range(k).Min
+	if s.Archive() == nil || !s.ready.Load() {
+		return false
+	}
+	ordinal, sparse := at-s.Origin(k), s.sparse(k)
+	return ordinal < s.store.Range(k).Min && (ordinal < sparse.Min || ordinal >= sparse.Max)
 }
 
 // ReadAhead starts to fetch the archived messages of queue k from a queue offset on whose tags code wanted accepts. It never waits.

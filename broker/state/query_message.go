@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -44,6 +45,23 @@ func (s *State) AppendWanted(dst []byte, k consumequeue.Key, first offset.Queue,
 
 // AppendWanted is [State.AppendWanted].
 func (rd MessageReader) AppendWanted(dst []byte, k consumequeue.Key, first offset.Queue, units []consumequeue.Unit, bytesMax int, wants func(stored []byte) bool) (out []byte, n, taken int, err error) {
+	for {
+		var examined, appended int
+		dst, examined, appended, err = rd.appendRetained(dst, k, first+offset.Queue(n), units[n:], bytesMax, wants)
+		if n, taken = n+examined, taken+appended; err == nil || n == len(units) || !errors.Is(err, commitlog.ErrNotFound) {
+			return dst, n, taken, err
+		}
+		// Callers pass over a message that is not found, so a survivor that has moved since they read its unit must be looked up again.
+		moved, err := rd.state.relocated(k, first+offset.Queue(n), units[n], err)
+		if err != nil {
+			return dst, n, taken, err
+		}
+		units = slices.Concat(units[:n], []consumequeue.Unit{moved}, units[n+1:])
+	}
+}
+
+// appendRetained is AppendWanted for messages that are where their units say, in the log or in the archive.
+func (rd MessageReader) appendRetained(dst []byte, k consumequeue.Key, first offset.Queue, units []consumequeue.Unit, bytesMax int, wants func(stored []byte) bool) (out []byte, n, taken int, err error) {
 	for {
 		var examined, appended int
 		dst, examined, appended, err = rd.state.appendLocal(dst, k, first+offset.Queue(n), units[n:], bytesMax, wants)
@@ -159,10 +177,16 @@ func messageOf(sub commitlog.SubRecord, err error) (messagePayload, error) {
 	if err != nil {
 		return messagePayload{}, err
 	}
-	if Kind(sub.Kind) != KindMessage {
+	var m messagePayload
+	var ok bool
+	switch Kind(sub.Kind) {
+	case KindMessage:
+		m, ok = decodeMessage(sub.Payload)
+	case kindCopySurvivor:
+		_, m, ok = decodeCopySurvivor(sub.Payload)
+	default:
 		return messagePayload{}, fmt.Errorf("not a message but a %v: %w", Kind(sub.Kind), commitlog.ErrNotFound)
 	}
-	m, ok := decodeMessage(sub.Payload)
 	if !ok {
 		return messagePayload{}, fmt.Errorf("it does not decode: %w", commitlog.ErrNotFound)
 	}
@@ -190,6 +214,9 @@ func (s *State) localMessageAt(p offset.Physical) ([]byte, error) {
 	m, err := s.message(p, 0)
 	if err != nil {
 		return nil, err
+	}
+	if m.copyHeader != nil {
+		return s.survivorAt(p, &m)
 	}
 	at, err := s.search(m.key, func(u consumequeue.Unit) (bool, error) { return u.Position >= p, nil })
 	if err != nil {
@@ -220,8 +247,9 @@ func (rd MessageReader) StoreTime(u consumequeue.Unit) (int64, error) {
 }
 
 // UnitAndTime returns the unit and the store timestamp (ms) of the message at a queue offset. For an archived message that takes fewer requests than Units
-// and StoreTime. Outside the queue's messages it returns consumequeue.ErrOutOfRange.
+// and StoreTime. Outside the queue's messages it returns consumequeue.ErrOutOfRange. For a hole of a compacted queue it returns the next message.
 func (rd MessageReader) UnitAndTime(k consumequeue.Key, at offset.Queue) (u consumequeue.Unit, storeTime int64, err error) {
+	at = rd.state.SkipHole(k, at)
 	archived, err := rd.readArchived(k, at-rd.state.Origin(k), 1, false, func(m tier.Message) bool {
 		u, storeTime = m.Unit, m.StoreTime
 		return false
@@ -259,12 +287,16 @@ func (rd MessageReader) OffsetByTime(k consumequeue.Key, timestamp int64, upper 
 	if upper {
 		timestamp = min(timestamp, math.MaxInt64-1) + 1
 	}
-	at, err := rd.firstSince(k, timestamp, r.Min)
+	dense := rd.state.DenseFrom(k)
+	at, err := rd.firstSince(k, timestamp, dense)
+	if err == nil && at <= dense && rd.state.sparse(k).Max > 0 {
+		at, err = rd.state.survivorSince(k, timestamp)
+	}
 	if err != nil {
 		return 0, err
 	}
 	if upper {
-		at--
+		at = rd.state.lastBefore(k, at)
 	}
 	return min(max(at, r.Min), r.Max), nil
 }

@@ -1,0 +1,42 @@
+package compacted
+
+import (
+	"strings"
+
+	"github.com/raftmq/raftmq/remoting/message"
+)
+
+const (
+	// Attribute is the topic attribute that says what happens to old messages, and Policy its value for a compacted topic.
+	Attribute = "cleanup.policy"
+	Policy    = "COMPACTION"
+	// SetAttribute is the change of attributes that makes a new topic compacted.
+	SetAttribute = "+" + Attribute + "=" + Policy
+
+	// PropertyTombstone, with the value true, marks a message that deletes its key. RocketMQ uses an empty body, which its clients refuse to send.
+	PropertyTombstone = "TOMBSTONE"
+)
+
+// Is reports whether a topic with these attributes is compacted.
+func Is(attributes map[string]string) bool { return attributes[Attribute] == Policy }
+
+// Key returns the compaction key in the encoded properties of a message, which is the whole value of KEYS, or "" if there is none.
+func Key(properties string) string {
+	key, _ := message.Property(properties, message.PropertyKeys)
+	return key
+}
+
+// IsTombstone reports whether the encoded properties are those of a message that deletes its key.
+func IsTombstone(properties string) bool {
+	value, _ := message.Property(properties, PropertyTombstone)
+	return strings.EqualFold(value, "true")
+}
+
+// Hash returns the 32-bit FNV-1a hash of a key. It is stored with each survivor, so it must never change. Equal hashes prove nothing about the keys.
+func Hash(key string) uint32 {
+	h := uint32(2166136261)
+	for i := range len(key) {
+		h = (h ^ uint32(key[i])) * 16777619
+	}
+	return h
+}
