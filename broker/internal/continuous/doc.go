@@ -14,7 +14,8 @@
 // # Invariants
 //
 //  1. Nothing is written or deleted unless the log and the object store both say that this history of the broker group owns the archive.
-//  2. The backup never holds back retention. It needs only the log after the archive's end, which retention never removes.
+//  2. The backup never holds back retention. It needs only the log after the archive's end, which retention never removes. With compacted topics it
+//     needs the log after the last snapshot point that compaction has passed, and retention never removes that either.
 //  3. A backup counts for the metric only when a restore would reach the entries that were committed at the start of its round.
 //
 // # Concurrency

@@ -16,8 +16,9 @@ type writer struct {
 	*Task
 	history backup.History
 
-	began  time.Time // the last round
-	failed bool      // the last round
+	began  time.Time    // the last round
+	failed bool         // the last round
+	point  offset.Index // the snapshot point that the manifest should have
 
 	// What the object store has. It is unknown until listed is set.
 	listed      bool
@@ -30,7 +31,8 @@ type writer struct {
 
 // step runs a round if one is due.
 func (w *writer) step(ctx context.Context, a *state.Archive) {
-	if !w.due(a) {
+	w.point = w.restorePoint(a)
+	if !w.due() {
 		return
 	}
 	w.began = time.Now()
@@ -45,37 +47,52 @@ func (w *writer) step(ctx context.Context, a *state.Archive) {
 	w.failed = err != nil
 }
 
-func (w *writer) due(a *state.Archive) bool {
+func (w *writer) due() bool {
 	since := time.Since(w.began)
 	switch {
 	case w.failed:
 		return since >= logInterval
-	case !w.listed || w.needsManifest(a):
+	case !w.listed || w.needsManifest():
 		return true
-	case w.deps.Log:
+	case w.uploadsLog():
 		return since >= logInterval || w.uploadedEnd > 0 && w.deps.State.LogEnd()-w.uploadedEnd >= backup.ObjectBytes
 	}
 	return since >= min(quietInterval, w.deps.KeepFor/2)
 }
 
-func (w *writer) needsManifest(a *state.Archive) bool {
-	return !w.hasManifest || a.Boundary > w.snapshot
+func (w *writer) needsManifest() bool { return !w.hasManifest || w.point > w.snapshot }
+
+// restorePoint returns the newest snapshot point before which a restore needs no log. That is the end of the archive, unless compacted topics need older log:
+// the archive has no copies of survivors.
+func (w *writer) restorePoint(a *state.Archive) offset.Index {
+	survivors := w.deps.State.Survivors()
+	if !survivors.InUse() {
+		return a.Boundary
+	}
+	point := w.deps.State.Retained()
+	for _, b := range w.deps.State.Boundaries() {
+		if b.Index > a.Boundary || survivors.Needs(b.End) {
+			break
+		}
+		point = b.Index
+	}
+	return point
 }
 
 // round brings the backup up to the last committed entry, unless it is better to wait for the archive.
 func (w *writer) round(ctx context.Context, a *state.Archive) error {
-	// a was read before the commit index, so the state at that entry has archived at least as much.
+	// a and w.point were read before the commit index, so the state at that entry has archived and compacted at least as much.
 	at, status := w.deps.Now(), w.deps.Node.Status()
 	through := status.CommitIndex
 	if !w.listed {
-		if err := w.list(ctx, a); err != nil {
+		if err := w.list(ctx); err != nil {
 			return err
 		}
 	}
-	if w.uploaded < a.Boundary && !w.canContinue(a, status.FirstIndex) {
-		w.uploaded, w.starts = a.Boundary, true
+	if w.uploaded < w.point && !w.canContinue(a, status.FirstIndex) {
+		w.uploaded, w.starts = w.point, true
 	}
-	if (w.starts || !w.deps.Log) && w.archiveLags(a) || through <= a.Boundary {
+	if (w.starts || !w.uploadsLog()) && w.archiveLags(a) || through <= a.Boundary {
 		return nil
 	}
 	for w.uploaded < through {
@@ -83,8 +100,8 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 			return err
 		}
 	}
-	if w.needsManifest(a) {
-		if err := w.putManifest(ctx, &backup.Manifest{Snapshot: a.Boundary, Term: status.Term, Through: through}); err != nil {
+	if w.needsManifest() {
+		if err := w.putManifest(ctx, &backup.Manifest{Snapshot: w.point, Term: status.Term, Through: through}); err != nil {
 			return err
 		}
 	}
@@ -95,8 +112,8 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 // canContinue reports whether the chunks should go on without a gap although the archive has overtaken them, given the first entry of the log. An unbroken
 // chain lets a restore fall back on an older snapshot without a loss. That is worth uploading a part of the newest interval again, but not more.
 func (w *writer) canContinue(a *state.Archive, first offset.Index) bool {
-	newest := a.Record(a.Boundary)
-	return w.deps.Log && !w.starts && newest != nil && w.uploaded >= newest.After && w.uploaded >= first
+	newest := a.Record(w.point)
+	return w.uploadsLog() && !w.starts && newest != nil && w.uploaded >= newest.After && w.uploaded >= first
 }
 
 // archiveLags reports whether more than one interval waits to be archived, as after an outage or in an old broker group whose tier is new. Chunks would then
@@ -107,7 +124,7 @@ func (w *writer) archiveLags(a *state.Archive) bool {
 }
 
 // list finds out what earlier leaders have uploaded.
-func (w *writer) list(ctx context.Context, a *state.Archive) error {
+func (w *writer) list(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	if err := w.checkOwner(ctx, w.history); err != nil {
@@ -120,8 +137,8 @@ func (w *writer) list(ctx context.Context, a *state.Archive) error {
 	if err != nil {
 		return err
 	}
-	w.uploaded = l.ChainAfter(a.Boundary).Last
-	w.starts = w.uploaded == a.Boundary
+	w.uploaded = l.ChainAfter(w.point).Last
+	w.starts = w.uploaded == w.point
 	if w.hasManifest = len(l.Snapshots) > 0; w.hasManifest {
 		w.snapshot = l.Snapshots[len(l.Snapshots)-1]
 		if w.starts { // no chunk follows the archive's end, so continue from the manifest
