@@ -118,8 +118,9 @@ func (i groupInspector) messageCount(topic string) (n int64) {
 		return 0
 	}
 	for queue := range t.Queues() {
-		bounds := i.state.Range(consumequeue.Key{Topic: t.ID, Queue: queue})
-		n += int64(bounds.Max - bounds.Min)
+		k := consumequeue.Key{Topic: t.ID, Queue: queue}
+		bounds := i.state.Range(k)
+		n += int64(bounds.Max-bounds.Min) - i.state.HolesFrom(k, bounds.Min)
 	}
 	return n
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/clients"
@@ -180,16 +181,27 @@ func appendNewestUnits(s *state.State, messages state.MessageReader, dst []consu
 		}
 		end = min(end, after)
 	}
-	for from := max(bounds.Min, end-offset.Queue(limit)); from < end; {
+	for from := newestFrom(s, k, offset.Range{Min: bounds.Min, Max: end}, limit); from < end; {
+		before := len(dst)
 		var err error
 		dst, err = messages.Units(dst, k, from, int(end-from))
-		givenUp, ok := errors.AsType[*state.GivenUpError](err)
-		if !ok {
+		from += offset.Queue(len(dst) - before)
+		if givenUp, ok := errors.AsType[*state.GivenUpError](err); ok {
+			from = givenUp.Next
+		} else if err != nil || len(dst) == before {
 			return dst, err
 		}
-		from = givenUp.Next
 	}
 	return dst, nil
+}
+
+// newestFrom returns the queue offset at which the last limit messages in r begin. Holes do not count.
+func newestFrom(s *state.State, k consumequeue.Key, r offset.Range, limit int) offset.Queue {
+	after := s.HolesFrom(k, r.Max)
+	return r.Min + offset.Queue(sort.Search(int(r.Max-r.Min), func(i int) bool {
+		from := r.Min + offset.Queue(i)
+		return int64(r.Max-from)-(s.HolesFrom(k, from)-after) <= int64(limit)
+	}))
 }
 
 // Delivery statuses of a message in a consumer group, the values of Fate.Fate.

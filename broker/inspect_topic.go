@@ -38,6 +38,8 @@ type TopicQueue struct {
 	First int64     `json:"first"`         // queue offset of the oldest retained message
 	Next  int64     `json:"next"`          // queue offset that the next stored message will get
 	Last  time.Time `json:"last,omitzero"` // store time of the newest message; zero if the queue is empty
+	// Holes is how many of the offsets belong to messages that compaction has removed.
+	Holes int64 `json:"holes,omitempty"`
 }
 
 // TopicReader is a consumer group that consumes a topic.
@@ -101,7 +103,7 @@ func (i groupInspector) consumes(group string, t *state.Topic) bool {
 
 func describeQueue(s *state.State, messages state.MessageReader, k consumequeue.Key) TopicQueue {
 	bounds := s.Range(k)
-	q := TopicQueue{Queue: k.Queue, First: int64(bounds.Min), Next: int64(bounds.Max)}
+	q := TopicQueue{Queue: k.Queue, First: int64(bounds.Min), Next: int64(bounds.Max), Holes: s.HolesFrom(k, bounds.Min)}
 	if bounds.Max > bounds.Min {
 		if _, at, err := messages.UnitAndTime(k, bounds.Max-1); err == nil {
 			q.Last = time.UnixMilli(at)
@@ -125,6 +127,7 @@ func measureTopic(s *state.State, messages state.MessageReader, t *state.Topic) 
 			if from >= bounds.Max {
 				continue
 			}
+			from = s.SkipHole(k, from)
 			units, _ = messages.Units(units, k, from, int(min(sizeSampleCount, bounds.Max-from)))
 		}
 		if len(units) == 0 {
@@ -134,7 +137,7 @@ func measureTopic(s *state.State, messages state.MessageReader, t *state.Topic) 
 		for _, u := range units {
 			sampled += int64(u.Size)
 		}
-		bytes += sampled * int64(bounds.Max-bounds.Min) / int64(len(units))
+		bytes += sampled * (int64(bounds.Max-bounds.Min) - s.HolesFrom(k, bounds.Min)) / int64(len(units))
 		if first.Size == 0 || units[0].Position < first.Position {
 			first = units[0]
 		}

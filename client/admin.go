@@ -233,6 +233,9 @@ type QueueStats struct {
 	Retention time.Duration
 	// PriorityLevels is the number of priorities that a priority topic has in the queue's broker group, or 0 for other topics.
 	PriorityLevels int
+	// Compacted says that the last message of each key outlives retention. Holes is then the number of offsets in Bounds that have no message any more.
+	Compacted bool
+	Holes     int64
 }
 
 // TopicStats lists the queues of a topic on all its brokers.
@@ -257,9 +260,14 @@ func (a *Admin) TopicStats(ctx context.Context, topic string) ([]QueueStats, err
 		retention, _ := topicretention.Parse(text) // 0 if it is not set
 		text, _ = resp.Ext.Get(priority.LevelsField)
 		levels, _ := strconv.Atoi(text) // 0 if it is not set
+		text, compacted := resp.Ext.Get("holes")
+		holes := strings.Split(text, ",")
 		for i := range stats {
+			stats[i].AliasesOff, stats[i].Retention, stats[i].Compacted = aliases == protocol.AliasesOff, retention, compacted
 			stats[i].PriorityLevels = levels
-			stats[i].AliasesOff, stats[i].Retention = aliases == protocol.AliasesOff, retention
+			if id := int(stats[i].Queue.ID); id >= 0 && id < len(holes) {
+				stats[i].Holes, _ = strconv.ParseInt(holes[id], 10, 64) // 0 if the topic is not compacted
+			}
 		}
 		out = append(out, stats...)
 	}

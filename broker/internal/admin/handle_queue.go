@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -64,8 +65,9 @@ func (h *queueInspection) query(r *rpc.Request) error {
 	}
 	if from := offset.Queue(q.Index); from >= bounds.Min && from < bounds.Max && q.Count > 0 {
 		messages := r.Messages(h.state)
+		from = h.state.SkipHole(k, from)
 		units, err := messages.Units(nil, k, from, int(q.Count))
-		if err != nil {
+		if hole, ok := errors.AsType[*state.GivenUpError](err); err != nil && (!ok || !hole.Compacted) { // the answer has no offsets, so it ends at a hole
 			return err
 		}
 		for i, u := range units {

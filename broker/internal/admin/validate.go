@@ -29,7 +29,7 @@ const (
 // TopicAttributes lists the attributes that a topic may have (RocketMQ's TopicAttributes). Each function returns why a value is refused, or "" if it is valid.
 var TopicAttributes = map[string]func(value string) string{
 	"queue.type":                    oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
-	"cleanup.policy":                oneOf([]string{"DELETE"}, map[string]string{"COMPACTION": "compacted topics are not supported"}),
+	"cleanup.policy":                oneOf([]string{"DELETE", "COMPACTION"}, nil),
 	topics.AttributeType:            oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType, litetopic.Type}, nil),
 	protocol.AttributeReserveTime:   parsedBy(topicretention.ParseHours),
 	topicretention.Attribute:        parsedBy(topicretention.Parse),

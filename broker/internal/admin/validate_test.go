@@ -17,7 +17,7 @@ func TestAlterAttributes(t *testing.T) {
 		{"message.type=DELAY", nil},
 		{"+message.type", nil},
 		{"+queue.type=BatchCQ", nil},
-		{"+cleanup.policy=COMPACTION", nil},
+		{"+cleanup.policy=COMPACT", nil},
 		{"+message.type=LITE,+lite.topic.expiration=43201", nil},
 		{"+unknown=1", nil},
 		{"-unknown", nil},

@@ -10,8 +10,8 @@ import (
 )
 
 // Headroom keeps pending messages from filling the disk permanently. A delayed, scheduled or half message holds its part of the log until a copy of it is
-// appended, so freeing space first takes space. The front of the log is the part that must be free of pending messages before the oldest segment file can be
-// removed. Three rules guarantee progress:
+// appended, and so does the last message of a key in a compacted topic. So freeing space first takes space.
+// The front of the log is the part that must be free of pending messages before the oldest segment file can be removed. Three rules guarantee progress:
 //
 //  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the front.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
@@ -51,7 +51,7 @@ func (h *Headroom) admit() error {
 	if !h.low || h.front.PendingBytes == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: the free space is needed to deliver %d MiB of delayed, scheduled or half messages", raftlog.ErrDiskFull, (h.front.PendingBytes+1<<20-1)>>20)
+	return fmt.Errorf("%w: the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", raftlog.ErrDiskFull, (h.front.PendingBytes+1<<20-1)>>20)
 }
 
 // IsLow reports whether free space was below the limit of rule 1 at the last Update.

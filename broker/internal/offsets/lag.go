@@ -11,7 +11,7 @@ import (
 type QueueLag struct {
 	Next     offset.Queue // the first message that the consumer group has not consumed
 	End      offset.Queue // the offset that the next stored message will get
-	Messages int64        // from Next to End, without those that pop consumers have acknowledged out of order
+	Messages int64        // from Next to End, without holes and those that pop consumers have acknowledged out of order
 	InFlight int64        // of Messages, those that are popped and not acknowledged
 	Acked    int64        // messages after Next that are acknowledged
 }
@@ -22,11 +22,17 @@ func (in *Initial) Lag(group string, t *state.Topic, queue int32) QueueLag {
 	if IsLiteGroupOf(in.State, group, t.Name) {
 		return in.liteLags.lag(in.State, group, t, queue)
 	}
-	retained := in.State.Range(consumequeue.Key{Topic: t.ID, Queue: queue})
+	k := consumequeue.Key{Topic: t.ID, Queue: queue}
+	retained := in.State.Range(k)
 	next, known := in.Next(group, t.Name, queue)
 	if !known && !message.IsRetryTopic(t.Name) {
 		next = retained.Max
 	}
 	inFlight, acked := in.State.LeaseCount(state.GroupQueue{Group: group, Topic: t.Name, Queue: queue})
-	return QueueLag{Next: next, End: retained.Max, Messages: offset.Lag(retained, next, int64(acked)), InFlight: int64(inFlight), Acked: int64(acked)}
+	messages := offset.Lag(retained, next, int64(acked))
+	if holes := in.State.HolesFrom(k, next); holes > 0 { // pops settle holes too, so some are among acked
+		popped := min(next+offset.Queue(inFlight+acked), retained.Max)
+		messages = max(messages-in.State.HolesFrom(k, popped), int64(inFlight))
+	}
+	return QueueLag{Next: next, End: retained.Max, Messages: messages, InFlight: int64(inFlight), Acked: int64(acked)}
 }

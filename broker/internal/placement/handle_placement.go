@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clock"
+	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -122,6 +123,8 @@ func (h *handler) whyOrdered(t *state.Topic, subscribers []string) string {
 	switch {
 	case queuelayout.IsResizing(t.Attributes):
 		return "it is being resized"
+	case t.Compacted():
+		return placement.OrderedByCompaction
 	case queuelayout.IsFixed(t.Attributes):
 		return "it has a fixed layout"
 	case t.Order:
@@ -159,6 +162,9 @@ func (h *handler) change(r *rpc.Request) error {
 	}
 	if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)
+	}
+	if t.Compacted() && (change.Resize != nil || t.WriteQueues > 0) { // a new topic gets its queues with its first placement
+		return compaction.RefuseResize(t)
 	}
 	return h.Catalog.Place(r, change, *t)
 }

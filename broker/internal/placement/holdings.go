@@ -131,6 +131,8 @@ func (h *handler) remaining(t *state.Topic, subscribers []string, ends []int64) 
 		add(h.State.WaitCount(state.TimedMessages, offset.Queue(ends[0])), "%d scheduled messages are not due yet")
 	case t.Name == message.ScheduleTopic:
 		add(h.countFrom(t, func(queue int32) offset.Queue { return h.State.DelayCursor(queue + 1) }), "%d delayed messages or retries are not due yet")
+	case t.Compacted():
+		add(h.countFrom(t, fromFirst), "compacted topic %s has %d messages", t.Name)
 	case len(subscribers) > 0:
 		lag := h.lag(t, subscribers, ends)
 		for _, group := range slices.Sorted(maps.Keys(lag)) {
@@ -149,7 +151,7 @@ func fromFirst(int32) offset.Queue { return 0 }
 // countFrom returns the number of retained messages from an offset of each queue on.
 func (h *handler) countFrom(t *state.Topic, from func(queue int32) offset.Queue) (n int64) {
 	for queue := range t.Queues() {
-		n += offset.Lag(h.bounds(t, queue), from(queue), 0)
+		n += offset.Lag(h.bounds(t, queue), from(queue), h.State.HolesFrom(consumequeue.Key{Topic: t.ID, Queue: queue}, from(queue)))
 	}
 	return n
 }

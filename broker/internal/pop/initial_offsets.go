@@ -68,6 +68,9 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 		return state.AppendResetTold(nil, commit), nil
 	case ok && current < bounds.Min:
 		return state.AppendCommitOffsets(nil, []state.OffsetCommit{commit}), nil
+	case ok && h.State.SkipHole(q.key, current) > current+state.PassedMax: // one command cannot skip this hole
+		commit.Offset = h.State.SkipHole(q.key, current)
+		return state.AppendCommitOffsets(nil, []state.OffsetCommit{commit}), nil
 	case ok && current > bounds.Max:
 		commit.Offset = bounds.Max
 		return state.AppendCommitOffsets(nil, []state.OffsetCommit{commit}), nil

@@ -124,9 +124,17 @@ func queuesWithLeases(s *state.State, groupTime int64) (all []leasedQueue) {
 	return all
 }
 
+// heldQueues returns the queues whose leases hold the log. Those of compacted topics do not: a leased message either survives or has been superseded.
+func (h *retentionHold) heldQueues() []leasedQueue {
+	return slices.DeleteFunc(queuesWithLeases(h.state, math.MaxInt64), func(q leasedQueue) bool {
+		_, _, isCompacted := h.state.Survivors().Bounds(q.key)
+		return isCompacted
+	})
+}
+
 // oldestLeased returns the physical offset of the oldest leased message in the log, or 0 if there is none.
 func (h *retentionHold) oldestLeased() (first offset.Physical, err error) {
-	for _, q := range queuesWithLeases(h.state, math.MaxInt64) {
+	for _, q := range h.heldQueues() {
 		at, ok := h.state.FirstTaken(q.GroupQueue, h.state.Range(q.key).Min)
 		if !ok {
 			continue
@@ -171,7 +179,7 @@ func (h *retentionHold) hasReservationBefore(end offset.Physical) bool {
 
 // evict moves the leased messages before end to the dead-letter queue, whether or not their leases have expired.
 func (h *retentionHold) evict(ctx context.Context, end offset.Physical) {
-	for _, q := range queuesWithLeases(h.state, math.MaxInt64) {
+	for _, q := range h.heldQueues() {
 		first := h.state.Range(q.key).Min
 		leases := h.state.EndedLeases(nil, q.GroupQueue, math.MaxInt64, math.MaxInt, func(lease *state.Lease) bool { return lease.Message < first })
 		count := sort.Search(len(leases), func(i int) bool {
@@ -189,7 +197,7 @@ func (h *retentionHold) evict(ctx context.Context, end offset.Physical) {
 func (h *retentionHold) EvictLeases(ctx context.Context, below map[consumequeue.Key]offset.Queue) {
 	reading, cancel := context.WithTimeout(ctx, archiveWaitMax)
 	defer cancel()
-	for _, q := range queuesWithLeases(h.state, math.MaxInt64) {
+	for _, q := range h.heldQueues() {
 		end, overdue := below[q.key]
 		if !overdue {
 			continue

@@ -30,6 +30,9 @@ const (
 	// OrderedScanMax is how many messages of an ordered queue one scan tests against its filter. If the filter rejects all of them, they are recorded as
 	// skipped and the request scans again.
 	OrderedScanMax = 1 << 12
+	// sparseSpanMax is how far beyond the consumer offset the survivors of a compacted queue are popped. The state has a bit for each offset in between, and
+	// holes have no limit. Pops go on when the first message is acknowledged or becomes a dead letter.
+	sparseSpanMax = 1 << 22
 	// scanTimeMin is how long a request may keep scanning even if its poll time is shorter. It then gets an empty response, and the next pop starts
 	// after the skipped messages.
 	scanTimeMin = time.Second
@@ -181,6 +184,9 @@ func (sc *scanner) scanQueue(b *batch, q *queue) (err error) {
 	floor, generation, _ := sc.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
 	if bounds.Max <= floor {
 		return nil
+	}
+	if b.topic.Compacted() && floor < sc.state.DenseFrom(q.key) {
+		bounds.Max = min(bounds.Max, floor+sparseSpanMax)
 	}
 	b.generation = generation // the command has no effect if the offset is reset before it is applied
 	var candidates []candidate
@@ -353,6 +359,20 @@ func (part *batchPart) skippedCount() (count int) {
 // read adds up to count consecutive messages, starting at first, to part, and returns the offset at which it stopped. candidates is nil for a reserved
 // range; otherwise it describes the same messages.
 func (sc *scanner) read(b *batch, part *batchPart, first offset.Queue, count int, candidates []candidate) (next offset.Queue, err error) {
+	for {
+		next, err = sc.readToHole(b, part, first, count, candidates)
+		done := int(next - first)
+		if err != nil || done == 0 || done == count || !b.hasRoom() || b.topic == nil || !b.topic.Compacted() {
+			return next, err
+		}
+		if first, count = next, count-done; candidates != nil {
+			candidates = candidates[done:]
+		}
+	}
+}
+
+// readToHole is read, but stops at the beginning and at the end of messages that are gone.
+func (sc *scanner) readToHole(b *batch, part *batchPart, first offset.Queue, count int, candidates []candidate) (next offset.Queue, err error) {
 	units, unreadable := b.messages.Units(b.units[:0], part.queue.key, first, count)
 	b.units = units[:0]
 	if errors.Is(unreadable, consumequeue.ErrOutOfRange) { // retention has removed messages in the meantime

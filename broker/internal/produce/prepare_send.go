@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -134,6 +135,11 @@ func (s *sender) fill(d *draft, topic string) error {
 	if err := d.chooseQueueByPriority(); err != nil {
 		return err
 	}
+	if d.Topic.Compacted() && d.props.CancelID == "" {
+		if err := compaction.CheckSend(s.State, d.Topic, h.Properties); err != nil {
+			return err
+		}
+	}
 	if !d.isReply {
 		h.Properties = s.withReplyUser(d.r, h.Properties, &d.props)
 	}
@@ -223,6 +229,11 @@ func (s *sender) fillBatch(d *draft) error {
 	for i := range parts {
 		parts[i].Properties = s.markOrigin(d, parts[i].Properties)
 		if err := s.fillPart(d, &parts[i]); err != nil {
+			return err
+		}
+	}
+	for i := 0; d.Topic.Compacted() && i < len(parts); i++ {
+		if err := compaction.CheckSend(s.State, d.Topic, parts[i].Properties); err != nil {
 			return err
 		}
 	}

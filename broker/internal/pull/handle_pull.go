@@ -459,6 +459,9 @@ func (p *puller) cold(q *pull) bool {
 	if q.light != nil { // its messages lie anywhere in the log
 		return q.hasFrom(p.State, q.from)
 	}
+	if q.topic.Compacted() && q.from < p.State.DenseFrom(q.key) { // survivors lie anywhere in the log
+		return true
+	}
 	buf := p.unitBuffer()
 	defer p.units.Put(buf)
 	units, err := p.State.Units((*buf)[:0], q.key, q.from, 1)

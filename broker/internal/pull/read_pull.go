@@ -120,7 +120,15 @@ func (p *puller) scan(q *pull, res *pullResult) {
 		units, err := p.State.Units((*buf)[:0], q.key, res.next, chunk)
 		*buf = units[:0]
 		scanned += len(units)
+		end := res.next + offset.Queue(len(units))
 		b.take(units)
+		if hole, ok := errors.AsType[*state.GivenUpError](err); ok && hole.Compacted {
+			if res.next == end && res.err == nil {
+				res.next = hole.Next
+			}
+			scanned++
+			continue
+		}
 		if err != nil && b.open() {
 			b.stop(err)
 		}

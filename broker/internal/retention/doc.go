@@ -9,6 +9,7 @@
 // proposes a boundary if one is due, and the removal of the oldest interval if a limit requires it and no [Hold] objects (holds.go). If scheduled
 // messages hold that interval, it moves them to the end of the log. It also measures the disk space that is needed to deliver the oldest pending
 // messages (front.go), and records an event when a consumer group loses messages that it has not consumed (loss_reporter.go).
+// Before log is removed or messages expire, a [Compactor] copies what compacted topics keep of them (compaction.go).
 //
 // The expirer (expirer.go) groups the topics by retention. For each group it runs rounds, in which it finds the first message of each queue that is young
 // enough, and proposes that as the queue's first ordinal. An empty queue costs a look-up in memory, and one without old messages a read of one unit.
@@ -22,5 +23,5 @@
 //
 // # Concurrency
 //
-// [Cleaner.Run] starts a second goroutine for the expirer, which may wait for the object store and calls only [LeaseEvicter]. The package has no locks.
+// [Cleaner.Run] starts a second goroutine for the expirer, which may wait for the object store and calls only [LeaseEvicter] and [Compactor]. The package has no locks.
 package retention

@@ -44,6 +44,7 @@ type expirer struct {
 	groupTime func() int64 // ms
 	wall      func() time.Time
 	holds     holds
+	compactor Compactor
 	logger    hclog.Logger
 
 	expired atomic.Bool // messages have expired since the Cleaner last looked for losses
@@ -154,6 +155,7 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 		}
 	}
 	due, findErr := e.find(ctx, queues, cutoff)
+	findErr = errors.Join(findErr, e.compactExpiring(ctx, due)) // after a failure, Apply stops those queues at their horizons
 	var held []consumequeue.Key
 	for chunk := range slices.Chunk(due, queuesPerCommand) {
 		proposed, err := e.propose(ctx, c, chunk)
@@ -190,7 +192,7 @@ func (e *expirer) find(ctx context.Context, queues []consumequeue.Key, cutoff in
 		first, found, err := e.state.FirstYoung(k, ages.isOld)
 		if found {
 			due = append(due, state.Expiry{Queue: k, First: first})
-		} else if e.state.IsOnlyArchived(k, e.state.Range(k).Min) {
+		} else if e.state.IsOnlyArchived(k, e.state.DenseFrom(k)) {
 			archived = append(archived, k)
 		}
 		firstErr = cmp.Or(firstErr, err)
@@ -220,7 +222,7 @@ func (e *expirer) findArchived(ctx context.Context, due []state.Expiry, queues [
 		if err != nil {
 			return due, err
 		}
-		if first+e.state.Origin(k) > e.state.Range(k).Min {
+		if first+e.state.Origin(k) > e.state.DenseFrom(k) {
 			due = append(due, state.Expiry{Queue: k, First: first})
 		}
 	}

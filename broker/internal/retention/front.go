@@ -30,14 +30,18 @@ func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes 
 func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomBytes int64, err error) {
 	space, free := t.node.Space(), t.free()
 	end := frontEnd(space, v.Boundaries, l.between)
+	oldest, compacts := v.waiting, t.state.Survivors().Needs(end)
+	if compacts {
+		oldest = max(v.first, 1)
+	}
 	switch {
-	case v.waiting == 0 || v.waiting >= end:
+	case oldest == 0 || oldest >= end:
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
-	case !diskFull && (free < 0 || free-int64(end-v.waiting) >= max(l.free, l.reserve)): // there is room even if every message is pending
+	case !diskFull && (free < 0 || free-int64(end-oldest) >= max(l.free, l.reserve)): // there is room even if every message is pending
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
 	case !time.Now().Before(t.nextRecount):
 		began := time.Now()
-		pendingBytes, err := t.pendingBytes(end)
+		pendingBytes, err := t.bytesToCopy(v, end, compacts)
 		if err != nil {
 			return 0, err
 		}
@@ -45,8 +49,20 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomByt
 	}
 	low := diskFull || free >= 0 && free < l.reserve+t.front.PendingBytes
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
-		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages", "diskFree", free, "waitingBytes", t.front.PendingBytes)
+		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
 	}
 	t.headroom.Update(t.front, low)
 	return t.front.PendingBytes, nil
+}
+
+// bytesToCopy returns the size of the copies that must be appended before the log up to end can be removed.
+func (t *Cleaner) bytesToCopy(v *LogView, end offset.Physical, compacts bool) (total int64, err error) {
+	if v.waiting > 0 && v.waiting < end {
+		total, err = t.pendingBytes(end)
+	}
+	if err != nil || !compacts {
+		return total, err
+	}
+	survivors, err := t.compactor.BytesBefore(end)
+	return total + survivors, err
 }

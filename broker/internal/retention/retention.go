@@ -210,6 +210,7 @@ type Cleaner struct {
 	move         func(ctx context.Context, before offset.Physical) error // see Movable.Move
 	movableBytes func(before offset.Physical) (int64, error)             // size of the messages that move can move
 	pendingBytes func(before offset.Physical) (int64, error)             // size of all pending messages
+	compactor    Compactor
 	headroom     *ingest.Headroom
 	wall         func() time.Time
 	groupTime    func() int64 // group time, ms
@@ -219,10 +220,11 @@ type Cleaner struct {
 	expirer      *expirer
 	logger       hclog.Logger
 
-	cut           time.Time              // when the log was cut last
-	warnedFreeMin int64                  // the minimum of free space that was last logged as unreachable
-	boundaryTimes map[offset.Index]int64 // group time of each boundary, or unknownTime
-	took          map[raftlog.ServerID]taken
+	cut             time.Time              // when the log was cut last
+	warnedFreeMin   int64                  // the minimum of free space that was last logged as unreachable
+	boundaryTimes   map[offset.Index]int64 // group time of each boundary, or unknownTime
+	warnedSurvivors bool                   // it was logged that compacted topics fill the disk
+	took            map[raftlog.ServerID]taken
 
 	front       ingest.LogFront // the result of the last measurement
 	nextRecount time.Time       // the earliest time at which the front may be counted again
@@ -242,6 +244,7 @@ type Deps struct {
 	Holds      []Hold
 	Pending    []Pending // all sets of messages that are delivered by appending a copy
 	Movable    Movable   // the set among them that can be moved to the end of the log
+	Compactor  Compactor
 	Logger     hclog.Logger
 }
 
@@ -252,8 +255,8 @@ func New(d Deps) *Cleaner {
 		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, free: d.DiskFree, waiting: all.oldest,
 		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
 		pendingBytes: func(end offset.Physical) (int64, error) { return pendingBytesBefore(d.Pending, end) }, headroom: d.Headroom, proposer: d.Node,
-		permit: all.PermitRemoval, losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger,
-		expirer: &expirer{state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, logger: d.Logger},
+		permit: all.PermitRemoval, losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
+		expirer: &expirer{state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, compactor: d.Compactor, logger: d.Logger},
 	}
 }
 
@@ -306,7 +309,7 @@ func (t *Cleaner) decide(ctx context.Context) {
 	}
 	t.warnIfUnreachable(limits, &v)
 	from, ok := limits.retainFrom(v)
-	if !t.permit(ctx, limits, v, ok) {
+	if !t.permit(ctx, limits, v, t.compact(ctx, limits, v, ok)) {
 		t.moveScheduled(ctx, limits, v)
 		return
 	}
@@ -332,7 +335,7 @@ func (t *Cleaner) moveScheduled(ctx context.Context, limits Limits, v LogView) {
 		return
 	}
 	if _, tooOld := (Limits{age: limits.age, at: limits.at}).retainFrom(v); !tooOld && !v.copyRefused {
-		if size, err := t.movableBytes(math.MaxInt64); err != nil || size > int64(v.next-v.first)/4*3 {
+		if size, err := t.movableBytes(math.MaxInt64); err != nil || size+t.state.Survivors().Bytes() > int64(v.next-v.first)/4*3 {
 			return // this would free little space and rewrite the same messages again and again
 		}
 	}

@@ -29,7 +29,7 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	switch _, newest := s.newest(); {
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
 		return c.createOrdered(ctx, s, change, chosen)
-	case ordered && newest.Layout == "":
+	case ordered && newest.Layout == "" && newest.Ordered != OrderedByCompaction:
 		return nil, refuse("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
 	}
 	return c.grow(ctx, s, change, chosen)
@@ -78,7 +78,9 @@ func (c Cluster) grow(ctx context.Context, s *survey, change client.TopicChange,
 // checkGrowth returns an error if an existing topic must not get queues in more broker groups.
 func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.TopicChange, added []string) error {
 	for _, group := range s.groups(hasTopic) {
-		if why := s.status[group].Topic.Ordered; why != "" {
+		if why := s.status[group].Topic.Ordered; why == OrderedByCompaction {
+			return errCompacted(s.topic)
+		} else if why != "" {
 			return refuse("topic %s is ordered, because %s; more queues would move its keys, so use raftmq topic resize", s.topic, why)
 		}
 		if slices.Contains(added, group) && change.WriteQueues == nil {

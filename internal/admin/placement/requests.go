@@ -60,6 +60,14 @@ type TopicStatus struct {
 	Lag     map[string]int64 `json:"lag,omitempty"`     // by consumer group, without those that have none
 }
 
+// OrderedByCompaction is the reason why a compacted topic counts as ordered. Its queues never change.
+const OrderedByCompaction = "it is compacted"
+
+// errCompacted refuses to change the queues of a compacted topic.
+func errCompacted(topic string) error {
+	return refuse("topic %s is compacted, so its keys must stay in their queues; copy it to a new topic and delete it", topic)
+}
+
 // Queues are the queues of a topic in one broker group.
 type Queues struct {
 	Read    int32  `json:"read"`

@@ -53,6 +53,9 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 	if t == nil {
 		return nil, s.errNoTopic()
 	}
+	if t.Ordered == OrderedByCompaction {
+		return nil, errCompacted(r.Topic)
+	}
 	given := !target.Groups.isZero() || target.PerGroup != 0 || target.Total != 0
 	if rs := t.Resize; rs != nil {
 		if rs.Phase == Reverting {

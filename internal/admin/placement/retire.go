@@ -98,6 +98,9 @@ func (r *Retirer) checkStart(ctx context.Context, s *survey) ([]HeldTopic, error
 		if t.Static {
 			return nil, refuse("%s", RemarkStaticTopic(t.Name, r.Group))
 		}
+		if t.Ordered == OrderedByCompaction {
+			return nil, errCompacted(t.Name)
+		}
 		if t.Ordered != "" {
 			ordered = append(ordered, fmt.Sprintf("topic %s is ordered, because %s", t.Name, t.Ordered))
 		}

@@ -1,0 +1,139 @@
+package compaction
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/compacted"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/remoting/message"
+)
+
+// TombstoneLife is how long a tombstone stays readable at least, after retention has passed. A consumer that has read the old value has this long to reach it.
+const TombstoneLife = 24 * time.Hour
+
+// Compactor implements retention.Compactor. All fields must be set.
+type Compactor struct {
+	State     *state.State
+	Writer    *ingest.Writer
+	Status    func() raftlog.Status
+	GroupTime func() int64 // ms
+	Logger    hclog.Logger
+}
+
+// CompactLog copies all that compacted queues need of the log before end, which is the end of a snapshot point.
+func (c *Compactor) CompactLog(ctx context.Context, end offset.Physical) error {
+	backlog := c.State.Survivors().Backlog(end)
+	if err := c.CompactQueues(ctx, backlog); err != nil { // first, so that no survivor is moved that is about to be replaced
+		return err
+	}
+	b := &batch{ctx: ctx, writer: c.Writer}
+	for k := range backlog {
+		for s := range c.State.Survivors().Before(k, end) {
+			if err := c.move(b, k, s); err != nil {
+				return c.explain(k, err)
+			}
+		}
+	}
+	return b.flush()
+}
+
+// CompactQueues raises the horizon of each compacted queue to the given ordinal.
+func (c *Compactor) CompactQueues(ctx context.Context, to map[consumequeue.Key]offset.Queue) error {
+	if s := c.Status(); s.FirstIndex > max(c.State.Retained(), 1) && len(s.Members) > 1 { // invariant 5
+		return fmt.Errorf("the log of this member begins at entry %d, but compaction needs it from entry %d; transfer the leadership to a member that has it", s.FirstIndex, c.State.Retained())
+	}
+	b := &batch{ctx: ctx, writer: c.Writer}
+	for k, end := range to {
+		for {
+			_, horizon, ok := c.State.Survivors().Bounds(k)
+			if !ok || horizon >= end {
+				break
+			}
+			reached, err := c.compactWindow(b, k, offset.Range{Min: horizon, Max: end})
+			if err == nil && reached < end {
+				err = b.flush() // the next window looks at the survivors of this one
+			}
+			if err != nil {
+				return c.explain(k, err)
+			}
+			if reached == end {
+				break
+			}
+		}
+	}
+	return b.flush()
+}
+
+// move adds to b the command that moves a survivor to the end of the log, or drops it if it is an old tombstone.
+func (c *Compactor) move(b *batch, k consumequeue.Key, s compacted.Survivor) error {
+	moved, err := c.State.ReadSurvivor(k, s)
+	if err != nil {
+		return c.giveUp(b, k, s.Ordinal, err)
+	}
+	if compacted.IsTombstone(message.StoredProperties(moved.Stored)) && s.Ordinal+c.State.Origin(k) < c.State.DenseFrom(k) {
+		switch now := c.GroupTime(); {
+		case moved.AgesSince == 0:
+			moved.AgesSince = now
+		case now-moved.AgesSince >= TombstoneLife.Milliseconds():
+			return b.drop(k, offset.Range{Min: s.Ordinal, Max: s.Ordinal + 1})
+		}
+	}
+	moved.Horizon, moved.Replaces = -1, -1
+	return b.copy(&moved, s.Position)
+}
+
+// giveUp drops a survivor, or the message at the horizon, whose read has failed with cause. It returns cause unless the message is lost for good.
+func (c *Compactor) giveUp(b *batch, k consumequeue.Key, ordinal offset.Queue, cause error) error {
+	if !errors.Is(cause, commitlog.ErrCorrupt) || len(c.Status().Members) > 1 { // otherwise this member leaves, and the next leader has an intact copy
+		return cause
+	}
+	c.Logger.Error("message of a compacted topic lost: it cannot be read, and no other member has a copy",
+		"topicId", k.Topic, "queueId", k.Queue, "queueOffset", int64(ordinal+c.State.Origin(k)), "error", cause)
+	return b.drop(k, offset.Range{Min: ordinal, Max: ordinal + 1})
+}
+
+// explain names the queue in an error.
+func (c *Compactor) explain(k consumequeue.Key, err error) error {
+	t := c.State.TopicByID(k.Topic)
+	if t == nil {
+		return errChanged
+	}
+	return fmt.Errorf("queue %d of topic %s: %w", k.Queue, t.Name, err)
+}
+
+// BytesBefore returns an upper bound on what CompactLog would write for the log before end. It reads the consume queues, but not the log.
+func (c *Compactor) BytesBefore(end offset.Physical) (total int64, err error) {
+	table := c.State.Survivors()
+	var units []consumequeue.Unit
+	for k := range table.Backlog(math.MaxInt64) {
+		for s := range table.Before(k, end) {
+			total += int64(s.Size)
+		}
+		_, horizon, _ := table.Bounds(k)
+		ordinals, err := c.State.OrdinalsIn(k, 0, end)
+		for at := max(ordinals.Min, horizon); err == nil && at < ordinals.Max; at += offset.Queue(max(len(units), 1)) {
+			units, err = c.State.Units(units[:0], k, at+c.State.Origin(k), int(min(ordinals.Max-at, ingest.UnitsPerRead)))
+			for _, u := range units {
+				total += int64(u.Size) + copyOverhead
+			}
+		}
+		if err != nil && !errors.Is(err, consumequeue.ErrOutOfRange) { // else the topic was deleted, or its messages have expired
+			return 0, c.explain(k, err)
+		}
+	}
+	return total, nil
+}
+
+// copyOverhead is by how many bytes a copy is at most larger than its original.
+const copyOverhead = 36

@@ -1,0 +1,95 @@
+package retention
+
+import (
+	"context"
+	"math"
+
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
+)
+
+// Compactor copies the last message of each key of the compacted topics to the end of the log. Until it has, Apply refuses to remove the originals.
+type Compactor interface {
+	Pending
+	// CompactLog copies what is needed of the log before end, the end of a snapshot point.
+	CompactLog(ctx context.Context, end offset.Physical) error
+	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not compacted.
+	CompactQueues(ctx context.Context, below map[consumequeue.Key]offset.Queue) error
+}
+
+// worthCopying reports whether the oldest interval, which is due, should be emptied although kept bytes of the log must be copied again and again.
+//
+// Age always justifies that, because it asks for one copy of each message per retention time. The size limit justifies it while at least half of the log can
+// be freed, and a full disk while an eighth can. A pass over the log frees all of that, so without new messages the copying ends.
+func (l Limits) worthCopying(v LogView, kept int64) bool {
+	if _, tooOld := (Limits{age: l.age, at: l.at}).retainFrom(v); tooOld {
+		return true
+	}
+	size := int64(v.next - v.first)
+	if _, diskShort := l.IgnoringHolds(v); diskShort {
+		return kept <= size/8*7
+	}
+	return kept <= size/2
+}
+
+// compact copies what compacted topics need of the oldest interval, if that is due. It reports whether it is due and can now be removed.
+func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due bool) bool {
+	survivors := t.state.Survivors()
+	if !survivors.InUse() {
+		return due
+	}
+	// The start of the log is needed only by a topic that had messages before it was compacted. Its old offsets cannot be read until this is done.
+	end := state.Boundary{}
+	if len(v.Boundaries) > 0 && v.Boundaries[0].Index == t.state.Retained() {
+		end = v.Boundaries[0]
+	}
+	if due {
+		end, _ = v.OldestInterval()
+	}
+	if !survivors.Needs(end.End) {
+		return due
+	}
+	if due && !t.isWorthCopying(limits, v) {
+		return false
+	}
+	err := t.compactor.CompactLog(ctx, end.End)
+	if err != nil && !rpc.IsTransient(err) {
+		t.logger.Warn("old log not removed: compaction has failed", "error", err)
+	}
+	return due && err == nil
+}
+
+// isWorthCopying applies Limits.worthCopying to the survivors and the scheduled messages. It logs when the answer turns to no.
+func (t *Cleaner) isWorthCopying(limits Limits, v LogView) bool {
+	kept := t.state.Survivors().Bytes()
+	if v.archive == nil {
+		scheduled, _ := t.movableBytes(math.MaxInt64) // 0 after an error, which moveScheduled meets too
+		kept += scheduled
+	}
+	worth := limits.worthCopying(v, kept)
+	if _, diskShort := limits.IgnoringHolds(v); !worth && diskShort && !t.warnedSurvivors {
+		t.logger.Warn("the disk is short of space, but compacted topics fill the log; add space or delete a topic", "keptBytes", kept, "log", int64(v.next-v.first), "diskFree", v.free)
+		t.warnedSurvivors = true
+	}
+	t.warnedSurvivors = t.warnedSurvivors && !worth
+	return worth
+}
+
+// compactExpiring lets the messages of compacted queues that are about to expire survive.
+func (e *expirer) compactExpiring(ctx context.Context, due []state.Expiry) error {
+	if !e.state.Survivors().InUse() {
+		return nil
+	}
+	below := map[consumequeue.Key]offset.Queue{}
+	for _, one := range due {
+		if _, horizon, ok := e.state.Survivors().Bounds(one.Queue); ok && horizon < one.First {
+			below[one.Queue] = one.First
+		}
+	}
+	if len(below) == 0 {
+		return nil
+	}
+	return e.compactor.CompactQueues(ctx, below)
+}
