@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -110,6 +111,8 @@ type TopicChange struct {
 	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION, MIXED or PRIORITY; only for a new topic
 	// Retention is a duration such as "90m" or "30d", or "default" for that of the broker group. Empty leaves it as it is.
 	Retention string `json:"retention,omitempty"`
+	// Compacted keeps the last message of each key beyond retention; only for a new topic.
+	Compacted bool `json:"compacted,omitempty"`
 }
 
 const defaultRetention = "default"
@@ -163,6 +166,9 @@ func (t *TopicChange) plan(ctx context.Context, to target, name string) (*client
 		change.Attributes += "," + topicretention.Set(retention)
 	} else if t.Retention == defaultRetention {
 		change.Attributes += "," + topicretention.Remove
+	}
+	if t.Compacted {
+		change.Attributes += "," + compacted.SetAttribute
 	}
 	change.Attributes = strings.TrimPrefix(change.Attributes, ",")
 	plan, err := to.client.Admin().PlanTopic(ctx, []string{to.address}, *change)

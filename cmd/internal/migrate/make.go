@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -19,12 +20,14 @@ type plan struct {
 	pops   map[client.Queue]subscription                 // whose pop retries an old queue holds
 	topics map[string][]protocol.TopicConfig             // to be made or changed, by broker
 	groups map[string][]protocol.SubscriptionGroupConfig // to be made, by broker
+
+	compacted map[string]bool // the topics that are compacted in the old cluster
 }
 
 // planFor puts each queue where the same broker has it in the new cluster. If one of the old brokers has no namesake there, the queues are dealt out: those of
 // one old broker stay together, in their order.
 func planFor(old, new []broker, topics map[string]bool) *plan {
-	p := &plan{map[client.Queue]client.Queue{}, map[client.Queue]subscription{}, map[string][]protocol.TopicConfig{}, map[string][]protocol.SubscriptionGroupConfig{}}
+	p := &plan{map[client.Queue]client.Queue{}, map[client.Queue]subscription{}, map[string][]protocol.TopicConfig{}, map[string][]protocol.SubscriptionGroupConfig{}, map[string]bool{}}
 	same := !slices.ContainsFunc(old, func(b broker) bool { return !slices.ContainsFunc(new, func(n broker) bool { return n.name == b.name }) })
 	target := func(i int) *broker {
 		if same {
@@ -42,6 +45,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 			if _, pop := b.popRetryOf(topic); !ok || pop {
 				continue
 			}
+			p.compacted[topic] = p.compacted[topic] || compacted.Is(t.Attributes)
 			to := target(i).name
 			before := is[to]
 			base := max(before.ReadQueueNums, before.WriteQueueNums)

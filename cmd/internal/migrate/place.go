@@ -95,7 +95,7 @@ func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p
 		return p, err
 	}
 	p.next = p.first
-	if !l.m.opts.All && len(groups) > 0 {
+	if !l.m.opts.All && !l.whole && len(groups) > 0 {
 		slowest := p.end
 		for _, read := range groups {
 			slowest = min(slowest, read)

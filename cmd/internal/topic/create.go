@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
@@ -33,6 +34,7 @@ type topicCreateCommand struct {
 	hideUnread bool
 	groups     string
 	ordered    bool
+	compacted  bool
 }
 
 func newTopicCreate(env command.Environment) *cobra.Command {
@@ -50,12 +52,18 @@ With --groups, the topic is created only in that many broker groups, those with 
 named ones. --ordered gives a new topic a fixed layout: no key moves to another queue while a broker group is
 down, and only topic resize changes its write queues. --groups with --type FIFO implies it.
 
-With --type PRIORITY, each queue is a priority: 0 is the lowest, and pop consumers get the highest first.`,
+With --type PRIORITY, each queue is a priority: 0 is the lowest, and pop consumers get the highest first.
+
+--compacted keeps the last message of each key beyond retention. It implies --ordered, except with --broker.
+Neither it nor the queues of such a topic can be changed later.`,
 		Example: "  raftmq topic create orders --queues 4\n  raftmq topic create orders --perm r\n  raftmq topic create payments --groups 2 --ordered", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change, err := o.change(cmd, args[0])
 			if err != nil {
 				return err
+			}
+			if o.compacted && !cmd.Flags().Changed("ordered") && !cmd.Flags().Changed("broker") {
+				o.ordered = true
 			}
 			if cmd.Flags().Changed("groups") || o.ordered {
 				return o.place(cmd, change)
@@ -81,6 +89,7 @@ With --type PRIORITY, each queue is a priority: 0 is the lowest, and pop consume
 	cmd.Flags().BoolVar(&o.hideUnread, "hide-unread", false, "remove queues even if they hold unread messages")
 	cmd.Flags().StringVar(&o.groups, "groups", "", "the number of broker `GROUPS`, or their names separated by commas (default: all)")
 	cmd.Flags().BoolVar(&o.ordered, "ordered", false, "give a new topic a fixed layout, for producers that choose a queue by key")
+	cmd.Flags().BoolVar(&o.compacted, "compacted", false, "keep the last message of each key beyond retention; only for a new topic")
 	return command.WithJSON(cmd)
 }
 
@@ -134,6 +143,10 @@ func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.To
 		return c, command.Usagef("--type %s: use one of %s", o.kind, strings.Join(messageTypes, ", "))
 	case o.kind != "":
 		c.Attributes = "+message.type=" + o.kind
+	}
+	if cmd.Flags().Changed("compacted") {
+		attribute := map[bool]string{true: compacted.SetAttribute, false: "-" + compacted.Attribute}[o.compacted]
+		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
 	}
 	if o.dedup != "" {
 		attribute, err := dedupAttribute(o.dedup)

@@ -119,6 +119,7 @@ type queueView struct {
 	Retention       string `json:"retention,omitempty"`        // the topic's own, such as "30d"
 	PriorityLevels  int    `json:"priority_levels,omitempty"`  // of a priority topic
 	StaticQueues    int32  `json:"static_queues,omitempty"`    // the number of logical queues of a static topic
+	Compacted       bool   `json:"compacted,omitempty"`
 }
 
 func newTopicDescribe(env command.Environment) *cobra.Command {
@@ -138,7 +139,7 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 				}
 				views := []queueView{}
 				for _, s := range stats {
-					v := queueView{Broker: s.Queue.Broker, Queue: s.Queue.ID, Min: int64(s.Bounds.Min), Max: int64(s.Bounds.Max), Messages: int64(s.Bounds.Max - s.Bounds.Min)}
+					v := queueView{Broker: s.Queue.Broker, Queue: s.Queue.ID, Min: int64(s.Bounds.Min), Max: int64(s.Bounds.Max), Messages: int64(s.Bounds.Max-s.Bounds.Min) - s.Holes, Compacted: s.Compacted}
 					v.StaticQueues = route.StaticQueues
 					if !s.LastUpdate.IsZero() {
 						v.Updated = s.LastUpdate.Format(time.RFC3339)
@@ -176,6 +177,9 @@ func printQueues(cmd *cobra.Command, views []queueView) {
 	}
 	if len(off) > 0 {
 		fmt.Fprintf(cmd.OutOrStdout(), "\nfollower aliases: off in %s\n", strings.Join(off, ", "))
+	}
+	if slices.ContainsFunc(views, func(v queueView) bool { return v.Compacted }) {
+		fmt.Fprintln(cmd.OutOrStdout(), "\ncompacted: the last message of each key outlives retention")
 	}
 	byRetention := map[string][]string{}
 	for _, v := range views {

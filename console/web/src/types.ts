@@ -18,7 +18,7 @@ export interface Topic {
 }
 export interface TopicDetail {
   name: string; read_queues: number; write_queues: number; perm: number; ordered?: boolean; type: string; attributes?: Record<string, string>;
-  queues: { queue: number; first: number; next: number; last?: string }[]; readers: { group: string; clients: number; lag: number }[];
+  queues: { queue: number; first: number; next: number; last?: string; holes?: number }[]; readers: { group: string; clients: number; lag: number }[];
   static_queues?: number; bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
 }
 export interface ConsumerGroup {

@@ -73,10 +73,11 @@ function Tiles(props: { of: TopicDetail; parts: Parts<TopicDetail>; history?: Hi
     <dl class="tiles">
       <RateTile label={t("messagesIn")} rate={props.history?.latest.in} note={t("inQueues", { n: x.static_queues ?? x.write_queues })} />
       <RateTile label={t("messagesOut")} rate={props.history?.latest.out} note={t("groupCount", { n: x.readers.length })} />
-      <Tile label={t("messageCount")} value={f.number(x.queues.reduce((n, q) => n + q.next - q.first, 0))} note={x.oldest && t("oldestStored", { when: f.relative(x.oldest) })} />
+      <Tile label={t("messageCount")} value={f.number(x.queues.reduce((n, q) => n + q.next - q.first - (q.holes ?? 0), 0))} note={x.oldest && t("oldestStored", { when: f.relative(x.oldest) })} />
       <Tile label={t("size")} value={x.bytes === undefined ? "–" : f.bytes(x.bytes)} note={t("sizeEstimated")} />
       <ArchivedTile of={props.parts} />
       <Tile label={t("retention")} value={limits[0] ?? (x.retention_seconds === undefined ? "–" : t("unlimited"))} note={limits[1] ? t("retentionAlso", { size: limits[1] }) : t(x.attributes?.retention ? "retentionOwn" : "retentionShared")} />
+      {x.attributes?.["cleanup.policy"] === "COMPACTION" && <Tile label={t("cleanupPolicy")} value={t("compacted")} note={t("compactedNote")} />}
     </dl>
   );
 }
@@ -119,7 +120,7 @@ function Queues(props: { of: Parts<TopicDetail> }) {
         { name: t("newestMessage"), value: (q) => q.last, show: (q) => <Time of={q.last} /> },
         { name: t("minOffset"), value: (q) => q.first, kind: "number" },
         { name: t("maxOffset"), value: (q) => q.next, kind: "number" },
-        { name: t("messageCount"), value: (q) => q.next - q.first, kind: "number" },
+        { name: t("messageCount"), value: (q) => q.next - q.first - (q.holes ?? 0), kind: "number" },
       ]}
     />
   );

@@ -44,6 +44,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   const [newRetention, setRetention] = useState<string>();
   const retention = newRetention === undefined ? undefined : newRetention.trim() || "default";
   const [type, setType] = useState("NORMAL");
+  const [compacted, setCompacted] = useState(false);
   const [everywhere, setEverywhere] = useState(!old && all.length > 1);
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((x) => x.name === name); // the request would overwrite that topic
@@ -58,7 +59,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
       });
     }
     if (!old) await checkName(name, everywhere ? all : [group]);
-    const body = { queues, perm, retention, ...(old ? {} : { type }) };
+    const body = { queues, perm, retention, ...(old ? {} : { type }), ...(compacted ? { compacted } : {}) };
     await (everywhere ? changeEverywhere("PUT", "topics", name, body) : request("PUT", path("groups", group, "topics", name), body));
     if (!old) go(link("topics", name));
   };
@@ -68,6 +69,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   const flag = permissionFlags[perm];
   if (flag) words.push("--perm", flag);
   if (!old) words.push("--type", type);
+  if (compacted) words.push("--compacted", "--ordered=false");
   if (retention) words.push("--retention", retention);
   return (
     <FormDialog title={old ? t("editTopic") + ": " + name : t("createTopic")} verb={t(old ? "saveChanges" : "createTopic")} submit={submit} close={props.close} disabled={!name || taken} command={name && (groups.length === 1 || groups.length === all.length) && <Command words={words} names={[name]} />}>
@@ -101,6 +103,8 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
       <Field label={t("retention")} hint={t("retentionHint")}>
         <input value={newRetention ?? old?.attributes?.retention ?? ""} onInput={(e) => setRetention(e.currentTarget.value)} />
       </Field>
+      {!old && <Checkbox label={t("compactedChoice")} checked={compacted} set={setCompacted} />}
+      {compacted && <Notice tone="warning">{t("compactedHint")}</Notice>}
       {shown.length < all.length && <Checkbox label={t("applyEverywhere")} checked={everywhere} set={setEverywhere} />}
     </FormDialog>
   );
