@@ -29,6 +29,10 @@ type window struct {
 	bytes    int
 }
 
+func newWindow(horizon offset.Queue) *window {
+	return &window{ordinals: offset.Range{Min: horizon, Max: horizon}, last: map[string]offset.Queue{}, replaces: map[offset.Queue]offset.Queue{}}
+}
+
 // add extends the window by the next message, and reports whether there is room for more. A message without a key never survives.
 func (w *window) add(key string) (more bool) {
 	if key != "" {
@@ -51,7 +55,7 @@ func (c *Compactor) compactWindow(b *batch, k consumequeue.Key, ordinals offset.
 		reached = min(first, ordinals.Max)
 		return reached, b.drop(k, offset.Range{Min: ordinals.Min, Max: reached})
 	}
-	w := &window{ordinals: offset.Range{Min: ordinals.Min, Max: ordinals.Min}, last: map[string]offset.Queue{}, replaces: map[offset.Queue]offset.Queue{}}
+	w := newWindow(ordinals.Min)
 	err = c.State.ExportMessages(k, ordinals, false, func(m tier.Message) bool {
 		return w.add(compacted.Key(message.StoredProperties(m.Stored))) && b.ctx.Err() == nil
 	})

@@ -16,6 +16,8 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/compacted"
+	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -29,6 +31,8 @@ type topicProduceCommand struct {
 	delay      int
 	priority   int32
 	properties map[string]string
+
+	queue *client.Queue // of the key, if the topic is compacted
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
@@ -39,7 +43,9 @@ func newTopicProduce(env command.Environment) *cobra.Command {
 		Long: `Send messages sequentially and print where each is stored. A failed send is retried until --timeout, including
 during a leader election; a raftmq broker group de-duplicates the retries. Blank lines are skipped, because a
 message needs a body. A byte order mark at the start of the input is removed, and UTF-16 that has one is sent
-as UTF-8. Other input is sent byte for byte.`,
+as UTF-8. Other input is sent byte for byte.
+
+In a compacted topic, --key chooses the queue as Java's SelectMessageQueueByHash does.`,
 		Example: `  raftmq topic produce orders -m hello
   raftmq topic produce orders -m hello --count 100 --tag paid --key order-17
   seq 1000 | raftmq topic produce orders`,
@@ -83,6 +89,9 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	defer cancel()
 	return o.client.Connect(func(c *client.Client) error {
 		p := c.NewProducer(client.ProducerOptions{RetryFor: o.client.Timeout, Timeout: min(time.Second, o.client.Timeout)})
+		if len(o.keys) > 0 {
+			o.queue = o.queueOfKey(ctx, c, topic)
+		}
 		if len(o.messages) == 0 && command.IsTerminal(cmd.InOrStdin()) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "each line is sent as a message; press Ctrl-D to finish")
 		}
@@ -105,6 +114,40 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 			return nil
 		})
 	})
+}
+
+// queueOfKey returns the queue to which --key belongs if the topic is compacted, and otherwise nil. A topic of which no broker tells counts as compacted,
+// because a key in the wrong queue would stay there for ever.
+func (o *topicProduceCommand) queueOfKey(ctx context.Context, c *client.Client, topic string) *client.Queue {
+	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout)
+	defer cancel()
+	route, err := c.Route(ctx, topic)
+	if err != nil { // the send creates the topic, or fails too
+		return nil
+	}
+	layout := queuelayout.Layout{}
+	for _, b := range route.Brokers {
+		layout[b.Name] = b.WriteQueues
+		if addr, ok := route.Leader(b.Name); ok {
+			if t, err := c.Admin().TopicAt(ctx, addr, topic); err == nil && t != nil && !compacted.Is(t.Attributes) {
+				return nil
+			}
+		}
+	}
+	if fixed, _ := queuelayout.Parse(route.FixedLayout); fixed != nil {
+		layout = fixed
+	}
+	var queues []client.Queue
+	for _, group := range layout.Groups() {
+		for id := range layout[group] {
+			queues = append(queues, client.Queue{Topic: topic, Broker: group, ID: id})
+		}
+	}
+	if len(queues) == 0 {
+		return nil
+	}
+	n := int(message.HashCode(strings.Join(o.keys, " "))) % len(queues)
+	return &queues[max(n, -n)]
 }
 
 // bodies calls do for each -m, or for each line of in until ctx ends.
@@ -174,7 +217,13 @@ type sentView struct {
 func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *client.Producer, topic, body string) error {
 	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout+time.Second)
 	defer cancel()
-	r, err := p.Send(ctx, &client.Message{Topic: topic, Body: []byte(body), Tags: o.tag, Keys: o.keys, DelayLevel: o.delay, Properties: o.properties})
+	send := p.Send
+	if o.queue != nil {
+		send = func(ctx context.Context, m *client.Message) (client.SendResult, error) {
+			return p.SendTo(ctx, *o.queue, m)
+		}
+	}
+	r, err := send(ctx, &client.Message{Topic: topic, Body: []byte(body), Tags: o.tag, Keys: o.keys, DelayLevel: o.delay, Properties: o.properties})
 	if err != nil {
 		return err
 	}
