@@ -193,6 +193,9 @@ func (m *machine) leasesExpired(k consumequeue.Key, p *leasePayload) bool {
 	if first == 0 {
 		return false
 	}
+	if _, _, isCompacted := survivorsOf(m).Bounds(k); isCompacted { // its survivors lie below the first ordinal
+		return false
+	}
 	first += m.offsetShift(k)
 	for messages := p.messages; len(messages.src) > 0; messages.uint32() {
 		if p.first+offset.Queue(messages.uint32()) < first {
