@@ -35,6 +35,9 @@ type Headroom struct {
 type LogFront struct {
 	Begin, End   offset.Physical
 	PendingBytes int64 // the size of the pending messages before End; left at 0 while the disk has room to copy the whole front
+	// With Metered, new messages may take only SpareBytes until the next Update. Otherwise sends between two checks of the disk could use up the room for the copies.
+	Metered    bool
+	SpareBytes int64
 }
 
 // Update records the result of retention's check of the disk. low says that free space is below the limit of rule 1. Zero values lift all limits.
@@ -44,11 +47,12 @@ func (h *Headroom) Update(front LogFront, low bool) {
 	h.front, h.low = front, low
 }
 
-// admit returns an error that wraps raftlog.ErrDiskFull if new messages are refused.
-func (h *Headroom) admit() error {
+// admit returns an error that wraps raftlog.ErrDiskFull if new messages of size bytes are refused.
+func (h *Headroom) admit(size int) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.low || h.front.PendingBytes == 0 {
+	if (!h.low || h.front.PendingBytes == 0) && (!h.front.Metered || h.front.SpareBytes >= int64(size)) {
+		h.front.SpareBytes -= int64(size)
 		return nil
 	}
 	return fmt.Errorf("%w: the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", raftlog.ErrDiskFull, (h.front.PendingBytes+1<<20-1)>>20)

@@ -122,11 +122,11 @@ func (w *Writer) encode(dst []byte) []byte {
 // If Put returns an error, nothing was proposed and done is not called. The error wraps raftlog.ErrDiskFull if there is no room for new messages.
 func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 	err := w.clock.Propose(func(timestamp int64) error {
-		if err := w.Headroom.admit(); err != nil {
-			return err
-		}
 		size, count := w.stamp(records, timestamp)
-		err := w.proposer.ProposeFunc(size, count, w.encoder, done)
+		err := w.Headroom.admit(size)
+		if err == nil {
+			err = w.proposer.ProposeFunc(size, count, w.encoder, done)
+		}
 		w.records = nil
 		return err
 	})

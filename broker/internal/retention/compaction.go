@@ -2,12 +2,14 @@ package retention
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 // Compactor copies the last message of each key of the compacted topics to the end of the log. Until it has, Apply refuses to remove the originals.
@@ -51,30 +53,36 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 	if !survivors.Needs(end.End) {
 		return due
 	}
-	if due && !t.isWorthCopying(limits, v) {
-		return false
-	}
-	err := t.compactor.CompactLog(ctx, end.End)
-	if err != nil && !rpc.IsTransient(err) {
-		t.logger.Warn("old log not removed: compaction has failed", "error", err)
-	}
-	return due && err == nil
-}
-
-// isWorthCopying applies Limits.worthCopying to the survivors and the scheduled messages. It logs when the answer turns to no.
-func (t *Cleaner) isWorthCopying(limits Limits, v LogView) bool {
-	kept := t.state.Survivors().Bytes()
+	kept := survivors.Bytes()
 	if v.archive == nil {
 		scheduled, _ := t.movableBytes(math.MaxInt64) // 0 after an error, which moveScheduled meets too
 		kept += scheduled
 	}
-	worth := limits.worthCopying(v, kept)
-	if _, diskShort := limits.IgnoringHolds(v); !worth && diskShort && !t.warnedSurvivors {
-		t.logger.Warn("the disk is short of space, but compacted topics fill the log; add space or delete a topic", "keptBytes", kept, "log", int64(v.next-v.first), "diskFree", v.free)
-		t.warnedSurvivors = true
+	if due && !limits.worthCopying(v, kept) {
+		if _, diskShort := limits.IgnoringHolds(v); diskShort {
+			t.warnOfSurvivors(&v, kept)
+		}
+		return false
 	}
-	t.warnedSurvivors = t.warnedSurvivors && !worth
-	return worth
+	switch err := t.compactor.CompactLog(ctx, end.End); {
+	case err == nil:
+		t.warnedSurvivors = false
+		return due
+	case errors.Is(err, raftlog.ErrDiskFull):
+		t.warnOfSurvivors(&v, kept)
+	case !rpc.IsTransient(err):
+		t.logger.Warn("old log not removed: compaction has failed", "error", err)
+	}
+	return false
+}
+
+// warnOfSurvivors logs, once until compaction succeeds again, that retention cannot free the disk.
+func (t *Cleaner) warnOfSurvivors(v *LogView, kept int64) {
+	if !t.warnedSurvivors {
+		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; add space or delete a topic",
+			"keptBytes", kept, "log", int64(v.next-v.first), "diskFree", v.free)
+	}
+	t.warnedSurvivors = true
 }
 
 // compactExpiring lets the messages of compacted queues that are about to expire survive.

@@ -51,6 +51,8 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomByt
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
 		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
 	}
+	// Unlike pending messages, survivors never go by themselves, so a disk without room for their copies would stay full.
+	t.front.Metered, t.front.SpareBytes = free >= 0 && t.state.Survivors().InUse(), free-l.reserve-t.front.PendingBytes
 	t.headroom.Update(t.front, low)
 	return t.front.PendingBytes, nil
 }
