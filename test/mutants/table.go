@@ -53,6 +53,7 @@ var mutants = slices.Concat(
 	bucketBackupMutants,
 	expiryMutants,
 	lightStateMutants,
+	compactionMutants,
 	archiveMutants,
 	coldReadMutants,
 	nodesMutants,

@@ -117,6 +117,8 @@ func search() []phase {
 		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light", args: "-queue-histories 100"}},
 		{name: "lite", tests: &goTest{flags: "-timeout 40m -run 'TestLiteHistories|TestLiteScale'", packages: "./test/light",
 			args: "-lite-histories 150 -lite-topics 1000000 -lite-clients 10000 -lite-sends 20000"}},
+		{name: "compaction", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestCompactedTopic", packages: ".", args: "-compaction"}},
+		{name: "compaction-histories", tests: &goTest{flags: "-timeout 30m -run 'TestCompactionHistories|TestManyCompactedKeys'", packages: "./test/tier", args: "-histories 20 -compacted-keys 1000000"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories 50"}},

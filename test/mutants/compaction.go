@@ -1,0 +1,60 @@
+package main
+
+// compactionMutants break compacted topics.
+var compactionMutants = []mutant{
+	{
+		name: "retain-drops-survivors", what: "Apply removes log that a compacted topic needs",
+		file: "broker/state/apply_control.go", is: "if survivorsOf(m).Needs(m.boundaries[at].End) {", becomes: "if survivorsOf(m).Needs(0) {",
+		pkg: "test/tier", test: "TestApplyRefusesToRemoveWhatCompactionNeeds",
+	},
+	{
+		name: "expiry-passes-horizon", what: "messages of a compacted topic expire before their survivors are copied",
+		file: "broker/state/expire.go", is: "first = min(first, horizon)", becomes: "first = max(first, horizon)",
+		pkg: "test/tier", test: "TestApplyRefusesToRemoveWhatCompactionNeeds",
+	},
+	{
+		name: "survivor-not-leased", what: "a survivor counts as expired, so it cannot be popped",
+		file: "broker/state/expire.go", is: "isCompacted { // its survivors", becomes: "isCompacted && first < 0 { // its survivors",
+		pkg: "test/tier", test: "TestRetentionOfACompactedTopicLeavesTheLastValues",
+	},
+	{
+		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
+		file: "broker/internal/retention/front.go", is: "free >= 0 && t.state.Survivors().InUse(),", becomes: "false,",
+		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
+	},
+	{
+		name: "moved-survivor-skipped", what: "a reader passes over a survivor that has moved since it read the unit",
+		file: "broker/state/compaction.go", is: "return survivor.Unit(), nil", becomes: "return survivor.Unit(), gone",
+		pkg: "test/tier", test: "TestSurvivorThatMovesAfterItsUnitWasReadIsStillFound",
+	},
+	{
+		name: "hole-while-catching-up", what: "a member that has installed a snapshot takes survivors that it does not know yet for a hole",
+		file: "broker/state/compaction.go", is: "if horizon < end {", becomes: "if horizon < 0 {",
+		pkg: "broker/state", test: "TestMemberWithASnapshotShowsNoHoleBeforeItKnowsTheSurvivors",
+	},
+	{
+		name: "survivor-replaced-by-hash", what: "a key replaces another that has the same hash",
+		file: "broker/internal/compaction/window.go", is: "w.last[compacted.Key(message.StoredProperties(old.Stored))]; ok {", becomes: "w.ordinals.Min, old.Stored != nil; ok {",
+		pkg: "test/tier", test: "TestCompactionKeepsTheLastValuesAcrossFailOverAndReplacement",
+	},
+	{
+		name: "old-survivor-stays", what: "a key has two survivors, so its old value outlives its tombstone",
+		file: "broker/internal/compaction/window.go", is: "w.replaces[ordinal] = s.Ordinal", becomes: "w.replaces[ordinal] = -1",
+		pkg: "test/tier", test: "TestTombstoneDeletesItsKeyAndGoesADayAfterRetention",
+	},
+	{
+		name: "tombstone-goes-early", what: "a tombstone is dropped before slow consumers have read it",
+		file: "broker/internal/compaction/compactor.go", is: "now-moved.AgesSince >= TombstoneLife.Milliseconds()", becomes: "now >= moved.AgesSince",
+		pkg: "test/tier", test: "TestTombstoneDeletesItsKeyAndGoesADayAfterRetention",
+	},
+	{
+		name: "survivors-copied-for-ever", what: "survivors beyond the size limit are copied again and again",
+		file: "broker/internal/retention/compaction.go", is: "return kept <= size/2", becomes: "return kept <= size",
+		pkg: "test/tier", test: "TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver",
+	},
+	{
+		name: "backup-without-survivors", what: "the restore point lies after log that compaction needs",
+		file: "broker/internal/continuous/round.go", is: " || survivors.Needs(b.End)", becomes: "",
+		pkg: "test/tier", test: "TestSurvivorsAreRestoredFromTheBucket",
+	},
+}

@@ -1,0 +1,616 @@
+package tier
+
+import (
+	"bytes"
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin/restore"
+	"github.com/raftmq/raftmq/internal/compacted"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+var compactedKeys = flag.Int("compacted-keys", 0, "the number of keys with which TestManyCompactedKeys runs")
+
+// stateQueue is the queue that most of these tests use.
+var stateQueue = queue("state", 0)
+
+// briefRetention makes messages leave the log after seconds, and the archive soon after.
+func briefRetention(o *broker.Options) { o.Retention = 8 * time.Second }
+
+// simulateCompaction runs a test on a started broker group that has the compacted topic of stateQueue.
+func simulateCompaction(t *testing.T, members int, tiered bool, configure func(*broker.Options), test func(g *group)) {
+	simulate(t, members, func(g *group) {
+		g.configure = func(o *broker.Options) {
+			if configure(o); !tiered {
+				withoutTier(o)
+			}
+		}
+		g.start()
+		g.until(func() string {
+			return unless(g.state().FeatureLevel() >= state.LevelTopicKinds, "the feature level is too low")
+		})
+		g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute)
+		test(g)
+	})
+}
+
+// keyed returns a message with a key, which is also its message group.
+func (g *group) keyed(q client.Queue, key string, size int) client.Message {
+	m := g.newMessage(q, size)
+	m.Keys, m.Properties = []string{key}, map[string]string{message.PropertyShardingKey: key}
+	return m
+}
+
+func (g *group) put(q client.Queue, size int, keys ...string) {
+	g.t.Helper()
+	for _, key := range keys {
+		g.must(g.trySend(q, g.keyed(q, key, size)))
+	}
+}
+
+func numberedKeys(from, to int) (keys []string) {
+	for n := from; n < to; n++ {
+		keys = append(keys, fmt.Sprint("key-", n))
+	}
+	return keys
+}
+
+// lastValues returns the last message of each key that a queue has acknowledged, in the order of the queue.
+func (g *group) lastValues(q client.Queue) []sentMessage {
+	last := map[string]int{}
+	for i, m := range g.sent[q] {
+		last[m.Keys[0]] = i
+	}
+	var values []sentMessage
+	for _, i := range slices.Sorted(maps.Values(last)) {
+		values = append(values, g.sent[q][i])
+	}
+	return values
+}
+
+// awaitCompacted waits until retention has passed all messages of a queue on all running members.
+func (g *group) awaitCompacted(q client.Queue) {
+	g.t.Helper()
+	end := g.state().Range(keyOf(g.state(), q)).Max
+	g.until(func() string {
+		return unless(!slices.ContainsFunc(g.members, func(m *member) bool {
+			return m.broker != nil && (m.broker.State().Topic(q.Topic) == nil || m.broker.State().DenseFrom(keyOf(m.broker.State(), q)) < end)
+		}), "retention has not passed %v", q)
+	})
+}
+
+// awaitPass waits until the log that exists now is removed, so that every survivor has moved.
+func (g *group) awaitPass() {
+	g.t.Helper()
+	applied := g.state().Applied()
+	g.until(func() string {
+		return unless(g.state().Retained() > applied, "the log before entry %d is not removed", applied)
+	})
+}
+
+// readAt returns what a member has of a queue. The member must never say that an offset is invalid.
+func (m *member) readAt(q client.Queue, tags string) (all []message.Message) {
+	g := m.g
+	g.t.Helper()
+	bounds := m.broker.State().Range(keyOf(m.broker.State(), q))
+	at := bounds.Min
+	g.until(func() string {
+		for at < bounds.Max {
+			resp := m.ask(protocol.CodePullMessage, pullHeader(q, at, tags))
+			if resp.Code != protocol.Success && resp.Code != protocol.PullRetryImmediately && resp.Code != protocol.PullNotFound {
+				g.t.Fatalf("%s at %d: %d %s", m.name, at, resp.Code, resp.Remark)
+			}
+			if g.nextOffset(resp) == at {
+				return fmt.Sprintf("%s stays at %d: %s", m.name, at, resp.Remark)
+			}
+			all, at = append(all, g.decodeAll(resp.Body)...), g.nextOffset(resp)
+		}
+		return ""
+	})
+	return all
+}
+
+func (g *group) wantValues(what string, got []message.Message, want []sentMessage) {
+	g.t.Helper()
+	if !slices.EqualFunc(got, want, func(m message.Message, w sentMessage) bool {
+		return m.QueueOffset == w.QueueOffset && bytes.Equal(m.Body, w.Body)
+	}) {
+		var offsets, wanted []offset.Queue
+		for _, m := range got {
+			offsets = append(offsets, m.QueueOffset)
+		}
+		for _, m := range want {
+			wanted = append(wanted, m.QueueOffset)
+		}
+		g.t.Fatalf("%s: got the offsets %v, want %v with their bodies", what, offsets, wanted)
+	}
+}
+
+// checkLastValues fails the test unless each running member serves exactly the last value of each key.
+func (g *group) checkLastValues(q client.Queue) {
+	g.t.Helper()
+	g.awaitCompacted(q)
+	for _, m := range g.members {
+		if m.broker != nil {
+			g.wantValues(m.name, m.readAt(q, "*"), g.lastValues(q))
+		}
+	}
+}
+
+func withAndWithoutTierCompacting(t *testing.T, members int, test func(g *group)) {
+	t.Run("tier=false", func(t *testing.T) { simulateCompaction(t, members, false, briefRetention, test) })
+	t.Run("tier=true", func(t *testing.T) {
+		skipLong(t)
+		simulateCompaction(t, members, true, briefRetention, test)
+	})
+}
+
+func TestCompactionKeepsTheLastValuesAcrossFailOverAndReplacement(t *testing.T) {
+	withAndWithoutTierCompacting(t, 3, func(g *group) {
+		if compacted.Hash("costarring") != compacted.Hash("liquid") {
+			g.t.Fatal("the keys do not collide")
+		}
+		g.put(stateQueue, 100, "a", "costarring", "b", "a", "k0", "k0 z", "b", "b")
+		g.checkMessages(stateQueue, g.sent[stateQueue]) // within retention, nothing is missing
+		g.checkLastValues(stateQueue)
+		g.put(stateQueue, 100, "liquid", "a", "c", "c")
+		g.failOver()
+		g.checkLastValues(stateQueue)
+		g.awaitPass()
+		replaced := g.follower()
+		replaced.replace()
+		g.checkLastValues(stateQueue)
+		g.must(g.leader().broker.Node().TransferLeadership(g.ctx, replaced.name))
+		g.put(stateQueue, 100, "costarring")
+		g.checkLastValues(stateQueue)
+		g.crash()
+		for _, m := range g.members {
+			_, err := state.VerifyDir(m.disk, "/data", m.databases)
+			g.must(err)
+		}
+	})
+}
+
+func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
+	withAndWithoutTierCompacting(t, 1, func(g *group) {
+		q, admin := stateQueue, g.client.Admin()
+		g.must(admin.CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("slow")))
+		var before []time.Time
+		for _, key := range strings.Fields("a a b c c c d a e e") { // the offsets 2, 5, 6, 7 and 9 survive
+			g.run(10 * time.Millisecond)
+			before = append(before, time.Now())
+			g.put(q, 100, key)
+		}
+		g.must(admin.MoveGroupTo(g.ctx, "slow", q, 3))
+		g.checkLastValues(q)
+		want := g.lastValues(q)
+
+		if result, err := g.pull(q, 0); err != nil || len(result.Messages) != 5 || result.Next != 10 || result.Bounds != (offset.Range{Max: 10}) {
+			g.t.Errorf("one pull from 0: %+v, %v", result, err)
+		}
+		g.wantValues("by tag", g.leader().readAt(q, "even"), []sentMessage{want[0], want[2]})
+		for i, next := range []offset.Queue{2, 2, 2, 5, 5, 5, 6, 7, 9, 9} {
+			if at, err := g.client.OffsetAt(g.ctx, q, before[i]); err != nil || at != next {
+				g.t.Errorf("by the time of message %d: %d, %v", i, at, err)
+			}
+		}
+		if at, err := g.state().OffsetByTime(keyOf(g.state(), q), before[4].UnixMilli(), true); err != nil || at != 2 {
+			g.t.Errorf("the last before message 4: %d, %v", at, err)
+		}
+		if stats, err := admin.TopicStats(g.ctx, q.Topic); err != nil || !stats[0].Compacted || stats[0].Holes != 5 || stats[0].LastUpdate.IsZero() || stats[1].Holes != 0 {
+			g.t.Errorf("statistics: %+v, %v", stats, err)
+		}
+		inspector := g.leader().broker.Inspector()
+		if slow := inspector.Consumer("slow").Queues[0]; slow.Lag != 4 || slow.Removed != 0 || slow.Oldest.IsZero() {
+			g.t.Errorf("a consumer group inside a hole: %+v", slow)
+		}
+		if slices.ContainsFunc(g.state().Events(0), func(e *state.Event) bool { return e.Kind == "unread" }) {
+			g.t.Error("a hole was reported as a loss")
+		}
+		var newest []message.Message
+		g.must(inspector.Before(q.Topic, q.ID, time.Time{}, 4, func(m *message.Message) { newest = append(newest, *m) }))
+		slices.SortFunc(newest, func(a, b message.Message) int { return cmp.Compare(a.QueueOffset, b.QueueOffset) })
+		g.wantValues("the newest four", newest, want[1:])
+		for key, unique := range map[string]bool{"c": false, want[1].SendResult.UniqueID: true} {
+			found, err := admin.FindMessages(g.ctx, q.Topic, key, unique)
+			if g.must(err); len(found) != 1 || found[0].QueueOffset != 5 {
+				g.t.Fatalf("by the key %s: %+v", key, found)
+			}
+			g.must(g.client.SendBack(g.ctx, "slow", q, found[0], -1, 16))
+		}
+		if letters := g.pullAll(queue("%DLQ%slow", 0)); len(letters) != 2 || !bytes.Equal(letters[0].Body, want[1].Body) {
+			g.t.Errorf("dead letters: %+v", letters)
+		}
+
+		g.wantValues("one pop", g.pop("popper", q.Topic, 32), want)
+		g.popAll(protocol.PopMessageHeader{ConsumerGroup: "ordered", Topic: q.Topic, Order: true, InvisibleTime: 60_000, PollTime: 1000}, want, 0)
+		g.awaitPass() // leases neither hold the log nor become dead letters
+		g.popAll(protocol.PopMessageHeader{ConsumerGroup: "popper", Topic: q.Topic, InvisibleTime: 60_000, PollTime: 3000}, want, 1)
+	})
+}
+
+func TestSurvivorThatMovesAfterItsUnitWasReadIsStillFound(t *testing.T) {
+	simulateCompaction(t, 1, false, briefRetention, func(g *group) {
+		g.put(stateQueue, 100, "a", "b")
+		s, k := g.state(), keyOf(g.state(), stateQueue)
+		for _, what := range []string{"the originals", "the first copies"} {
+			units, err := s.Units(nil, k, 0, 2)
+			g.must(err)
+			g.awaitPass()
+			g.awaitPass()
+			g.until(func() string {
+				return unless(g.leader().broker.Node().Status().FirstPosition > units[1].Position, "the log still has %s", what)
+			})
+			stored, _, err := s.AppendMessages(nil, k, 0, units, 1<<20)
+			g.must(err)
+			g.wantValues(what, g.decodeAll(stored), g.sent[stateQueue])
+		}
+	})
+}
+
+// resultOf applies commands and returns the result of the first.
+func (g *group) resultOf(commands []byte, count int) int32 {
+	g.t.Helper()
+	done := make(outcomeChan, 1)
+	g.must(g.leader().broker.Node().Propose(commands, count, done))
+	outcome := <-done
+	g.must(outcome.Err)
+	return outcome.Results[0].Code
+}
+
+// proposeCopy proposes a copy, followed by the command that its span covers.
+func (g *group) proposeCopy(c *state.SurvivorCopy) int32 {
+	g.t.Helper()
+	return g.resultOf(state.AppendFeatureLevel(state.AppendCopySurvivor(nil, c), 1), 2)
+}
+
+func TestApplyRefusesToRemoveWhatCompactionNeeds(t *testing.T) {
+	simulateCompaction(t, 1, false, func(*broker.Options) {}, func(g *group) {
+		g.put(stateQueue, 100, "a")
+		s, k := g.state(), keyOf(g.state(), stateQueue)
+		retain := func(want int32) {
+			t.Helper()
+			boundary, err := g.leader().broker.Boundary(g.ctx)
+			if g.must(err); g.resultOf(state.AppendRetain(nil, boundary), 1) != want {
+				t.Fatalf("the result of retain is not %d", want)
+			}
+		}
+		retain(state.Stale)
+		g.proposeCommand(state.AppendExpireQueues(nil, s.TopicsVersion(), []state.Expiry{{Queue: k, First: 1}}))
+		original := g.leader().readAt(stateQueue, "*")
+		g.wantValues("after an expiry beyond the horizon", original, g.sent[stateQueue])
+		if s.DenseFrom(k) != 0 {
+			t.Fatal("the message has expired")
+		}
+
+		c := state.SurvivorCopy{Queue: k, Ordinal: 1, Replaces: -1, KeyHash: compacted.Hash("a"), Stored: message.AppendStored(nil, &original[0])}
+		if g.proposeCopy(&c) != state.Stale {
+			t.Fatal("a message beyond the end of the queue has survived")
+		}
+		if c.Ordinal = 0; g.proposeCopy(&c) != state.OK || g.proposeCopy(&c) != state.Stale {
+			t.Fatal("the copy must have an effect once")
+		}
+		retain(state.Stale) // now because of the copy
+		g.must(g.client.Admin().DeleteTopic(g.ctx, "", stateQueue.Topic))
+		retain(state.OK)
+	})
+}
+
+func TestTombstoneDeletesItsKeyAndGoesADayAfterRetention(t *testing.T) {
+	simulateCompaction(t, 1, false, briefRetention, func(g *group) {
+		g.put(stateQueue, 100, "kept", "deleted")
+		g.awaitCompacted(stateQueue)
+		tombstone := g.keyed(stateQueue, "deleted", 1)
+		tombstone.Properties[compacted.PropertyTombstone] = "true"
+		g.must(g.trySend(stateQueue, tombstone))
+		g.awaitCompacted(stateQueue)
+		for range 3 {
+			g.awaitPass()
+		}
+		g.checkLastValues(stateQueue)
+
+		s, k := g.state(), keyOf(g.state(), stateQueue)
+		for survivor := range s.Survivors().All(k) { // let a day pass for both
+			c, err := s.ReadSurvivor(k, survivor)
+			if g.must(err); (c.AgesSince != 0) != (survivor.Ordinal == 2) {
+				t.Fatalf("message %d ages since %d", survivor.Ordinal, c.AgesSince)
+			}
+			c.Horizon, c.AgesSince = -1, c.AgesSince-(24*time.Hour).Milliseconds()
+			g.proposeCopy(&c)
+		}
+		g.awaitPass()
+		g.wantValues("a day later", g.leader().readAt(stateQueue, "*"), g.sent[stateQueue][:1])
+	})
+}
+
+func TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver(t *testing.T) {
+	const limit = 128 << 10
+	simulateCompaction(t, 1, false, func(o *broker.Options) { o.RetentionBytes, o.BoundaryBytes = limit, 64<<10 }, func(g *group) {
+		node := g.leader().broker.Node()
+		for range 4 {
+			for keys := range slices.Chunk(numberedKeys(0, 60), 6) {
+				g.put(stateQueue, 10<<10, keys...)
+				g.run(time.Second)
+			}
+		}
+		g.run(time.Minute)
+		end := node.Status().NextPosition
+		g.run(20 * time.Second)
+		status, kept := node.Status(), g.state().Survivors().Bytes()
+		if status.NextPosition-end > 10<<10 {
+			t.Errorf("%d bytes were written without a send", status.NextPosition-end)
+		}
+		if size := int64(status.NextPosition - g.state().Boundaries()[0].Position); kept < 4*limit || size > 2*kept {
+			t.Errorf("the log has %d bytes for survivors of %d", size, kept)
+		}
+		g.checkReplay(stateQueue)
+	})
+}
+
+// checkReplay fails the test unless a consumer that reads a queue from its beginning ends with the last value of each key.
+func (g *group) checkReplay(q client.Queue) {
+	g.t.Helper()
+	got := map[string][]byte{}
+	for _, m := range g.pullAll(q) {
+		got[compacted.Key(m.Properties)] = m.Body
+	}
+	want := g.lastValues(q)
+	for _, m := range want {
+		if !bytes.Equal(got[m.Keys[0]], m.Body) {
+			g.t.Fatalf("%v: key %s does not have the value of offset %d", q, m.Keys[0], m.QueueOffset)
+		}
+	}
+	if len(got) != len(want) {
+		g.t.Fatalf("%v has %d keys, want %d", q, len(got), len(want))
+	}
+}
+
+// The oldest log has nothing but survivors, which are larger than the disk reserve. Sends must go on although they amount to several disks.
+func TestCompactionFreesAFullDisk(t *testing.T) {
+	skipLong(t)
+	const capacity = 20 << 20
+	configure := func(o *broker.Options) { o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 11<<20, 2<<20, 1<<20 }
+	simulateCompaction(t, 1, false, configure, func(g *group) {
+		g.members[0].disk.SetCapacity(capacity)
+		for i, key := range slices.Concat(numberedKeys(10, 110), slices.Repeat(numberedKeys(0, 10), 3*capacity/(400<<10))) {
+			m := g.keyed(stateQueue, key, 40<<10)
+			g.until(func() string {
+				err := g.trySend(stateQueue, m)
+				return unless(err == nil, "message %d: %v", i, err)
+			})
+			g.run(10 * time.Millisecond)
+		}
+		g.checkReplay(stateQueue)
+	})
+}
+
+func TestRetentionOfACompactedTopicLeavesTheLastValues(t *testing.T) {
+	simulateCompaction(t, 1, false, func(*broker.Options) {}, func(g *group) {
+		g.putTopic(stateQueue.Topic, 2, "+retention=1m")
+		g.put(stateQueue, 100, "a", "b", "a")
+		g.checkLastValues(stateQueue)
+		g.wantValues("popped", g.pop("popper", stateQueue.Topic, 32), g.lastValues(stateQueue))
+
+		file := g.backup()
+		g.members[0].wipe()
+		g.restore(file)
+		g.start()
+		g.leader()
+		for i := range g.sent[stateQueue] {
+			g.sent[stateQueue][i].QueueOffset += g.state().Origin(keyOf(g.state(), stateQueue))
+		}
+		g.checkLastValues(stateQueue)
+
+		g.must(g.client.Admin().DeleteTopic(g.ctx, "", stateQueue.Topic))
+		g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute+",+retention=1m")
+		clear(g.sent)
+		g.put(stateQueue, 100, "c", "c")
+		g.checkLastValues(stateQueue)
+	})
+}
+
+func TestSurvivorsAreRestoredFromTheBucket(t *testing.T) {
+	for _, logBackup := range []bool{false, true} {
+		t.Run(fmt.Sprint("backup=", logBackup), func(t *testing.T) {
+			if logBackup {
+				skipLong(t)
+			}
+			configure := func(o *broker.Options) {
+				o.Retention, o.Tier.LocalRetention, o.Tier.Backup = 20*time.Second, 15*time.Second, logBackup
+			}
+			simulateCompaction(t, 1, true, configure, func(g *group) {
+				g.put(stateQueue, 100, "a", "b", "a", "c")
+				g.awaitCompacted(stateQueue)
+				g.put(stateQueue, 100, "c", "d")
+				g.archiveAll()
+				g.awaitBackup()
+				g.crash()
+				next, stop := g.successor(1)
+				defer stop()
+				_, err := next.restoreFromBucket(restore.Options{})
+				next.must(err)
+				next.start()
+				next.checkReplay(stateQueue)
+				next.awaitCompacted(stateQueue)
+				next.checkMessages(stateQueue, next.lastValues(stateQueue))
+			})
+		})
+	}
+}
+
+func TestCompactedTopicRefusals(t *testing.T) {
+	simulateCompaction(t, 1, false, briefRetention, func(g *group) {
+		create := func(name string, queues int32, attributes string) error {
+			return g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(), client.TopicSpec{Name: name, ReadQueues: queues, Attributes: attributes})
+		}
+		keyless := client.Message{Topic: stateQueue.Topic, Body: []byte("x")}
+		withKey := client.Message{Topic: stateQueue.Topic, Body: []byte("x"), Keys: []string{"k"}}
+		_, batchErr := g.producer.SendBatch(g.ctx, []*client.Message{&withKey, &keyless})
+		for _, err := range []error{g.trySend(stateQueue, keyless), batchErr} {
+			if g.refused(err, "key is missing"); !client.IsCode(err, protocol.MessageIllegal) {
+				t.Errorf("not code 13: %v", err)
+			}
+		}
+		withKey.Properties = map[string]string{message.PropertyPriority: "1"}
+		g.refused(g.trySend(stateQueue, withKey), "is refused")
+
+		g.must(create(stateQueue.Topic, 3, compacted.SetAttribute)) // it is still empty
+		g.put(stateQueue, 10, "k")
+		g.must(create(stateQueue.Topic, 3, compacted.SetAttribute))
+		g.refused(create(stateQueue.Topic, 4, ""), "its keys would move")
+		g.refused(create(stateQueue.Topic, 3, "-cleanup.policy"), "cannot be changed")
+		g.refused(create(stateQueue.Topic, 3, "+cleanup.policy=DELETE"), "cannot be changed")
+		g.must(create("plain", 1, ""))
+		g.refused(create("plain", 1, compacted.SetAttribute), "cannot be changed")
+		g.refused(create("%DLQ%g", 1, compacted.SetAttribute), "cannot be compacted")
+		g.refused(create("urgent", 2, compacted.SetAttribute+",+message.type=PRIORITY"), "cannot be compacted")
+	})
+}
+
+// A broker group of release 0.6 refuses the attribute, but can get it from the catalog.
+func TestTopicThatHadTheAttributeBeforeTheUpgradeIsCompacted(t *testing.T) {
+	simulate(t, 1, func(g *group) {
+		g.configure = func(o *broker.Options) {
+			o.Raft.Level, o.Retention, o.Tier.Store = state.LevelTopicKinds-1, 8*time.Second, nil
+		}
+		g.start()
+		g.awaitLevel()
+		g.refused(g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(), client.TopicSpec{Name: "new", ReadQueues: 1, Attributes: compacted.SetAttribute}), "release 0.7")
+		g.putTopic(stateQueue.Topic, 1, "")
+		topic := *g.state().Topic(stateQueue.Topic)
+		topic.Attributes = map[string]string{compacted.Attribute: compacted.Policy}
+		g.proposeCommand(state.AppendPutTopic(nil, topic, false))
+		g.put(stateQueue, 100, "gone")
+		g.awaitCompacted(stateQueue)
+		clear(g.sent)
+		g.put(stateQueue, 100, "a", "b", "a")
+		g.crash()
+		g.configure = func(o *broker.Options) { o.Retention, o.Tier.Store = 8*time.Second, nil }
+		g.start()
+		g.checkLastValues(stateQueue)
+	})
+}
+
+// Random sends, crashes, leadership transfers and replacements. A consumer that starts at any moment, on any member, ends with the last value of each key.
+func TestCompactionHistories(t *testing.T) {
+	skipLong(t)
+	for seed := *firstSeed; seed < *firstSeed+2*uint64(*histories); seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = 6*time.Second, 128<<10 }
+			simulateCompaction(t, 3, seed%2 == 0, configure, func(g *group) {
+				g.rng = rand.New(rand.NewPCG(seed, 1))
+				g.producer = g.client.NewProducer(client.ProducerOptions{RetryFor: time.Minute})
+				queues := []client.Queue{stateQueue, queue(stateQueue.Topic, 1)}
+				for range 40 {
+					g.compactionStep(queues[g.rng.IntN(2)])
+				}
+				for _, q := range queues {
+					g.put(q, 10, "last")
+					g.checkLastValues(q)
+				}
+				g.crash()
+				for _, m := range g.members {
+					_, err := state.VerifyDir(m.disk, "/data", m.databases)
+					g.must(err)
+				}
+			})
+		})
+	}
+}
+
+func (g *group) compactionStep(q client.Queue) {
+	for range g.rng.IntN(20) {
+		g.put(q, 1+g.rng.IntN(20<<10), fmt.Sprint("key-", g.rng.IntN(1+g.rng.IntN(80))))
+	}
+	g.run(time.Duration(g.rng.IntN(1000)) * time.Millisecond)
+	choice := g.rng.IntN(12)
+	if leader := g.leader().broker.State(); choice < 3 { // strike while the leader copies, if it does within a second
+		end := leader.LogEnd()
+		for i := 0; i < 500 && leader.LogEnd() < end+100<<10; i++ {
+			g.run(2 * time.Millisecond)
+		}
+	}
+	switch choice {
+	case 0:
+		g.failOver()
+	case 1:
+		_ = g.leader().broker.Node().TransferLeadership(g.ctx, "") // it may fail, like any request
+	case 2:
+		g.crash()
+		g.start()
+	case 3:
+		g.follower().replace()
+	}
+	g.leader()
+	m := g.members[g.rng.IntN(len(g.members))]
+	end := g.state().Range(keyOf(g.state(), q)).Max
+	g.until(func() string {
+		s := m.broker.State()
+		return unless(s.Topic(q.Topic) != nil && s.Range(keyOf(s, q)).Max >= end, "%s is behind", m.name)
+	})
+	got := map[string]message.Message{}
+	for _, one := range m.readAt(q, "*") {
+		got[compacted.Key(one.Properties)] = one
+	}
+	g.wantValues(m.name, slices.SortedFunc(maps.Values(got), func(a, b message.Message) int { return cmp.Compare(a.QueueOffset, b.QueueOffset) }), g.lastValues(q))
+}
+
+// Each key is written twice, so more than one window is needed, and the hole at the beginning is longer than one pop can skip.
+func TestManyCompactedKeys(t *testing.T) {
+	if *compactedKeys == 0 {
+		t.Skip("needs -compacted-keys")
+	}
+	configure := func(o *broker.Options) { o.Raft.SegmentBytes, o.Retention = 64<<20, time.Minute }
+	simulateCompaction(t, 1, false, configure, func(g *group) {
+		q, keys := queue("many", 0), *compactedKeys
+		g.putTopic(q.Topic, 1, compacted.SetAttribute)
+		node := g.leader().broker.Node()
+		for _, value := range []string{"old", "new"} {
+			for names := range slices.Chunk(numberedKeys(0, keys), 1000) {
+				var batch []*client.Message
+				for _, name := range names {
+					batch = append(batch, &client.Message{Topic: q.Topic, Body: []byte(value), Keys: []string{name}})
+				}
+				_, err := g.producer.SendBatch(g.ctx, batch)
+				g.must(err)
+			}
+			sent := node.Status().NextPosition
+			g.awaitCompacted(q)
+			t.Logf("%s values: the log ended at %d MiB, and compaction has added %d MiB", value, sent>>20, (node.Status().NextPosition-sent)>>20)
+		}
+		records := 0
+		g.state().Survivors().Records(func(key string, value []byte) { records += len(key) + len(value) })
+		t.Logf("%d keys take %d bytes each in a snapshot", keys, records/keys)
+		if popped := g.pop("popper", q.Topic, 32); len(popped) != 32 || popped[0].QueueOffset != offset.Queue(keys) {
+			t.Fatalf("popped %d messages", len(popped))
+		}
+		for at, read := offset.Queue(0), 0; read < keys; {
+			r := client.NewPullRequest(q, at)
+			r.Max = 1024
+			result, err := g.client.NewPullConsumer("reader").Pull(g.ctx, r)
+			if g.must(err); result.Next <= at {
+				t.Fatalf("the queue ends after %d keys", read)
+			}
+			for _, m := range result.Messages {
+				if string(m.Body) != "new" || compacted.Key(m.Properties) != fmt.Sprint("key-", read) {
+					t.Fatalf("message %d is %+v", read, m)
+				}
+				read++
+			}
+			at = result.Next
+		}
+	})
+}
