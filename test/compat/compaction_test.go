@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -74,7 +75,22 @@ func TestCompactedTopic(t *testing.T) {
 	write(40, 2)
 	c.kill(killed)
 	write(20, 2)
-	read("after the leader was killed")
+	// A leader may keep its log for the missing member, so older values may still be there.
+	replay := &sink{}
+	push := c.startConsumer(t, unique(t, "g"), topic, "*", replay, fromFirst())
+	eventually(t, catchUp, func() error {
+		got, deliveries := map[string]string{}, replay.deliveries()
+		slices.SortFunc(deliveries, func(a, b delivery) int { return cmp.Compare(a.queueOffset, b.queueOffset) })
+		for _, d := range deliveries {
+			got[strings.Fields(d.body)[0]] = d.body
+		}
+		if !maps.Equal(got, last) {
+			return fmt.Errorf("after the leader was killed, the consumer has %v", got)
+		}
+		return nil
+	})
+	push.Shutdown()
+	t.Log("after the leader was killed: the consumer got the last value of every key")
 
 	c.raftmq("raft", "rejoin", killed.ID, "--dir", c.dir, "--timeout", catchUp.String())
 	for _, group := range []string{"RaftNode00", "RaftNode01"} {
