@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 
-	"github.com/raftmq/raftmq/internal/compacted"
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 

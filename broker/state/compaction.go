@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Compacted topics. Package internal/compacted has the terms and the table. A queue has two parts:
+// Compacted topics. Package broker/state/compacted has the terms and the table. A queue has two parts:
 //
 //	Range.Min                    DenseFrom          horizon              Range.Max
 //	| survivors, and holes       | every message, as in any other queue  |

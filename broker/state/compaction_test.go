@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )

@@ -3,9 +3,9 @@ package catalog
 import (
 	"testing"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/compacted"
 )
 
 func TestTheKeysOfACompactedTopicStayInTheirQueues(t *testing.T) {

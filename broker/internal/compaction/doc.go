@@ -3,7 +3,7 @@
 // # What it is not
 //
 // It decides nothing about time or space: broker/internal/retention calls it when a part of the log or of a queue is due. It serves no reads (broker/state),
-// and keeps nothing that a new leader needs. Package internal/compacted explains horizon, survivor and tombstone.
+// and keeps nothing that a new leader needs. Package broker/state/compacted explains horizon, survivor and tombstone.
 //
 // # Flow
 //

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"

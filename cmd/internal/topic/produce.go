@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/internal/compacted"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting/message"
 )
