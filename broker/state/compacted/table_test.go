@@ -44,7 +44,7 @@ func TestTableAgainstAList(t *testing.T) {
 	var list []Survivor
 	var horizon offset.Queue
 	for step := range 12_000 {
-		s := Survivor{Ordinal: horizon + rng.N[offset.Queue](50), Position: offset.Physical(step), TagsCode: int64(rng.Int32()) - 1<<30, Size: rng.Uint32N(1 << 22), KeyHash: rng.Uint32()}
+		s := Survivor{Ordinal: horizon + offset.Queue(rng.IntN(50)), Position: offset.Physical(step), TagsCode: int64(rng.Int32()) - 1<<30, Size: rng.Uint32N(1 << 22), KeyHash: rng.Uint32()}
 		i, shrinks := rng.IntN(len(list)+1), step/2000%2 == 1
 		switch choice := rng.IntN(10); {
 		case i < len(list) && shrinks && choice < 7:
@@ -80,7 +80,7 @@ func TestTableAgainstAList(t *testing.T) {
 		}
 		restarted = restored(t, saved)
 		for _, table := range []*Table{table, restarted} {
-			checkQueries(t, table, list, rng.N(horizon), rng.N(offset.Physical(step+1)))
+			checkQueries(t, table, list, offset.Queue(rng.Int64N(int64(horizon))), offset.Physical(rng.IntN(step+1)))
 		}
 	}
 	table.RemoveTopic(testQueue.Topic)
