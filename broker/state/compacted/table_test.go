@@ -59,7 +59,8 @@ func TestTableAgainstAList(t *testing.T) {
 		default:
 			replaces := offset.Queue(-1)
 			if i < len(list) && choice == 8 {
-				replaces, list = list[i].Ordinal, slices.Delete(list, i, i+1)
+				replaces = list[i].Ordinal
+				list = slices.Delete(list, i, i+1)
 			}
 			both(func(t *Table) bool { return t.Keep(testQueue, horizon, s, replaces) })
 			list, horizon = append(list, s), s.Ordinal+1
