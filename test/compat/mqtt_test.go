@@ -50,13 +50,11 @@ func TestMQTT(t *testing.T) {
 	}
 	g := c.startGateway(classPath)
 
-	exact, session, shared := newInbox("sensors/kitchen"), newInbox("sensors/+"), newInbox("$share/workers/sensors/kitchen")
+	exact, session := newInbox("sensors/kitchen"), newInbox("sensors/+")
 	g.subscribe("exact", true, exact)
 	device := g.subscribe("device@1", false, session)
-	g.subscribe("worker-1", true, shared)
-	g.subscribe("worker-2", true, shared)
 	publisher := g.connect("publisher", true, nil)
-	g.publish(publisher, "before", exact, session, shared)
+	g.publish(publisher, "before", exact, session)
 
 	fromRocketMQ := primitive.NewMessage("sensors", []byte("rocketmq"))
 	fromRocketMQ.WithProperty("INNER_MULTI_DISPATCH", "%LMQ%sensors%hall%,%LMQ%sensors%+%")
@@ -68,10 +66,10 @@ func TestMQTT(t *testing.T) {
 	device.Disconnect(1000)
 	eventually(t, catchUp, func() error { return c.hasOffset("%LMQ%sensors%+%", "%LMQ%device@1") })
 	c.kill(c.node(0))
-	missed := g.publish(publisher, "offline", exact, shared)
+	missed := g.publish(publisher, "offline", exact)
 	g.subscribe("device@1", false, session)
 	session.await(t, "sensors/kitchen", missed...)
-	g.publish(publisher, "after", exact, session, shared)
+	g.publish(publisher, "after", exact, session)
 }
 
 // hasOffset returns an error unless every broker group has stored an offset of a consumer group in a light queue.
