@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -77,6 +78,7 @@ const auditedResourcesMax = 20
 var auditedFields = []string{
 	"username", "accessKey", "subject", "resource", "policyType", "srcGroup", "destGroup", "readQueueNums", "writeQueueNums", "perm", "order", "attributes", "timestamp", "msgId", "brokerId",
 	admin.LimitSendMessages, admin.LimitSendBytes, admin.LimitConsumeMessages, admin.LimitConsumeBytes,
+	lightadmin.GroupField,
 }
 
 func formatFields(ext protocol.Fields) string {

@@ -23,6 +23,9 @@ const (
 	LimitMax     = 10_000
 )
 
+// GroupField is the extField of Request.Group.
+const GroupField = "offsetOfGroup"
+
 // Request is the header of all three requests.
 type Request struct {
 	// Topic is the light queue, with its prefix %LMQ%; litetopic.Queue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
@@ -35,7 +38,7 @@ type Request struct {
 
 // AppendFields implements protocol.Header.
 func (r *Request) AppendFields(dst protocol.Fields) protocol.Fields {
-	for _, f := range (protocol.Fields{{Key: "topic", Value: r.Topic}, {Key: "prefix", Value: r.Prefix}, {Key: "after", Value: r.After}, {Key: "consumerGroup", Value: r.Group}}) {
+	for _, f := range (protocol.Fields{{Key: "topic", Value: r.Topic}, {Key: "prefix", Value: r.Prefix}, {Key: "after", Value: r.After}, {Key: GroupField, Value: r.Group}}) {
 		if f.Value != "" {
 			dst = append(dst, f)
 		}
@@ -48,7 +51,7 @@ func (r *Request) Decode(fields protocol.Fields) (err error) {
 	r.Topic, _ = fields.Get("topic")
 	r.Prefix, _ = fields.Get("prefix")
 	r.After, _ = fields.Get("after")
-	r.Group, _ = fields.Get("consumerGroup")
+	r.Group, _ = fields.Get(GroupField)
 	r.Limit = LimitDefault
 	if text, given := fields.Get("limit"); given {
 		if r.Limit, err = strconv.Atoi(text); err != nil {
