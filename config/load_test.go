@@ -43,7 +43,7 @@ func TestFileValuesAndDefaults(t *testing.T) {
 	want.Raft.ElectionTimeout = 1500 * time.Millisecond
 	want.Raft.PreferredLeader = "n0"
 	want.Raft.SecretFile = "/etc/raftmq/raft.secret"
-	want.Topic = Topic{AutoCreate: true, DefaultQueues: 4}
+	want.Topic = Topic{AutoCreate: true, DefaultQueues: 4, LightQueueIdle: 72 * time.Hour}
 	want.Store.DeleteAt = []string{"04:00"}
 	if !reflect.DeepEqual(b, want) {
 		t.Errorf("broker\n got %+v\nwant %+v", b, want)

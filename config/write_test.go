@@ -17,9 +17,9 @@ func everything() Config {
 		Views: TableOf(map[string]string{"10.0.0.0/8": "10.0.0.1:2", "fd00::/8": "[fd00::1]:2"})}}
 	b.Raft = Raft{time.Second, 2 * time.Second, 300 * time.Millisecond, "a", "", "a secret with ${x} and %{y} \"quoted\"", true, 2 * MiB, 4, 65 * MiB}
 	b.Store = Store{"async", 7 * time.Millisecond, 65 * MiB, 33 * MiB, 49 * time.Hour, true, []string{"04:30", "16:00"}, 2 * TiB, 3 * GiB, 257 * MiB, 9 * MiB, 66 * MiB}
-	b.Topic = Topic{true, 9, 90 * time.Second}
+	b.Topic = Topic{true, 9, 90 * time.Second, time.Hour}
 	b.Group = Group{false, time.Millisecond}
-	b.Limits = Limits{5 * MiB, 1, 7, 2, 3 * MiB, 4 * time.Second, 5, 2000, 6 * time.Second}
+	b.Limits = Limits{5 * MiB, 1, 7, 2, 3 * MiB, 4 * time.Second, 5, 2000, 70, 6 * time.Second}
 	b.Read = Read{false, MiB}
 	b.Delay = Delay{"1s 2s", 3 * time.Hour}
 	b.Transaction = Transaction{7 * time.Second, 31 * time.Second, 16}
