@@ -2,10 +2,9 @@ module github.com/raftmq/raftmq/test/compat
 
 go 1.26
 
-require (
-	github.com/apache/rocketmq-client-go/v2 v2.1.2
-	github.com/eclipse/paho.mqtt.golang v1.5.1
-)
+require github.com/apache/rocketmq-client-go/v2 v2.1.2
+
+require github.com/eclipse/paho.mqtt.golang v1.5.1
 
 require (
 	github.com/emirpasic/gods v1.12.0 // indirect
