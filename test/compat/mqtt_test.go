@@ -68,8 +68,8 @@ func TestMQTT(t *testing.T) {
 	c.kill(c.node(0))
 	missed := g.publish(publisher, "offline", exact)
 	g.subscribe("device@1", false, session)
+	g.publish(publisher, "after", exact, session) // a resumed session pulls from one broker group at once, and from the others at their next message
 	session.await(t, "sensors/kitchen", missed...)
-	g.publish(publisher, "after", exact, session)
 }
 
 // hasOffset returns an error unless every broker group has stored an offset of a consumer group in a light queue.
