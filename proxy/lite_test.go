@@ -233,6 +233,9 @@ func TestLiteLeasesAreRenewedUntilTheConsumerTerminates(t *testing.T) {
 		app := c.dial(0)
 		first, second := newLiteClient(t, app, "first", pb.ClientType_LITE_PUSH_CONSUMER), &liteClient{t: t, app: app, id: "second"}
 		first.subscribe("a")
+		sendLite(t, app, "a", "earlier")
+		first.ack(first.expect("earlier")...)
+		pass(2 * renewScan) // renewals have paused, and must resume
 		sendLite(t, app, "a", "a0", "a1")
 		first.expect("a0")
 		for began := time.Now(); time.Since(began) < renewedLease+time.Minute; pass(25 * time.Second) {

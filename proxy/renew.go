@@ -32,13 +32,16 @@ const (
 
 // hold starts to renew the leases of an answer.
 func (k *leaseKeeper) hold(a *pushAnswer, messages []received) {
-	if k.renewals.hold(a, messages) {
+	first, resumed := k.renewals.hold(a, messages)
+	if resumed {
 		k.session.proxy.serving.Go(k.renew)
+	}
+	if first {
 		k.session.whenLeaving(func(context.Context) { k.giveBack(k.renewals.all()) })
 	}
 }
 
-// renew renews leases until the session ends.
+// renew renews leases until none is left or the session ends. So an idle consumer costs no goroutine and no timer.
 func (k *leaseKeeper) renew() {
 	tick := time.NewTicker(renewScan)
 	defer tick.Stop()
@@ -47,6 +50,9 @@ func (k *leaseKeeper) renew() {
 		case <-k.session.left:
 			return
 		case <-tick.C:
+		}
+		if k.renewals.pauseIfEmpty() {
+			return
 		}
 		if k.session.silence() > silenceMax && k.consumerGone() {
 			k.giveBack(k.renewals.all())

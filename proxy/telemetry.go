@@ -25,7 +25,7 @@ type telemetryRelay struct {
 
 // telemetryStream is the only channel on which the server can send a request to a client.
 type telemetryStream struct {
-	out  chan outgoing
+	out  chan *outgoing
 	ends <-chan struct{}
 }
 
@@ -50,7 +50,7 @@ const streamQueueMax = 64
 // send queues a command, and reports false if there is no room.
 func (l *telemetryStream) send(c outgoing) bool {
 	select {
-	case l.out <- c:
+	case l.out <- &c:
 		return true
 	default:
 		return false
@@ -74,7 +74,7 @@ func (p *Proxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
 		return err
 	}
 	s := sessionOf(stream.Context())
-	l := &telemetryStream{out: make(chan outgoing, streamQueueMax), ends: stream.Context().Done()}
+	l := &telemetryStream{out: make(chan *outgoing, streamQueueMax), ends: stream.Context().Done()}
 	s.telemetry.add(l)
 	defer func() {
 		s.leases.renewals.doubtAll()
@@ -103,7 +103,7 @@ func (p *Proxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
 
 // write sends a command to the client. A message goes out only if its broker group accepts the credentials of this very stream; a group that cannot be asked now
 // asks again later.
-func (t *telemetryRelay) write(stream pb.MessagingService_TelemetryServer, c outgoing) error {
+func (t *telemetryRelay) write(stream pb.MessagingService_TelemetryServer, c *outgoing) error {
 	written := false
 	defer func() { c.end(written) }()
 	if !c.expires.IsZero() && time.Now().After(c.expires) {
@@ -171,7 +171,7 @@ func (t *telemetryRelay) listen(stream pb.MessagingService_TelemetryServer, l *t
 				return err
 			}
 			select {
-			case l.out <- outgoing{command: reply}:
+			case l.out <- &outgoing{command: reply}:
 			case <-l.ends:
 				return stream.Context().Err()
 			}
