@@ -170,10 +170,10 @@ func liteExclusive(t *testing.T, d *driver) {
 	d.sendLite(t, parent, "kept", "kept")
 	d.awaitLite(t, second, deliveries{"a": want})
 	d.awaitLite(t, first, deliveries{"kept": {"kept"}})
-	if d.client == "python" {
-		return // it ignores the command to unsubscribe, and so cannot subscribe again
+	if d.client == "node" || d.client == "python" { // they ignore the command to unsubscribe
+		d.must(t, "unsubscribe", o{"group": first, "lite": "a"})
 	}
-	eventually(t, func() error { // Java and Node skip the request until that command has arrived
+	eventually(t, func() error { // Java skips the request until that command has arrived
 		d.must(t, "subscribe", o{"group": first, "lite": "a"})
 		if len(d.gotLite(first)["a"]) > 0 {
 			return nil
