@@ -27,12 +27,20 @@ func (s *session) readsLiteTopics(ctx context.Context, group string) bool {
 	if is := s.clientType(); is != pb.ClientType_CLIENT_TYPE_UNSPECIFIED {
 		return isLite(is)
 	}
-	return s.proxy.parentOf(ctx, group) != ""
+	return s.lite.parentOf(ctx, group) != ""
 }
 
 // parentOf returns the topic to which a consumer group is bound, or "" if it is no lite group.
-func (p *Proxy) parentOf(ctx context.Context, group string) string {
-	return p.groups.of(ctx, group).Attributes[litegroup.AttributeParent]
+func (c *liteConsumer) parentOf(ctx context.Context, group string) string {
+	return c.session.proxy.groups.of(ctx, group).Attributes[litegroup.AttributeParent]
+}
+
+// checkGroup refuses a consumer group that is no lite group.
+func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
+	if c.parentOf(ctx, group) == "" {
+		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, litegroup.AttributeParent)
+	}
+	return nil
 }
 
 // forLiteTopics turns r into the receive of a lite consumer. brokers are the readable broker groups, and named is the one in the request.

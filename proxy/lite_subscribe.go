@@ -60,7 +60,7 @@ func (p *Proxy) SyncLiteSubscription(ctx context.Context, req *pb.SyncLiteSubscr
 	if err == nil {
 		err = s.lite.apply(ctx, change)
 	}
-	return &pb.SyncLiteSubscriptionResponse{}, p.liteError(ctx, err, change.Group, change.Topic)
+	return &pb.SyncLiteSubscriptionResponse{}, s.lite.explain(ctx, err, change.Group, change.Topic)
 }
 
 // subscriptionOf validates a request and returns it as brokers read it.
@@ -103,15 +103,15 @@ func offsetOptionOf(option *pb.OffsetOption) (*protocol.LiteOffsetOption, error)
 	return &o, nil
 }
 
-// liteError gives a broker's refusal of a lite consumer the status code that names its cause.
-func (p *Proxy) liteError(ctx context.Context, err error, group, topic string) error {
+// explain gives a broker's refusal of a lite consumer the status code that names its cause.
+func (c *liteConsumer) explain(ctx context.Context, err error, group, topic string) error {
 	switch {
 	case client.IsCode(err, protocol.SubscriptionGroupNotExist):
 		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
 	case !client.IsCode(err, protocol.InvalidParameter):
 		return err
 	}
-	switch p.parentOf(ctx, group) {
+	switch c.parentOf(ctx, group) {
 	case "":
 		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
 	case topic:
@@ -243,7 +243,7 @@ func (c *liteConsumer) terminate(ctx context.Context, group string) {
 		if group == "" || !c.session.readsLiteTopics(ctx, group) {
 			return
 		}
-		if change.Group, change.Topic = group, c.session.proxy.parentOf(ctx, group); change.Topic == "" {
+		if change.Group, change.Topic = group, c.parentOf(ctx, group); change.Topic == "" {
 			return
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -49,18 +48,12 @@ func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.He
 			return nil, err
 		}
 		s.registration.setGroup(req.Group.Name, req.ClientType)
-		mismatch = p.checkGroupType(ctx, req.Group.Name, req.ClientType)
+		if isLite(req.ClientType) {
+			mismatch = s.lite.checkGroup(ctx, req.Group.Name)
+		}
 	}
 	s.registration.register(ctx) // also after a mismatch, which may rest on old settings of the consumer group
 	return &pb.HeartbeatResponse{}, mismatch
-}
-
-// checkGroupType refuses a lite consumer in an ordinary consumer group.
-func (p *Proxy) checkGroupType(ctx context.Context, group string, is pb.ClientType) error {
-	if isLite(is) && p.parentOf(ctx, group) == "" {
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, litegroup.AttributeParent)
-	}
-	return nil
 }
 
 // NotifyClientTermination is the good-bye of a client.

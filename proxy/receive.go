@@ -48,7 +48,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 	case errors.Is(err, context.DeadlineExceeded) || err == nil && len(messages) == 0:
 		return errNoMessage
 	case err != nil && r.lite:
-		return p.liteError(ctx, err, r.header.ConsumerGroup, r.topic.Name)
+		return s.lite.explain(ctx, err, r.header.ConsumerGroup, r.topic.Name)
 	case client.IsCode(err, protocol.NoPermission) && strings.Contains(err.Error(), litegroup.AttributeParent):
 		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err) // an ordinary consumer in a lite group
 	case err != nil:
