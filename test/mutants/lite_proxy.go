@@ -1,27 +1,25 @@
 package main
 
-const proxyTests = "./proxy"
-
 // liteProxyMutants are faults in how the gRPC proxy serves lite topics.
 var liteProxyMutants = []mutant{
 	{
 		name: "lite-topic-placed-by-route", what: "a lite topic moves to another broker group while its own is down",
 		file: "proxy/send.go", is: `if m.SystemProperties.GetLiteTopic() != "" {`, becomes: "if false {",
-		pkg: proxyTests, test: "TestALiteTopicDoesNotMoveWhileItsBrokerGroupIsDown",
+		pkg: "proxy", test: "TestALiteTopicDoesNotMoveWhileItsBrokerGroupIsDown",
 	},
 	{
 		name: "lite-push-gets-batches", what: "a push consumer processes the messages of one lite topic concurrently",
 		file: "proxy/lite_receive.go", is: "OnePerLiteTopic: h.OnePerMessageGroup", becomes: "OnePerLiteTopic: false",
-		pkg: proxyTests, test: "TestALitePushConsumerGetsOneMessageOfEachLiteTopicAtATime",
+		pkg: "proxy", test: "TestALitePushConsumerGetsOneMessageOfEachLiteTopicAtATime",
 	},
 	{
 		name: "lite-sync-undoes-change", what: "a full sync that was overtaken undoes a subscription",
 		file: "proxy/lite_subscribe.go", is: "if len(c.recent)+len(c.older) == 0 {", becomes: "if true {",
-		pkg: proxyTests, test: "TestAFullSyncDoesNotUndoARecentChange",
+		pkg: "proxy", test: "TestAFullSyncDoesNotUndoARecentChange",
 	},
 	{
 		name: "lite-any-group-evicts", what: "two clients that subscribe at the same time are both told to unsubscribe",
 		file: "proxy/lite_subscribe.go", is: "return cmp.Or(homeOf(route, name), broker) != broker", becomes: "return route == nil",
-		pkg: proxyTests, test: "TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe",
+		pkg: "proxy", test: "TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe",
 	},
 }
