@@ -13,8 +13,8 @@ func TestEveryRuleIsComplete(t *testing.T) {
 	seen := map[int32]bool{}
 	for _, f := range features {
 		for _, r := range f.rules() {
-			if r.Class == 0 || r.Follower == 0 || r.Handle == nil || seen[r.Code] {
-				t.Errorf("%d lacks a class, a follower rule or a handler, or has two: %+v", r.Code, r)
+			if r.Class == 0 || r.Follower == 0 || r.Handle == nil || seen[r.Code] != (r.Claims != nil) {
+				t.Errorf("%d lacks a class, a follower rule or a handler, has two main rules, or has a variant before its main rule: %+v", r.Code, r)
 			}
 			seen[r.Code] = true
 			if info, known := protocol.Lookup(r.Code); known != (r.Class != protocol.Peer && r.Name == "") || known && info.To&protocol.ToBroker == 0 {

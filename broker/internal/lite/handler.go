@@ -32,7 +32,7 @@ func (h *handler) Rules() []rpc.Rule {
 		{Code: protocol.CodePopLiteMessage, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.pop,
 			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: pollTime, ErrorFields: emptyFields(&protocol.PopLiteMessageResponseHeader{}),
 			Note: "Leases and delivery counts are replicated. The response field unsubscribed takes the place of request 200073"},
-		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions, Follower: rpc.FollowerForwards, ConfirmLeader: true, SearchesArchive: true, Handle: h.subscribe,
+		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions, Follower: rpc.FollowerForwards, ConfirmLeader: true, MayPropose: true, SearchesArchive: true, Handle: h.subscribe,
 			Note: "Subscriptions are replicated. A full sync never takes a lite topic from another client"},
 
 		{Code: protocol.CodeNotification, Claims: isLiteNotification, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.notify,

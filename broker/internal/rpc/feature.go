@@ -39,6 +39,7 @@ type Rule struct {
 	Needs            Permissions    // the permissions that the client must have (permissions.go)
 	Follower         followerRule
 	ConfirmLeader    bool                   // the leader answers from what it knows, so a quorum must confirm that it leads; a proposal proves itself
+	MayPropose       bool                   // with ConfirmLeader: it is no mere query, so it is not repeated after an unknown outcome
 	ReadsDisk        bool                   // the handler reads the log or ConsumeQueue files, so it runs on Workers
 	SearchesArchive  bool                   // the handler may read much of the archive, so members give it ArchiveWaitMax more if there is one
 	StoresMessage    bool                   // the request stores a message; a client whose connection has closed resends it elsewhere

@@ -119,7 +119,7 @@ func (r *Request) IsLongPoll() bool { return r.Rule != nil && r.Rule.PollTime !=
 // IsRepeatable reports whether r may be sent to another leader even if the previous one may have served it. That is true for long polls and for the
 // read-only queries of consumers.
 func (r *Request) IsRepeatable() bool {
-	return r.IsLongPoll() || r.Rule != nil && r.Rule.ConfirmLeader && r.Rule.Class == protocol.Consume
+	return r.IsLongPoll() || r.Rule != nil && r.Rule.ConfirmLeader && !r.Rule.MayPropose && r.Rule.Class == protocol.Consume
 }
 
 // Truncate shortens what a client chose, for logs.
