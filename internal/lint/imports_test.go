@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"cmd/internal/doctor":        {"cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
 	"internal/when":              {},
 	"internal/topicretention":    {},
-	"internal/litegroup":         {"remoting/message"},
+	"internal/litegroup":         {},
 	"cmd/internal/migrate":       {"internal/priority", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "internal/topicretention", "broker/state/compacted"},
 	"cmd/internal/mqadmin":       {"internal/statictopic", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
 	"console":                    {"internal/statictopic", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "internal/topicretention", "broker/state/compacted"},

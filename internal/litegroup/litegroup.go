@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // The attributes of a lite group. Source: SubscriptionGroupAttributes.
@@ -71,7 +69,7 @@ func parseQuota(text string) (quota int, ok bool) {
 func Check(name, value string) error {
 	switch name {
 	case AttributeParent:
-		if value != "" && message.ValidateTopic(value) != nil {
+		if strings.ContainsFunc(value, isIllegalInTopic) {
 			return errors.New("it must be the name of a topic")
 		}
 	case AttributeModel:
@@ -92,6 +90,10 @@ func Check(name, value string) error {
 		}
 	}
 	return nil
+}
+
+func isIllegalInTopic(c rune) bool {
+	return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("%|_-", c))
 }
 
 // CheckTogether returns an error if the attributes of a consumer group contradict each other.

@@ -3,7 +3,7 @@
 // # What it is not
 //
 // It knows no messages, offsets or leases, which are in package light, and no time: the leader decides when a silent client's subscriptions end
-// (broker/internal/lite). Package state locks the table and stores its records (lite.go).
+// (broker/internal/lite). Package state locks the table and stores its records (broker/state/lite.go).
 //
 // # Flow
 //
