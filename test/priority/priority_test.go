@@ -177,6 +177,24 @@ func TestDelayedMessagesKeepTheirPriorityWhenTheTopicShrinks(t *testing.T) {
 	})
 }
 
+func TestACommittedMessageKeepsItsPriority(t *testing.T) {
+	simulate(t, 1, func(g *group) {
+		for body, more := range map[string]string{"3": "", "2": properties(message.PropertyTimerDelaySec, "1")} {
+			h := sendHeader(topic, more+properties(message.PropertyPriority, body, message.PropertyTransaction, "true", message.PropertyProducerGroup, "P"))
+			h.SysFlag = message.FlagPrepared
+			half, err := g.trySend(h, []byte(body))
+			g.must(err)
+			_, position, err := message.ParseOffsetID(half.MsgID)
+			g.must(err)
+			g.must(g.ask(protocol.CodeEndTransaction, &protocol.EndTransactionHeader{ProducerGroup: "P", HalfOffset: half.QueueOffset, Position: int64(position), Outcome: message.FlagCommit}, nil))
+		}
+		g.send("1", 1)
+		g.send("later 2", 2, message.PropertyTimerDelaySec, "3")
+		pass(4 * time.Second)
+		g.expectPop(32, "3", "2", "later 2", "1")
+	})
+}
+
 func TestQueuesThatAreBeingDrainedComeFirst(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.send("old 3", 3)
