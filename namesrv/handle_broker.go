@@ -69,9 +69,7 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	if reg.groupID != "" {
 		resp.Ext = resp.Ext.Set(statictopic.Field, "true")
 	}
-	if s.kv.expects(reg.broker) {
-		resp.Ext = resp.Ext.Set(namesrvkv.GroupField, reg.broker)
-	}
+	resp.Ext = s.kv.appendStatus(resp.Ext, reg.broker, r.Conn)
 	if order := s.kv.list(orderTopicNamespace); order != nil {
 		resp.Body = (&protocol.KVTable{Table: order}).Encode()
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -65,11 +66,18 @@ func (k *kvService) expect(groups []string) {
 	k.changed.Ring()
 }
 
-// expects reports whether a broker group is among those that store the entries.
-func (k *kvService) expects(group string) bool {
+// appendStatus adds to the response to a registration whether the entries of its broker group are wanted, and whether they have come over conn.
+func (k *kvService) appendStatus(ext protocol.Fields, group string, conn *remoting.Conn) protocol.Fields {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.copyLocked(group) != nil
+	c := k.copyLocked(group)
+	if c == nil {
+		return ext
+	}
+	if c.conn == conn {
+		ext = ext.Set(namesrvkv.VersionField, strconv.FormatUint(c.version, 10))
+	}
+	return ext.Set(namesrvkv.GroupField, group)
 }
 
 func (k *kvService) copyLocked(group string) *kvCopy {

@@ -8,9 +8,11 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-func (b *bench) registerKVLeader(c *remoting.Client, addr string, term int) {
+func (b *bench) registerKVLeader(c *remoting.Client, addr string, term int) *remoting.Command {
 	b.t.Helper()
-	want(b.t, "registration", b.registerAs(c, addr, 0, term, registerBody(term, "T"), "raftmqTopics", "full", "raftmqKVGroup", "g"), 0, "")
+	resp := b.registerAs(c, addr, 0, term, registerBody(term, "T"), "raftmqTopics", "full", "raftmqKVGroup", "g")
+	want(b.t, "registration", resp, 0, "")
+	return resp
 }
 
 func (b *bench) sendKV(c *remoting.Client, addr string, entries namesrvkv.Table) *remoting.Command {
@@ -49,5 +51,55 @@ func TestKVEntriesStayInMemoryWithOtherBrokers(t *testing.T) {
 		want(t, "another key", b.ask(c, 101, nil, "namespace", "N", "key", "other"), 22, "No config item")
 		want(t, "put", b.ask(c, 100, nil, "namespace", "N", "key", "k", "value", "w"), 0, "")
 		want(t, "list", b.ask(c, 219, nil, "namespace", "N"), 0, `{"table":{"k":"w"}}`)
+	})
+}
+
+// While the nodes are restarted with another catalog group, the members of one broker group name different ones.
+func TestAFollowerDoesNotOverruleItsLeaderAboutKVEntries(t *testing.T) {
+	bubble(t, Options{ReadyAfter: -1}, func(b *bench) {
+		leader, follower, c := b.client("l"), b.client("f"), b.client("c")
+		defer leader.Close()
+		defer follower.Close()
+		defer c.Close()
+		b.registerKVLeader(leader, "l:10911", 1)
+		want(t, "the entries", b.sendKV(leader, "l:10911", namesrvkv.Table{"N": {"k": "v"}}), 0, "")
+		for _, named := range []string{"former", "g"} {
+			want(t, "the follower", b.registerAs(follower, "f:10911", 1, 1, registerBody(1), "raftmqKVGroup", named), 0, "")
+			want(t, "list after the follower has named "+named, b.ask(c, 219, nil, "namespace", "N"), 0, `{"table":{"k":"v"}}`)
+		}
+	})
+}
+
+func TestARegistrationTellsWhetherKVEntriesCameOverItsConnection(t *testing.T) {
+	bubble(t, Options{ReadyAfter: -1}, func(b *bench) {
+		first, second := b.client("l"), b.client("l")
+		defer first.Close()
+		defer second.Close()
+		hasEntries := func(c *remoting.Client) bool {
+			_, has := b.registerKVLeader(c, "l:10911", 1).Ext.Get(namesrvkv.VersionField)
+			return has
+		}
+		if hasEntries(first) {
+			t.Error("it has entries before any were sent")
+		}
+		want(t, "the entries", b.sendKV(first, "l:10911", namesrvkv.Table{}), 0, "")
+		if !hasEntries(first) {
+			t.Error("it has no entries after they were sent")
+		}
+		if hasEntries(second) {
+			t.Error("it has entries from a new connection")
+		}
+	})
+}
+
+func TestKVEntriesAreNotCalledUnknownOnceTheBrokersAreForgotten(t *testing.T) {
+	bubble(t, Options{ScanInterval: time.Hour}, func(b *bench) {
+		leader, c := b.client("l"), b.client("c")
+		defer c.Close()
+		b.registerKVLeader(leader, "l:10911", 1)
+		want(t, "the entries", b.sendKV(leader, "l:10911", namesrvkv.Table{"N": {"k": "v"}}), 0, "")
+		leader.Close()
+		<-time.After(forgetAfter + 3*time.Hour)
+		want(t, "get", b.ask(c, 101, nil, "namespace", "N", "key", "k"), 1, "not ready")
 	})
 }

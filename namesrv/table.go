@@ -29,7 +29,7 @@ type table struct {
 	liveness  memberIndex
 	awaited   atomic.Int32 // see registeredLeaders
 	kvGroups  kvGroupNames
-	hadLeader bool            // any leader has registered since the start
+	hadLeader bool            // any leader has registered since the table was last empty
 	retired   map[string]bool // CLUSTER/NAME of the broker groups that any remembered group calls retired
 }
 
@@ -161,7 +161,7 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 		g = t.addGroup(r)
 	}
 	out := registered{changed: t.enter(now, g, r)}
-	if r.id == 0 || r.kvGroup != "" { // a follower that names none may merely lag
+	if r.id == 0 || r.kvGroup != "" && g.byID(0) == nil { // a follower may lag, or run with an older cluster file
 		t.kvGroups.set(g, r.kvGroup)
 	}
 	if r.id == 0 {
@@ -373,6 +373,7 @@ func (t *table) dropGroup(g *group) {
 	t.setRetired(g, "")
 	t.kvGroups.set(g, "")
 	delete(t.groups, g.name)
+	t.hadLeader = t.hadLeader && len(t.groups) > 0
 	at, _ := slices.BinarySearch(t.names, g.name)
 	t.names = slices.Delete(t.names, at, at+1)
 	t.liveness.deadlines.cancel(&g.forget)

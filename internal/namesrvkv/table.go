@@ -21,7 +21,8 @@ const (
 const (
 	// GroupField in a registration names the broker group that stores the entries. The response has it if the NameServer wants CodeTable from the sender.
 	GroupField = "raftmqKVGroup"
-	// VersionField is a decimal number that grows with every change of the table.
+	// VersionField is a decimal number that grows with every change of the table. The response to a registration has it if the NameServer has a table from
+	// that connection.
 	VersionField = "raftmqKVVersion"
 	// DeleteField turns CodeWrite into a deletion.
 	DeleteField = "raftmqKVDelete"

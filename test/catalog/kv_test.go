@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/namesrv"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -212,6 +214,57 @@ func TestKVEntriesAreNoConflictInAnAdoption(t *testing.T) {
 			}
 			return ""
 		})
+	})
+}
+
+// A NameServer can lose its copy, or the connection for its writes, without a request of the leader failing.
+func TestKVEntriesAreSentAgainToANameServerThatLacksThem(t *testing.T) {
+	simulate(t, []int{1}, func(c *cluster) {
+		var has atomic.Bool
+		server := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+			ext := fields{protocol.RegisterTableField, "", namesrvkv.GroupField, "g0"}
+			if r.Code == namesrvkv.CodeTable {
+				has.Store(true)
+			} else if has.Load() {
+				ext = append(ext, namesrvkv.VersionField, "0")
+			}
+			r.Reply(&remoting.Command{Ext: ext.AppendFields(nil)})
+		})})
+		ln, err := c.net.Host("10.1.0.2").Listen(secondNameServer)
+		c.must(err)
+		c.running.Go(func() { _ = server.Serve(c.ctx, ln) })
+		c.nameServers = append(c.nameServers, secondNameServer)
+		c.start(c.groups...)
+		for range 2 {
+			c.until(func() string {
+				if !has.Load() {
+					return "the NameServer lacks the entries"
+				}
+				return ""
+			})
+			c.run(5 * time.Second)
+			has.Store(false)
+		}
+	})
+}
+
+// The entries share the access table and the catalog with the users.
+func TestLargeKVEntriesDoNotHoldUpUsers(t *testing.T) {
+	simulate(t, []int{1, 1}, func(c *cluster) {
+		g0, g1 := c.groups[0], c.groups[1]
+		c.start(c.groups...)
+		g1.crash()
+		value := strings.Repeat("v", 65_000)
+		for i := range 10 { // more than one log entry holds
+			c.must(c.putKV(nameServer, fmt.Sprint("User:", i), value))
+		}
+		c.must(g0.at().putUser("admin", "a password"))
+		c.start(g1)
+		c.converge()
+		if entries, texts := len(g1.storedKV()), g1.state().Access().Texts; entries != 10 || texts["User:admin"] == "" || texts["User:0"] != "" {
+			c.t.Errorf("the second broker group has %d entries among %d texts", entries, len(texts))
+		}
+		c.wantKV(nameServer, "User:admin", noSuchKey)
 	})
 }
 

@@ -28,6 +28,11 @@ var staticMutants = []mutant{
 		pkg: "namesrv", test: "TestOnlyTheRegisteredLeaderSendsKVEntries",
 	},
 	{
+		name: "kv-sent-once-per-term", what: "a NameServer that has lost its KV entries does not get them again",
+		file: "broker/internal/registrar/register_send.go", is: "\t\tns.hasKV = false\n", becomes: "",
+		pkg: catalogTests, test: "TestKVEntriesAreSentAgainToANameServerThatLacksThem",
+	},
+	{
 		name: "kv-acknowledged-in-memory", what: "a restarted NameServer acknowledges a KV entry before the brokers are back",
 		file: "namesrv/kv_writer.go", is: "if late || !brokers.soon {", becomes: "if true {",
 		pkg: catalogTests, test: "TestKVPutRightAfterARestartIsReplicated",

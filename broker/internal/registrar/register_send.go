@@ -129,6 +129,9 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 		g.logger.Warn("the name server accepted the registration only in part", "nameServer", ns.addr, "remark", rpc.Truncate(resp.Remark))
 	}
 	_, ns.servesKV = resp.Ext.Get(namesrvkv.GroupField)
+	if _, stillHasKV := resp.Ext.Get(namesrvkv.VersionField); !stillHasKV {
+		ns.hasKV = false
+	}
 	if ns.registered = time.Now(); id == 0 {
 		ns.table = label
 	}
