@@ -76,3 +76,25 @@ func TestLiteTopicsExpireByTheAttributesOfTheirParent(t *testing.T) {
 		to.wantQueues("%LMQ%$bound$unread %LMQ%$later$read %LMQ%$later$unread %LMQ%$never$read %LMQ%$never$unread")
 	})
 }
+
+// Stock pop consumers ask for the end by default, and the broker cannot tell one whose offset has expired from a new one.
+func TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		c.configure = func(o *broker.Options) { o.LightQueueIdle = 3 * time.Minute }
+		c.startWithParent()
+		to, fromEnd := c.at(), []any{"initMode", protocol.InitFromLast}
+		to.dispatchAll(queueA+","+queueB, "m0")
+		for _, queue := range []string{queueA, queueB} {
+			c.must(to.ackQueue(queue, deviceGroup, to.wantPopped(queue, deviceGroup, 0, "m0", fromEnd...)[0]))
+		}
+		c.must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueB}, nil))
+		c.run(2*time.Minute + pastExpiry)
+		to.wantQueues("")
+
+		to.dispatchAll(queueA+","+queueB, "m1", "m2")
+		c.run(150 * time.Second) // they are no longer new
+		for _, queue := range []string{queueA, queueB} {
+			to.wantPopped(queue, deviceGroup, 0, "m1 m2", fromEnd...)
+		}
+	})
+}

@@ -28,6 +28,11 @@ var lightQueueMutants = []mutant{
 		pkg: "test/light", test: "TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages",
 	},
 	{
+		name: "light-returning-pop-at-end", what: "a pop consumer whose offset has expired begins at the last message",
+		file: "broker/internal/lightqueue/handle_pop.go", is: ` && len(h.State.Light().Consumers(p.queue.Name, "", 1)) > 0`, becomes: "",
+		pkg: "test/light", test: "TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved",
+	},
+	{
 		name: "light-expire-unread", what: "an idle light queue expires with unread messages",
 		file: "broker/internal/lightqueue/expiry.go", is: "return !hasReaders || lowest >= q.Next", becomes: "return !hasReaders || lowest >= q.First",
 		pkg: "test/light", test: "TestLiteTopicsExpireByTheAttributesOfTheirParent",

@@ -266,12 +266,13 @@ func (p *pop) attemptHash() uint64 {
 	return max(hash.Sum64(), 1)
 }
 
-// setInitialOffset makes a consumer group begin at the first message. One that asks for the end begins at the last message, as in RocketMQ, unless the queue is
-// new: rocketmq-mqtt may send its first pop only when it has learned of a message.
+// setInitialOffset makes a consumer group begin at the first message. One that asks for the end begins at the last message, as in RocketMQ, except in two
+// cases. If the queue is new, the consumer may have sent its first pop only when it had learned of a message. If the queue has no consumer, this one may have
+// lost its offset when an earlier queue of the name expired.
 func (h *popHandler) setInitialOffset(messages state.MessageReader, p *pop) error {
 	held := h.State.LightRange(p.queue.Name)
 	at := held.Min
-	if p.header.InitMode == protocol.InitFromLast && held.Max-held.Min > 1 {
+	if p.header.InitMode == protocol.InitFromLast && held.Max-held.Min > 1 && len(h.State.Light().Consumers(p.queue.Name, "", 1)) > 0 {
 		recent, err := messages.LightOffsetByTime(p.queue.Name, h.Now().UnixMilli()-offsets.NewQueueAge)
 		if err != nil {
 			return err
