@@ -22,8 +22,7 @@ func (m *machine) applyLockQueues(_ entry, payload []byte, r *raftlog.Result) {
 
 // lockLocked gives a queue to a client unless another has it. It needs m.mu; locks of the group whose lease is over are gone.
 func (m *machine) lockLocked(p *lockPayload, q topicQueue) bool {
-	t := m.topics.get(q.topic)
-	if t == nil || q.queue < 0 || q.queue >= t.Queues() {
+	if !m.hasQueue(q) {
 		return false
 	}
 	if l := locksOf(m)[p.group][q]; l != nil && l.client != p.client {
@@ -32,6 +31,15 @@ func (m *machine) lockLocked(p *lockPayload, q topicQueue) bool {
 	l := locksOf(m).set(p.group, q, p.client, m.meta.groupTime+p.lease)
 	m.putRecord(tableLocks, l.key, appendLock(nil, l))
 	return true
+}
+
+// hasQueue reports whether q is a queue of a topic, or a light queue.
+func (m *machine) hasQueue(q topicQueue) bool {
+	if t := m.topics.get(q.topic); t != nil {
+		return q.queue >= 0 && q.queue < t.Queues()
+	}
+	_, exists := lightOf(m).View().Queue(q.topic)
+	return exists && q.queue == 0
 }
 
 func (m *machine) applyUnlockQueues(_ entry, payload []byte, r *raftlog.Result) {

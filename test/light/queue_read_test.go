@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -161,6 +162,32 @@ func TestAPopFromTheEndOfALightQueueGetsOnlyRecentMessages(t *testing.T) {
 		c.run(3 * time.Minute)
 		to.wantPopped(queueA, "%LMQ%late", 0, "m1", "initMode", protocol.InitFromLast)
 		to.wantPopped(queueA, "%LMQ%first", 0, "m0 m1")
+	})
+}
+
+// An orderly push consumer reads only the queues that it has locked.
+func TestLocksOfLightQueues(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		c.startWithParent()
+		c.at().dispatchAll(queueA, "m0")
+		queues := []protocol.MessageQueue{{Topic: queueA, BrokerName: c.name}, {Topic: queueA, BrokerName: c.name, QueueID: 1}, {Topic: "%LMQ%missing", BrokerName: c.name}}
+		request := func(client string) []byte {
+			return protocol.LockBatchRequest{ClientID: client, ConsumerGroup: "g", MQSet: queues}.Encode()
+		}
+		wantLocked := func(client string, want ...protocol.MessageQueue) {
+			t.Helper()
+			resp, err := c.at().invoke(protocol.CodeLockBatchMQ, nil, request(client))
+			c.must(err)
+			var got protocol.LockBatchResponse
+			if c.must(got.Decode(resp.Body)); !slices.Equal(got.LockOKMQSet, want) {
+				t.Fatalf("%s has locked %v, want %v", client, got.LockOKMQSet, want)
+			}
+		}
+		wantLocked("first", queues[0])
+		c.transferLeadership()
+		wantLocked("second")
+		c.must(c.at().ask(protocol.CodeUnlockBatchMQ, nil, request("first")))
+		wantLocked("second", queues[0])
 	})
 }
 
