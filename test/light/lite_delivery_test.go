@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
 	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -106,6 +107,24 @@ func TestFailingLiteMessageComesAloneAndBecomesADeadLetter(t *testing.T) {
 		if name, _ := message.Property(letters[0].Properties, message.PropertyLiteTopic); bodiesOf(letters) != "a0 a1" || name != "a" || c.liteLag() != 0 {
 			t.Errorf("dead letters %q of lite topic %q, lag %d", bodiesOf(letters), name, c.liteLag())
 		}
+	})
+}
+
+// No lite consumer reads a retry topic.
+func TestDeadLettersOfALiteGroupAreResentOnlyToTheTopic(t *testing.T) {
+	simulateLite(t, 1, nil, func(c *cluster) {
+		x := c.liteClient("x").subscribe("a")
+		c.say("a0")
+		c.must(x.tryAck(x.gets("a0")[0], true))
+		c.run(time.Second)
+		resender := deadletter.Resender{Reader: deadletter.Reader{Client: c.client, Group: liteGroup, Timeout: time.Minute}}
+		if err := resender.Check(c.ctx); !errors.Is(err, deadletter.ErrOrderly) || !strings.Contains(err.Error(), "lite topics") {
+			t.Errorf("a resend to the consumer group: %v", err)
+		}
+		resender.ToTopic = true
+		c.must(resender.Check(c.ctx))
+		c.must(resender.Run(c.ctx, func(*deadletter.Letter) error { return nil }))
+		x.gets("a0")
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -233,7 +234,16 @@ func (s *Resender) withID(ctx context.Context, topic, id string) (found []*messa
 // ErrOrderly says why a group does not get its dead letters by way of its retry topic.
 var ErrOrderly = errors.New("consumes in order, so brokers move messages that are sent to its retry topic to the dead-letter queue")
 
-// Check refuses a retry topic that would give everything back, as far as the consumers say how they consume.
+// liteGroupError is ErrOrderly for a lite group, whose name it holds.
+type liteGroupError string
+
+func (e liteGroupError) Error() string {
+	return "consumer group " + string(e) + " consumes lite topics, and does not read its retry topic"
+}
+
+func (liteGroupError) Is(target error) bool { return target == ErrOrderly }
+
+// Check refuses a retry topic that nobody reads, or that would give everything back, as far as the consumers say how they consume.
 func (s *Resender) Check(ctx context.Context) error {
 	if s.ToTopic {
 		return nil
@@ -243,6 +253,12 @@ func (s *Resender) Check(ctx context.Context) error {
 
 func (s *Resender) orderly(ctx context.Context) error {
 	admin := s.Reader.Client.Admin()
+	switch g, err := admin.Group(ctx, s.Reader.Group); {
+	case g != nil && g.Attributes[litegroup.AttributeParent] != "":
+		return liteGroupError(s.Reader.Group)
+	case g == nil && !errors.Is(err, client.ErrNoGroup) && !client.IsCode(err, protocol.NoPermission):
+		return err
+	}
 	consumers, err := admin.Consumers(ctx, s.Reader.Group)
 	if err != nil || consumers == nil {
 		return err
