@@ -128,6 +128,30 @@ func TestDeadLettersOfALiteGroupAreResentOnlyToTheTopic(t *testing.T) {
 	})
 }
 
+// The deletion removes offsets and leases without a change of any lite topic.
+func TestLiteGroupThatIsCreatedAgainStartsAnew(t *testing.T) {
+	forBothLiteModels(t, 1, "a b", func(c *cluster, newClient func(string) *liteClient) {
+		x := newClient("x")
+		x.header.InvisibleTime = time.Hour.Milliseconds()
+		c.say("a0 b0")
+		x.ack(x.gets("a0 b0")[0])
+		var attributes []string
+		for name, value := range c.state().Group(liteGroup).Attributes {
+			attributes = append(attributes, name, value)
+		}
+		createAgain := func() {
+			c.must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup, "cleanOffset", true}, nil))
+			c.must(c.at().putLiteGroup(liteGroup, attributes...))
+		}
+		createAgain()
+		x.gets("a0 b0")
+
+		waiting := x.poll()
+		createAgain()
+		c.wantBatch(<-waiting, "a0 b0")
+	})
+}
+
 func liteRawPull(group, topic string) fields {
 	return fields{"consumerGroup", group, "topic", topic, "queueId", 0, "queueOffset", 0, "maxMsgNums", 32, "sysFlag", protocol.PullSubscription, "commitOffset", 0,
 		"suspendTimeoutMillis", 0, "subscription", "*", "subVersion", 1, "expressionType", "TAG"}

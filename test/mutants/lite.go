@@ -37,4 +37,9 @@ var liteMutants = []mutant{
 		file: "broker/internal/lite/batch.go", is: "time.Duration(invisibleMillis+1)", becomes: "time.Duration(invisibleMillis/10+1)",
 		pkg: "test/light", test: "TestLiteHistories",
 	},
+	{
+		name: "lite-index-outlives-group", what: "a consumer group that is deleted and created again does not get the lite topics that it had read",
+		file: "broker/internal/lite/group.go", is: "g.config == b.group", becomes: "b.Wildcard == (g.shared != nil)",
+		pkg: "test/light", test: "TestLiteGroupThatIsCreatedAgainStartsAnew",
+	},
 }

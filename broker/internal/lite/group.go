@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/broker/state/litesub"
 )
@@ -19,8 +20,9 @@ const UnackedMax = 100
 type group struct {
 	ix     *index
 	name   string
-	parent uint32 // topic id
-	prefix string // of the light queues of the parent's lite topics
+	config *state.Group // for which it was built
+	parent uint32       // topic id
+	prefix string       // of the light queues of the parent's lite topics
 
 	shared       *inbox // of a wildcard group; nil otherwise
 	loading      bool   // see index.load
@@ -79,7 +81,7 @@ func holderKey(attempt uint64) uint32              { return uint32(attempt >> 32
 
 func newGroup(ix *index, b *binding) *group {
 	g := &group{
-		ix: ix, name: b.group.Name, parent: b.parent.ID, prefix: b.queue(""), sessions: map[string]*session{}, holders: map[uint32]*holder{},
+		ix: ix, name: b.group.Name, config: b.group, parent: b.parent.ID, prefix: b.queue(""), sessions: map[string]*session{}, holders: map[uint32]*holder{},
 		topics: map[string]*busyTopic{}, unlisted: map[string]*fifo[*session]{}, fetched: map[string]chan struct{}{},
 	}
 	if b.Wildcard {
@@ -88,9 +90,10 @@ func newGroup(ix *index, b *binding) *group {
 	return g
 }
 
-// matches reports whether g is valid for the consumer group's present attributes.
+// matches reports whether g was built for this version of the consumer group. Equal attributes are not enough: a group that was deleted and created again
+// has lost its offsets and leases, and no light.Change reports that.
 func (g *group) matches(b *binding) bool {
-	return g.parent == b.parent.ID && b.Wildcard == (g.shared != nil)
+	return g.parent == b.parent.ID && g.config == b.group
 }
 
 // session returns the session of a client. For a new one it inspects all the client's lite topics.

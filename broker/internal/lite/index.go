@@ -121,7 +121,7 @@ func (ix *index) subscriptionsChanged(c litesub.Client, o *litesub.Outcome) {
 	}
 }
 
-// groupLocked returns the index of a lite group. It starts a new one if there is none, or if the group has been bound differently since.
+// groupLocked returns the index of a lite group. It starts a new one if there is none, or if the group has changed since.
 func (ix *index) groupLocked(b *binding) *group {
 	g := ix.groups[b.group.Name]
 	if g != nil && g.matches(b) {
