@@ -156,6 +156,14 @@ func TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe(t *testing.T) {
 			t.Errorf("the owner was told to unsubscribe from %q", successor.unsubscribed())
 		}
 
+		// That full sync has made it the owner in the other broker group too, where a remoting producer or a resize may put messages.
+		stray := sendHeader(liteMessage(first, "stray"))
+		if _, err := c.admin.Invoke(t.Context(), "10.0.1.1:10911", protocol.CodeSendMessageV2, &stray, []byte("body")); err != nil {
+			t.Fatal(err)
+		}
+		old.expect()
+		successor.expect("stray")
+
 		// A waiting receive learns of a takeover too.
 		time.AfterFunc(time.Second, func() { old.subscribe(first) })
 		if successor.expect(); !slices.Equal(successor.unsubscribed(), []string{first}) {

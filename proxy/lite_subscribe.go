@@ -130,9 +130,9 @@ func (c *liteConsumer) apply(ctx context.Context, change protocol.LiteSubscripti
 	for i := range route.Brokers {
 		brokers = append(brokers, route.Brokers[i].Name)
 	}
-	c.note(&change)
 	if !isPartial(&change) {
-		return c.sendToAll(ctx, route, brokers, change)
+		c.note(&change)
+		return c.syncAll(ctx, route, brokers, change)
 	}
 	var homes []string
 	for _, name := range change.LiteTopics {
@@ -164,18 +164,50 @@ func isPartial(change *protocol.LiteSubscription) bool {
 func (c *liteConsumer) sendToAll(ctx context.Context, route *client.Route, brokers []string, change protocol.LiteSubscription) error {
 	var all errgroup.Group
 	for _, broker := range brokers {
-		all.Go(func() error { return c.send(ctx, route, broker, change) })
+		all.Go(func() error {
+			_, err := c.send(ctx, route, broker, change)
+			return err
+		})
 	}
 	return all.Wait()
 }
 
-func (c *liteConsumer) send(ctx context.Context, route *client.Route, broker string, change protocol.LiteSubscription) error {
+// syncAll is sendToAll for a full sync. A broker group that has missed a take-over believes that the client has lost the lite topic, and no full sync changes
+// that. So the client then takes over there what it owns at the home.
+func (c *liteConsumer) syncAll(ctx context.Context, route *client.Route, brokers []string, change protocol.LiteSubscription) error {
+	lost, errs := make([][]string, len(brokers)), make([]error, len(brokers))
+	var all sync.WaitGroup
+	for i, broker := range brokers {
+		all.Go(func() { lost[i], errs[i] = c.send(ctx, route, broker, change) })
+	}
+	all.Wait()
+	isOwned := func(name string) bool {
+		home := slices.Index(brokers, homeOf(route, name))
+		if home < 0 || errs[home] != nil {
+			return false
+		}
+		_, isLost := slices.BinarySearch(lost[home], name)
+		return !isLost
+	}
+	for i, broker := range brokers {
+		takeOver := change
+		takeOver.Action, takeOver.LiteTopics = protocol.LitePartialAdd, slices.DeleteFunc(slices.Clone(lost[i]), func(name string) bool { return !isOwned(name) })
+		if len(takeOver.LiteTopics) > 0 {
+			all.Go(func() { _, _ = c.send(ctx, route, broker, takeOver) }) // the next full sync tries again
+		}
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+// send returns the lite topics of a full sync that belong to another client in this broker group, sorted.
+func (c *liteConsumer) send(ctx context.Context, route *client.Route, broker string, change protocol.LiteSubscription) (lost []string, err error) {
 	turn, units := c.turnAt(broker), int64(math.MaxInt32)
 	if isPartial(&change) {
 		units = 1
 	}
 	if err := turn.Acquire(ctx, units); err != nil {
-		return err
+		return nil, err
 	}
 	defer turn.Release(units)
 	if change.Action == protocol.LiteCompleteAdd {
@@ -183,15 +215,27 @@ func (c *liteConsumer) send(ctx context.Context, route *client.Route, broker str
 	}
 	body := protocol.LiteSubscriptionRequest{Subscriptions: entriesFor(route, broker, change)}
 	resp, err := c.session.brokers.invokeIdempotent(ctx, broker, command(protocol.CodeLiteSubscriptionCtl, noHeader{}, body.Encode()))
-	if err != nil || len(resp.Body) == 0 {
-		return err
+	if err != nil {
+		return nil, err
+	}
+	if isPartial(&change) { // not earlier, or a full sync would make the change first, without its offset option, take-over or rewinding
+		change.LiteTopics = atHome(route, broker, change.LiteTopics)
+		c.note(&change)
+	}
+	if len(resp.Body) == 0 {
+		return nil, nil
 	}
 	var result protocol.LiteSubscriptionResponse
 	if err := result.Decode(resp.Body); err != nil {
-		return err
+		return nil, err
 	}
 	c.lost(ctx, change.Topic, broker, result.Unsubscribed)
-	return nil
+	return slices.Sorted(slices.Values(result.Unsubscribed)), nil
+}
+
+// atHome returns those of the lite topics about which a broker group decides.
+func atHome(route *client.Route, broker string, names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return cmp.Or(homeOf(route, name), broker) != broker })
 }
 
 // entriesFor returns what one broker group gets of a change. An offset or a count of messages applies only at the home of a lite topic.
@@ -223,7 +267,7 @@ func (c *liteConsumer) lost(ctx context.Context, parent, broker string, names []
 	if err != nil {
 		return
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return cmp.Or(homeOf(route, name), broker) != broker })
+	names = atHome(route, broker, names)
 	c.forget(names)
 	for _, name := range names {
 		notice := &pb.TelemetryCommand_NotifyUnsubscribeLiteCommand{NotifyUnsubscribeLiteCommand: &pb.NotifyUnsubscribeLiteCommand{LiteTopic: name}}
@@ -266,7 +310,8 @@ func (c *liteConsumer) turnAt(broker string) *semaphore.Weighted {
 	return c.turns[broker]
 }
 
-// note records a change that is about to be sent. Partial changes are kept for recentTime to three times that, provided that another change follows.
+// note records a full sync that is about to be sent, or a partial change that has been made. Partial changes are kept for recentTime to three times
+// that, provided that another change follows.
 func (c *liteConsumer) note(change *protocol.LiteSubscription) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

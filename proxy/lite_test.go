@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -269,6 +270,48 @@ func TestAFullSyncDoesNotUndoARecentChange(t *testing.T) {
 		l.sync(pb.LiteSubscriptionAction_COMPLETE_ADD, pb.Code_OK, "removed")
 		sendLite(t, app, "added", "added1")
 		l.expect("removed0")
+	})
+}
+
+// A full sync waits for one partial change, and another waits behind it. If the full sync made that one's subscription, it would do so without the starting
+// point and without the take-over.
+func TestAFullSyncDoesNotAnticipateAChange(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createParent()
+		c.bind("g", "lite.sub.model", "Exclusive", "lite.sub.reset.offset.unsubscribe", "true")
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		app := c.ownProxy(ctx)
+		l := newLiteClient(t, app, "simple", pb.ClientType_LITE_SIMPLE_CONSUMER)
+		newLiteClient(t, app, "previous", pb.ClientType_LITE_SIMPLE_CONSUMER).subscribe("taken")
+		l.subscribe("rewound")
+		sendLite(t, app, "rewound", "rewound0")
+		l.ack(l.expect("rewound0")...)
+
+		c.net.SetLatency("10.0.2.1", hostOf(0), 100*time.Millisecond)
+		var syncs sync.WaitGroup
+		for _, req := range []*pb.SyncLiteSubscriptionRequest{
+			{Action: pb.LiteSubscriptionAction_PARTIAL_ADD, LiteTopicSet: []string{"first"}},
+			{Action: pb.LiteSubscriptionAction_COMPLETE_ADD, LiteTopicSet: []string{"rewound"}},
+			{Action: pb.LiteSubscriptionAction_PARTIAL_ADD, LiteTopicSet: []string{"taken"}},
+			{Action: pb.LiteSubscriptionAction_PARTIAL_REMOVE, LiteTopicSet: []string{"rewound"}},
+		} {
+			req.Topic, req.Group = topicT, groupG
+			syncs.Go(func() {
+				if resp, err := app.SyncLiteSubscription(as(ctx, l.id), req); err != nil || resp.Status.Code != pb.Code_OK {
+					t.Errorf("%v: %v, %v", req, resp, err)
+				}
+			})
+			pass(10 * time.Millisecond)
+		}
+		syncs.Wait()
+		if lost := l.unsubscribed(); len(lost) > 0 {
+			t.Errorf("the client was told to unsubscribe from %q while it subscribed", lost)
+		}
+		l.subscribe("rewound")
+		sendLite(t, app, "first", "first0")
+		sendLite(t, app, "taken", "taken0")
+		l.expect("first0", "rewound0", "taken0")
 	})
 }
 

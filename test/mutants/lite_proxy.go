@@ -22,4 +22,9 @@ var liteProxyMutants = []mutant{
 		file: "proxy/lite_subscribe.go", is: "return cmp.Or(homeOf(route, name), broker) != broker", becomes: "return route == nil",
 		pkg: "proxy", test: "TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe",
 	},
+	{
+		name: "lite-owners-differ", what: "a broker group that has missed a take-over keeps the previous owner",
+		file: "proxy/lite_subscribe.go", is: "if len(takeOver.LiteTopics) > 0 {", becomes: "if false {",
+		pkg: "proxy", test: "TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe",
+	},
 }
