@@ -166,7 +166,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "later-queue-from-its-end", what: "a group begins at the end of a queue that is added after it subscribed",
-		file: "broker/internal/offsets/initial.go", is: "return first, !in.State.HasOffset(", becomes: "return first, first < 0 && !in.State.HasOffset(",
+		file: "broker/internal/offsets/initial.go", is: "first), !in.State.HasOffset(", becomes: "first), first < 0 && !in.State.HasOffset(",
 		pkg: "broker", test: "TestSubscribedBeforeSoDelivered",
 	},
 	{
@@ -176,7 +176,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "remade-is-old", what: "a new group passes over what a topic got since it was made again",
-		file: "broker/internal/offsets/initial.go", is: "bounds.Min > in.State.Origin(k)+in.State.Beginning(t.Name)", becomes: "bounds.Min > 0",
+		file: "broker/internal/offsets/initial.go", is: "in.State.DenseFrom(k) > in.State.Origin(k)+in.State.Beginning(t.Name)", becomes: "in.State.DenseFrom(k) > 0",
 		pkg: "broker", test: "TestATopicThatIsMadeAnewIsNew",
 	},
 	{

@@ -19,7 +19,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "no-headroom", what: "sends take the disk space that copies of waiting messages need",
-		file: "broker/internal/ingest/headroom.go", is: "if !h.low || h.front.PendingBytes == 0 {", becomes: "if true {",
+		file: "broker/internal/ingest/headroom.go", is: "if (!h.low || h.front.PendingBytes == 0) && ", becomes: "if ",
 		pkg: "broker", test: "TestADiskThatWaitingMessagesHaveFilledEmptiesAgain",
 	},
 	{

@@ -25,7 +25,9 @@ func (t *Table) IsSubscribed(c Client, liteTopic string) bool {
 }
 
 // IsEvicted reports whether a client has lost a lite topic to another, and has not dropped it since.
-func (t *Table) IsEvicted(c Client, liteTopic string) bool { return has(t.client(c).evicted, liteTopic) }
+func (t *Table) IsEvicted(c Client, liteTopic string) bool {
+	return has(t.client(c).evicted, liteTopic)
+}
 
 // Of returns the lite topics that a client receives, and those that it has lost. Both lists are sorted. They stay valid, but must not be changed.
 func (t *Table) Of(c Client) (subscribed, evicted []string) {

@@ -55,7 +55,9 @@ func TestTableAgreesWithAModel(t *testing.T) {
 		before := maps.Clone(model)
 		for _, name := range all {
 			own, add := [2]string{id, name}, slices.Contains(c.Add, name)
-			rivals := slices.DeleteFunc(slices.Clone(ids), func(other string) bool { return !exclusive || other == id || model[[2]string{other, name}] != subscribed })
+			rivals := slices.DeleteFunc(slices.Clone(ids), func(other string) bool {
+				return !exclusive || other == id || model[[2]string{other, name}] != subscribed
+			})
 			switch {
 			case c.RemoveAll, slices.Contains(c.Remove, name), complete && !add:
 				delete(model, own)
