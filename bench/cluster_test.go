@@ -21,6 +21,7 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // testCluster is a NameServer and a group of three brokers on a network and disks in memory, inside a synctest bubble.
@@ -214,6 +215,32 @@ func TestAliasesSpreadSendsOverAllMembers(t *testing.T) {
 			if slices.Sort(got); !slices.Equal(got, want) || r.Main().Messages != 120 || r.Main().Errors != 0 {
 				t.Errorf("aliases %t: the members got %v sends, want %v; %d acknowledged, %v", aliases, got, want, r.Main().Messages, r.Failures)
 			}
+		}
+	})
+}
+
+func TestSendsReachEveryLiteTopic(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		target, queues := c.target(), int32(4)
+		admin, err := target.connect(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer admin.Close()
+		c.do(Settings{Kind: Produce, Messages: 1, Duration: seconds(60)})
+		time.Sleep(5 * time.Second) // virtual; the feature level has risen then
+		leader := []string{c.leader().addr + ":10911"}
+		if _, err := admin.Admin().ChangeTopic(t.Context(), leader, client.TopicChange{Name: "sessions", ReadQueues: &queues, WriteQueues: &queues, Attributes: "+message.type=LITE"}); err != nil {
+			t.Fatal(err)
+		}
+		sent := c.do(Settings{Kind: Produce, Topic: "sessions", LiteTopics: 50, Messages: 50, Duration: seconds(60)})
+		resp, err := admin.Invoke(t.Context(), leader[0], protocol.CodeGetParentTopicInfo, &protocol.TopicHeader{Topic: "sessions"}, nil)
+		var info protocol.ParentTopicInfo
+		if err == nil {
+			err = info.Decode(resp.Body)
+		}
+		if err != nil || info.LiteTopics != 50 {
+			t.Errorf("%d lite topics, %v; failures %v", info.LiteTopics, err, sent.Failures)
 		}
 	})
 }

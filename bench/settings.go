@@ -59,6 +59,8 @@ type Settings struct {
 	Batch         int `json:"batch,omitempty"`         // messages of one send, for Produce [1]
 	// Aliases has Produce and EndToEnd send through every broker name of the route in turn, as stock 4.x producers do, and so also through follower aliases.
 	Aliases bool `json:"aliases,omitempty"`
+	// LiteTopics has Produce spread its messages over so many lite topics, lite-0 and up. Topic must exist and be of type LITE.
+	LiteTopics int `json:"lite_topics,omitempty"`
 	// Keys, Tags and PropertyBytes add what RocketMQ's own benchmark adds: a key, one of Tags tags, a property of so many bytes.
 	Keys          bool `json:"keys,omitempty"`
 	Tags          int  `json:"tags,omitempty"`
@@ -89,6 +91,7 @@ const (
 	concurrencyMax = 60_000 // below the 65,536 unanswered requests of one connection
 	connectionsMax = 10_000
 	queuesMax      = 10_000
+	liteTopicsMax  = 100_000_000
 	sizeMax        = 4 << 20
 )
 
@@ -190,6 +193,10 @@ func (s *Settings) Validate() error {
 	if s.Aliases && s.Kind != Produce && s.Kind != EndToEnd {
 		problems = append(problems, fmt.Errorf("aliases: %s does not send through follower aliases", s.Kind))
 	}
+	between("lite topics", s.LiteTopics, 0, liteTopicsMax)
+	if s.LiteTopics > 0 && (s.Kind != Produce || s.Batch > 1) {
+		problems = append(problems, errors.New("lite topics: only produce sends to them, and not in batches"))
+	}
 	if s.Messages < 0 {
 		problems = append(problems, fmt.Errorf("messages %d: use 0 for no limit, or a number", s.Messages))
 	}
@@ -215,6 +222,9 @@ func (s *Settings) Name() string {
 	}
 	if s.Batch > 1 {
 		name += fmt.Sprintf(" b%d", s.Batch)
+	}
+	if s.LiteTopics > 0 {
+		name += fmt.Sprintf(" lite%d", s.LiteTopics)
 	}
 	if s.Aliases {
 		name += " aliases"

@@ -57,6 +57,9 @@ type sending struct {
 	batch, properties []byte // see streams.batch
 }
 
+// liteStride is a prime above liteTopicsMax. Steps of that size reach every lite topic once, in a scattered order.
+const liteStride = 2_654_435_761
+
 // reopenPause is the pause before a stream that failed is opened again.
 const reopenPause = 50 * time.Millisecond
 
@@ -200,11 +203,14 @@ func (s *streams) send(l *lane, body []byte, done func(client.SendResult, error)
 	}
 }
 
-// number gives the next message its number in the run, which says its key and its tag.
+// number gives the next message its number in the run, which says its key, its tag and its lite topic.
 func (s *streams) number(m *sending, n int64) {
 	m.f.number = n
 	if s.settings.Tags > 0 {
 		m.f.tag = n % int64(s.settings.Tags)
+	}
+	if count := int64(s.settings.LiteTopics); count > 0 {
+		m.f.lite = n % count * liteStride % count
 	}
 }
 

@@ -36,10 +36,11 @@ const (
 	timerHole  hole = "2147480004"
 	halfHole   hole = "2147480005"
 	placeHole  hole = "2147480006"
+	liteHole   hole = "LLLLLLLLLLLL"
 	signHole   hole = "SSSSSSSSSSSSSSSSSSSSSSSSSSSS"
 )
 
-var holes = []hole{queueHole, bornHole, keyHole, tagHole, uniqueHole, opaqueHole, timerHole, halfHole, placeHole, signHole}
+var holes = []hole{queueHole, bornHole, keyHole, tagHole, uniqueHole, opaqueHole, timerHole, halfHole, placeHole, liteHole, signHole}
 
 // framePrefix is the length of the two words before a header.
 const framePrefix = 8
@@ -57,6 +58,9 @@ func propertiesOf(s *Settings) (p []byte) {
 	}
 	if s.Tags > 0 {
 		p = message.AppendProperty(p, message.PropertyTags, string(tagHole))
+	}
+	if s.LiteTopics > 0 {
+		p = message.AppendProperty(p, message.PropertyLiteTopic, string(liteHole))
 	}
 	if s.Delay.Duration > 0 {
 		name := message.PropertyTimerDelayMillis
@@ -151,6 +155,7 @@ type filling struct {
 	born   int64 // ms since 1970
 	number int64 // of the message: its key
 	tag    int64
+	lite   int64  // number of its lite topic
 	unique []byte // 32 characters
 	opaque int32
 	timer  int64 // when a timed message is due
@@ -187,6 +192,8 @@ func (t *frameTemplate) fill(dst []byte, f *filling) []byte {
 			dst = strconv.AppendInt(dst, f.number, 10)
 		case tagHole:
 			dst = strconv.AppendInt(append(dst, "tag"...), f.tag, 10)
+		case liteHole:
+			dst = strconv.AppendInt(append(dst, "lite-"...), f.lite, 10)
 		case uniqueHole:
 			dst = append(dst, f.unique...)
 		case opaqueHole:

@@ -111,6 +111,7 @@ var arrows = map[string][]string{
 	"test/stock":                 {"*"},
 	"test/mutants":               {},
 	"test/idle":                  {"remoting", "remoting/protocol"},
+	"test/litereaders":           {"client", "remoting", "internal/litegroup", "internal/litetopic", "remoting/protocol", "remoting/message"},
 	"test/leases":                {"bench", "client", "remoting/protocol", "remoting/message"},
 	"test/pages":                 {"client", "internal/offset", "remoting/protocol", "remoting/message"},
 	"test/robustness":            {"*"},

@@ -42,7 +42,7 @@ type benchFlags struct {
 	compressAbove                    string
 	compress                         bool
 	aliases                          bool
-	pullMax, batch                   int
+	pullMax, batch, liteTopics       int
 	keys                             bool
 	tags, propertyBytes              int
 	delay                            time.Duration
@@ -112,6 +112,7 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 	switch kind {
 	case bench.Produce:
 		flags.IntVar(&f.batch, "batch", 1, "messages per send")
+		flags.IntVar(&f.liteTopics, "lite-topics", 0, "spread the messages over `N` lite topics; --topic must exist and be of type LITE")
 	case bench.Receive:
 		flags.StringVarP(&f.pullGroup, "consumer-group", "g", "", "consumer `GROUP` that receives the messages; created if it does not exist (default raftmq-bench)")
 		flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:8081", "`ADDRESS` of the gRPC endpoint")
@@ -194,7 +195,7 @@ func (f *benchFlags) settings(kind bench.Kind) ([]bench.Settings, error) {
 	}
 	base := bench.Settings{Kind: kind, Topic: f.topic, Group: f.pullGroup, Messages: f.messages, Warmup: bench.Duration{Duration: f.warmup}, Duration: bench.Duration{Duration: f.duration},
 		Step: bench.Duration{Duration: f.step}, Timeout: bench.Duration{Duration: f.timeout}, Payload: f.payload, CompressAbove: above, PullMax: f.pullMax, Batch: f.batch, Endpoint: f.endpoint,
-		Aliases: f.aliases, Keys: f.keys, Tags: f.tags, PropertyBytes: f.propertyBytes,
+		Aliases: f.aliases, LiteTopics: f.liteTopics, Keys: f.keys, Tags: f.tags, PropertyBytes: f.propertyBytes,
 		Delay: bench.Duration{Duration: f.delay}, Together: f.together, Transaction: f.transaction, Filter: f.filter, FilterType: strings.ToLower(f.filterType), Ordered: f.ordered}
 	sweep := bench.Sweep{Sizes: sizes, Concurrency: f.concurrency, Connections: f.connections, Queues: queues, Rates: rates}
 	all := sweep.Runs(base)
