@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/keyqueue"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -56,7 +57,7 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 		return nil, refuse(pb.Code_FORBIDDEN, "topic %s has no writable queue", route.Topic)
 	}
 	if messageGroup != "" {
-		return []target{queues[jumpHash(message.HashCode(messageGroup), int32(len(queues)))]}, nil
+		return []target{queues[keyqueue.Index(message.HashCode(messageGroup), int32(len(queues)))]}, nil
 	}
 	if len(brokers) > 1 {
 		first := int(xxhash.Sum64String(id) % uint64(len(brokers)))
@@ -72,13 +73,7 @@ func fixedTarget(route *client.Route, messageGroup string) (t target, ok bool) {
 	if fixed == nil {
 		return t, false
 	}
-	t.queue = jumpHash(message.HashCode(messageGroup), int32(fixed.Total()))
-	for _, t.broker = range fixed.Groups() {
-		if t.queue < fixed[t.broker] {
-			break
-		}
-		t.queue -= fixed[t.broker]
-	}
+	t.broker, t.queue = keyqueue.Of(fixed, message.HashCode(messageGroup))
 	return t, true
 }
 
@@ -110,21 +105,6 @@ func boolInt(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-// jumpHash chooses one of n queues. When queues are added, a message group stays where it is or goes to a new one.
-//
-// Source: Guava's Hashing#consistentHash, so that RocketMQ's own proxy chooses the same queue.
-func jumpHash(hash, n int32) int32 {
-	state, chosen := int64(hash), int32(0)
-	for {
-		state = 2862933555777941757*state + 1
-		next := float64(chosen+1) / (float64(int32(uint64(state)>>33)+1) / (1 << 31))
-		if next < 0 || next >= float64(n) { // the sum above may overflow, as it does there
-			return chosen
-		}
-		chosen = int32(next)
-	}
 }
 
 // joinKeys is how keys are stored: a blank separates them.
