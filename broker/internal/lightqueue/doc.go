@@ -8,7 +8,7 @@
 // The rules of this package claim the requests whose topic is a light queue. queues.go finds the queue and its parent topic, and checks permissions.
 // handle_offset.go serves queue offsets and consumer offsets. A pop (handle_pop.go) runs on a goroutine of its own, which waits for a change of its queue
 // (watches.go) or for the end of a lease, and first moves messages without retries to the dead-letter queue (dead_letters.go). handle_ack.go ends and changes
-// leases. expiry.go is the leader's sweep, and handle_admin.go lists, describes and deletes.
+// leases. expiry.go is the leader's sweep, and handle_admin.go lists, describes and deletes, with the queries of inspect.go.
 //
 // # Invariants
 //

@@ -66,35 +66,11 @@ func (h *adminHandler) list(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	view, filter := h.State.Light(), light.Filter{Prefix: req.Prefix, After: req.After}
-	page := lightadmin.Page{Queues: []lightadmin.Queue{}, Total: view.Usage().Queues}
-	if req.Topic != "" {
-		parent := h.State.Topic(req.Topic)
-		if parent == nil {
-			return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", rpc.Truncate(req.Topic))
-		}
-		if filter.Parent, page.Total = parent.ID, view.Count(parent.ID); page.Total == 0 {
-			return answerJSON(r, page)
-		}
-	}
-	for q := range view.Queues(filter) {
-		if page.More = len(page.Queues) == req.Limit; page.More {
-			break
-		}
-		page.Queues = append(page.Queues, h.summary(q))
+	page, found := h.Inspector().List(req)
+	if !found {
+		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", rpc.Truncate(req.Topic))
 	}
 	return answerJSON(r, page)
-}
-
-func (h *adminHandler) summary(q light.Queue) lightadmin.Queue {
-	held, now := h.State.LightRange(q.Name), h.groupTime()
-	summary := lightadmin.Queue{
-		Name: q.Name, MinOffset: int64(held.Min), MaxOffset: int64(held.Max), SinceWriteMillis: max(now-q.LastWrite, 0), SinceUseMillis: max(now-q.LastUse, 0),
-	}
-	if parent := h.State.TopicByID(q.Parent); parent != nil {
-		summary.Parent = parent.Name
-	}
-	return summary
 }
 
 func (h *adminHandler) describe(r *rpc.Request) error {
@@ -106,23 +82,11 @@ func (h *adminHandler) describe(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	view := h.State.Light()
-	if _, exists := view.Queue(q.Name); !exists {
+	details, found := h.Inspector().Describe(req, func(group string) bool {
+		return !h.auth.AuthorizationEnabled() || !h.auth.Check(r.Account, r.Client.Addr(), rpc.GroupResource(group), access.Get|access.Sub).Denied()
+	})
+	if !found {
 		return rpc.Refuse(rpc.ErrNoTopic, "light queue %s does not exist in broker group %s", q.Name, h.settings.Config().Name)
-	}
-	details := lightadmin.Details{Queue: h.summary(q.Queue), Consumers: []lightadmin.Consumer{}}
-	for _, c := range view.Consumers(q.Name, req.After, req.Limit+1) {
-		if details.More = len(details.Consumers) == req.Limit; details.More {
-			break
-		}
-		inFlight := 0
-		for _, l := range c.Leases {
-			if int64(l.Offset) >= details.MinOffset {
-				inFlight++
-			}
-		}
-		lag := max(details.MaxOffset-max(int64(c.Next), details.MinOffset), 0) + int64(inFlight)
-		details.Consumers = append(details.Consumers, lightadmin.Consumer{Group: c.Group, Offset: int64(c.Offset()), Lag: lag, InFlight: inFlight})
 	}
 	return answerJSON(r, details)
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -29,8 +31,9 @@ const GroupField = "offsetOfGroup"
 // Request is the header of all three requests.
 type Request struct {
 	// Topic is the light queue, with its prefix %LMQ%; litetopic.Queue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
-	Topic  string
-	Prefix string // CodeList: of the names
+	Topic string
+	// Prefix selects the names of CodeList. Unless it begins with %, it leaves out %LMQ%; for a parent of type LITE it then selects among the lite topics.
+	Prefix string
 	After  string // the last name, or for CodeDescribe the last consumer group, of the previous page
 	Limit  int    // of a page; 0 means LimitDefault
 	Group  string // CodeDelete: remove only the offset and the leases of this consumer group
@@ -64,11 +67,12 @@ func (r *Request) Decode(fields protocol.Fields) (err error) {
 // Queue is a light queue or a lite topic in one broker group. Its times leave out periods without a leader.
 type Queue struct {
 	Name             string `json:"name"`
-	Parent           string `json:"parent"` // empty while the queue has only had consumer offsets
-	MinOffset        int64  `json:"minOffset"`
-	MaxOffset        int64  `json:"maxOffset"`        // that of the next message
-	SinceWriteMillis int64  `json:"sinceWriteMillis"` // since the last message
-	SinceUseMillis   int64  `json:"sinceUseMillis"`   // since the last message, offset commit or change of a lease
+	Parent           string `json:"parent"`               // empty while the queue has only had consumer offsets
+	LiteTopic        string `json:"lite_topic,omitempty"` // its name as a lite topic, if it is one
+	MinOffset        int64  `json:"min_offset"`
+	MaxOffset        int64  `json:"max_offset"`     // that of the next message
+	SinceWriteMillis int64  `json:"since_write_ms"` // since the last message
+	SinceUseMillis   int64  `json:"since_use_ms"`   // since the last message, offset commit or change of a lease
 }
 
 // Page has light queues in the order of their names.
@@ -78,19 +82,54 @@ type Page struct {
 	Total  int     `json:"total"` // of the parent topic or the broker group, whatever the prefix
 }
 
-// Details is a light queue with a page of its consumers, in the order of their names.
+// Details is a light queue with a page of its consumers, in the order of their names: the consumer groups that have an offset in it, or are bound to the parent
+// of a lite topic. Those that the client may not see are left out.
 type Details struct {
 	Queue
-	Consumers []Consumer `json:"consumers"`
-	More      bool       `json:"more"`
+	Consumers   []Consumer   `json:"consumers"`
+	More        bool         `json:"more"`
+	Subscribers []Subscriber `json:"subscribers"` // of a lite topic; at most LimitMax
+}
+
+// Subscriber is a client that receives a lite topic. A wildcard group is listed once, with the client "*".
+type Subscriber struct {
+	Group  string `json:"group"`
+	Client string `json:"client"`
 }
 
 // Consumer is the progress of a consumer group in a light queue.
 type Consumer struct {
 	Group    string `json:"group"`
 	Offset   int64  `json:"offset"`
-	Lag      int64  `json:"lag"`      // retained messages that are not consumed, including those in flight
-	InFlight int    `json:"inFlight"` // popped and not acknowledged
+	Lag      int64  `json:"lag"`       // retained messages that are not consumed, including those in flight
+	InFlight int    `json:"in_flight"` // popped and not acknowledged
+}
+
+// Inspector answers from the state of one member. The limit of a request must be positive.
+type Inspector interface {
+	// List returns false if the parent topic does not exist.
+	List(r Request) (page Page, found bool)
+	// Describe includes only the consumer groups that are visible.
+	Describe(r Request, visible func(group string) bool) (details Details, found bool)
+}
+
+// QueuePrefix begins the name of every light queue.
+const QueuePrefix = "%LMQ%"
+
+// ParseName returns the light queue that a user means: a lite topic is written PARENT/NAME, and a light queue with or without its prefix.
+func ParseName(text string) string {
+	if parent, name, isLite := strings.Cut(text, "/"); isLite {
+		return litetopic.Queue(parent, name)
+	}
+	return QueuePrefix + strings.TrimPrefix(text, QueuePrefix)
+}
+
+// FormatName is the inverse of ParseName.
+func FormatName(queue string) string {
+	if parent, name, isLite := litetopic.Split(queue); isLite {
+		return parent + "/" + name
+	}
+	return queue
 }
 
 // List returns a page of the light queues in the leader's broker group.

@@ -1,0 +1,126 @@
+package lightqueue
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/broker/state/litesub"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/internal/litetopic"
+)
+
+// Inspector answers the queries of package lightadmin from the applied state. It checks no permissions. The limit of a request must be positive.
+type Inspector struct{ queues *Queues }
+
+// Inspector returns the queries of the light queues.
+func (s *Queues) Inspector() Inspector { return Inspector{s} }
+
+// List implements lightadmin.Inspector.
+func (i Inspector) List(req lightadmin.Request) (page lightadmin.Page, found bool) {
+	view, filter := i.queues.State.Light(), light.Filter{Prefix: msginfo.LightPrefix + req.Prefix, After: req.After}
+	page = lightadmin.Page{Queues: []lightadmin.Queue{}, Total: view.Usage().Queues}
+	if req.Topic != "" {
+		parent := i.queues.State.Topic(req.Topic)
+		if parent == nil {
+			return page, false
+		}
+		if filter.Parent, page.Total = parent.ID, view.Count(parent.ID); page.Total == 0 {
+			return page, true
+		}
+		if litetopic.IsParent(parent.Attributes) {
+			filter.Prefix = litetopic.Queue(parent.Name, req.Prefix)
+		}
+	}
+	if strings.HasPrefix(req.Prefix, "%") {
+		filter.Prefix = req.Prefix
+	}
+	for q := range view.Queues(filter) {
+		if page.More = len(page.Queues) == req.Limit; page.More {
+			break
+		}
+		page.Queues = append(page.Queues, i.summary(q))
+	}
+	return page, true
+}
+
+func (i Inspector) summary(q light.Queue) lightadmin.Queue {
+	held, now := i.queues.State.LightRange(q.Name), i.queues.groupTime()
+	summary := lightadmin.Queue{
+		Name: q.Name, MinOffset: int64(held.Min), MaxOffset: int64(held.Max), SinceWriteMillis: max(now-q.LastWrite, 0), SinceUseMillis: max(now-q.LastUse, 0),
+	}
+	_, summary.LiteTopic, _ = litetopic.Split(q.Name)
+	if parent := i.queues.State.TopicByID(q.Parent); parent != nil {
+		summary.Parent = parent.Name
+	}
+	return summary
+}
+
+// Describe implements lightadmin.Inspector.
+func (i Inspector) Describe(req lightadmin.Request, visible func(group string) bool) (d lightadmin.Details, found bool) {
+	view := i.queues.State.Light()
+	q, found := view.Queue(req.Topic)
+	if !found {
+		return d, false
+	}
+	d = lightadmin.Details{Queue: i.summary(q), Consumers: []lightadmin.Consumer{}, Subscribers: []lightadmin.Subscriber{}}
+	for after := req.After; len(d.Consumers) <= req.Limit; {
+		batch := view.Consumers(q.Name, after, req.Limit+1)
+		if len(batch) == 0 {
+			break
+		}
+		for _, c := range batch {
+			if after = c.Group; visible(c.Group) {
+				d.Consumers = append(d.Consumers, progress(&d.Queue, c))
+			}
+		}
+	}
+	if d.LiteTopic != "" && d.Parent != "" {
+		i.addLiteGroups(&d, req.After, visible)
+	}
+	// A lite group that has an offset was added twice.
+	slices.SortStableFunc(d.Consumers, func(a, b lightadmin.Consumer) int { return cmp.Compare(a.Group, b.Group) })
+	d.Consumers = slices.CompactFunc(d.Consumers, func(a, b lightadmin.Consumer) bool { return a.Group == b.Group })
+	if d.More = len(d.Consumers) > req.Limit; d.More {
+		d.Consumers = d.Consumers[:req.Limit]
+	}
+	return d, true
+}
+
+// addLiteGroups adds the consumer groups that are bound to the parent of a lite topic, and their subscribers. Such a group has lag even without an offset.
+func (i Inspector) addLiteGroups(d *lightadmin.Details, after string, visible func(group string) bool) {
+	s := i.queues.State
+	groups, _ := s.Groups()
+	for _, g := range groups {
+		if topics.LiteParent(g) != d.Parent || !visible(g.Name) {
+			continue
+		}
+		if g.Name > after {
+			_, c, _ := s.Light().Consumer(d.Name, g.Name)
+			c.Group = g.Name
+			d.Consumers = append(d.Consumers, progress(&d.Queue, c))
+		}
+		clients := []string{"*"}
+		if !litegroup.Of(g.Attributes).Wildcard {
+			s.ReadLiteSubscriptions(func(t *litesub.Table) { clients = t.Subscribers(g.Name, d.LiteTopic) })
+		}
+		for _, id := range clients[:min(len(clients), lightadmin.LimitMax-len(d.Subscribers))] {
+			d.Subscribers = append(d.Subscribers, lightadmin.Subscriber{Group: g.Name, Client: id})
+		}
+	}
+}
+
+func progress(q *lightadmin.Queue, c light.Consumer) lightadmin.Consumer {
+	inFlight := 0
+	for _, l := range c.Leases {
+		if int64(l.Offset) >= q.MinOffset {
+			inFlight++
+		}
+	}
+	lag := max(q.MaxOffset-max(int64(c.Next), q.MinOffset), 0) + int64(inFlight)
+	return lightadmin.Consumer{Group: c.Group, Offset: int64(c.Offset()), Lag: lag, InFlight: inFlight}
+}

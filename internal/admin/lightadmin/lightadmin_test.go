@@ -1,0 +1,120 @@
+package lightadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// having returns a broker group with light queues of these sorted names.
+func having(broker string, names ...string) Source {
+	return Source{Broker: broker, List: func(_ context.Context, r Request) (Page, error) {
+		page := Page{Total: len(names)}
+		for _, name := range names {
+			if name > r.After && len(page.Queues) == r.Limit {
+				page.More = true
+			} else if name > r.After {
+				page.Queues = append(page.Queues, Queue{Name: name})
+			}
+		}
+		return page, nil
+	}}
+}
+
+// Each of four names is in any subset of three broker groups.
+func TestPagesHaveEveryQueueOnce(t *testing.T) {
+	names, brokers := []string{"a", "b", "c", "d"}, []string{"g0", "g1", "g2"}
+	for placement := 0; placement < 1<<(len(names)*len(brokers)); placement += 7 {
+		var want []string
+		held := map[string][]string{}
+		for n, name := range names {
+			for b, broker := range brokers {
+				if placement>>(n*len(brokers)+b)&1 == 1 {
+					want, held[broker] = append(want, name+broker), append(held[broker], name)
+				}
+			}
+		}
+		sources := []Source{having("g2", held["g2"]...), having("g0", held["g0"]...), having("g1", held["g1"]...)}
+		for limit := 1; limit <= len(names); limit++ {
+			var got []string
+			for r := (Request{Limit: limit}); ; {
+				l, err := ListAll(t.Context(), sources, r)
+				if err != nil || l.Total != len(want) || len(l.Queues) > limit*len(brokers) || r.After != "" && len(l.Queues) == 0 {
+					t.Fatalf("%v, %+v: %+v, %v", held, r, l, err)
+				}
+				for _, q := range l.Queues {
+					got = append(got, q.Name+q.Broker)
+				}
+				if r.After = l.Next; l.Next == "" {
+					break
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("%v in pages of %d: %v", held, limit, got)
+			}
+		}
+	}
+}
+
+func TestBrokerGroupsThatDoNotAnswerAreNamed(t *testing.T) {
+	errDown := errors.New("down")
+	has, lacks, down := having("has", "a"), Unreachable("lacks", ErrNotFound), Unreachable("down", errDown)
+	for _, tt := range []struct {
+		sources []Source
+		want    string
+		err     error
+	}{
+		{[]Source{has, lacks}, "1 []", nil},
+		{[]Source{has, down}, "1 [{down down}]", nil},
+		{[]Source{lacks, down}, "0 [{down down}]", nil},
+		{[]Source{lacks}, "0 []", ErrNotFound},
+		{[]Source{down}, "0 [{down down}]", errDown},
+	} {
+		l, err := ListAll(t.Context(), tt.sources, Request{Limit: 1})
+		if got := fmt.Sprint(len(l.Queues), l.Missing); got != tt.want || !errors.Is(err, tt.err) {
+			t.Errorf("got %s, %v; want %s, %v", got, err, tt.want, tt.err)
+		}
+	}
+}
+
+func TestNames(t *testing.T) {
+	for text, want := range map[string]string{"chat/s1": "%LMQ%$chat$s1", "%LMQ%$chat$s1": "%LMQ%$chat$s1", "alice": "%LMQ%alice", "%LMQ%alice": "%LMQ%alice"} {
+		if got := ParseName(text); got != want || ParseName(FormatName(got)) != want {
+			t.Errorf("%s means %s, which is written %s", text, got, FormatName(got))
+		}
+	}
+}
+
+func TestExpirations(t *testing.T) {
+	for text, want := range map[string]time.Duration{"never": 0, "1m": time.Minute, "30d": 720 * time.Hour, "": -1, "60": -1, "90s": -1, "30d1m": -1, "-1m": -1} {
+		if got, err := ParseExpiration(text); (err != nil) != (want < 0) || got != max(want, 0) {
+			t.Errorf("%q: %v, %v", text, got, err)
+		}
+	}
+}
+
+func TestEveryModeCanFollowEveryOther(t *testing.T) {
+	for _, before := range Modes {
+		for _, after := range Modes {
+			var g protocol.SubscriptionGroupConfig
+			Binding{new("chat"), &before}.Apply(&g)
+			Binding{Mode: &after}.Apply(&g)
+			if parent, mode := BindingOf(g.Attributes); parent != "chat" || mode != after {
+				t.Errorf("%s after %s: %v", after, before, g.Attributes)
+			}
+			Binding{Parent: new("")}.Apply(&g)
+			if (Binding{Mode: &after}).Check(g.Attributes) == nil {
+				t.Errorf("an unbound group accepts a mode: %v", g.Attributes)
+			}
+			Binding{Parent: new("chat")}.Apply(&g)
+			if _, mode := BindingOf(g.Attributes); mode != ModeShared {
+				t.Errorf("the mode %s outlived the binding", mode)
+			}
+		}
+	}
+}

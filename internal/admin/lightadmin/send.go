@@ -1,0 +1,52 @@
+package lightadmin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/keyqueue"
+	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// HomeQueue returns the queue of a parent topic to which the gRPC proxy sends the messages of a lite topic. Like the proxy, it first gives the parent topic a
+// fixed layout if it has none.
+func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) (home client.Queue, err error) {
+	if _, err := c.Route(ctx, parent); err != nil {
+		return home, err
+	}
+	attempt := 0
+	err = client.Insist(ctx, func() error {
+		route, err := c.RefreshRoute(ctx, parent)
+		if err != nil {
+			return err
+		}
+		if layout, _ := queuelayout.Parse(route.FixedLayout); layout != nil {
+			home.Topic = parent
+			home.Broker, home.ID = keyqueue.Of(layout, message.HashCode(liteTopic))
+			return nil
+		}
+		if attempt++; len(route.Brokers) > 0 {
+			leader := admin.RegisteredLeader(c, "", route.Brokers[attempt%len(route.Brokers)].Name)
+			if _, err := leader.Invoke(ctx, placement.CodeFixLayout, fixLayoutHeader{parent, len(route.Brokers)}, nil); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("topic %s has no fixed layout yet, which lite topics need; it may be being resized", parent)
+	})
+	return home, err
+}
+
+type fixLayoutHeader struct {
+	topic        string
+	brokerGroups int
+}
+
+func (h fixLayoutHeader) AppendFields(dst protocol.Fields) protocol.Fields {
+	return append(dst, protocol.Field{Key: "topic", Value: h.topic}, protocol.Field{Key: placement.FieldBrokerGroups, Value: strconv.Itoa(h.brokerGroups)})
+}
