@@ -66,32 +66,61 @@ func (l *QueueLag) count(at offset.Queue, retained offset.Range, leased bool) {
 
 // liteLagCache lets the callers of Initial.Lag, who ask queue by queue, share a measurement.
 type liteLagCache struct {
-	mu      sync.Mutex // held during a measurement, which reads only memory
+	mu      sync.Mutex // held during a measurement that a caller waits for, which reads only memory
 	byGroup map[string]liteMeasurement
 }
 
 type liteMeasurement struct {
-	parent  *state.Topic
-	applied offset.Index
-	until   time.Time // it is used until then even if the state has changed
-	lags    []QueueLag
+	parent   *state.Topic
+	applied  offset.Index
+	until    time.Time // it is used until then even if the state has changed
+	lags     []QueueLag
+	renewing bool // the next measurement runs in the background
 }
+
+const (
+	// liteTopicsWaitedFor is the most lite topics for whose measurement a caller waits. With more, it gets the previous one, unless that has been due for
+	// liteLagAgeMax.
+	liteTopicsWaitedFor = 20_000
+	liteLagAgeMax       = time.Minute
+)
 
 func (c *liteLagCache) lag(s *state.State, group string, parent *state.Topic, queue int32) QueueLag {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m, began := c.byGroup[group], time.Now()
-	if m.parent != parent || m.applied != s.Applied() && !began.Before(m.until) {
-		m = liteMeasurement{parent: parent, applied: s.Applied()}
-		m.lags = LiteLags(s, group, parent)
-		m.until = time.Now().Add(lagPauseFactor * time.Since(began))
-		if _, known := c.byGroup[group]; !known {
-			maps.DeleteFunc(c.byGroup, func(name string, _ liteMeasurement) bool { return s.Group(name) == nil })
-		}
-		c.byGroup[group] = m
+	if _, known := c.byGroup[group]; !known {
+		maps.DeleteFunc(c.byGroup, func(name string, _ liteMeasurement) bool { return s.Group(name) == nil })
 	}
-	if queue < 0 || int(queue) >= len(m.lags) {
+	lags := c.currentLocked(group, parent, s.Applied(), s.Light().Count(parent.ID), func() []QueueLag { return LiteLags(s, group, parent) })
+	if queue < 0 || int(queue) >= len(lags) {
 		return QueueLag{}
 	}
-	return m.lags[queue]
+	return lags[queue]
+}
+
+// currentLocked returns the lags of a group, and renews them with measure if that is due.
+func (c *liteLagCache) currentLocked(group string, parent *state.Topic, applied offset.Index, liteTopics int, measure func() []QueueLag) []QueueLag {
+	renew := func() liteMeasurement {
+		began := time.Now()
+		lags := measure()
+		return liteMeasurement{parent: parent, applied: applied, lags: lags, until: time.Now().Add(lagPauseFactor * time.Since(began))}
+	}
+	m := c.byGroup[group]
+	overdue := time.Since(m.until)
+	switch isDue := m.applied != applied && overdue >= 0; {
+	case m.parent != parent, isDue && (liteTopics <= liteTopicsWaitedFor || overdue > liteLagAgeMax && !m.renewing):
+		m = renew()
+	case isDue && !m.renewing:
+		m.renewing = true
+		go func() { // nobody waits for it: it reads only memory, and ends by itself
+			next := renew()
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.byGroup[group].renewing && c.byGroup[group].parent == parent {
+				c.byGroup[group] = next
+			}
+		}()
+	}
+	c.byGroup[group] = m
+	return m.lags
 }
