@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -22,6 +23,9 @@ import (
 // view of the connected clients, so it also works on a follower and while there is no leader, and its results may be behind the leader's. Apart from
 // Login and LoginWithProof, its methods check no permissions. Those that read archived messages wait for the object store, for a few seconds at most.
 type Inspector struct {
+	// LightQueues lists and describes light queues and lite topics.
+	LightQueues lightadmin.Inspector
+
 	state          *state.State
 	initialOffsets *offsets.Initial
 	clients        *clients.Registry
@@ -40,6 +44,7 @@ func (b *Broker) Inspector() *Inspector {
 			state: m.State, initialOffsets: m.initialOffsets, clients: m.clients,
 			groups:     groupInspector{m.State, m.initialOffsets, m.clients.Consumers, m.queueOwners},
 			lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, auth: m.auth, settings: m.settings,
+			LightQueues: m.lightQueues.Inspector(),
 		}
 	}
 	return nil
@@ -75,6 +80,8 @@ type ConsumerGroup struct {
 	Taken       int64  `json:"taken,omitempty"`       // the part of Lag that is popped and not yet acknowledged
 	Retries     int64  `json:"retries"`               // messages not yet consumed in its retry topics
 	DeadLetters int64  `json:"dead_letters"`          // messages retained in its dead-letter topic
+	LiteParent  string `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
+	LiteMode    string `json:"lite_mode,omitempty"`   // of such a group: shared, exclusive or wildcard
 }
 
 // ConsumerGroups returns the summaries of all consumer groups, sorted by name.
@@ -94,8 +101,9 @@ func (i *Inspector) ConsumerGroups() []ConsumerGroup {
 // summary returns the summary of g without the totals over its queues, which addQueue adds.
 func (i groupInspector) summary(g *state.Group) ConsumerGroup {
 	ids, broadcasts := i.consumers.Count(g.Name)
+	parent, mode := lightadmin.BindingOf(g.Attributes)
 	return ConsumerGroup{Name: g.Name, System: message.IsSystemGroup(g.Name), Enabled: g.ConsumeEnable, Broadcasts: broadcasts, Clients: ids,
-		Contradicts: len(i.consumers.Contradictions(g.Name)) > 0, DeadLetters: i.messageCount(message.DLQTopic(g.Name))}
+		Contradicts: len(i.consumers.Contradictions(g.Name)) > 0, DeadLetters: i.messageCount(message.DLQTopic(g.Name)), LiteParent: parent, LiteMode: mode}
 }
 
 // addQueue adds a queue to the totals. A topic is counted at its queue 0.
@@ -149,7 +157,7 @@ func (i groupInspector) queues(group string) (all []GroupQueue) {
 		names = append(names, retry)
 	}
 	for _, name := range names {
-		if t := i.state.Topic(name); t != nil && (name == retry || !i.consumers.HasUnsubscribed(group, name)) {
+		if t := i.state.Topic(name); t != nil && (name == retry || offsets.IsLiteGroupOf(i.state, group, name) || !i.consumers.HasUnsubscribed(group, name)) {
 			for queue := range t.ReadQueues {
 				all = append(all, i.queue(group, t, queue))
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -240,12 +241,17 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 	defer done()
 	groups, _ := i.state.Groups()
 	for _, g := range groups {
-		sub := i.clients.Consumers.Subscription(g.Name, m.Topic)
-		if sub.Subscription == nil && !i.state.HasOffset(g.Name, m.Topic, m.QueueID) && !i.state.Subscribed(g.Name, m.Topic) {
+		sub, isLite := i.clients.Consumers.Subscription(g.Name, m.Topic), topics.LiteParent(g) == t.Name
+		if !isLite && sub.Subscription == nil && !i.state.HasOffset(g.Name, m.Topic, m.QueueID) && !i.state.Subscribed(g.Name, m.Topic) {
 			continue
 		}
 		f := Fate{Group: g.Name}
 		f.Clients, _ = i.clients.Consumers.Count(g.Name)
+		if isLite {
+			deliveryTracer{i, messages}.setLiteStatus(&f, g, t, m)
+			all = append(all, f)
+			continue
+		}
 		deliveryTracer{i, messages}.setStatus(&f, g, sub, t, m)
 		if f.Fate == FateWaits && i.clients.Consumers.HasUnsubscribed(g.Name, m.Topic) {
 			continue // the clients have unsubscribed from the topic, so the message is not waiting for them

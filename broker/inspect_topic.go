@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -24,6 +25,7 @@ type Topic struct {
 	StaticQueues int32         `json:"static_queues,omitempty"`
 	Queues       []TopicQueue  `json:"queues"`
 	Readers      []TopicReader `json:"readers"`
+	LightQueues  int           `json:"light_queues,omitempty"` // the number of its light queues and lite topics
 
 	Bytes  int64     `json:"bytes"`           // size of the retained messages, estimated from the oldest and the newest of each queue
 	Oldest time.Time `json:"oldest,omitzero"` // store time of the oldest retained message
@@ -63,6 +65,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	defer done()
 	mapping := statictopic.Of(t.Attributes)
 	result.StaticQueues = mapping.Queues
+	result.LightQueues = i.state.Light().Count(t.ID)
 	for queue := range t.Queues() {
 		if mapping.Hides(queue) {
 			continue
@@ -85,8 +88,12 @@ func (i *Inspector) Topic(name string) *Topic {
 	return result
 }
 
-// consumes reports whether a consumer group has a recorded subscription to t or an offset in it, and its clients have not unsubscribed since.
+// consumes reports whether a consumer group has a recorded subscription to t or an offset in it, and its clients have not unsubscribed since. A lite
+// group always consumes its parent topic.
 func (i groupInspector) consumes(group string, t *state.Topic) bool {
+	if offsets.IsLiteGroupOf(i.state, group, t.Name) {
+		return true
+	}
 	if i.consumers.HasUnsubscribed(group, t.Name) {
 		return false
 	}
