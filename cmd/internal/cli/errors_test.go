@@ -93,7 +93,8 @@ func remoteCommandLines(t *testing.T, address string) (lines [][]string) {
 		"migrate": "--from " + address + " --to " + address, "backup create": t.TempDir(), "group delete": "g --yes", "dlq purge": "g --yes",
 		"node add": "n3 --host 127.0.0.1", "node remove": "n3", "cluster add-group": "g3",
 		"topic resize": "t --queues 2 --yes", "cluster retire-group": "g1 --yes",
-		"quota set": "Topic:t --send-messages 1", "quota delete": "Topic:t", "tier off": "--discard",
+		"light delete": "t/x --yes",
+		"quota set":    "Topic:t --send-messages 1", "quota delete": "Topic:t", "tier off": "--discard",
 	}
 	// Servers, commands that need a node's files, and those that succeed without a cluster.
 	local := []string{"broker", "proxy", "namesrv", "raft rejoin", "raft recover", "backup restore", "debug bundle", "context set"}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/doctor"
 	"github.com/raftmq/raftmq/cmd/internal/events"
 	"github.com/raftmq/raftmq/cmd/internal/group"
+	"github.com/raftmq/raftmq/cmd/internal/light"
 	"github.com/raftmq/raftmq/cmd/internal/migrate"
 	"github.com/raftmq/raftmq/cmd/internal/nodes"
 	"github.com/raftmq/raftmq/cmd/internal/quota"
@@ -64,6 +65,7 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"use", topic.New(env)}, {"use", newMQAdmin(env)},
 		{"use", group.New(env)},
 		{"use", dlq.New(env)},
+		{"use", light.New(env, topic.NewLightConsume(env))},
 		{"use", benchcmd.New(env)},
 		{"operate", access.NewUser(env)}, {"operate", access.NewACL(env)},
 		{"operate", quota.New(env)},

@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -22,6 +24,8 @@ type creation struct {
 	Created    bool   `json:"created"` // in at least one broker group
 	MaxRetries int32  `json:"max_retries"`
 	Ordered    bool   `json:"ordered"`
+	LiteParent string `json:"lite_parent,omitempty"`
+	LiteMode   string `json:"lite_mode,omitempty"`
 }
 
 func newCreate(env command.Environment) *cobra.Command {
@@ -29,10 +33,15 @@ func newCreate(env command.Environment) *cobra.Command {
 	var retries int32
 	var ordered bool
 	var factor int
+	var parent, mode string
 	cmd := &cobra.Command{
 		Use: "create GROUP", Short: "Create a consumer group, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a consumer group in every broker group. For an existing consumer group, only the settings that are
-given change. To choose where it starts to read, use raftmq group reset.`,
+given change. To choose where it starts to read, use raftmq group reset.
+
+--lite-parent binds the consumer group to a topic of type LITE. It then serves only lite consumers. With
+--lite-mode shared, several clients may subscribe to a lite topic; with exclusive, the latest subscriber takes
+it over; with wildcard, the clients share all lite topics without subscribing.`,
 		Example: "  raftmq group create billing\n  raftmq group create billing --max-retries 3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(args[0]); err != nil {
@@ -44,8 +53,19 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 			if _, err := priority.ParseFactor(strconv.Itoa(factor)); err != nil {
 				return command.Usagef("--priority-factor %d: %w", factor, err)
 			}
+			var binding lightadmin.Binding
+			if cmd.Flags().Changed("lite-parent") {
+				binding.Parent = &parent
+			}
+			if cmd.Flags().Changed("lite-mode") {
+				binding.Mode = &mode
+			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
+				if err := checkBinding(ctx, c, args[0], binding); err != nil {
+					return err
+				}
 				made, err := newCluster(c).create(ctx, args[0], func(g *protocol.SubscriptionGroupConfig) {
+					binding.Apply(g)
 					if cmd.Flags().Changed("max-retries") {
 						g.RetryMaxTimes = retries
 					}
@@ -68,6 +88,7 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 						state = "created"
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s: at most %d retries, ordered: %t\n", made.Group, state, made.MaxRetries, made.Ordered)
+					printBinding(cmd.OutOrStdout(), made.LiteParent, made.LiteMode)
 				})
 			})
 		},
@@ -76,7 +97,28 @@ given change. To choose where it starts to read, use raftmq group reset.`,
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")
 	cmd.Flags().IntVar(&factor, "priority-factor", priority.DefaultFactor, "`PERCENT` of the pops from priority topics that get the most urgent messages first")
+	cmd.Flags().StringVar(&parent, "lite-parent", "", "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group")
+	f.CompleteTopicFlag(cmd, "lite-parent")
+	cmd.Flags().StringVar(&mode, "lite-mode", lightadmin.ModeShared, "`MODE` of a lite group: shared, exclusive or wildcard")
+	command.CompleteFlag(cmd, "lite-mode", lightadmin.Modes...)
 	return cmd
+}
+
+// checkBinding validates --lite-parent and --lite-mode. A mode alone needs a consumer group that is bound already.
+func checkBinding(ctx context.Context, c *client.Client, group string, b lightadmin.Binding) error {
+	var attributes map[string]string
+	if b.Parent == nil && b.Mode != nil {
+		existing, err := c.Admin().Group(ctx, group)
+		if err == nil {
+			attributes = existing.Attributes
+		} else if !errors.Is(err, client.ErrNoGroup) {
+			return err
+		}
+	}
+	if err := b.Check(attributes); err != nil {
+		return command.Usagef("--lite-parent and --lite-mode: %w", err)
+	}
+	return nil
 }
 
 // check validates the command line of a command that creates, changes or deletes a consumer group.
@@ -100,6 +142,7 @@ func (c *cluster) create(ctx context.Context, group string, change func(*protoco
 	err := admin.ChangeAll(ctx, c.client, func(ctx context.Context, leader admin.Leader) error {
 		g, created, err := admin.PutGroup(ctx, leader, template, change)
 		made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
+		made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
 		return err
 	})
 	return made, err

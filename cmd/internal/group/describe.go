@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -21,6 +22,8 @@ type description struct {
 	RetryMax      int32          `json:"retry_max"`
 	Members       []member       `json:"members"`
 	Subscriptions []subscription `json:"subscriptions"`
+	LiteParent    string         `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
+	LiteMode      string         `json:"lite_mode,omitempty"`
 	// Contradictions are the topics of which the clients want different things, as far as they answer.
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
 }
@@ -62,6 +65,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 		return nil, err
 	}
 	d := &description{summary: summary{Group: group}, Enabled: config.ConsumeEnable, RetryMax: config.RetryMaxTimes, Members: []member{}}
+	d.LiteParent, d.LiteMode = lightadmin.BindingOf(config.Attributes)
 	d.add(queues)
 	if d.Dead, err = c.held(ctx, message.DLQTopic(group)); err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ func (d *description) print(out io.Writer) {
 		fmt.Fprintf(out, "; %d popped and not yet acknowledged", d.Taken)
 	}
 	fmt.Fprintf(out, "; %d waiting for a retry (limit: %d retries); %d dead letters\n", d.Retries, d.RetryMax, d.Dead)
+	printBinding(out, d.LiteParent, d.LiteMode)
 	if !d.Enabled {
 		fmt.Fprintln(out, "Consumption is disabled (consumeEnable is false).")
 	}
@@ -61,5 +62,12 @@ func (d *description) warn(out io.Writer) {
 	}
 	if len(d.Contradictions) > 0 {
 		fmt.Fprintln(out, "Give all clients of the consumer group the same subscriptions, or use separate consumer groups.")
+	}
+}
+
+// printBinding says which lite topics a consumer group reads, if any.
+func printBinding(out io.Writer, parent, mode string) {
+	if parent != "" {
+		fmt.Fprintf(out, "It reads the lite topics of %s (%s). Its lag is the sum over all of them.\n", command.Plain(parent), mode)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/priority"
@@ -30,6 +31,7 @@ type topicCreateCommand struct {
 	dedup      string
 	aliases    string
 	retention  string
+	expiration string
 	queues     int32
 	hideUnread bool
 	groups     string
@@ -83,6 +85,7 @@ Neither it nor the queues of such a topic can be changed later.`,
 	command.CompleteFlag(cmd, "type", messageTypes...)
 	cmd.Flags().StringVar(&o.dedup, "dedup-window", "", "store sends with equal message id and content only once within `DURATION`, such as 2m; 0: always store them; default: follow topic.dedup_window")
 	cmd.Flags().StringVar(&o.retention, "retention", "", "keep messages for `DURATION`, such as 90m or 30d; longer than store.retention needs a tier; default: follow store.retention")
+	cmd.Flags().StringVar(&o.expiration, "lite-expiration", "", "remove a lite topic of this LITE topic after `DURATION` without a message, from 1m to 30d, or never")
 	cmd.Flags().StringVar(&o.aliases, "follower-aliases", "", "`MODE` on or off; off: routes list each queue once, but stock producers cannot retry past a dead leader")
 	command.CompleteFlag(cmd, "follower-aliases", "on", "off")
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "`CLUSTER` name (default: all registered clusters)")
@@ -161,6 +164,16 @@ func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.To
 			return c, err
 		}
 		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
+	}
+	if cmd.Flags().Changed("lite-expiration") {
+		expiration, err := lightadmin.ParseExpiration(o.expiration)
+		if err != nil {
+			return c, command.Usagef("--lite-expiration %s: %w", o.expiration, err)
+		}
+		if o.kind != "" && o.kind != litetopic.Type {
+			return c, command.Usagef("--lite-expiration is only for a topic of type %s", litetopic.Type)
+		}
+		c.Attributes = strings.TrimPrefix(c.Attributes+","+lightadmin.SetExpiration(expiration), ",")
 	}
 	if cmd.Flags().Changed("follower-aliases") {
 		attribute, ok := map[string]string{"on": "-follower.aliases", "off": "+follower.aliases=off"}[o.aliases]

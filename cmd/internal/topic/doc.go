@@ -8,7 +8,7 @@
 //
 // topic.go lists, describes and deletes topics, and create.go creates or updates one. resize.go expands and resizes.
 // produce.go sends arguments or input lines. consume.go reads every
-// queue, or joins a consumer group, and passes the messages to the printer of print.go.
+// queue, or joins a consumer group, and passes the messages to the printer of print.go. light.go has what differs for light queues and lite topics.
 //
 // # Invariants
 //

@@ -22,17 +22,19 @@ import (
 )
 
 type topicProduceCommand struct {
-	client     command.Client
-	output     command.Output
-	messages   []string
-	count      int
-	tag        string
-	keys       keyList
-	delay      int
-	priority   int32
-	properties map[string]string
+	client      command.Client
+	output      command.Output
+	messages    []string
+	count       int
+	tag         string
+	keys        keyList
+	delay       int
+	priority    int32
+	liteTopic   string
+	lightQueues []string
+	properties  map[string]string
 
-	queue *client.Queue // of the key, if the topic is compacted
+	queue *client.Queue // of the key if the topic is compacted, or of the lite topic
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
@@ -48,6 +50,8 @@ as UTF-8. Other input is sent byte for byte.
 In a compacted topic, --key chooses the queue as Java's SelectMessageQueueByHash does.`,
 		Example: `  raftmq topic produce orders -m hello
   raftmq topic produce orders -m hello --count 100 --tag paid --key order-17
+  raftmq topic produce chat -m hello --lite-topic session-17
+  raftmq topic produce events -m hello --light-queue alice,bob
   seq 1000 | raftmq topic produce orders`,
 		Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
@@ -62,6 +66,8 @@ In a compacted topic, --key chooses the queue as Java's SelectMessageQueueByHash
 	cmd.Flags().Var(&o.keys, "key", "`KEYS` of the messages, separated by commas; put a key that contains a comma in double quotes")
 	cmd.Flags().IntVar(&o.delay, "delay-level", 0, "delay `LEVEL` of the messages (1: 1s, 2: 5s, …)")
 	cmd.Flags().Int32Var(&o.priority, "priority", 0, "`PRIORITY` of the messages in a topic of type PRIORITY; higher is more urgent")
+	cmd.Flags().StringVar(&o.liteTopic, "lite-topic", "", "`NAME` of the messages' lite topic in a topic of type LITE")
+	cmd.Flags().StringSliceVar(&o.lightQueues, "light-queue", nil, "`NAMES` of the light queues that list the messages, separated by commas; %LMQ% may be left out")
 	cmd.Flags().StringToStringVar(&o.properties, "property", nil, "message property as `NAME=VALUE`; may be repeated")
 	return cmd
 }
@@ -82,6 +88,9 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 		}
 		o.properties[message.PropertyPriority] = strconv.Itoa(int(o.priority))
 	}
+	if err := o.addLightProperties(cmd); err != nil {
+		return err
+	}
 	if err := o.output.Check(); err != nil {
 		return err
 	}
@@ -91,6 +100,9 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 		p := c.NewProducer(client.ProducerOptions{RetryFor: o.client.Timeout, Timeout: min(time.Second, o.client.Timeout)})
 		if len(o.keys) > 0 {
 			o.queue = o.queueOfKey(ctx, c, topic)
+		}
+		if err := o.chooseLiteQueue(ctx, c, topic); err != nil {
+			return err
 		}
 		if len(o.messages) == 0 && command.IsTerminal(cmd.InOrStdin()) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "each line is sent as a message; press Ctrl-D to finish")
