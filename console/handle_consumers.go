@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -93,6 +94,13 @@ type ConsumerChange struct {
 	RetryMax  *int32 `json:"retry_max,omitempty"` // redeliveries before a message becomes a dead letter
 	Ordered   *bool  `json:"ordered,omitempty"`   // deliver messages in order to gRPC consumers
 	Broadcast *bool  `json:"broadcast,omitempty"` // clients may consume in broadcasting mode
+	// LiteParent binds the consumer group to the lite topics of a topic; "" ends that. LiteMode, which needs it, is shared, exclusive or wildcard.
+	LiteParent *string `json:"lite_parent,omitempty"`
+	LiteMode   *string `json:"lite_mode,omitempty"`
+}
+
+func (c *ConsumerChange) binding() lightadmin.Binding {
+	return lightadmin.Binding{Parent: c.LiteParent, Mode: c.LiteMode}
 }
 
 func (c *ConsumerChange) applyTo(g *protocol.SubscriptionGroupConfig) {
@@ -100,6 +108,7 @@ func (c *ConsumerChange) applyTo(g *protocol.SubscriptionGroupConfig) {
 	override(&g.RetryMaxTimes, c.RetryMax)
 	override(&g.ConsumeMessageOrderly, c.Ordered)
 	override(&g.ConsumeBroadcastEnable, c.Broadcast)
+	c.binding().Apply(g)
 }
 
 func override[T any](value, with *T) {
@@ -122,12 +131,17 @@ func changeableConsumer(r *http.Request) (string, error) {
 
 func putConsumer(r *http.Request, c ConsumerChange) (groupChange, error) {
 	name, err := changeableConsumer(r)
+	if err == nil && c.binding().Check(nil) != nil {
+		err = badParameter{"lite_parent", say("bad_binding", "name a parent topic; lite_mode needs one, and is shared, exclusive or wildcard")}
+	}
 	return func(ctx context.Context, to target) error {
 		g, _, err := admin.PutGroup(ctx, to.Leader, protocol.DefaultSubscriptionGroupConfig(name), c.applyTo)
 		if err == nil {
+			parent, mode := lightadmin.BindingOf(g.Attributes)
 			to.awaitApplied(ctx, func(i *broker.Inspector) bool {
 				seen := i.Consumer(name)
-				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes && seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable
+				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes && seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
+					seen.LiteParent == parent && seen.LiteMode == mode
 			})
 		}
 		return err

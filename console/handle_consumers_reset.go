@@ -42,8 +42,9 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 				return nil, err
 			}
 		}
+		consumer := i.Consumer(group)
 		switch {
-		case i.Consumer(group) == nil:
+		case consumer == nil:
 			return nil, badParameter{"consumer", errNoConsumer}
 		case to.Topic != "" && i.Topic(to.Topic) == nil:
 			return nil, badParameter{"topic", errNoTopic}
@@ -57,6 +58,9 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 				return nil, err
 			}
 		}
+		if parent := consumer.LiteParent; parent != "" && cmp.Or(to.Topic, parent) == parent {
+			return o.resetLiteGroup(r, consumer, target, to.DryRun)
+		}
 		for n, m := range moved.Moves {
 			if !to.DryRun {
 				if err := o.resetQueue(serverContext(r), group, m); err != nil {
@@ -66,6 +70,23 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 		}
 		return moved, nil
 	})
+}
+
+// resetLiteGroup resets a lite group in all its lite topics. The response has no moves, because the group has no offsets in the queues of its parent topic.
+func (o *operator) resetLiteGroup(r *http.Request, c *broker.Consumer, to admin.Target, dryRun bool) (*Moved, error) {
+	if to.ByOffset {
+		return nil, badParameter{"to", say("lite_offset", "each lite topic has offsets of its own; reset a lite group to first, last or a time")}
+	}
+	h := &protocol.ResetOffsetHeader{Topic: c.LiteParent, Group: c.Name, QueueID: admin.AllQueues, Offset: -1, Timestamp: -1, Force: true}
+	if !to.Time.IsZero() {
+		h.Timestamp = to.Time.UnixMilli()
+	}
+	if !dryRun {
+		if _, err := o.invoke(serverContext(r), protocol.CodeInvokeBrokerToResetOffset, h, nil); o.track(err) != nil {
+			return nil, err
+		}
+	}
+	return &Moved{Moves: []broker.Move{}}, nil
 }
 
 // resetQueue sets a consumer group's offset in one queue, and retries across a fail-over.

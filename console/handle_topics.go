@@ -16,6 +16,8 @@ import (
 	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -108,11 +110,13 @@ func (h *topicHandler) getTopic() http.HandlerFunc {
 type TopicChange struct {
 	Queues int32  `json:"queues"`
 	Perm   int32  `json:"perm"`           // 6 read and write, 4 read, 2 write; 0 leaves it as it is
-	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION, MIXED or PRIORITY; only for a new topic
+	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION, MIXED, PRIORITY or LITE; only for a new topic
 	// Retention is a duration such as "90m" or "30d", or "default" for that of the broker group. Empty leaves it as it is.
 	Retention string `json:"retention,omitempty"`
 	// Compacted keeps the last message of each key beyond retention; only for a new topic.
 	Compacted bool `json:"compacted,omitempty"`
+	// LiteExpiration is the time without a message after which a lite topic is removed, such as "90m", or "never". Empty leaves it as it is.
+	LiteExpiration string `json:"lite_expiration,omitempty"`
 }
 
 const defaultRetention = "default"
@@ -126,6 +130,10 @@ func putTopic(r *http.Request, t TopicChange) (groupChange, error) {
 	if err != nil && t.Retention != "" && t.Retention != defaultRetention {
 		return nil, badParameter{"retention", say("bad_retention", "write the retention with a unit, from 1m to 36500d, such as 90m, 12h or 30d")}
 	}
+	expiration, err := lightadmin.ParseExpiration(t.LiteExpiration)
+	if err != nil && t.LiteExpiration != "" {
+		return nil, badParameter{"lite_expiration", say("bad_expiration", "write the expiration in whole minutes from 1m to 30d, such as 90m or 12h")}
+	}
 	return func(ctx context.Context, to target) error {
 		change, planned, err := t.plan(ctx, to, name)
 		if err != nil {
@@ -137,7 +145,8 @@ func putTopic(r *http.Request, t TopicChange) (groupChange, error) {
 		to.awaitApplied(ctx, func(i *broker.Inspector) bool {
 			seen := i.Topic(name)
 			return seen != nil && seen.WriteQueues == t.Queues && (t.Perm == 0 || seen.Perm == t.Perm) &&
-				(t.Retention == "" || topicretention.Of(seen.Attributes) == retention)
+				(t.Retention == "" || topicretention.Of(seen.Attributes) == retention) &&
+				(t.LiteExpiration == "" || litetopic.Of(seen.Attributes).Expiration == expiration)
 		})
 		return nil
 	}, nil
@@ -161,6 +170,9 @@ func (t *TopicChange) plan(ctx context.Context, to target, name string) (*client
 	}
 	if t.Type != "" {
 		change.Attributes = "+message.type=" + t.Type
+	}
+	if expiration, err := lightadmin.ParseExpiration(t.LiteExpiration); err == nil {
+		change.Attributes += "," + lightadmin.SetExpiration(expiration)
 	}
 	if retention, err := topicretention.Parse(t.Retention); err == nil {
 		change.Attributes += "," + topicretention.Set(retention)

@@ -32,6 +32,7 @@ type handlers struct {
 	backups     *backupHandler
 	events      *eventHandler
 	topics      *topicHandler
+	lightQueues *lightQueueHandler
 	messages    *messageHandler
 	consumers   *consumerHandler
 	clients     *clientHandler
@@ -68,6 +69,7 @@ func newHandlers(o Options) *handlers {
 		backups:     &backupHandler{topology: topo, router: rt, version: o.Version, logger: o.Logger},
 		events:      &eventHandler{router: rt},
 		topics:      &topicHandler{router: rt, recorders: histories},
+		lightQueues: &lightQueueHandler{local: local, topology: topo, peers: others, router: rt},
 		messages:    &messageHandler{local: local, router: rt},
 		consumers:   &consumerHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, recorders: histories, histories: lagHistories{all: map[string]*lagHistory{}}},
 		clients:     &clientHandler{router: rt},

@@ -74,6 +74,17 @@ func onTopic(actions access.Action) permission {
 	return onResource(actions, func(r *http.Request) access.Resource { return topicResource(r.PathValue("topic")) })
 }
 
+// onLightQueue needs the permission for both the parent topic and the light queue.
+func onLightQueue(actions access.Action) permission {
+	parent, queue := onTopic(actions), onResource(actions, func(r *http.Request) access.Resource { return topicResource(r.PathValue("queue")) })
+	return permission{check: func(l *broker.Login, r *http.Request) *Sentence {
+		if refusal := parent.check(l, r); refusal != nil {
+			return refusal
+		}
+		return queue.check(l, r)
+	}}
+}
+
 func onConsumerGroup(actions access.Action) permission {
 	return onResource(actions, func(r *http.Request) access.Resource { return groupResource(r.PathValue("consumer")) })
 }

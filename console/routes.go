@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -50,6 +51,8 @@ func (h *handlers) api() []route {
 
 		{method: put, path: "/v1/topics/{topic}", requires: onTopic(access.Create | access.Update), serve: changeInGroups(h.leaders, putTopic), summary: "Create or update a topic in some or all broker groups", body: TopicChange{}, answer: Changed{}, query: []string{"groups"}},
 		{method: remove, path: "/v1/topics/{topic}", requires: onTopic(access.Delete), serve: changeInGroups(h.leaders, deleteTopic), summary: "Delete a topic in some or all broker groups", answer: Changed{}, query: []string{"groups"}},
+		{method: get, path: "/v1/topics/{topic}/light-queues", requires: onTopic(access.Sub | access.Get).protect(), serve: h.lightQueues.listAll, summary: "List a page of a topic's lite topics or light queues in some or all broker groups, by name", answer: lightadmin.Listing{}, query: []string{"groups", "prefix", "after", "limit"}},
+		{method: get, path: "/v1/topics/{topic}/light-queues/{queue}", requires: onLightQueue(access.Sub | access.Get).protect(), serve: h.lightQueues.describeAll, summary: "Get a lite topic or light queue, by its name in the list, with its consumers in some or all broker groups", answer: lightadmin.Description{}, query: []string{"groups", "after", "limit"}},
 		{method: put, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Create | access.Update), serve: changeInGroups(h.leaders, putConsumer), summary: "Create or update a consumer group in some or all broker groups", body: ConsumerChange{}, answer: Changed{}, query: []string{"groups"}},
 		{method: remove, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Delete), serve: changeInGroups(h.leaders, h.consumers.deleteConsumer), summary: "Delete a consumer group in some or all broker groups; with force=true even if clients are connected", answer: Changed{}, query: []string{"groups", "force"}},
 
@@ -91,6 +94,8 @@ func (h *handlers) api() []route {
 		{method: remove, path: "/v1/groups/{group}/topics/{topic}", requires: onTopic(access.Delete), serve: changeInPath(h.router, deleteTopic, readNothing), summary: "Delete a topic with its messages", answer: struct{}{}},
 		{method: get, path: "/v1/groups/{group}/topics/{topic}/series", requires: onTopic(access.Sub | access.Get), serve: h.series.getTopicSeries(), summary: "Get the history of a topic", answer: Series{}, query: []string{"range"}},
 		{method: get, path: "/v1/groups/{group}/topics/{topic}/access", requires: view.protect(), serve: h.access.getTopicAccess(), summary: "List the users with permissions for a topic, and their rules", answer: TopicAccess{}},
+		{method: get, path: "/v1/groups/{group}/topics/{topic}/light-queues", requires: onTopic(access.Sub | access.Get).protect(), serve: h.lightQueues.list(), summary: "List a page of a topic's lite topics or light queues, by name", answer: lightadmin.Page{}, query: []string{"prefix", "after", "limit"}},
+		{method: get, path: "/v1/groups/{group}/topics/{topic}/light-queues/{queue}", requires: onLightQueue(access.Sub | access.Get).protect(), serve: h.lightQueues.describe(), summary: "Get a lite topic or light queue with a page of its consumers", answer: lightadmin.Details{}, query: []string{"after", "limit"}},
 		{method: get, path: "/v1/groups/{group}/topics/{topic}/messages", requires: onTopic(access.Sub | access.Get).protect(), serve: h.messages.getMessages(), summary: "List a topic's latest messages, newest first", answer: []Message{},
 			query: []string{"key", "tag", "text", "queue", "until", "limit"}},
 		{method: post, path: "/v1/groups/{group}/topics/{topic}/messages", requires: onTopic(access.Pub), serve: h.messages.sendMessage(), summary: "Send a message", body: NewMessage{}, answer: Sent{}},

@@ -92,6 +92,12 @@ func probes(m messagesOfB, other *testNode) []probe {
 		group("GET /topics/{topic}/messages", "/topics/orders/messages?key="+m.uniqueID, "", filtered, "[]"),
 		group("GET /topics/{topic}/messages", "/topics/%25DLQ%25hr/messages", "", denied, bodyOfB),
 		group("GET /topics/{topic}/messages", "/topics/"+message.ScheduleTopic+"/messages", "", filtered, bodyOfB),
+		group("GET /topics/{topic}/light-queues", "/topics/payroll/light-queues", "", denied, "%LMQ%payroll"),
+		{"GET /v1/topics/{topic}/light-queues", "/v1/topics/payroll/light-queues", "", denied, "%LMQ%payroll"},
+		group("GET /topics/{topic}/light-queues/{queue}", "/topics/payroll/light-queues/%25LMQ%25payroll", "", denied, `"max_offset"`),
+		group("GET /topics/{topic}/light-queues/{queue}", "/topics/news/light-queues/%25LMQ%25news", "", filtered, `"hr"`),
+		{"GET /v1/topics/{topic}/light-queues/{queue}", "/v1/topics/news/light-queues/%25LMQ%25news", "", filtered, `"hr"`},
+		{"GET /v1/topics/{topic}/light-queues/{queue}", "/v1/topics/news/light-queues/%25LMQ%25private", "", denied, `"max_offset"`},
 		group("GET /messages/{message}", "/messages/"+m.uniqueID, "", missing, bodyOfB),
 		group("GET /messages/{message}", "/messages/"+m.offsetID, "", missing, bodyOfB),
 		group("GET /messages/{message}", "/messages/"+m.position, "", missing, bodyOfB),
@@ -190,6 +196,10 @@ func TestTenantsAreIsolatedOnEveryRoute(t *testing.T) {
 				c.tryAsStrangers(n, p)
 				c.tryAsTenant(n, p)
 			}
+			// Tenant A has a rule for this light queue, and may read the topic in the path, which is not its parent.
+			if status, answer := c.ask(n, asUser(tenantA), "GET", "/v1/topics/orders/light-queues/%25LMQ%25payroll", ""); status != http.StatusNotFound {
+				t.Errorf("a light queue of another topic: %d %s", status, answer)
+			}
 			if after := c.observe(); after != before {
 				t.Errorf("the cluster has changed from\n%s\nto\n%s", before, after)
 			}
@@ -257,8 +267,8 @@ func (c *testCluster) checkNoLeak(p probe, answer string) {
 func (c *testCluster) addTenants() (m messagesOfB) {
 	t, ctx, leader := c.t, c.t.Context(), c.leaderFirst("g")[0]
 	c.addUser("g", "root")
-	c.addUser("g", tenantA, "All Topic:orders", "All Group:billing", "Sub Topic:news", "Sub Topic:"+message.ScheduleTopic)
-	c.addUser("g", tenantB, "All Topic:payroll", "All Group:hr", "All Topic:news", "Sub "+ruleOfB)
+	c.addUser("g", tenantA, "All Topic:orders", "All Group:billing", "Sub Topic:news", "Sub Topic:%LMQ%news", "Sub Topic:%LMQ%payroll", "Sub Topic:"+message.ScheduleTopic)
+	c.addUser("g", tenantB, "All Topic:payroll", "All Group:hr", "All Topic:news", "All Topic:%LMQ%*", "Sub "+ruleOfB)
 	for _, topic := range []string{"orders", "payroll", "news"} {
 		c.must(leader, asUser("root"), "PUT", "/v1/groups/g/topics/"+topic, `{"queues":1}`)
 	}
@@ -298,6 +308,10 @@ func (c *testCluster) addTenants() (m messagesOfB) {
 	m = messagesOfB{uniqueID: sent.UniqueID, offsetID: sent.OffsetID, position: strconv.FormatInt(int64(at), 10)}
 	m.scheduled = send(client.Message{Topic: "payroll", Body: []byte(bodyOfB), Keys: []string{keyOfB}, DelayLevel: 18}).OffsetID
 	m.news = send(client.Message{Topic: "news", Body: []byte("for everybody")}).OffsetID
+	for topic, queues := range map[string]string{"payroll": "%LMQ%payroll", "news": "%LMQ%news,%LMQ%private"} {
+		send(client.Message{Topic: topic, Body: []byte("listed"), Properties: map[string]string{message.PropertyMultiDispatch: queues}})
+	}
+	invoke(b, leader, protocol.CodeUpdateConsumerOffset, &protocol.UpdateConsumerOffsetHeader{ConsumerGroup: "hr", Topic: "%LMQ%news"}, nil)
 	invoke(b, leader, protocol.CodeConsumerSendMsgBack, &protocol.SendBackHeader{Offset: int64(at), Group: "hr", DelayLevel: -1, MaxReconsumeTimes: -1}, nil)
 	c.settle("g")
 	for _, n := range c.of("g") {

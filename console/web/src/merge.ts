@@ -42,6 +42,7 @@ export function mergeTopic(parts: Parts<TopicDetail>): TopicDetail {
   return fold(parts, (a, b) => ({
     ...a, perm: a.perm | b.perm, read_queues: a.read_queues + b.read_queues, write_queues: a.write_queues + b.write_queues, queues: [...a.queues, ...b.queues],
     readers: joined([...a.readers, ...b.readers], (r) => r.group, (r, s) => ({ ...r, lag: r.lag + s.lag, clients: Math.max(r.clients, s.clients) })),
+    light_queues: sum(a.light_queues, b.light_queues),
     bytes: a.bytes === undefined || b.bytes === undefined ? undefined : a.bytes + b.bytes, oldest: earlier(a.oldest, b.oldest),
     retention_seconds: shorter(a.retention_seconds, b.retention_seconds), retention_bytes: shorter(a.retention_bytes, b.retention_bytes),
   }));
@@ -51,7 +52,7 @@ export function mergeTopic(parts: Parts<TopicDetail>): TopicDetail {
 function joinGroups(a: ConsumerGroup, b: ConsumerGroup): ConsumerGroup {
   return {
     name: a.name, system: a.system, enabled: a.enabled && b.enabled, partlyPaused: a.partlyPaused || a.enabled !== b.enabled,
-    broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts,
+    broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts, lite_parent: a.lite_parent ?? b.lite_parent, lite_mode: a.lite_mode ?? b.lite_mode,
     clients: Math.max(a.clients, b.clients), topics: Math.max(a.topics, b.topics), lag: a.lag + b.lag, taken: sum(a.taken, b.taken), retries: a.retries + b.retries,
     dead_letters: a.dead_letters + b.dead_letters, rate_out: sum(a.rate_out, b.rate_out), lag_seconds: Math.max(a.lag_seconds ?? 0, b.lag_seconds ?? 0),
   };

@@ -6,6 +6,7 @@ import { admin } from "./words/admin";
 import { bench } from "./words/bench";
 import { common } from "./words/common";
 import { groups } from "./words/groups";
+import { light } from "./words/light";
 import { messages } from "./words/messages";
 import { nodes } from "./words/nodes";
 import { overview } from "./words/overview";
@@ -13,7 +14,7 @@ import { type Sentence, serverTextInChinese } from "./words/server";
 import { tier } from "./words/tier";
 import { topics } from "./words/topics";
 
-const texts = { ...admin, ...bench, ...common, ...groups, ...messages, ...nodes, ...overview, ...tier, ...topics } satisfies Record<string, readonly [english: string, chinese: string]>;
+const texts = { ...admin, ...bench, ...common, ...groups, ...light, ...messages, ...nodes, ...overview, ...tier, ...topics } satisfies Record<string, readonly [english: string, chinese: string]>;
 
 export type TextKey = keyof typeof texts;
 export type Language = "en" | "zh";

@@ -19,13 +19,14 @@ export interface Topic {
 export interface TopicDetail {
   name: string; read_queues: number; write_queues: number; perm: number; ordered?: boolean; type: string; attributes?: Record<string, string>;
   queues: { queue: number; first: number; next: number; last?: string; holes?: number }[]; readers: { group: string; clients: number; lag: number }[];
+  light_queues?: number;
   static_queues?: number; bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
 }
 export interface ConsumerGroup {
   /** partlyPaused is set by the page, if only some broker groups have paused it. */
   partlyPaused?: boolean;
   name: string; system?: boolean; enabled: boolean; broadcasts?: boolean; contradicts?: boolean; clients: number; topics: number; lag: number; taken?: number; retries: number; dead_letters: number;
-  rate_out?: number; lag_seconds?: number;
+  rate_out?: number; lag_seconds?: number; lite_parent?: string; lite_mode?: LiteMode;
 }
 export interface GroupQueue { topic: string; queue: number; offset: number; next: number; lag: number; taken?: number; removed?: number; oldest?: string; client?: string; holder?: string; held?: string; retry?: boolean }
 export interface Client { id: string; address: string; language: string; version: string; here: boolean; producer_groups?: string[]; consumer_groups?: string[]; user?: string; tls?: boolean }
@@ -76,3 +77,11 @@ export interface Summary {
 export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "partlyPaused" | "contradicts" | "clients" | "lag" | "retries" | "rate_out">;
 export interface Matches { topics: string[]; consumers: string[] }
 export interface Outcomes { results: { group: string; status: "done" | "failed" | "unknown"; failure?: { error: string; sentence?: Sentence } }[] }
+export type LiteMode = "shared" | "exclusive" | "wildcard";
+export interface MissingGroup { broker: string; error: string }
+export interface LightQueue { broker: string; name: string; lite_topic?: string; min_offset: number; max_offset: number; since_write_ms: number }
+export interface LightListing { queues: LightQueue[]; next?: string; missing?: MissingGroup[] }
+export interface LightDetails extends LightQueue {
+  consumers: { group: string; offset: number; lag: number; in_flight: number }[]; more: boolean; subscribers: { group: string; client: string }[];
+}
+export interface LightDescription { brokers: LightDetails[]; missing?: MissingGroup[] }

@@ -3,6 +3,7 @@ import { merged, type Parts, useLink } from "../group";
 import { Findings, useHealth } from "../health";
 import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
 import { type InGroup, mergeConsumer, rowsOf } from "../merge";
+import { withParameter } from "../route";
 import { useFormat, useText } from "../text";
 import type { Consumer, Contradiction, GroupQueue, History } from "../types";
 import { DialogButton } from "../ui/forms";
@@ -11,7 +12,7 @@ import { type Column, Table } from "../ui/table";
 import { ClientTable } from "./clients";
 import { useGroupColumn } from "./columns";
 import { DeadLetterTab } from "./deadletters";
-import { DeleteGroup, GroupForm, PauseGroup, ResetOffsets } from "./groupforms";
+import { DeleteGroup, GroupForm, liteModeLabels, PauseGroup, ResetOffsets } from "./groupforms";
 import { GroupStatus } from "./groups";
 
 export function GroupPage(props: { name: string }) {
@@ -51,6 +52,11 @@ export function GroupPage(props: { name: string }) {
           <>
             {g.contradictions && <InconsistentSubscriptions of={g.contradictions} />}
             {!g.enabled && <Notice tone="warning">{g.partlyPaused ? t("groupPartlyPaused", { groups: pausedIn.join(", ") }) : t("groupPaused")}</Notice>}
+            {g.lite_parent && (
+              <Notice tone="info" title={t(liteModeLabels[g.lite_mode ?? "shared"])}>
+                {t("liteGroupNote", { topic: g.lite_parent })} <a href={withParameter(link("topics", g.lite_parent), "tab", "light")}>{t("liteTopics")}</a>
+              </Notice>
+            )}
             <Findings of={findings} />
             <Tiles of={g} history={history.value} />
             <HistoryCharts of={history} charts={["throughput", "lag", "lagTime"]} />

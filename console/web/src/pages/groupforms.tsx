@@ -4,12 +4,14 @@ import { type GroupFailure, path, request } from "../api";
 import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { useFormat, useText } from "../text";
-import type { Consumer, ConsumerGroup, Moved } from "../types";
+import type { Consumer, ConsumerGroup, LiteMode, Moved } from "../types";
 import { Command } from "../ui/command";
 import { Checkbox, DeleteDialog, Field, FormDialog } from "../ui/forms";
 import { Notice } from "../ui/layout";
 
-const defaults = { retry_max: 16, ordered: false };
+const defaults = { retry_max: 16, ordered: false, lite_parent: "", lite_mode: "shared" as LiteMode };
+
+export const liteModeLabels = { shared: "liteShared", exclusive: "liteExclusive", wildcard: "liteWildcard" } as const;
 
 /** GroupForm creates a consumer group, or edits the one in old. It sends only the settings that the user has touched, so that the others keep their values. */
 export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; close: () => void }) {
@@ -21,15 +23,19 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
   const { old } = props;
   const [name, setName] = useState(old?.name ?? "");
   const [changes, set] = useState<Partial<typeof defaults>>({});
-  const settings = { ...(old ? { retry_max: old.retry_max, ordered: !!old.ordered } : defaults), ...changes };
+  const settings = { ...(old ? { retry_max: old.retry_max, ordered: !!old.ordered, lite_parent: old.lite_parent ?? "", lite_mode: old.lite_mode ?? defaults.lite_mode } : defaults), ...changes };
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((g) => g.name === name); // the request would change that consumer group
+  // The parent and the mode are sent together, because only a bound consumer group has a mode.
+  const parent = settings.lite_parent.trim();
+  const binding = "lite_parent" in changes || "lite_mode" in changes ? { lite_parent: parent, lite_mode: parent ? settings.lite_mode : undefined } : undefined;
   const submit = async () => {
     if (!old) await checkName(name, all);
-    await changeEverywhere("PUT", "consumers", name, changes);
+    await changeEverywhere("PUT", "consumers", name, { ...changes, ...binding });
     if (!old) go(link("groups", name));
   };
   const words = ["group", "create", ...("retry_max" in changes ? ["--max-retries", settings.retry_max] : []), ...("ordered" in changes ? ["--ordered=" + settings.ordered] : [])];
+  if (binding) words.push("--lite-parent", parent, ...(parent ? ["--lite-mode", settings.lite_mode] : []));
   return (
     <FormDialog title={old ? t("editGroup") + ": " + name : t("createGroup")} verb={t(old ? "saveChanges" : "createGroup")} submit={submit} close={props.close} disabled={!name || taken} command={name && <Command words={words} names={[name]} />}>
       {!old && (
@@ -42,6 +48,18 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
         <input type="number" min={0} required value={settings.retry_max} onInput={(e) => set({ ...changes, retry_max: e.currentTarget.valueAsNumber })} />
       </Field>
       <Checkbox label={t("orderedDelivery")} checked={settings.ordered} set={(ordered) => set({ ...changes, ordered })} />
+      <Field label={t("liteParent")} hint={t("liteParentHint")}>
+        <input value={settings.lite_parent} onInput={(e) => set({ ...changes, lite_parent: e.currentTarget.value })} />
+      </Field>
+      {parent && (
+        <Field label={t("liteMode")}>
+          <select value={settings.lite_mode} onChange={(e) => set({ ...changes, lite_mode: e.currentTarget.value as LiteMode })}>
+            {Object.entries(liteModeLabels).map(([mode, label]) => (
+              <option value={mode}>{t(label)}</option>
+            ))}
+          </select>
+        </Field>
+      )}
     </FormDialog>
   );
 }
@@ -86,7 +104,7 @@ export function ResetOffsets(props: { of: Parts<Consumer>; failed?: GroupFailure
   const f = useFormat();
   const changeEach = useChangeEach();
   const { shown, all: cluster } = useContext(BrokerGroups);
-  const { name } = props.of[0].value;
+  const { name, lite_parent } = props.of[0].value;
   const [input, set] = useState({ topic: "", to: "first", time: "" });
   // done has the broker groups that were reset since the preview. Trying again leaves them alone, and the result includes their messages.
   const [outcome, setOutcome] = useState<Moved & { input: typeof input; applied: boolean; done: Map<string, Moved> }>();
@@ -107,11 +125,13 @@ export function ResetOffsets(props: { of: Parts<Consumer>; failed?: GroupFailure
     setOutcome({ ...moved, input, applied: !dry_run, done });
   };
   const topics = [...new Set(props.of.flatMap((p) => p.value.queues.map((q) => q.topic)))].filter((name) => !name.startsWith("%RETRY%"));
+  const inLiteTopics = !!lite_parent && (topic || lite_parent) === lite_parent;
   const result = current ? (
     <Notice tone={current.applied ? "ok" : "info"} title={t(current.applied ? "offsetsReset" : "previewOnly")}>
       {current.again > 0 && <p>{t(current.applied ? "willRedeliver" : "wouldRedeliver", { n: current.again })}</p>}
       {current.left_out > 0 && <p>{t(current.applied ? "wereSkipped" : "wouldSkip", { n: current.left_out })}</p>}
-      {current.again + current.left_out === 0 && <p>{t(current.applied ? "offsetsUnchanged" : "offsetsWouldStay")}</p>}
+      {inLiteTopics && <p>{t(current.applied ? "liteWasReset" : "liteWouldReset")}</p>}
+      {!inLiteTopics && current.again + current.left_out === 0 && <p>{t(current.applied ? "offsetsUnchanged" : "offsetsWouldStay")}</p>}
     </Notice>
   ) : (
     <p class="note">{t("previewFirst")}</p>

@@ -40,7 +40,7 @@ export function GroupsPage() {
               </Empty>
             }
             columns={[
-              { name: t("group"), value: (g) => g.name, show: (g) => [<a class="clip" title={g.name} href={link("groups", g.name)}>{g.name}</a>, " ", g.system && <Badge>{t("system")}</Badge>] },
+              { name: t("group"), value: (g) => g.name, show: (g) => [<a class="clip" title={g.name} href={link("groups", g.name)}>{g.name}</a>, " ", g.system && <Badge>{t("system")}</Badge>, g.lite_parent && <Badge title={g.lite_parent}>{t("liteGroup")}</Badge>] },
               { name: t("status"), value: (g) => t(status(g)[0]), show: (g) => <GroupStatus of={g} /> },
               { name: t("lag"), value: (g) => g.lag, kind: "number" },
               { name: t("lagTime"), hint: t("lagTimeHint"), value: (g) => g.lag_seconds ?? 0, show: (g) => (g.lag && g.lag_seconds ? f.shortDuration(g.lag_seconds) : "–"), kind: "number" },

@@ -49,6 +49,8 @@ export function MessagePage(props: { name: string }) {
                   [t("keys"), m.keys || "–"],
                   [t("tag"), m.tag || "–"],
                   ...(m.properties._SYS_MSG_PRIORITY_ ? [[t("priority"), m.properties._SYS_MSG_PRIORITY_] as [string, string]] : []),
+                  ...(m.properties.__LITE_TOPIC ? [[t("liteTopic"), m.properties.__LITE_TOPIC] as [string, string]] : []),
+                  ...(m.properties.INNER_MULTI_DISPATCH ? [[t("lightQueues"), m.properties.INNER_MULTI_DISPATCH.replaceAll(",", ", ")] as [string, string]] : []),
                   [t("size"), f.bytes(m.size)],
                   [t("producer"), m.sender],
                   [t("sendTime"), <Time of={m.sent} />],

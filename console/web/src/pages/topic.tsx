@@ -11,6 +11,7 @@ import { Badge, Empty, Loaded, Page, Tabs, Tile, Time } from "../ui/layout";
 import { Table } from "../ui/table";
 import { MessageBrowser } from "./browser";
 import { useGroupColumn } from "./columns";
+import { LightQueues } from "./lightqueues";
 import { ArchivedTile } from "./tier";
 import { DeleteTopic, permissionLabel, SendMessage, TopicForm } from "./topicforms";
 import { TopicUsers } from "./topicusers";
@@ -51,6 +52,9 @@ export function TopicPage(props: { name: string }) {
               label={t("details")}
               tabs={[
                 { id: "messages", label: t("messages"), content: () => <MessageBrowser topic={x.name} key={x.queues.some((q) => q.next > 0)} /> },
+                ...(x.type === "LITE" || x.light_queues
+                  ? [{ id: "light", label: t(x.type === "LITE" ? "liteTopics" : "lightQueues"), count: x.light_queues ?? 0, content: () => <LightQueues topic={x.name} lite={x.type === "LITE"} /> }]
+                  : []),
                 { id: "groups", label: t("groups"), count: x.readers.length, content: () => <Readers of={x} /> },
                 { id: "queues", label: t("queues"), count: x.queues.length, content: () => <Queues of={parts} /> },
                 { id: "access", label: t("access"), content: () => <TopicUsers access={access} /> },

@@ -45,6 +45,10 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   const retention = newRetention === undefined ? undefined : newRetention.trim() || "default";
   const [type, setType] = useState("NORMAL");
   const [compacted, setCompacted] = useState(false);
+  const isLite = (old?.type ?? type) === "LITE";
+  const [newExpiration, setExpiration] = useState<string>();
+  const lite_expiration = !isLite || newExpiration === undefined ? undefined : newExpiration.trim() || "never";
+  const expirationMinutes = Number(old?.attributes?.["lite.topic.expiration"]);
   const [everywhere, setEverywhere] = useState(!old && all.length > 1);
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((x) => x.name === name); // the request would overwrite that topic
@@ -55,11 +59,11 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
       return changeEach([...new Set([...own.keys(), ...failures.keys()])], async (g) => {
         const there = own.get(g);
         if (!there) throw failures.get(g); // PUT would create the topic if that broker group lacks it
-        return request("PUT", path("groups", g, "topics", name), { queues: newQueues ?? there.write_queues, perm: newPerm ?? there.perm, retention });
+        return request("PUT", path("groups", g, "topics", name), { queues: newQueues ?? there.write_queues, perm: newPerm ?? there.perm, retention, lite_expiration });
       });
     }
     if (!old) await checkName(name, everywhere ? all : [group]);
-    const body = { queues, perm, retention, ...(old ? {} : { type }), ...(compacted ? { compacted } : {}) };
+    const body = { queues, perm, retention, lite_expiration, ...(old ? {} : { type }), ...(compacted ? { compacted } : {}) };
     await (everywhere ? changeEverywhere("PUT", "topics", name, body) : request("PUT", path("groups", group, "topics", name), body));
     if (!old) go(link("topics", name));
   };
@@ -70,6 +74,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   if (flag) words.push("--perm", flag);
   if (!old) words.push("--type", type);
   if (compacted) words.push("--compacted", "--ordered=false");
+  if (lite_expiration) words.push("--lite-expiration", lite_expiration);
   if (retention) words.push("--retention", retention);
   return (
     <FormDialog title={old ? t("editTopic") + ": " + name : t("createTopic")} verb={t(old ? "saveChanges" : "createTopic")} submit={submit} close={props.close} disabled={!name || taken} command={name && (groups.length === 1 || groups.length === all.length) && <Command words={words} names={[name]} />}>
@@ -81,7 +86,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
           {taken && <Notice tone="warning">{t("topicExists")}</Notice>}
           <Field label={t("messageType")}>
             <select value={type} onChange={(e) => setType(e.currentTarget.value)}>
-              {["NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY"].map((k) => (
+              {["NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY", "LITE"].map((k) => (
                 <option value={k}>{k}</option>
               ))}
             </select>
@@ -92,6 +97,11 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
         <input type="number" min={1} max={65535} required disabled={!!old?.static_queues} value={old?.static_queues ?? queues} onInput={(e) => setQueues(e.currentTarget.valueAsNumber)} />
       </Field>
       {old && queues < old.write_queues && <Notice tone="warning">{t("fewerQueues")}</Notice>}
+      {isLite && (
+        <Field label={t("liteExpiration")} hint={t("liteExpirationHint")}>
+          <input value={newExpiration ?? (expirationMinutes > 0 ? expirationMinutes + "m" : "")} onInput={(e) => setExpiration(e.currentTarget.value)} />
+        </Field>
+      )}
       <Field label={t("permission")}>
         <select value={perm} onChange={(e) => setPerm(Number(e.currentTarget.value))}>
           <option value={6}>{t("readWrite")}</option>
@@ -151,6 +161,7 @@ export function SendMessage(props: { topic: Parts<TopicDetail>; close: () => voi
       <Field label={t("keys")} hint={t("keysHint")}>
         <input value={message.keys} onInput={(e) => set({ ...message, keys: e.currentTarget.value })} />
       </Field>
+      {type === "LITE" && <Command label={t("sendToLiteTopic")} words={["topic", "produce", "--lite-topic", "NAME", "-m", message.body]} names={[name]} />}
       {priority !== undefined && (
         <Field label={t("priority")} hint={t("priorityHint", { highest: write_queues - 1 })}>
           <input type="number" min={0} max={2147483647} required value={priority} onInput={(e) => setPriority(e.currentTarget.valueAsNumber)} />
