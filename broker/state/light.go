@@ -81,26 +81,30 @@ func (m *machine) admitLight(p *messagePayload, r *raftlog.Result) bool {
 // Light returns the queries of light queues.
 func (s *State) Light() light.View { return lightOf(s.live.Load()).View() }
 
-// LightRange returns the offsets of a light queue from its first message that retention has not removed. Any name has a range.
-func (s *State) LightRange(name string) offset.Range { return s.Light().Range(name, s.firstOfParent) }
+// LightRange returns the offsets of a light queue from its first message that retention has not removed, or from an earlier one; see [light.View.Range]. Any
+// name has a range.
+func (s *State) LightRange(name string) offset.Range {
+	known := parentFirsts{}
+	return s.Light().Range(name, func(topic uint32, queue int32) offset.Queue { return known.get(s, topic, queue) })
+}
 
 // SweepLight is [light.Sweep.Step]. Only a leader that has applied its LeaderStart may propose the command.
 func (s *State) SweepLight(sweep *light.Sweep) (command []byte, more bool) {
-	known := map[consumequeue.Key]offset.Queue{}
-	return sweep.Step(s.Light(), func(topic uint32, queue int32) offset.Queue {
-		k := consumequeue.Key{Topic: topic, Queue: queue}
-		first, ok := known[k]
-		if !ok {
-			first = s.firstOfParent(topic, queue)
-			known[k] = first
-		}
-		return first
-	})
+	known := parentFirsts{}
+	return sweep.Step(s.Light(), func(topic uint32, queue int32) offset.Queue { return known.get(s, topic, queue) })
 }
 
-func (s *State) firstOfParent(topic uint32, queue int32) offset.Queue {
+// parentFirsts caches the first readable ordinals of parent queues for one query.
+type parentFirsts map[consumequeue.Key]offset.Queue
+
+func (known parentFirsts) get(s *State, topic uint32, queue int32) offset.Queue {
 	k := consumequeue.Key{Topic: topic, Queue: queue}
-	return s.Range(k).Min - s.Origin(k)
+	first, ok := known[k]
+	if !ok {
+		first = s.Range(k).Min - s.Origin(k)
+		known[k] = first
+	}
+	return first
 }
 
 // LightRead asks for messages of a light queue.

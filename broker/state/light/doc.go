@@ -12,7 +12,7 @@
 //
 //	commands.go   the commands and their encoding; dispatch.go: the part of a message's command that names its light queues
 //	apply.go      what the commands do to the Table
-//	view.go       queries; sweep.go: the leader's search for what can be removed
+//	view.go       queries; range.go: where a queue's readable messages begin; sweep.go: the leader's search for what can be removed
 //	table.go      the Table and its records; queue.go, consumer.go: their values
 //	slots.go      names and queues by numeric id; index.go: ids in the order of their names; pages.go: older references and consumers, by key
 //

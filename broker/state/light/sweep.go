@@ -2,27 +2,6 @@ package light
 
 import "github.com/raftmq/raftmq/internal/offset"
 
-// FirstReadable returns the first ordinal of a parent topic's queue that retention has not removed.
-type FirstReadable func(topic uint32, queue int32) offset.Queue
-
-// Range returns the offsets of a light queue without the references at its beginning whose messages are gone.
-func (v View) Range(name string, first FirstReadable) offset.Range {
-	var buffer [runLength]Reference
-	for at, count := offset.Queue(0), 1; ; count = runLength {
-		references, q := v.References(buffer[:0], name, at, count)
-		at = max(at, q.First)
-		for _, ref := range references {
-			if ref.Ordinal >= first(q.Parent, ref.Queue) {
-				return offset.Range{Min: at, Max: q.Next}
-			}
-			at++
-		}
-		if at >= q.Next {
-			return offset.Range{Min: q.Next, Max: q.Next}
-		}
-	}
-}
-
 // Sweep is the leader's pass over all light queues, in steps that each give one small command (state.State.SweepLight). Without being asked it removes the
 // references whose messages are gone, the queues of deleted topics, and the queues that have neither messages nor consumers.
 type Sweep struct {
@@ -59,7 +38,8 @@ func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
 	for _, c := range candidates {
 		q := c.Queue
 		if !c.orphan && q.First < q.Next && c.oldest.Ordinal < first(q.Parent, c.oldest.Queue) {
-			q.First = min(v.Range(q.Name, first).Min, q.Next)
+			rest, _ := v.skipGone(q.Name, first, 0, End)
+			q.First = min(rest.Min, q.Next)
 		}
 		switch {
 		case c.orphan, c.First == c.Next && !c.hasConsumers, s.Expired != nil && s.Expired(q):

@@ -67,6 +67,8 @@ type Table struct {
 	consumers pages
 	perParent map[uint32]int // derived: the number of queues, including those of deleted topics
 
+	bookmarks bookmarks
+
 	// Owned by the goroutine that applies.
 	floorChanged bool
 	admitted     []target // of the last Admit
