@@ -94,6 +94,7 @@ func TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved(t *testing.T) {
 		to.dispatchAll(queueA+","+queueB, "m1", "m2")
 		c.run(150 * time.Second) // they are no longer new
 		for _, queue := range []string{queueA, queueB} {
+			to.wantPopped(queue, "%LMQ%other", 0, "m1 m2", fromEnd...)
 			to.wantPopped(queue, deviceGroup, 0, "m1 m2", fromEnd...)
 		}
 	})

@@ -153,18 +153,6 @@ func TestPopsOfLightQueues(t *testing.T) {
 	})
 }
 
-func TestAPopFromTheEndOfALightQueueGetsOnlyRecentMessages(t *testing.T) {
-	simulate(t, 1, func(c *cluster) {
-		c.startWithParent()
-		to := c.at()
-		to.dispatchAll(queueA, "m0", "m1")
-		to.wantPopped(queueA, "%LMQ%early", 0, "m0 m1", "initMode", protocol.InitFromLast)
-		c.run(3 * time.Minute)
-		to.wantPopped(queueA, "%LMQ%late", 0, "m1", "initMode", protocol.InitFromLast)
-		to.wantPopped(queueA, "%LMQ%first", 0, "m0 m1")
-	})
-}
-
 // An orderly push consumer reads only the queues that it has locked.
 func TestLocksOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {

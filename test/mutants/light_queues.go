@@ -29,7 +29,7 @@ var lightQueueMutants = []mutant{
 	},
 	{
 		name: "light-returning-pop-at-end", what: "a pop consumer whose offset has expired begins at the last message",
-		file: "broker/internal/lightqueue/handle_pop.go", is: ` && len(h.State.Light().Consumers(p.queue.Name, "", 1)) > 0`, becomes: "",
+		file: "broker/internal/lightqueue/handle_pop.go", is: "h.State.LightRange(p.queue.Name).Min)", becomes: "h.State.LightRange(p.queue.Name).Max-1)",
 		pkg: "test/light", test: "TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved",
 	},
 	{

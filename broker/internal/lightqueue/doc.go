@@ -13,8 +13,7 @@
 // # Invariants
 //
 //  1. A client gets a message, or learns or changes an offset, only if it has the permission for both the light queue and its parent topic.
-//  2. A consumer group without an offset begins at the first message, unless a pop asks for the end and another group has an offset. So losing
-//     an offset by expiry skips nothing, except in that case.
+//  2. A consumer group without an offset begins at the first message, so losing an offset by expiry skips nothing.
 //  3. A queue does not expire while a consumer group that has an offset in it, or is bound to its parent, has a message to read, unless the parent says so.
 //  4. A popped message is sent only after its lease has been applied.
 //

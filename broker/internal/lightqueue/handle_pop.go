@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -243,7 +242,7 @@ func (h *popHandler) attempt(messages state.MessageReader, p *pop) (pause time.D
 	case q.Parent != p.queue.Parent:
 		return atOnce, nil
 	case !started:
-		return atOnce, h.setInitialOffset(messages, p)
+		return atOnce, h.setInitialOffset(p)
 	case exhausted != nil:
 		return atOnce, h.moveToDeadLetters(messages, p, exhausted)
 	case len(again) > 0 || room > 0 && c.Next < q.Next:
@@ -266,22 +265,10 @@ func (p *pop) attemptHash() uint64 {
 	return max(hash.Sum64(), 1)
 }
 
-// setInitialOffset makes a consumer group begin at the first message. One that asks for the end begins at the last message, as in RocketMQ, except in two
-// cases. If the queue is new, the consumer may have sent its first pop only when it had learned of a message. If the queue has no consumer, this one may have
-// lost its offset when an earlier queue of the name expired.
-func (h *popHandler) setInitialOffset(messages state.MessageReader, p *pop) error {
-	held := h.State.LightRange(p.queue.Name)
-	at := held.Min
-	if p.header.InitMode == protocol.InitFromLast && held.Max-held.Min > 1 && len(h.State.Light().Consumers(p.queue.Name, "", 1)) > 0 {
-		recent, err := messages.LightOffsetByTime(p.queue.Name, h.Now().UnixMilli()-offsets.NewQueueAge)
-		if err != nil {
-			return err
-		}
-		if recent > held.Min {
-			at = held.Max - 1
-		}
-	}
-	command, err := h.commitCommand(&p.queue, p.group.Name, light.Start, at)
+// setInitialOffset makes a consumer group begin at the first message, even if it asks for the end, as stock consumers do by default. The group may have lost
+// its offset when an earlier queue of the name expired, and nothing tells it from a new one.
+func (h *popHandler) setInitialOffset(p *pop) error {
+	command, err := h.commitCommand(&p.queue, p.group.Name, light.Start, h.State.LightRange(p.queue.Name).Min)
 	if err != nil {
 		return err
 	}
