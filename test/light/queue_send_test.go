@@ -111,6 +111,39 @@ func TestPendingMessagesAreListedWhenTheyAreReleased(t *testing.T) {
 	})
 }
 
+func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		c.configure = func(o *broker.Options) { o.LightQueuesMax = 24 }
+		c.startWithParent()
+		to := c.at()
+		names := func(prefix string, count int) (list string) {
+			for i := range count {
+				list += fmt.Sprintf("%%LMQ%%%s%d,", prefix, i)
+			}
+			return list
+		}
+		const limit = protocol.LightQueueQuotaExceeded
+		kinds := [][]string{{message.PropertyDelay, "2"}, {message.PropertyTimerDelaySec, "5"}, {message.PropertyTransaction, "true", message.PropertyProducerGroup, "p"}}
+		for _, kind := range kinds {
+			c.refused(to.dispatch(names("a", 9), "x", kind...), limit, "the limits are 8")
+			c.refused(to.dispatch(names(strings.Repeat("a", 600), 2), "x", kind...), limit, "the limits are 8")
+			c.must(to.dispatch(names(kind[0], 8), "pending", kind...))
+		}
+		to.dispatchAll(names("ordinary", 24), "m")
+		for _, kind := range kinds { // a queue that exists now may be gone at the release
+			c.refused(to.dispatch("%LMQ%ordinary0", "x", kind...), limit, "3 delayed, scheduled or half messages")
+		}
+		c.must(to.send(parentTopic, "unlisted", kinds[0]...))
+
+		c.run(10 * time.Second)
+		for _, kind := range kinds[:2] {
+			to.wantQueue("%LMQ%"+kind[0]+"7", 0, "pending")
+			c.refused(to.dispatch(queueA, "x", kind...), limit, "limit of 24")
+			c.must(to.dispatch("%LMQ%ordinary0", "room-again", kind...))
+		}
+	})
+}
+
 func TestCopiesAreNotListedAgain(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		c.startWithParent()

@@ -23,6 +23,11 @@ var lightQueueMutants = []mutant{
 		pkg: "test/light", test: "TestPendingMessagesAreListedWhenTheyAreReleased",
 	},
 	{
+		name: "light-pending-unbounded", what: "delayed messages may create any number of light queues",
+		file: "broker/internal/produce/light.go", is: "pending*pendingNamesMax >= int64(limit)", becomes: "pending < 0",
+		pkg: "test/light", test: "TestPendingMessagesCannotCreateQueuesWithoutBound",
+	},
+	{
 		name: "light-new-reader-at-end", what: "a consumer group whose offset has expired is told the end of the light queue",
 		file: "broker/internal/lightqueue/handle_offset.go", is: "	return answerOffset(r, c.Offset())", becomes: "	if !started {\n		c.Next = h.State.LightRange(header.Topic).Max\n	}\n	return answerOffset(r, c.Offset())",
 		pkg: "test/light", test: "TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages",

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/remoting/message"
 )
@@ -103,10 +104,18 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	return names, nil
 }
 
+// The light queues of one delayed, scheduled or half message: their number, and the bytes of all their names.
+const pendingNamesMax, pendingNameBytesMax = 8, light.NameBytesMax
+
 // admitPending makes the checks of Apply for a message that will be listed only when it is released, because it cannot be refused then.
+//
+// It also bounds what releases can add beyond the limits. Any pending message may name pendingNamesMax queues that do not exist by then, so one more is admitted
+// only while all of them together could create fewer queues than the limit. Apart from sends in flight, there are thus at most twice as many queues as the limit.
 func (d *draft) admitPending(s *sender, names []string) error {
-	view, created := s.State.Light(), 0
+	pending := pendingMessages(s.State) // before the queues, so that a message that is released meanwhile is not missed by both counts
+	view, created, nameBytes := s.State.Light(), 0, 0
 	for _, name := range names {
+		nameBytes += len(name)
 		q, exists := view.Queue(name)
 		if !exists {
 			created++
@@ -115,12 +124,30 @@ func (d *draft) admitPending(s *sender, names []string) error {
 		}
 	}
 	switch usage, limit := view.Usage(), s.settings.Config().LightQueuesMax; {
+	case len(names) > pendingNamesMax || nameBytes > pendingNameBytesMax:
+		return s.metrics.RefuseLight("the message names %d light queues in %d bytes; for a delayed, scheduled or half message the limits are %d and %d",
+			len(names), nameBytes, pendingNamesMax, pendingNameBytesMax)
 	case created > 0 && usage.Queues+created > limit:
 		return s.metrics.LightError(light.TooManyQueues, limit)
 	case usage.QueueBytes >= light.QueueBytesMax:
 		return s.metrics.LightError(light.Full, limit)
+	case pending*pendingNamesMax >= int64(limit):
+		return s.metrics.RefuseLight("the broker group has %d delayed, scheduled or half messages, and takes another for a light queue only while they are fewer than 1/%d of limits.light_queues",
+			pending, pendingNamesMax)
 	}
 	return nil
+}
+
+// pendingMessages counts the messages that wait in the staging topics, whether they name light queues or not.
+func pendingMessages(s *state.State) int64 {
+	count := msginfo.PendingCount(s, message.HalfTopic, state.HalfMessages) + msginfo.PendingCount(s, message.TimerTopic, state.TimedMessages)
+	if t := s.Topic(message.ScheduleTopic); t != nil {
+		for queue := range max(t.ReadQueues, t.WriteQueues) {
+			held := s.Range(consumequeue.Key{Topic: t.ID, Queue: queue})
+			count += int64(max(held.Max-max(held.Min, s.DelayCursor(queue+1)), 0))
+		}
+	}
+	return count
 }
 
 // otherParent does not name the other topic, which may be another tenant's.
