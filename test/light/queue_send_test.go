@@ -144,6 +144,40 @@ func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
 	})
 }
 
+func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		c.start()
+		to := c.at()
+		c.must(to.putTopic("chat", 1, "+message.type=LITE"))
+		for name, value := range map[string]string{message.PropertyMultiDispatch: queueA, message.PropertyLiteTopic: "s1"} {
+			send := func(parts ...string) error {
+				var body []byte
+				for _, own := range parts {
+					body = message.AppendBatchPart(body, message.BatchPart{Body: []byte("m"), Properties: encodeProperties(name, own)})
+				}
+				return to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", encodeProperties(name, value)}, body)
+			}
+			for _, parts := range [][]string{{"", ""}, {value, ""}, {value + "x", value}} {
+				c.refused(send(parts...), protocol.MessageIllegal, name+" is refused in the header")
+			}
+			c.must(send(value, value))
+		}
+		to.wantOffset(protocol.CodeGetMaxOffset, "chat", 4)
+		to.wantQueue(queueA, 0, "m m")
+		to.wantQueue(litetopic.Queue("chat", "s1"), 0, "m m")
+
+		migrated := func(lite string) string {
+			return encodeProperties(message.PropertyMirroredFrom, "x", message.PropertyLiteTopic, lite)
+		}
+		var body []byte
+		for _, lite := range []string{"s2", "s3"} {
+			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte(lite), Properties: migrated(lite)})
+		}
+		c.must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
+		to.wantQueue(litetopic.Queue("chat", "s3"), 0, "s3")
+	})
+}
+
 func TestCopiesAreNotListedAgain(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		c.startWithParent()

@@ -40,8 +40,8 @@ func (d *draft) listMessage(s *sender) error {
 
 // listBatch is listMessage for a batch. The first message is admitted for all, so the batch is stored as a whole or not at all.
 func (d *draft) listBatch(s *sender) error {
-	if !d.props.HasInstructions {
-		return nil
+	if err := d.checkBatchHeader(); err != nil || !d.props.HasInstructions {
+		return err
 	}
 	dispatches := make([]*light.Dispatch, len(d.Batch))
 	var all []string
@@ -65,6 +65,25 @@ func (d *draft) listBatch(s *sender) error {
 		first.Names = dispatches[0].Names
 	}
 	dispatches[0], d.Dispatches = first, dispatches
+	return nil
+}
+
+// checkBatchHeader refuses light queues in the header of a batch, which is not stored, unless each message has the same property. The header
+// of resent messages is exempt: `raftmq migrate` repeats the properties of the first message there.
+func (d *draft) checkBatchHeader() error {
+	for name, value := range message.Properties(d.header.Properties) {
+		if name != message.PropertyMultiDispatch && name != message.PropertyLiteTopic || strings.TrimSpace(value) == "" {
+			continue
+		}
+		if msginfo.IsResend(d.header.Topic, d.header.Properties) {
+			return nil
+		}
+		for i := range d.Batch {
+			if own, _ := message.Property(d.Batch[i].Properties, name); own != value {
+				return rpc.Refuse(rpc.ErrIllegalMessage, "property %s is refused in the header of a batch; set it on each message", name)
+			}
+		}
+	}
 	return nil
 }
 
