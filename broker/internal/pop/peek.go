@@ -80,7 +80,7 @@ func (h *handler) peek(r *rpc.Request) error {
 			continue
 		}
 		part := h.scanner.newPart(b, req)
-		next, err := h.scanner.read(b, part, fresh.Min, int(min(fresh.Max-fresh.Min, bounds.Max-fresh.Min, offset.Queue(b.remaining))), nil)
+		next, err := h.scanner.peekRange(b, part, offset.Range{Min: fresh.Min, Max: min(fresh.Max, bounds.Max)})
 		if err != nil {
 			return err
 		}
@@ -93,6 +93,20 @@ func (h *handler) peek(r *rpc.Request) error {
 	}
 	r.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), b.body)
 	return nil
+}
+
+// peekRange adds the first messages in r to part, and returns the offset at which it stopped. The holes of a compacted queue do not count.
+func (sc *scanner) peekRange(b *batch, part *batchPart, r offset.Range) (next offset.Queue, err error) {
+	for next = r.Min; ; {
+		from := sc.state.SkipHole(part.queue.key, next)
+		if from >= r.Max {
+			return r.Max, nil
+		}
+		next, err = sc.read(b, part, from, int(min(r.Max-from, offset.Queue(b.remaining))), nil)
+		if err != nil || next == from || !b.hasRoom() || !b.topic.Compacted() {
+			return next, err
+		}
+	}
 }
 
 // pollingInfo serves POLLING_INFO: it returns the number of requests parked for a consumer group, topic and queue id.
