@@ -31,13 +31,15 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomByt
 	space, free := t.node.Space(), t.free()
 	end := frontEnd(space, v.Boundaries, l.between)
 	oldest, compacts := v.waiting, t.state.Survivors().Needs(end)
+	var uncounted int64 // the room that sends must leave for the copies of survivors while their size is not counted
 	if compacts {
 		oldest = max(v.first, 1)
+		uncounted = max(int64(end-oldest), 0)
 	}
 	switch {
 	case oldest == 0 || oldest >= end:
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
-	case !diskFull && (free < 0 || free-int64(end-oldest) >= max(l.free, l.reserve)): // there is room even if every message is pending
+	case !diskFull && (free < 0 || free-int64(end-oldest) >= max(l.free, l.reserve+uncounted)): // there is room even if every message is pending
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
 	case !time.Now().Before(t.nextRecount):
 		began := time.Now()
@@ -46,13 +48,16 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomByt
 			return 0, err
 		}
 		t.front, t.nextRecount = ingest.LogFront{Begin: space.Oldest, End: end, PendingBytes: pendingBytes}, time.Now().Add(recountPauseFactor*time.Since(began))
+		uncounted = 0
+	case t.front.PendingBytes > 0: // the previous count applies
+		uncounted = 0
 	}
 	low := diskFull || free >= 0 && free < l.reserve+t.front.PendingBytes
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
 		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
 	}
 	// Unlike pending messages, survivors never go by themselves, so a disk without room for their copies would stay full.
-	t.front.Metered, t.front.SpareBytes = free >= 0 && t.state.Survivors().InUse(), free-l.reserve-t.front.PendingBytes
+	t.front.Metered, t.front.SpareBytes = free >= 0 && t.state.Survivors().InUse(), free-l.reserve-t.front.PendingBytes-uncounted
 	t.headroom.Update(t.front, low)
 	return t.front.PendingBytes, nil
 }
