@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -50,8 +51,11 @@ func (c *Compactor) CompactLog(ctx context.Context, end offset.Physical) error {
 
 // CompactQueues raises the horizon of each compacted queue to the given ordinal.
 func (c *Compactor) CompactQueues(ctx context.Context, to map[consumequeue.Key]offset.Queue) error {
-	if s := c.Status(); s.FirstIndex > max(c.State.Retained(), 1) && len(s.Members) > 1 { // invariant 5
-		return fmt.Errorf("the log of this member begins at entry %d, but compaction needs it from entry %d; transfer the leadership to a member that has it", s.FirstIndex, c.State.Retained())
+	if s := c.Status(); c.needsLogBefore(s.FirstIndex) {
+		if len(s.Members) > 1 { // invariant 5
+			return fmt.Errorf("the log of this member begins at entry %d, but compaction needs it from entry %d; transfer the leadership to a member that has it", s.FirstIndex, c.State.Retained())
+		}
+		c.Logger.Error("messages of compacted topics lost: they lie before the log of this member, and no other member has a copy", "firstIndex", s.FirstIndex)
 	}
 	b := &batch{ctx: ctx, writer: c.Writer}
 	for k, end := range to {
@@ -75,6 +79,13 @@ func (c *Compactor) CompactQueues(ctx context.Context, to map[consumequeue.Key]o
 	return b.flush()
 }
 
+// needsLogBefore reports whether the broker group retains log before the entry first, which is a snapshot point, and a compacted queue needs some of it.
+func (c *Compactor) needsLogBefore(first offset.Index) bool {
+	return first > c.State.Retained() && slices.ContainsFunc(c.State.Boundaries(), func(b state.Boundary) bool {
+		return b.Index == first && c.State.Survivors().Needs(b.End)
+	})
+}
+
 // move adds to b the command that moves a survivor to the end of the log, or drops it if it is an old tombstone.
 func (c *Compactor) move(b *batch, k consumequeue.Key, s compacted.Survivor) error {
 	moved, err := c.State.ReadSurvivor(k, s)
@@ -95,11 +106,17 @@ func (c *Compactor) move(b *batch, k consumequeue.Key, s compacted.Survivor) err
 
 // giveUp drops a survivor, or the message at the horizon, whose read has failed with cause. It returns cause unless the message is lost for good.
 func (c *Compactor) giveUp(b *batch, k consumequeue.Key, ordinal offset.Queue, cause error) error {
-	if !errors.Is(cause, commitlog.ErrCorrupt) || len(c.Status().Members) > 1 { // otherwise this member leaves, and the next leader has an intact copy
+	status := c.Status() // before the survivor, so that one which has just moved is not taken for lost
+	switch s, ok := c.State.Survivors().Next(k, ordinal); {
+	case len(status.Members) > 1: // this member leaves over damage, and the next leader has an intact copy
+		return cause
+	case ok && s.Ordinal == ordinal && s.Position < status.FirstPosition: // CompactQueues has logged this loss
+	case errors.Is(cause, commitlog.ErrCorrupt):
+		c.Logger.Error("message of a compacted topic lost: it cannot be read, and no other member has a copy",
+			"topicId", k.Topic, "queueId", k.Queue, "queueOffset", int64(ordinal+c.State.Origin(k)), "error", cause)
+	default:
 		return cause
 	}
-	c.Logger.Error("message of a compacted topic lost: it cannot be read, and no other member has a copy",
-		"topicId", k.Topic, "queueId", k.Queue, "queueOffset", int64(ordinal+c.State.Origin(k)), "error", cause)
 	return b.drop(k, offset.Range{Min: ordinal, Max: ordinal + 1})
 }
 

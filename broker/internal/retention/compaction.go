@@ -42,10 +42,11 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 	if !survivors.InUse() {
 		return due
 	}
-	// The start of the log is needed only by a topic that had messages before it was compacted. Its old offsets cannot be read until this is done.
+	// What lies before the start of the log is needed only by a topic that had messages before it was compacted, or after a recovery from a member that was
+	// catching up. The old offsets cannot be read until this is done.
 	end := state.Boundary{}
-	if len(v.Boundaries) > 0 && v.Boundaries[0].Index == t.state.Retained() {
-		end = v.Boundaries[0]
+	for i := 0; i < len(v.Boundaries) && v.Boundaries[i].Position <= v.first; i++ {
+		end = v.Boundaries[i]
 	}
 	if due {
 		end, _ = v.OldestInterval()
