@@ -1,4 +1,4 @@
-// Package deadletter declares [Letter], the form in which the commands and the admin API show a dead letter.
+// Package deadletter declares [Letter], the form in which the commands and the admin API show a dead letter, and the producer group of resends.
 //
 // # What it is not
 //

@@ -2,6 +2,9 @@ package deadletter
 
 import "time"
 
+// ProducerGroup is the producer group with which dead letters are resent.
+const ProducerGroup = "raftmq-dlq"
+
 // Letter is a dead letter as users see it.
 type Letter struct {
 	ID         string            `json:"id,omitempty"` // that its producer gave it

@@ -8,6 +8,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/deadletter"
+	"github.com/raftmq/raftmq/internal/priority"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -15,15 +17,18 @@ import (
 // Messages that are stored already still survive, so retention never waits for this limit.
 const SurvivorsMax = 10_000_000
 
-// CheckSend refuses a message with the given encoded properties that the compacted topic t cannot take.
-func CheckSend(s *state.State, t *state.Topic, properties string) error {
+// CheckSend refuses a message of a producer group, with the given encoded properties, that the compacted topic t cannot take.
+func CheckSend(s *state.State, t *state.Topic, producerGroup, properties string) error {
+	switch producerGroup {
+	case priority.MigrationProducer: // RocketMQ has accepted it, and the migration would stop at it
+		return nil
+	case deadletter.ProducerGroup:
+		return rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted, so a dead letter could replace a newer value; resend it to its consumer group", t.Name)
+	}
 	return checkSend(t.Name, s.Survivors().TopicCount(t.ID), properties)
 }
 
 func checkSend(topic string, survivors int64, properties string) error {
-	if _, migrated := message.Property(properties, message.PropertyMirroredFrom); migrated { // RocketMQ has accepted it, and the migration would stop at it
-		return nil
-	}
 	if strings.TrimSpace(compacted.Key(properties)) == "" {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "Required message key is missing: topic %s is compacted", topic)
 	}

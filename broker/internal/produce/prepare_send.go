@@ -136,7 +136,7 @@ func (s *sender) fill(d *draft, topic string) error {
 		return err
 	}
 	if d.Topic.Compacted() && d.props.CancelID == "" {
-		if err := compaction.CheckSend(s.State, d.Topic, h.Properties); err != nil {
+		if err := compaction.CheckSend(s.State, d.Topic, h.ProducerGroup, h.Properties); err != nil {
 			return err
 		}
 	}
@@ -168,6 +168,9 @@ func (s *sender) pickQueue(h *protocol.SendMessageHeader, t *state.Topic) error 
 	}
 	if t.WriteQueues < 1 {
 		return rpc.Refuse(rpc.ErrNoPermission, "topic[%s] has no queue that may be written", t.Name)
+	}
+	if t.Compacted() && t.WriteQueues > 1 { // a value in the wrong queue would stay for ever
+		return rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted, so a send must name the queue of its key, as raftmq topic produce does", t.Name)
 	}
 	h.QueueID = int32(s.nextQueue.Add(1) % uint32(t.WriteQueues))
 	return nil
@@ -233,7 +236,7 @@ func (s *sender) fillBatch(d *draft) error {
 		}
 	}
 	for i := 0; d.Topic.Compacted() && i < len(parts); i++ {
-		if err := compaction.CheckSend(s.State, d.Topic, parts[i].Properties); err != nil {
+		if err := compaction.CheckSend(s.State, d.Topic, d.header.ProducerGroup, parts[i].Properties); err != nil {
 			return err
 		}
 	}

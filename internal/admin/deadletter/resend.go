@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
+	view "github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -26,7 +27,6 @@ const (
 )
 
 const (
-	producerGroup = "raftmq-dlq"
 	// resendFor is how long a message is tried: a new leader comes within seconds.
 	resendFor = 20 * time.Second
 	// compressAbove is what Java's producers do: a body that was compressed may be too long without it.
@@ -62,7 +62,7 @@ var (
 // at the end names the first of them. A dry run leaves them out.
 func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
 	s.started = time.Now().Format(time.RFC3339Nano)
-	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: producerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
+	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
 	err := s.Reader.Read(ctx, func(all []Found) error {
 		return s.together(slices.DeleteFunc(all, cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
 	})
