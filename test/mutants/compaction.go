@@ -23,6 +23,11 @@ var compactionMutants = []mutant{
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{
+		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of survivors whose size has not been counted",
+		file: "broker/internal/retention/front.go", is: "uncounted = max(int64(end-oldest), 0)", becomes: "uncounted = 0",
+		pkg: "test/tier", test: "TestBurstLeavesRoomForTheCopiesOfSurvivors",
+	},
+	{
 		name: "moved-survivor-skipped", what: "a reader passes over a survivor that has moved since it read the unit",
 		file: "broker/state/compaction.go", is: "return survivor.Unit(), nil", becomes: "return survivor.Unit(), gone",
 		pkg: "test/tier", test: "TestSurvivorThatMovesAfterItsUnitWasReadIsStillFound",

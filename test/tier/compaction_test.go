@@ -3,6 +3,7 @@ package tier
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -16,8 +17,11 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/restore"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -235,6 +239,10 @@ func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
 			g.t.Errorf("dead letters: %+v", letters)
 		}
 
+		for count := range 4 { // the offsets 3 and 4 do not count
+			peek := &protocol.PeekMessageHeader{ConsumerGroup: "slow", Topic: q.Topic, MaxMsgNums: int32(1 + count)}
+			g.wantValues("a peek from inside a hole", g.decodeAll(g.leader().ask(protocol.CodePeekMessage, peek).Body), want[1:2+count])
+		}
 		g.wantValues("one pop", g.pop("popper", q.Topic, 32), want)
 		g.popAll(protocol.PopMessageHeader{ConsumerGroup: "ordered", Topic: q.Topic, Order: true, InvisibleTime: 60_000, PollTime: 1000}, want, 0)
 		g.awaitPass() // leases neither hold the log nor become dead letters
@@ -394,6 +402,103 @@ func TestCompactionFreesAFullDisk(t *testing.T) {
 			g.run(10 * time.Millisecond)
 		}
 		g.checkReplay(stateQueue)
+	})
+}
+
+// The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could ever be removed.
+func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
+	skipLong(t)
+	configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = time.Minute, 2<<20 }
+	simulateCompaction(t, 1, false, configure, func(g *group) {
+		g.members[0].disk.SetCapacity(20 << 20)
+		g.putTopic("plain", 1, "")
+		g.put(stateQueue, 100<<10, numberedKeys(0, 40)...)
+		g.run(3 * time.Second)
+		plain := queue("plain", 0)
+		m := g.newMessage(plain, 100<<10)
+		for g.trySend(plain, m) == nil {
+		}
+		g.checkLastValues(stateQueue)
+	})
+}
+
+// A member that has installed a snapshot lacks the survivors before it until it has caught up. If the broker group is recovered from that member, they are lost,
+// which must stop neither readers nor retention.
+func TestRecoveryFromAMemberThatLacksSurvivors(t *testing.T) {
+	simulateCompaction(t, 1, false, briefRetention, func(g *group) {
+		g.put(stateQueue, 100, "copied")
+		g.awaitCompacted(stateQueue)
+		g.put(stateQueue, 100, "not copied yet")
+		leader := g.leader().broker
+		boundary, err := leader.Boundary(g.ctx)
+		g.must(err)
+		var snapshot bytes.Buffer
+		g.until(func() string {
+			snapshot.Reset()
+			err := leader.Node().CopySnapshot(&snapshot, boundary)
+			return unless(err == nil, "%v", err)
+		})
+		g.crash()
+
+		next, stop := newGroup(g.t, 1, g.store)
+		defer stop()
+		next.configure = withoutTier
+		o := next.members[0].raftOptions()
+		o.Level = state.Level()
+		r, err := raftlog.NewRestorer(o, state.NewReplay())
+		g.must(err)
+		g.must(r.Snapshot(&snapshot))
+		g.must(errors.Join(r.Finish(true, func() (string, error) { return "", nil }), r.Close()))
+		next.start()
+		s := next.state()
+		next.until(func() string {
+			return unless(s.SkipHole(keyOf(s, stateQueue), 0) == 2, "readers wait for lost messages")
+		})
+
+		next.members = append(next.members, &member{g: next, name: "n1", host: "10.0.0.2"})
+		next.members[1].replace() // its log begins at the same snapshot
+		next.putTopic(stateQueue.Topic, 2, "+retention=1m")
+		next.put(stateQueue, 100, "new", "new")
+		next.checkLastValues(stateQueue)
+	})
+}
+
+func TestDamagedMessagesOfASingleMemberDoNotStopCompaction(t *testing.T) {
+	simulateCompaction(t, 1, false, func(o *broker.Options) { o.Retention, o.Raft.TailCacheBytes = 8*time.Second, 1 }, func(g *group) {
+		g.put(stateQueue, 1000, "damaged copy", "damaged original", "intact")
+		g.corrupt(stateQueue, 1)
+		g.awaitCompacted(stateQueue)
+		g.corrupt(stateQueue, 0)
+		g.awaitPass()
+		g.wantValues("after the damage", g.leader().readAt(stateQueue, "*"), g.sent[stateQueue][2:])
+	})
+}
+
+// Neither the console nor a resend knows the queue of a key, and a resent dead letter would replace newer values.
+func TestSendsThatCouldBringAnOldValueBackAreRefused(t *testing.T) {
+	simulateCompaction(t, 1, false, func(*broker.Options) {}, func(g *group) {
+		send := func(producer, topic string, queue int32, properties string) error {
+			h := &protocol.SendMessageHeader{ProducerGroup: producer, Topic: topic, QueueID: queue, Properties: properties}
+			_, err := g.client.Invoke(g.ctx, g.leader().address(), protocol.CodeSendMessageV2, h, []byte("x"))
+			return err
+		}
+		g.putTopic("single", 1, compacted.SetAttribute)
+		g.must(send("p", "single", -1, "KEYS\x01k\x02"))
+		g.refused(send("p", stateQueue.Topic, -1, "KEYS\x01k\x02"), "must name the queue")
+
+		const migrated = message.PropertyMirroredFrom + "\x01t@b@0@0\x02" // consumers that forward a message keep this
+		g.must(send(priority.MigrationProducer, "single", 0, migrated))
+		g.refused(send("p", "single", 0, migrated), "key is missing")
+
+		g.must(g.client.Admin().CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("failing")))
+		g.put(stateQueue, 100, "k", "k")
+		g.must(g.client.SendBack(g.ctx, "failing", stateQueue, g.pullAll(stateQueue)[0], -1, 16))
+		g.until(func() string {
+			_, err := g.client.Route(g.ctx, "%DLQ%failing")
+			return unless(err == nil, "%v", err)
+		})
+		resender := deadletter.Resender{Reader: deadletter.Reader{Client: g.client, Group: "failing", Timeout: 5 * time.Second}, ToTopic: true}
+		g.refused(resender.Run(g.ctx, func(*deadletter.Letter) error { return nil }), "could replace a newer value")
 	})
 }
 
