@@ -222,6 +222,8 @@ func TestLightQueuesWaitForTheUpgrade(t *testing.T) {
 		c.refused(to.commitQueue(queueA, deviceGroup, 0), protocol.ServiceNotAvailable, text)
 		_, err := to.popQueue(queueA, deviceGroup, 0)
 		c.refused(err, protocol.ServiceNotAvailable, text)
+		_, err = to.pullQueue(queueA, 0, 0)
+		c.refused(err, protocol.ServiceNotAvailable, text)
 		c.must(to.send("%LMQ%old", "ordinary"))
 
 		c.leader().crash()

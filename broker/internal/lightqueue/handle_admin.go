@@ -96,15 +96,16 @@ func (h *adminHandler) remove(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
+	if h.requireEnabled() != nil { // there is no light queue yet
+		r.Succeed(nil, nil)
+		return nil
+	}
 	q, err := h.Open(r, req.Topic, 0, access.Delete)
 	switch {
 	case err != nil:
 		return err
 	case len(req.Group) > light.NameBytesMax:
 		return rpc.Refuse(rpc.ErrBadParameter, "the name of a consumer group with the prefix %s has at most %d bytes", msginfo.LightPrefix, light.NameBytesMax)
-	case h.requireEnabled() != nil: // there is no light queue yet
-		r.Succeed(nil, nil)
-		return nil
 	}
 	command := light.AppendDelete(nil, q.Name)
 	if req.Group != "" {

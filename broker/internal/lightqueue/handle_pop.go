@@ -138,7 +138,7 @@ func checkPopHeader(h *protocol.PopMessageHeader) error {
 
 // validate makes the checks whose outcome may change while a pop waits.
 func (h *popHandler) validate(p *pop) (err error) {
-	if err := cmp.Or(h.requireEnabled(), h.auth.Reauthorize(p.r), h.settings.RequirePermission(protocol.PermRead, "pop message")); err != nil {
+	if err := cmp.Or(h.auth.Reauthorize(p.r), h.settings.RequirePermission(protocol.PermRead, "pop message")); err != nil {
 		return err
 	}
 	if p.queue, err = h.Open(p.r, p.header.Topic, p.header.QueueID, access.Sub); err != nil {

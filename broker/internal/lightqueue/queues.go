@@ -57,6 +57,9 @@ type Queue struct {
 // Open validates the name and the queue id of a request, and checks that its client may do one of the actions on the parent topic (invariant 1). The rule of
 // the request checks the permission for the name.
 func (s *Queues) Open(r *rpc.Request, name string, queueID int32, actions access.Action) (q Queue, err error) {
+	if err := s.requireEnabled(); err != nil {
+		return q, err
+	}
 	if err := msginfo.CheckLightName(name); err != nil {
 		return q, rpc.Refuse(rpc.ErrBadParameter, "%s", err)
 	}
