@@ -69,7 +69,9 @@ func (k *kvService) run(ctx context.Context, due func() brokersDue) {
 			k.serve(ctx, w, due)
 			pending = nil // the write may have superseded one of them
 		case <-next:
-			if err := k.store(ctx, pending[0]); err != nil && paused == nil {
+			if err := k.store(ctx, pending[0]); err == nil {
+				k.logger.Info("KV entry handed over to the brokers", "namespace", pending[0].namespace, "key", pending[0].key)
+			} else if paused == nil {
 				k.logger.Warn("KV entry is still in memory only", "namespace", pending[0].namespace, "key", pending[0].key, "error", err)
 				paused = time.After(kvHandOverPause)
 			}
