@@ -3,12 +3,13 @@
 //
 // # What it is not
 //
-// It makes no faults: packages test/cluster and test/sim do. Files that a release wrote are also held as bytes, by the golden tests of their packages.
+// Except for one killed leader, it makes no faults: packages test/cluster and test/sim do. Files that a release wrote are also held as bytes, by the golden tests of their packages.
 //
 // # Flow
 //
 // programs_test.go builds the programs. group_test.go runs three members by the dev commands, which start whatever program calls them. The load, its
-// history and the checkers are those of package test/cluster; upgrade_test.go replaces the programs under it.
+// history and the checkers are those of package test/cluster; upgrade_test.go replaces the programs under it. features_test.go and topic_kinds_test.go
+// use what a feature level enables, before, during and after the upgrade.
 //
 // # Invariants
 //

@@ -40,6 +40,9 @@ var (
 	recent = []*release{releases[2], last}
 )
 
+// release06 is the last release without the topic kinds of topic_kinds_test.go.
+var release06 = releases[5]
+
 // isFirst: it keeps no events, and owes groups less.
 func (r *release) isFirst() bool { return r == first }
 

@@ -30,6 +30,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 		b := g.openFeatures(5 * time.Second)
 		had := features[:old.features]
 		open := g.begins(b, had, "before")
+		kinds := g.openTopicKinds(b)
 		rises := old.level < state.Level()
 		done := map[string]bool{}
 		for len(done) < len(g.Members) {
@@ -42,6 +43,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 				t.Fatalf("the feature level has risen (%v), but only %v are new", levels, done)
 			}
 			g.refuses(b, done)
+			kinds.mixed(done)
 			if len(done) > 0 {
 				g.begins(b, had, fmt.Sprint("with-", len(done)))()
 			}
@@ -57,6 +59,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 		open()
 		g.checkFeatures(b)
 		g.until("events begin", func() bool { return slices.Contains(g.events(), "level") })
+		kinds.upgraded()
 
 		put := g.next(nil)
 		g.replace(put, old.program)
