@@ -13,6 +13,11 @@ var lightQueueMutants = []mutant{
 		pkg: "test/light", test: "TestTenantsOfLightQueues",
 	},
 	{
+		name: "light-read-before-upgrade", what: "a member answers reads of a light queue while its broker group has a member of 0.6",
+		file: "broker/internal/lightqueue/queues.go", is: "err != nil {\n\t\treturn q, err\n\t}\n\tif err := msginfo", becomes: "false {\n\t\treturn q, err\n\t}\n\tif err := msginfo",
+		pkg: "test/light", test: "TestLightQueuesWaitForTheUpgrade",
+	},
+	{
 		name: "light-copy-listed", what: "a migrated or resent copy is listed in its light queues again",
 		file: "broker/internal/msginfo/light.go", is: "case IsResend(t.Name, properties):", becomes: "case IsGroupTopic(t.Name):",
 		pkg: "test/light", test: "TestCopiesAreNotListedAgain",
