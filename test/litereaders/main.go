@@ -112,6 +112,9 @@ func read(ctx context.Context, topic, group string, count int, lasts time.Durati
 	for i := range all {
 		polling.Go(func() error {
 			got, err := all[i].consume(ctx, until)
+			if got == 0 {
+				fmt.Fprintln(os.Stderr, "no message of", all[i].liteTopic)
+			}
 			messages.Add(got)
 			served.Add(min(got, 1))
 			return err
@@ -146,9 +149,9 @@ func (s *subscriber) subscribe(ctx context.Context) error {
 
 // consume returns how many messages it has received and acknowledged.
 func (s *subscriber) consume(ctx context.Context, until time.Time) (count int64, err error) {
-	for time.Until(until) > 0 {
+	for attempt := 0; time.Until(until) > 0; attempt++ {
 		pop := &protocol.PopLiteMessageHeader{ClientID: s.id, ConsumerGroup: s.group, Topic: s.topic, MaxMsgNum: 32, InvisibleTime: time.Minute.Milliseconds(),
-			PollTime: min(pollTime, time.Until(until)).Milliseconds() + 1, BornTime: time.Now().UnixMilli()}
+			PollTime: min(pollTime, time.Until(until)).Milliseconds() + 1, BornTime: time.Now().UnixMilli(), AttemptID: fmt.Sprint(s.id, "-", attempt)}
 		resp, err := s.invoke(ctx, protocol.CodePopLiteMessage, pop, nil, protocol.PollingTimeout)
 		if err != nil {
 			return count, err
