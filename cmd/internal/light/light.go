@@ -47,7 +47,7 @@ func (q *query) run(cmd *cobra.Command, ask func(context.Context, []lightadmin.S
 	return q.client.With(cmd, func(ctx context.Context, c *client.Client) error {
 		sources, err := lightadmin.Sources(ctx, c)
 		if err != nil {
-			return err
+			return nameBroker(cmd, err)
 		}
 		missing, err := ask(ctx, sources)
 		if err != nil || len(missing) == 0 {
@@ -195,8 +195,8 @@ the messages that they have not read; those stay in the parent topic. The next m
 				return command.Usagef("nothing deleted; answer y, or add --yes")
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
-				if isMissing(ctx, c, r.Topic, f.Timeout/4) { // brokers accept the deletion of a missing queue
-					return errNoQueue(r.Topic)
+				if err := refuseMissing(ctx, c, r.Topic, f.Timeout/4); err != nil { // brokers accept the deletion of a missing queue
+					return nameBroker(cmd, err)
 				}
 				if err := lightadmin.DeleteAll(ctx, c, r); err != nil {
 					return err
@@ -213,13 +213,27 @@ the messages that they have not read; those stay in the parent topic. The next m
 	return command.WithJSON(cmd)
 }
 
-// isMissing reports whether every broker group says within a time that it lacks a light queue.
-func isMissing(ctx context.Context, c *client.Client, queue string, within time.Duration) bool {
+// nameBroker makes the error for a cluster without broker groups name the one that --broker asks for.
+func nameBroker(cmd *cobra.Command, err error) error {
+	if name := cmd.Flag("broker").Value.String(); name != "" && errors.Is(err, lightadmin.ErrNoSources) {
+		return fmt.Errorf("no broker group %s is registered; see: raftmq cluster status", name)
+	}
+	return err
+}
+
+// refuseMissing returns an error if there is no broker group, or if every one says within a time that it lacks a light queue.
+func refuseMissing(ctx context.Context, c *client.Client, queue string, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	sources, err := lightadmin.Sources(ctx, c)
 	if err == nil {
 		_, err = lightadmin.DescribeAll(ctx, sources, lightadmin.Request{Topic: queue, Limit: 1})
 	}
-	return errors.Is(err, lightadmin.ErrNotFound)
+	switch {
+	case errors.Is(err, lightadmin.ErrNotFound):
+		return errNoQueue(queue)
+	case errors.Is(err, lightadmin.ErrNoSources):
+		return err
+	}
+	return nil
 }

@@ -33,6 +33,9 @@ func Unreachable(broker string, err error) Source {
 	}
 }
 
+// ErrNoSources means that the NameServer lists no broker group that the client may ask.
+var ErrNoSources = errors.New("no broker group is registered; see: raftmq cluster status")
+
 // Sources returns the broker groups of a cluster, including those that are expected but not registered. Their requests are retried across a fail-over.
 func Sources(ctx context.Context, c *client.Client) ([]Source, error) {
 	brokers, err := c.Admin().Cluster(ctx, "")
@@ -53,7 +56,7 @@ func Sources(ctx context.Context, c *client.Client) ([]Source, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no broker group is registered; see: raftmq cluster status")
+		return nil, ErrNoSources
 	}
 	return all, nil
 }
