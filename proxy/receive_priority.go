@@ -82,7 +82,7 @@ func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 		p.serving.Go(func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), turnMax)
 			defer cancel()
-			level := r.session.askNextPriority(ctx, broker, &h)
+			level := r.session.askNextPriority(ctx, broker, h)
 			if ctx.Err() != nil {
 				p.silent.names.Store(broker, true)
 			} else if silent {
@@ -108,8 +108,8 @@ func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 }
 
 // askNextPriority returns the level of the message that a pop would get first from a broker group, or noMessage.
-func (s *session) askNextPriority(ctx context.Context, broker string, h *protocol.NotificationHeader) int32 {
-	request := command(protocol.CodeNotification, h, nil)
+func (s *session) askNextPriority(ctx context.Context, broker string, h protocol.NotificationHeader) int32 {
+	request := command(protocol.CodeNotification, &h, nil) // encoding writes to the header, so each goroutine has a copy
 	request.Ext = append(request.Ext, floorField(priority.Lowest)...)
 	resp, err := s.brokers.invokeIdempotent(ctx, broker, request)
 	var news protocol.NotificationResponseHeader
