@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/remoting/message"
-	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // A parent topic and its consumer group are created in the forms. Its lite topics are searched and paged, and the names of light queues stay text.

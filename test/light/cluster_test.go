@@ -325,20 +325,3 @@ func (m *member) wipe() {
 	m.disk, m.databases = vfs.NewMem(), vfs.MemDir(m.g.c.t)
 	m.disk.SetCapacity(1 << 40)
 }
-
-// replace puts an empty instance in the place of a member, and waits until it has caught up.
-func (m *member) replace() {
-	c := m.g.c
-	c.t.Helper()
-	m.wipe()
-	m.boot()
-	c.until(func() string { return unless(m.broker.Node() != nil, "%s is starting", m.name) })
-	node := m.g.leader().broker.Node()
-	c.must(node.AddMember(c.ctx, m.name, m.raftAddress(), true))
-	for _, old := range node.Status().Members {
-		if old.ID.Name() == m.name && old.ID != m.broker.Node().ID() {
-			c.must(node.RemoveMember(c.ctx, string(old.ID)))
-		}
-	}
-	c.start()
-}
