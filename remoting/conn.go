@@ -318,7 +318,8 @@ func contextError(ctx context.Context) error {
 
 // Go sends a request and calls done once: with the response, or with an error after timeout or when the connection
 // closes. done runs on the connection's reader or a timer and must not block; when the request cannot even be queued,
-// it runs before Go returns. The request's memory is the caller's again when done runs. Errors are those of Invoke.
+// it runs before Go returns. The request's memory is the caller's again when done runs, and its Ext already when this method returns, which
+// Client.Go does not promise. Errors are those of Invoke.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
 	if timeout <= 0 {
 		done(nil, fmt.Errorf("%w: %w", ErrNotSent, ErrTimeout))

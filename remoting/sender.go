@@ -58,7 +58,9 @@ func (o *shared) outgoing(req *Command, flag int32) Command {
 		cmd.Version, cmd.Language = o.version, o.language
 	}
 	if o.sign != nil {
-		o.sign(&cmd)
+		signed := cmd // only this copy escapes to the heap
+		o.sign(&signed)
+		return signed
 	}
 	return cmd
 }
