@@ -255,6 +255,11 @@ var brokerMutants = []mutant{
 		pkg: "broker", test: "TestSendsThatWantNoAnswerOutliveTheLeader",
 	},
 	{
+		name: "forwarded-body-reused-early", what: "a follower overwrites the body of a send that it has to forward again",
+		file: "broker/internal/dispatch/forward.go", is: "notLeader {\n", becomes: "notLeader {\n\t\t\tclear(r.Body)\n",
+		pkg: "broker/internal/dispatch", test: "TestForwardedSendsKeepTheirBodies",
+	},
+	{
 		name: "sent-for-nobody", what: "a send that waited for a leader is stored although its client has gone and tries elsewhere",
 		file: "broker/internal/dispatch/dispatch.go", is: "\tif !r.DropIfAbandoned() {\n\t\td.serve(r)\n\t}\n", becomes: "\td.serve(r)\n",
 		pkg: "broker", test: "TestAWaitingSendIsDroppedWithItsConnection",

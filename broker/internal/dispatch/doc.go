@@ -16,6 +16,8 @@
 //  3. A request that may have reached a leader is sent again only if it is repeatable, or if it is a one-way send, which carries an id for
 //     de-duplication (invariant 2 of package broker).
 //  4. A forwarded request stops waiting on the leader before the forwarding member gives up on it.
+//  5. A forwarded send is recycled only when its success has been relayed. Nothing else holds it then: a send waits in one place at a time, and the
+//     stream has returned its body when the call ends.
 //
 // # Concurrency
 //

@@ -243,6 +243,16 @@ func (f *Forwarder) abortIfUnresponsive(l *leaderLink, stream *remoting.Conn, se
 	}
 }
 
+// fieldRoom holds the extFields of a forwarded request while its header is encoded. Those of a signed send fit.
+type fieldRoom [24]protocol.Field
+
+var fieldRooms = sync.Pool{New: func() any { return &fieldRoom{} }}
+
+func (room *fieldRoom) release() {
+	*room = fieldRoom{}
+	fieldRooms.Put(room)
+}
+
 // send sends r on stream. The caller has already counted r in l.inFlight.
 func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 	defer r.Recover()
@@ -255,9 +265,11 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 		r.Fail(ErrStreamFull)
 		return
 	}
+	room := fieldRooms.Get().(*fieldRoom)
+	defer room.release() // Go and Oneway have encoded the header when they return
 	req := &remoting.Command{
 		Code: r.Code, Language: r.Language, Version: r.Version, Flag: r.Flag & remoting.FlagOneway,
-		Ext: r.ForwardedFields(), Body: r.Body, Serialize: remoting.RocketMQ,
+		Ext: r.AppendForwardedFields(room[:0]), Body: r.Body, Serialize: remoting.RocketMQ,
 	}
 	if r.Code > math.MaxInt16 { // the code does not fit into a binary header
 		req.Serialize = remoting.JSON
@@ -268,7 +280,7 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 	if r.Code == protocol.CodeGetConsumerListByGroup {
 		req.Ext = req.Ext.Set(rpc.ClientIDKey, f.clientIDOf(r.Conn.ID()))
 	}
-	if repeats := r.IsOneway() && r.Rule.Class == protocol.Produce && r.Rule.StoresMessage; repeats || !r.IsOneway() {
+	if repeats := r.IsOneway() && isSend(r); repeats || !r.IsOneway() {
 		if repeats { // the client never retries a one-way send, so this member does
 			if r.ForwardID == "" {
 				r.ForwardID = strconv.FormatUint(rand.Uint64(), 36)
@@ -299,6 +311,9 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 	}
 	r.Discard()
 }
+
+// isSend reports whether r is a producer's send.
+func isSend(r *rpc.Request) bool { return r.Rule.Class == protocol.Produce && r.Rule.StoresMessage }
 
 // sendCommits sends offset commits to the leader as one-way requests. It reports false if that fails. If no stream is open, it has Run open one.
 func (f *Forwarder) sendCommits(commits []state.OffsetCommit, leader raftlog.ServerID) bool {
@@ -350,15 +365,17 @@ func (f *Forwarder) relay(l *leaderLink, stream *remoting.Conn, r *rpc.Request, 
 			f.gate.Park(r, rpc.ErrNoLeader)
 			return
 		}
-		answer := &remoting.Command{Code: resp.Code, Remark: resp.Remark, Ext: resp.Ext, Body: resp.Body}
-		if r.OnLeaderResponse != nil && r.OnLeaderResponse(answer) {
+		if r.OnLeaderResponse != nil && r.OnLeaderResponse(resp) {
 			return
 		}
 		if resp.Code != protocol.Success {
-			r.ReplyError(answer)
+			r.ReplyError(resp)
 			return
 		}
-		r.Reply(answer)
+		r.Reply(resp)
+		if isSend(r) { // invariant 5
+			r.Recycle()
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -39,7 +40,7 @@ func stalledLeader(t *testing.T, stall time.Duration, served bool) {
 	const room, requests = 8, 800
 	began := time.Now()
 	var arrived atomic.Int64
-	codes := forwarded(t, room, requests, func(int) time.Duration { return 2 * time.Second }, func(r *remoting.Request) {
+	codes := forwarded(t, room, requests, nil, func(int) time.Duration { return 2 * time.Second }, func(r *remoting.Request) {
 		if at, _ := r.Ext.Get("n"); at != fmt.Sprint(arrived.Add(1)-1) {
 			t.Errorf("request %s is number %d", at, arrived.Load())
 		}
@@ -60,7 +61,7 @@ func stalledLeader(t *testing.T, stall time.Duration, served bool) {
 func TestARequestWithLittleTimeLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := func(n int) time.Duration { return time.Duration(n+1) * 20 * time.Millisecond }
-		codes := forwarded(t, 100, 100, left, func(r *remoting.Request) {
+		codes := forwarded(t, 100, 100, nil, left, func(r *remoting.Request) {
 			time.AfterFunc(50*time.Millisecond, func() { r.Reply(&remoting.Command{}) })
 		})
 		if codes[protocol.SystemError] != 2 || codes[protocol.Success] != 98 {
@@ -69,8 +70,40 @@ func TestARequestWithLittleTimeLeft(t *testing.T) {
 	})
 }
 
-// forwarded has a follower hand requests to a leader, request n with so much time left, and counts the codes of the answers.
-func forwarded(t *testing.T, room, requests int, left func(n int) time.Duration, leads remoting.HandlerFunc) map[int32]int {
+// TestForwardedSendsKeepTheirBodies checks that the memory of a send is not reused before its last attempt. The leader refuses the first attempt of every
+// other send, and the successful sends in between are recycled. The sizes cover bodies that the stream copies, that it borrows, and that have a read
+// buffer of their own.
+func TestForwardedSendsKeepTheirBodies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const requests = 90
+		body := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, []int{1 << 10, 8 << 10, 80 << 10}[n%3]) }
+		var attempts [requests]int
+		codes := forwarded(t, 4, requests, body, func(int) time.Duration { return 2 * time.Second }, func(r *remoting.Request) {
+			text, _ := r.Ext.Get("n")
+			n, err := strconv.Atoi(text)
+			if err != nil || !bytes.Equal(r.Body, body(n)) {
+				t.Errorf("send %q arrived with another body, of %d bytes", text, len(r.Body))
+			}
+			if attempts[n]++; n%2 == 1 && attempts[n] == 1 {
+				r.Reply(&remoting.Command{Code: protocol.ServiceNotAvailable, Ext: protocol.Fields{{Key: rpc.NotLeaderKey, Value: "true"}}})
+				return
+			}
+			r.Reply(&remoting.Command{})
+		})
+		if codes[protocol.Success] != requests {
+			t.Errorf("answers: %v", codes)
+		}
+		for n, got := range attempts {
+			if want := 1 + n%2; got != want {
+				t.Errorf("send %d reached the leader %d times, want %d", n, got, want)
+			}
+		}
+	})
+}
+
+// forwarded has a follower hand requests to a leader, request n with so much time left, and counts the codes of the answers. If body is not nil, the
+// requests are sends with those bodies.
+func forwarded(t *testing.T, room, requests int, body func(n int) []byte, left func(n int) time.Duration, leads remoting.HandlerFunc) map[int32]int {
 	network := netsim.New()
 	ln, err := network.Host("leader").Listen(":1")
 	if err != nil {
@@ -93,7 +126,7 @@ func forwarded(t *testing.T, room, requests int, left func(n int) time.Duration,
 
 	came := 0
 	member := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) {
-		f.forward(&rpc.Request{Request: r, Rule: &rpc.Rule{}, Deadline: r.Received.Add(left(came))}, "l")
+		f.forward(&rpc.Request{Request: r, Rule: &rpc.Rule{Class: protocol.Produce, StoresMessage: body != nil}, Deadline: r.Received.Add(left(came))}, "l")
 		came++
 	})})
 	port, err := network.Host("follower").Listen(":2")
@@ -104,7 +137,11 @@ func forwarded(t *testing.T, room, requests int, left func(n int) time.Duration,
 	client := remoting.NewClient(remoting.ClientOptions{Dial: network.Host("client").Dial})
 	codes, answered := map[int32]int{}, make(chan int32, requests)
 	for i := range requests {
-		client.Go("follower:2", &remoting.Command{Code: 10, Ext: protocol.Fields{{Key: "n", Value: strconv.Itoa(i)}}}, time.Minute, func(resp *remoting.Command, err error) {
+		req := &remoting.Command{Code: 10, Ext: protocol.Fields{{Key: "n", Value: strconv.Itoa(i)}}}
+		if body != nil {
+			req.Body = body(i)
+		}
+		client.Go("follower:2", req, time.Minute, func(resp *remoting.Command, err error) {
 			if err != nil {
 				t.Error(err)
 				answered <- -1
