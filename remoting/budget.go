@@ -22,6 +22,9 @@ func (b *budget) add(n int64) { b.used.Add(n) }
 
 func (b *budget) spent() bool { return b.used.Load() >= b.limit }
 
+// fits reports whether n more bytes stay within the limit.
+func (b *budget) fits(n int64) bool { return b.used.Load()+n <= b.limit }
+
 // exhausted reports whether not even begun frames may grow.
 func (b *budget) exhausted() bool { return b.used.Load() >= 2*b.limit }
 

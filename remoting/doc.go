@@ -24,7 +24,8 @@
 //
 //  1. A response has the serialize type and the opaque of its request; a one-way request is never answered.
 //  2. Only the writer writes, and only the reader reads.
-//  3. Nothing is allocated by an announced length: buffers double when the bytes that came have filled them.
+//  3. Nothing is allocated by an announced length: a buffer grows when the bytes that came have filled it, and to at most twice its size or twice
+//     the last large frame of its connection (large.go).
 //  4. Each request is answered at most once, and counts against the limits until it is answered or discarded.
 //  5. A call ends exactly once. It ends with ErrNotSent if and only if its frame was not completely handed to the
 //     socket: a peer cannot execute a part of a frame.

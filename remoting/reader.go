@@ -38,6 +38,7 @@ type frameReader struct {
 	lastRead time.Time
 	armed    time.Time // the read deadline that is set; never later than the first thing that is due
 	held     int64     // bytes of buffer held for an incomplete large frame, counted in the budget
+	large    int       // size of the last frame above readBufferMax; 0 if there was none
 }
 
 // readers are those of connections that rest or have ended.
@@ -131,7 +132,7 @@ func (f *frameReader) take(p prefix, r *Request) error {
 	f.begin(time.Time{})
 	f.r += p.size
 	if len(f.buf) > readBufferMax && f.r == f.w {
-		r.Body = body
+		r.Body, r.body, f.large = body, f.buf, p.size
 		f.buf, f.r, f.w = make([]byte, readBufferMin), 0, 0
 		f.c.o.budget.release(f.held)
 		f.held = 0
@@ -201,24 +202,45 @@ func (f *frameReader) makeRoom() error {
 	}
 	size := len(f.buf)
 	switch {
-	case f.full && size < readBufferMax:
-		f.resize(2 * size)
 	case f.w-f.r == size:
-		p, err := decodePrefix(f.buf[f.r:], &f.c.o.limits)
-		if err != nil {
+		if err := f.grow(); err != nil {
 			return err
 		}
-		if f.c.o.budget.exhausted() {
-			return errOverBudget
-		}
-		f.resize(min(2*size, p.size))
-		f.c.o.budget.add(int64(len(f.buf) - size))
-		f.held += int64(len(f.buf) - size)
+	case f.full && size < readBufferMax:
+		f.resize(2 * size)
 	case f.r > 0 && f.w > size/2:
 		f.w = copy(f.buf, f.buf[f.r:f.w])
 		f.r = 0
 	}
 	f.full = false
+	return nil
+}
+
+// grow replaces a buffer that one incomplete frame has filled. The buffer doubles or, if the budget has room, grows at once to as much as twice the last
+// large frame, so that a series of large frames is read straight into their final buffers. A buffer above readBufferMax is never longer than its frame.
+func (f *frameReader) grow() error {
+	p, err := decodePrefix(f.buf, &f.c.o.limits)
+	if err != nil {
+		return err
+	}
+	budget, size := f.c.o.budget, 2*len(f.buf)
+	if ahead := min(2*f.large, p.size); ahead > readBufferMax && budget.fits(int64(ahead)) {
+		size = max(size, ahead)
+	}
+	if size <= readBufferMax {
+		f.resize(size)
+		return nil
+	}
+	if budget.exhausted() {
+		return errOverBudget
+	}
+	old := f.buf
+	f.buf = getLarge(min(size, p.size))
+	copy(f.buf, old)
+	putLarge(old)
+	held := int64(len(f.buf) - readBufferMax)
+	budget.add(held - f.held)
+	f.held = held
 	return nil
 }
 

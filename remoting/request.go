@@ -32,7 +32,7 @@ type Request struct {
 	size     int64
 	room     *fieldRoom // nil while it is packed
 	packed   string     // Ext, then
-	body     []byte     // where a body is copied to, kept for the next request
+	body     []byte     // the buffer that holds Body; a small one is kept for the next request
 }
 
 // bodyKept is the largest buffer that goes back to the pool with its request.
@@ -53,6 +53,7 @@ func (o *shared) newRequest() *Request {
 func (r *Request) Recycle() {
 	pool := r.Conn.o.requests
 	if cap(r.body) > bodyKept {
+		putLarge(r.body)
 		r.body = nil
 	}
 	r.Command, r.Conn, r.size, r.parked = Command{}, nil, 0, false

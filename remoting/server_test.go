@@ -255,7 +255,7 @@ func TestRN1_BuffersGrowWithWhatCame(t *testing.T) {
 	f := frameReader{c: newConn(pipeEnd{}, &NewServer(ServerOptions{}).o), buf: make([]byte, readBufferMin)}
 	f.w = copy(f.buf, []byte{0, 0xFF, 0xFF, 0xFC, 0, 0, 0, 2, '{', '}'})
 	for size := len(f.buf); size < 16<<20; {
-		f.w = len(f.buf)
+		f.w, f.full = len(f.buf), true
 		if err := f.makeRoom(); err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +264,7 @@ func TestRN1_BuffersGrowWithWhatCame(t *testing.T) {
 		}
 		size = len(f.buf)
 	}
-	if want := int64(16<<20 - readBufferMin); f.held != want {
+	if want := int64(16<<20 - readBufferMax); f.held != want {
 		t.Errorf("%d bytes counted, want %d", f.held, want)
 	}
 }

@@ -47,4 +47,14 @@ var remotingMutants = []mutant{
 		file: "remoting/flow.go", is: " || size > (f.conn.o.limits.InFlightSize-f.conn.o.unread.Load())/4)", becomes: ")",
 		pkg: "remoting", test: "TestAnswersOfAllConnectionsHaveOneBudget",
 	},
+	{
+		name: "large-body-reused-early", what: "the buffer of a large frame is used for another one while a handler still has its body",
+		file: "remoting/reader.go", is: "r.Body, r.body, f.large = body, f.buf, p.size", becomes: "r.Body, f.large = body, p.size; putLarge(f.buf)",
+		pkg: "remoting", test: "TestLargeBodiesStayIntactUntilRecycled",
+	},
+	{
+		name: "buffer-by-announcement", what: "a peer makes the server allocate a large frame by announcing it",
+		file: "remoting/reader.go", is: "ahead := min(2*f.large, p.size)", becomes: "ahead := p.size",
+		pkg: "remoting", test: "TestBufferGrowsToTwiceTheLastLargeFrame",
+	},
 }
