@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -162,6 +163,27 @@ func TestEntriesAreBoundedAndALargeMessageTravelsAlone(t *testing.T) {
 			t.Errorf("messages of the entries: %v", sizes)
 		}
 	})
+}
+
+// A backlog of equal proposals travels in full entries: the end of a slab cuts none short.
+func TestABacklogFillsEveryEntry(t *testing.T) {
+	const entryBytes = 1 << 10
+	for _, textBytes := range []int{100, 260, 400, 600} {
+		o := Options{EntryBytesMax: entryBytes}
+		o.EnsureDefaults()
+		p := newProposer(&o, nil)
+		p.lead(true)
+		record := textRecord(strings.Repeat("x", textBytes))
+		perEntry := entryBytes / len(record)
+		for range 10*perEntry + 1 {
+			if err := p.propose(record, 1, nil, false); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(p.sealed) != 10 {
+			t.Errorf("proposals of %d bytes fill %d entries, want 10 with %d each", len(record), len(p.sealed), perEntry)
+		}
+	}
 }
 
 func TestAFullQueueRefuses(t *testing.T) {
