@@ -25,15 +25,20 @@ type stream struct {
 	answered func(slot int, a ack, err error)
 	wake     wait.Bell // there is something to write
 
+	// Owned by the goroutine that has set flushing.
+	spare    []byte    // the next out
+	deadline time.Time // the write deadline that is set
+
 	mu      sync.Mutex
 	slots   []slot
-	out     []byte // frames that the writer has not taken
+	out     []byte // frames that flush has not taken
 	queued  int64  // bytes ever put into out
 	written int64  // bytes handed to the socket
 	closed  error
 	// answering: the reader is at answers that came together. What their lanes send next gathers until it has done with them, and leaves in
 	// one write.
 	answering bool
+	flushing  bool // a goroutine is in flush
 }
 
 // slot is the message in flight of one lane. Guarded by stream.mu.
@@ -61,7 +66,7 @@ func newStream(addr string, conn net.Conn, slots int, timeout time.Duration, ans
 	return s
 }
 
-// buffer is how much is read or written at once before more was needed.
+// buffer is how much is read at once before more was needed.
 func (s *stream) buffer() int { return min(streamBuffer, max(len(s.slots), 1)*slotBuffer) }
 
 // send queues the slot's next request; f.opaque is filled in. An error means that the stream is closed: the message was not sent, and
@@ -87,12 +92,17 @@ func (s *stream) send(i int, t *frameTemplate, f *filling, body []byte) error {
 
 func (s *stream) signal() { s.wake.Ring() }
 
-// answers says that the reader begins or ends with answers that came together.
+// answers says that the reader begins or ends with answers that came together. The reader of a stream with one slot writes the next request itself,
+// which saves a hand-over to the writer: no answer can come while it does.
 func (s *stream) answers(begin bool) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.answering = begin
-	if !begin && len(s.out) > 0 {
+	waiting := !begin && len(s.out) > 0
+	s.mu.Unlock()
+	switch {
+	case waiting && len(s.slots) == 1:
+		s.flush()
+	case waiting:
 		s.signal()
 	}
 }
@@ -124,28 +134,48 @@ func (s *stream) close(err error) {
 
 // write hands what has gathered to the socket, again and again.
 func (s *stream) write(ended <-chan struct{}) {
-	spare := make([]byte, 0, s.buffer())
 	for {
 		select {
 		case <-ended:
 			return
 		case <-s.wake:
+			s.flush()
 		}
-		s.mu.Lock()
-		taken := s.out
-		s.out = spare[:0]
-		s.mu.Unlock()
-		s.conn.SetWriteDeadline(time.Now().Add(s.timeout))
-		n, err := s.conn.Write(taken)
-		s.mu.Lock()
-		s.written += int64(n)
-		s.mu.Unlock()
-		if err != nil {
-			s.close(err)
-			return
-		}
-		spare = taken
 	}
+}
+
+// flush writes until nothing waits or the reader gathers more, and closes the stream if a write fails. It returns at once if another goroutine is flushing.
+func (s *stream) flush() {
+	s.mu.Lock()
+	if s.flushing {
+		s.mu.Unlock()
+		return
+	}
+	s.flushing = true
+	var err error
+	for err == nil && len(s.out) > 0 && !s.answering {
+		taken := s.out
+		s.out = s.spare[:0]
+		s.mu.Unlock()
+		var n int
+		n, err = s.writeOnce(taken)
+		s.mu.Lock()
+		s.spare, s.written = taken, s.written+int64(n)
+	}
+	s.flushing = err != nil // nothing may follow a part of a frame
+	s.mu.Unlock()
+	if err != nil {
+		s.close(err)
+	}
+}
+
+// writeOnce writes b. The deadline moves only when a tenth of the timeout has passed, so that few writes pay for it.
+func (s *stream) writeOnce(b []byte) (int, error) {
+	if time.Until(s.deadline) < s.timeout {
+		s.deadline = time.Now().Add(s.timeout + s.timeout/10)
+		s.conn.SetWriteDeadline(s.deadline)
+	}
+	return s.conn.Write(b)
 }
 
 // read takes answers until the connection fails.

@@ -304,6 +304,38 @@ func TestStreamThatBreaksAnswersEverything(t *testing.T) {
 	})
 }
 
+// The reader of a stream with one slot writes the next request itself. A request of which the broker takes only a part counts as not sent.
+func TestStreamWithOneSlotSendsFromItsReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tool, broker := net.Pipe()
+		template, err := newTemplate(&Settings{Topic: "T"}, "b", &Target{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := &streamTest{template: template, broker: broker}
+		var results []error
+		s.stream = newStream("broker:1", tool, 1, time.Second, func(_ int, _ ack, err error) {
+			if results = append(results, err); err == nil {
+				s.send(t, 0)
+			}
+		})
+		var running sync.WaitGroup
+		running.Go(func() { s.stream.run(t.Context()) })
+		s.send(t, 0)
+		for range 3 {
+			s.answer(t, remoting.Command{Opaque: s.take(t)})
+		}
+		if _, err := io.ReadFull(broker, make([]byte, 4)); err != nil {
+			t.Fatal(err)
+		}
+		broker.Close()
+		running.Wait()
+		if len(results) != 4 || errors.Join(results[:3]...) != nil || !errors.Is(results[3], remoting.ErrNotSent) {
+			t.Errorf("results %v, want three acknowledgements and ErrNotSent", results)
+		}
+	})
+}
+
 func TestStreamRefusesNonsense(t *testing.T) {
 	withStream(t, func(t *testing.T, s *streamTest) {
 		s.send(t, 3)
