@@ -3,6 +3,7 @@ package remoting
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -80,6 +81,66 @@ func BenchmarkEcho(b *testing.B) {
 	for _, conns := range []int{1, 4} {
 		b.Run(map[int]string{1: "conns=1", 4: "conns=4"}[conns], func(b *testing.B) { benchmarkEcho(b, conns, 1024) })
 	}
+}
+
+// BenchmarkManyConnections exchanges a send of 1 KiB and its response on each of 1,000 connections, one at a time. "sockets" does so with plain reads and
+// writes, which is the least that such a send costs a client and a server together; "remoting" does so with this package on both sides.
+func BenchmarkManyConnections(b *testing.B) {
+	const conns = 1000
+	b.Run("sockets", func(b *testing.B) { benchmarkSockets(b, conns) })
+	b.Run("remoting", func(b *testing.B) { benchmarkEcho(b, conns, 1) })
+}
+
+func benchmarkSockets(b *testing.B, conns int) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer ln.Close()
+	response := sendResponse()
+	answer, _ := AppendFrame(nil, &response)
+	request, _ := AppendFrame(nil, &Command{Code: 310, Ext: sendFields(), Body: make([]byte, 1024)})
+	var servers, flying sync.WaitGroup
+	defer servers.Wait()
+	clients := make([]net.Conn, conns)
+	for i := range clients {
+		if clients[i], err = net.Dial("tcp", ln.Addr().String()); err != nil {
+			b.Fatal(err)
+		}
+		defer clients[i].Close()
+		nc, err := ln.Accept()
+		if err != nil {
+			b.Fatal(err)
+		}
+		servers.Go(func() {
+			defer nc.Close()
+			for buf := make([]byte, len(request)); ; {
+				if _, err := io.ReadFull(nc, buf); err != nil {
+					return
+				}
+				nc.Write(answer) // if it fails, so does the next read
+			}
+		})
+	}
+	var left atomic.Int64
+	left.Store(int64(b.N))
+	b.ResetTimer()
+	report := reportCPU(b)
+	for _, nc := range clients {
+		flying.Go(func() {
+			for buf := make([]byte, len(answer)); left.Add(-1) >= 0; {
+				nc.Write(request)
+				if _, err := io.ReadFull(nc, buf); err != nil {
+					b.Error(err)
+					return
+				}
+			}
+		})
+	}
+	flying.Wait()
+	b.StopTimer()
+	report()
+	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "req/s")
 }
 
 // BenchmarkLargeBodies sends a message, or is answered with a batch of them, 16 at a time over one connection.
