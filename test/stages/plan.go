@@ -68,9 +68,10 @@ func checks(campaign bool) []phase {
 		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane to itself.
 		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
-			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier", "") + ") ./cmd/internal/process"}},
+			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
 		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./cmd/internal/agent"}},
+		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
@@ -87,11 +88,11 @@ func checks(campaign bool) []phase {
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
 		{name: "lint", script: "scripts/form.sh" + pick("", " -all-releases")},
-		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
+		{name: "sim", script: pick("HISTORIES=11 CUTS=48 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=0 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 		{name: "cross", script: "scripts/cross.sh"},
+		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
-		{name: "sim", script: pick("HISTORIES=11 CUTS=48 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=0 ", "") + "scripts/sim.sh"},
 	}}
 	return []phase{busy, realTime}
 }

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,7 +13,7 @@ import (
 type phase struct {
 	lanes      int     // how many of the stages run at a time
 	stages     []stage // started in this order, so the longest stand first
-	background []stage // one more lane, at the lowest priority (invariant 2)
+	background []stage // at the lowest priority (invariant 2): in one more lane, and in two once the other stages have ended
 }
 
 // runner runs stages and prints their progress.
@@ -25,31 +27,39 @@ type runner struct {
 func (r runner) runPhases(ctx context.Context, phases []phase) []result {
 	var results []result
 	for _, p := range phases {
-		var background []result
-		var lane sync.WaitGroup
-		lane.Go(func() { background = r.runLanes(ctx, 1, p.background, lowestPriority) })
-		results = append(results, r.runLanes(ctx, p.lanes, p.stages, normalPriority)...)
-		lane.Wait()
-		results = append(results, background...)
+		foreground, background := newQueue(p.stages, normalPriority), newQueue(p.background, lowestPriority)
+		var lanes, backgroundLane sync.WaitGroup
+		backgroundLane.Go(func() { r.runLane(ctx, background) })
+		for range p.lanes {
+			lanes.Go(func() { r.runLane(ctx, foreground) })
+		}
+		lanes.Wait()
+		r.runLane(ctx, background)
+		backgroundLane.Wait()
+		results = slices.Concat(results, foreground.results, background.results)
 	}
 	return results
 }
 
-func (r runner) runLanes(ctx context.Context, lanes int, stages []stage, nice int) []result {
-	results := make([]result, len(stages))
-	next := make(chan int)
-	var running sync.WaitGroup
-	for range lanes {
-		running.Go(func() {
-			for i := range next {
-				results[i] = r.runStage(ctx, stages[i], nice)
-			}
-		})
+// A queue holds stages that lanes take in order.
+type queue struct {
+	stages  []stage
+	nice    int
+	taken   atomic.Int64
+	results []result
+}
+
+func newQueue(stages []stage, nice int) *queue {
+	return &queue{stages: stages, nice: nice, results: make([]result, len(stages))}
+}
+
+// runLane runs stages of q until all are taken.
+func (r runner) runLane(ctx context.Context, q *queue) {
+	for {
+		i := int(q.taken.Add(1)) - 1
+		if i >= len(q.stages) {
+			return
+		}
+		q.results[i] = r.runStage(ctx, q.stages[i], q.nice)
 	}
-	for i := range stages {
-		next <- i
-	}
-	close(next)
-	running.Wait()
-	return results
 }
