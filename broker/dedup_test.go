@@ -163,6 +163,7 @@ func TestAttemptsThatComeTogetherAreStoredOnce(t *testing.T) {
 }
 
 func TestTheWindowEndsAndMayBeSetForAllTopics(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, func(o *Options) { o.DedupWindow = time.Minute }, func(t *testing.T, g *testGroup) {
 		g.withWindow(0, "")
 		a := single(unique("A"), "x")

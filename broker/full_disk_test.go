@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -136,6 +137,7 @@ func freesAFullDisk(t *testing.T, freeMin int64, removesNothing bool) {
 // Waiting messages fill the disk until sends are refused. All that are due are delivered, and sends are accepted again. As with the default sizes, an interval
 // of the log is larger than the reserve.
 func TestADiskThatWaitingMessagesHaveFilledEmptiesAgain(t *testing.T) {
+	race.SkipSlow(t)
 	const minute, day = "TIMER_DELAY_SEC\x0160\x02", "TIMER_DELAY_SEC\x0186400\x02"
 	for name, kinds := range map[string][]string{
 		"delay level":                 {"DELAY\x015\x02"},

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -13,6 +14,7 @@ import (
 // TestSlowReadsHoldUpNobody: one client asks for much that lies on a disk which turns, of the leader and through a follower. The requests of others that need
 // no disk are answered as if it did not.
 func TestSlowReadsHoldUpNobody(t *testing.T) {
+	race.SkipSlow(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { o.Raft.TailCacheBytes = 1 })
 		leader := g.leader()

@@ -158,6 +158,7 @@ func TestTheLogIsNotKeptForLargeTimedMessages(t *testing.T) {
 
 // Whatever dies, each timed message comes once, and not early.
 func TestTimedMessagesAcrossFailOvers(t *testing.T) {
+	race.SkipSlow(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			three(t, func(t *testing.T, g *testGroup, _ int) {

@@ -8,11 +8,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // Every send is found for as long as its window lasts, and is forgotten soon after, whatever checkpoints, snapshots, crashes and rebuilds come in between.
 func TestDedupIndexAgainstModel(t *testing.T) {
+	race.SkipSlow(t)
 	dir := vfs.MemDir(t)
 	rapid.Check(t, func(t *rapid.T) {
 		if err := vfs.OS().RemoveAll(dir + "/" + databaseName); err != nil {

@@ -5,10 +5,13 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 // The history stays within its bounds, in order, and forgets the oldest first.
 func TestLagHistoryIsBounded(t *testing.T) {
+	race.SkipSlow(t)
 	h, random := &LagHistory{}, rand.New(rand.NewPCG(1, 2))
 	names := make([]string, 700)
 	for i := range names {

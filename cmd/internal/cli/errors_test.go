@@ -130,6 +130,9 @@ func checkUnreachable(t *testing.T, lines [][]string, address string) {
 }
 
 func TestAClosedPortIsExplained(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the timeout of every command")
+	}
 	t.Parallel() // some commands retry for seconds
 	address := commandtest.FreeAddress(t)
 	lines := remoteCommandLines(t, address)
@@ -154,6 +157,9 @@ func TestAClosedPortIsExplained(t *testing.T) {
 }
 
 func TestAServerThatDoesNotAnswerIsExplained(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the timeout of every command")
+	}
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0") // the kernel completes connections, and nothing reads from them
 	if err != nil {
