@@ -76,7 +76,11 @@ costs() {
 }
 
 # rate KIND BENCH-ARGUMENTS…: adds the messages a second of a run to the rows of $round.
-rate() { printf '%s\t%s\t%s\n' "$round" "$1" "$(bench "${@:2}" | column messages_per_second)" >>"$work/rows"; }
+rate() {
+  local rate
+  rate=$(bench "${@:2}" | column messages_per_second)
+  printf '%s\t%s\t%s\n' "$round" "$1" "$rate" >>"$work/rows"
+}
 
 # ratios PLAIN KIND…: a table row for each kind, beside the plain ones of the same round.
 ratios() {

@@ -5,7 +5,7 @@
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
 #
 # Let nothing else run meanwhile: a round takes 2 minutes, or 3.5 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
-# meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (10) that of a JVM's warm-up.
+# meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
 # PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,11 +19,32 @@ times=(--warmup 1s --duration "${each}s")
 # note KIND VALUE adds a row.
 note() { printf '%s\t%s\t%s\n' "$round" "$1" "$2" >>"$work/rows"; }
 
+# java_rate NAMESRV THREADS SECONDS sets $java_rate to the rate of the stock Java producer.
+java_rate() {
+  echo "$1 stock $2 $3" >&"${producer[1]}"
+  until read -r java_rate <&"${producer[0]}" || exit; [[ $java_rate =~ ^[0-9]+$ ]]; do :; done # the client's logger may print too
+}
+
 # stock NAMESRV SYSTEM measures the stock Java producer.
 stock() {
-  "$raftmq" topic create stock --queues 8 -n "$1" >/dev/null 2>&1 || true # RocketMQ has it from the round before
-  java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java "$1" stock "${WARM_UP:-10}" "$each" 128 16 1 |
-    while read -r word threads rate; do [ "$word" != threads ] || note "stock $threads@$2" "$rate"; done
+  local threads
+  for threads in 1 16 128; do
+    java_rate "$1" $threads "$each"
+    note "stock $threads@$2" "$java_rate"
+  done
+}
+
+# fsyncs measures how many small synced writes each of three processes gets per second when they write at once, as three members do.
+fsyncs() {
+  local member writers=() from
+  for member in 0 1 2; do dd if=/dev/zero of="$work/fsync$member" bs=4k count=2000 conv=fsync status=none; done
+  from=$EPOCHREALTIME
+  for member in 0 1 2; do
+    dd if=/dev/zero of="$work/fsync$member" bs=4k count=2000 conv=notrunc oflag=dsync status=none &
+    writers+=($!)
+  done
+  wait "${writers[@]}"
+  note fsyncs "$(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { print 2000 / (to - from) }')"
 }
 
 # disk measures how fast the disk takes synced writes into a file that was written before. Three members share that.
@@ -39,6 +60,7 @@ disk() {
 measure() { # PROGRAM
   local endpoint groups
   group "$work/$1"
+  "$raftmq" topic create stock --queues 8 >/dev/null
   stock "$NAMESRV_ADDR" "$1"
   rate "plain@$1" produce -w 1024 "${times[@]}"
   endpoint=$("$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $9 }')
@@ -81,7 +103,12 @@ until bench produce -n "$peer" --messages 1 >/dev/null 2>&1; do
   kill -0 "$rocketmq" 2>/dev/null && [ $SECONDS -lt 600 ] || { cat "$work/peer.log" >&2; exit 1; }
   sleep 1
 done
-bench produce -n "$peer" -w 128 --duration "$((3 * ${WARM_UP:-10}))s" >/dev/null
+"$raftmq" topic create stock --queues 8 -n "$peer" >/dev/null
+coproc producer { exec java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java; }
+# shellcheck disable=SC2154
+trap 'kill -CONT -- "-$rocketmq"; kill "$rocketmq" "$producer_PID"; wait; finish' EXIT
+say "warming up the JVMs"
+for threads in 16 1 128 1; do java_rate "$peer" $threads $((${WARM_UP:-60} / 4)); done # one thread leaves a core to the compilers
 
 for round in $(seq "$rounds"); do
   say "round $round, RocketMQ"
@@ -91,6 +118,7 @@ for round in $(seq "$rounds"); do
   kill -STOP -- "-$rocketmq"
   sync
   disk
+  fsyncs
   for program in "${programs[@]}"; do
     say "round $round, $program"
     measure "$program"
@@ -100,6 +128,7 @@ done
 echo '| Sends | Build | Ratio, median (lowest–highest) | msg/s |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
+ratios "stock 1@rocketmq" fsyncs | sed 's/^| [^|]*/| one synced write at a time by each of three processes, beside that broker with 1 in flight | dd /'
 row "gRPC, beside remoting" grpc plain@
 row "through follower aliases, beside the leader alone" aliases leader@
 row "nine broker groups, beside one" "9 groups" "1 groups@"

@@ -1,4 +1,5 @@
 import java.util.Random;
+import java.util.Scanner;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -8,21 +9,23 @@ import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
 
 /**
- * Sends messages of 1 KiB synchronously with the stock Java producer and its defaults. For each number of threads it prints that number and the
- * acknowledged messages per second. Arguments: NAMESRV TOPIC WARM_UP_SECONDS SECONDS THREADS...
+ * Sends messages of 1 KiB synchronously with the stock Java producer and its defaults. Each input line "NAMESRV TOPIC THREADS SECONDS" starts a run, and
+ * the answer is one line with the acknowledged messages per second. One process serves all runs, because a JVM needs a minute to reach its full speed.
  */
 public class Producer {
-    private static final int WARM_UP_THREADS = 32;
-
     public static void main(String[] args) throws Exception {
-        DefaultMQProducer producer = new DefaultMQProducer("stock-producer");
-        producer.setNamesrvAddr(args[0]);
-        producer.start();
-        rate(producer, args[1], WARM_UP_THREADS, Integer.parseInt(args[2]));
-        for (int i = 4; i < args.length; i++) {
-            System.out.printf("threads %s %d%n", args[i], rate(producer, args[1], Integer.parseInt(args[i]), Integer.parseInt(args[3])));
+        Scanner in = new Scanner(System.in);
+        while (in.hasNext()) {
+            DefaultMQProducer producer = new DefaultMQProducer("stock-producer");
+            producer.setNamesrvAddr(in.next());
+            String topic = in.next();
+            int threads = in.nextInt(), seconds = in.nextInt();
+            producer.start();
+            rate(producer, topic, threads, 1); // fetches the route and connects
+            long rate = rate(producer, topic, threads, seconds);
+            producer.shutdown();
+            System.out.println(rate);
         }
-        producer.shutdown();
     }
 
     private static long rate(DefaultMQProducer producer, String topic, int threads, int seconds) throws InterruptedException {
