@@ -34,8 +34,7 @@ type writer struct {
 	offsets []uint32
 	end     place // behind the last of them
 
-	synced  bool   // the append under way fsyncs before it publishes
-	scratch []byte // for headerOf
+	synced bool // the append under way fsyncs before it publishes
 
 	zeros []byte // what is written ahead of small appends; none in FlushAsync, where few fsyncs carry much
 
@@ -259,7 +258,7 @@ func (l *Log) unsynced() int64 {
 // add puts one record into the buffer, or into the file if its data is large.
 func (l *Log) add(e *Entry) error {
 	w := &l.w
-	w.buf = appendHeader(w.buf, headerOf(e, w.scratch), l.seed, w.end.position)
+	w.buf = appendHeader(w.buf, headerOf(e), l.seed, w.end.position)
 	w.offsets = append(w.offsets, uint32(w.end.position-l.w.active.first.position))
 	w.end = place{e.Index + 1, w.end.position + RecordHeaderSize + offset.Physical(len(e.Data))}
 	if len(e.Data) < directBytes {

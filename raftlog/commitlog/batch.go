@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"sync"
 )
 
 // The data of a command entry is a batch: an envelope and count sub-records. All integers are big-endian.
@@ -156,22 +157,24 @@ func DecodeSubRecord(src []byte, verify bool) (SubRecord, error) {
 // VerifyBatch checks an entry's data as a whole: the envelope, that the sub-records fill it exactly, and every
 // CRC. Whoever takes data from another member calls it before appending.
 func VerifyBatch(data []byte) error {
-	_, err := sumBatch(data, newScratch(), true)
+	_, err := sumBatch(data, true)
 	return err
 }
 
-// newScratch returns the space that sumBatch gathers headers in; a writer keeps it.
-func newScratch() []byte { return make([]byte, 0, 4096) }
+// headerBuffers holds the buffers in which sumBatch gathers headers. A local array would escape to the heap through crc32.Update.
+var headerBuffers = sync.Pool{New: func() any { return new([4096]byte) }}
 
 // sumBatch returns the CRC-32C of the envelope and of the headers of the sub-records. Their payloads are covered
 // by the CRCs in those headers, so that an append sums no byte twice, and checked here if payloads is set. Headers
 // are gathered in scratch, because summing sixteen bytes at a time costs ten times as much.
-func sumBatch(data, scratch []byte, payloads bool) (uint32, error) {
+func sumBatch(data []byte, payloads bool) (uint32, error) {
 	b, err := DecodeBatch(data)
 	if err != nil {
 		return 0, err
 	}
-	sum := crc32.Update(0, castagnoli, data[:BatchHeaderSize])
+	buffer := headerBuffers.Get().(*[4096]byte)
+	defer headerBuffers.Put(buffer)
+	sum, scratch := crc32.Update(0, castagnoli, data[:BatchHeaderSize]), buffer[:0]
 	for rest := b.Rest; b.returned < b.Count || len(rest) > 0; b.returned++ {
 		if b.returned == b.Count || len(rest) < SubRecordHeaderSize {
 			return 0, ErrLength

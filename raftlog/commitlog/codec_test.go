@@ -71,7 +71,7 @@ func TestBatchErrors(t *testing.T) {
 func TestRecordHeaderErrors(t *testing.T) {
 	s := newSeed(testGroup)
 	e := entryAt(1, 1, 100)
-	h := headerOf(&e, nil)
+	h := headerOf(&e)
 	good := appendHeader(nil, h, s, 500)
 	if got, err := decodeHeader(good, s, 500); err != nil || got != h {
 		t.Fatalf("%+v, %v", got, err)
@@ -103,12 +103,12 @@ func TestRecordHeaderErrors(t *testing.T) {
 // TestRecordCRCCoversHeadersOnly: of a batch, the payloads have their own CRCs and are not summed again.
 func TestRecordCRCCoversHeadersOnly(t *testing.T) {
 	e := entryAt(2, 1, 100)
-	h := headerOf(&e, nil)
+	h := headerOf(&e)
 	if sum, err := slowSum(e.Data); err != nil || h.flags != flagBatch || h.dataCRC != sum {
 		t.Fatal("data CRC of a batch")
 	}
 	e.Type = 1
-	if h := headerOf(&e, nil); h.flags != 0 || h.dataCRC != crc32.Checksum(e.Data, castagnoli) {
+	if h := headerOf(&e); h.flags != 0 || h.dataCRC != crc32.Checksum(e.Data, castagnoli) {
 		t.Fatal("data CRC of another type")
 	}
 }
@@ -188,7 +188,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	f.Add(batchOf("a", "", "longer payload"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		err := VerifyBatch(data)
-		sum, sumErr := sumBatch(data, nil, false)
+		sum, sumErr := sumBatch(data, false)
 		if err == nil && sumErr != nil {
 			t.Fatal("a verified batch is not whole")
 		}
@@ -218,7 +218,7 @@ func FuzzDecodeBatch(f *testing.F) {
 
 func FuzzDecodeHeader(f *testing.F) {
 	e := entryAt(1, 1, 10)
-	f.Add(appendHeader(nil, headerOf(&e, nil), newSeed(testGroup), 9), int64(9))
+	f.Add(appendHeader(nil, headerOf(&e), newSeed(testGroup), 9), int64(9))
 	f.Fuzz(func(t *testing.T, b []byte, pos int64) {
 		h, err := decodeHeader(b, newSeed(testGroup), offset.Physical(pos))
 		if err == nil && !bytes.Equal(appendHeader(nil, h, newSeed(testGroup), offset.Physical(pos)), b[:RecordHeaderSize]) {

@@ -144,7 +144,7 @@ func TestGoldenSegment(t *testing.T) {
 		{Index: 43, Term: 4, Type: 5, AppendedAt: time.Unix(1_700_000_001, 0), Data: []byte("configuration")},
 		{Index: 44, Term: 4, Data: []byte("no batch")},
 	} {
-		got = append(appendHeader(got, headerOf(&e, nil), newSeed(testGroup), pos), e.Data...)
+		got = append(appendHeader(got, headerOf(&e), newSeed(testGroup), pos), e.Data...)
 		pos = 1000 + offset.Physical(len(got)-SegmentHeaderSize)
 	}
 	name := filepath.Join("testdata", "segment.hex")

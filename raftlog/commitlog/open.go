@@ -244,7 +244,6 @@ func newLog(o Options, side *sideFile, r *recovery) *Log {
 		progress: make(chan struct{}),
 		stop:     make(chan struct{}),
 	}
-	l.w.scratch = newScratch()
 	if o.Flush == FlushSync {
 		l.w.zeros = zeroBytes[:min(int64(len(zeroBytes)), o.UnsyncedBytesMax/8)]
 	}

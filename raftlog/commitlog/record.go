@@ -76,14 +76,14 @@ func (h header) entry(data []byte) Entry {
 	return e
 }
 
-// headerOf describes an entry, summing its data. scratch is newScratch's.
-func headerOf(e *Entry, scratch []byte) header {
+// headerOf describes an entry, summing its data.
+func headerOf(e *Entry) header {
 	h := header{length: uint32(len(e.Data)), index: e.Index, term: e.Term, kind: e.Type}
 	if !e.AppendedAt.IsZero() {
 		h.appendedAt = e.AppendedAt.UnixNano()
 	}
 	if e.Type == typeCommand {
-		if sum, err := sumBatch(e.Data, scratch, false); err == nil {
+		if sum, err := sumBatch(e.Data, false); err == nil {
 			h.flags, h.dataCRC = flagBatch, sum
 			return h
 		}
@@ -144,7 +144,7 @@ func (h header) verifyData(data []byte) error {
 		sum = crc32.Checksum(data, castagnoli)
 	} else {
 		var err error
-		if sum, err = sumBatch(data, newScratch(), true); err != nil {
+		if sum, err = sumBatch(data, true); err != nil {
 			return err
 		}
 	}
