@@ -74,7 +74,7 @@ measure() { # PROGRAM
     rm -f "$work/cluster.hcl"
     "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups $groups >/dev/null 2>&1
     "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
-    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
+    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}" --warmup "${groups}s" # nine leaders take that long to spread
     "$raftmq" dev down --wipe --dir "$dir" >/dev/null
   done
 }
