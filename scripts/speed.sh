@@ -4,7 +4,7 @@
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
 #
-# Let nothing else run meanwhile: a round takes 2 minutes, or 3.5 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# Let nothing else run meanwhile: a round takes 1.5 minutes, or 3 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
 # meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
 # PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
@@ -73,6 +73,7 @@ measure() { # PROGRAM
   for groups in 1 9; do
     rm -f "$work/cluster.hcl"
     "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups $groups >/dev/null 2>&1
+    sed -i 's/^broker .*{$/&\n  store { commitlog_file_size = "64MiB" }/' "$work/cluster.hcl" # releases before 0.5 reserve two segments for each member
     "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
     rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}" --warmup "${groups}s" # nine leaders take that long to spread
     "$raftmq" dev down --wipe --dir "$dir" >/dev/null
