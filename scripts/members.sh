@@ -88,7 +88,8 @@ ratios() {
   for kind in "${@:2}"; do
     awk -F '\t' -v plain="$plain" -v kind="$kind" '
       $2 == plain { of[$1] = $3 }
-      $2 == kind { print $3 / of[$1], $3 }' "$work/rows" | sort -n | awk -v kind="$kind" '
+      $2 == kind { rate[$1] = $3 }
+      END { for (round in rate) print rate[round] / of[round], rate[round] }' "$work/rows" | sort -n | awk -v kind="$kind" '
       { ratio[NR] = $1; rate[NR] = $2 }
       END { m = int((NR + 1) / 2); printf "| %s | %.2f (%.2f–%.2f) | %." (rate[m] < 10 ? 1 : 0) "f |\n", kind, ratio[m], ratio[1], ratio[NR], rate[m] }'
   done

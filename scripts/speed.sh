@@ -120,7 +120,8 @@ for round in $(seq "$rounds"); do
   sync
   disk
   fsyncs
-  for program in "${programs[@]}"; do
+  for turn in "${!programs[@]}"; do
+    program=${programs[(round + turn) % ${#programs[@]}]} # each goes first in every other round
     say "round $round, $program"
     measure "$program"
   done
