@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 )
@@ -39,19 +40,28 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	must("dev", "start", "n1")
 	p.closeDialog()
 	two.must(t, "user", "update", "shop", "--disable=false", "--dir", two.dir) // RaftNode01 answers once it has the user from the catalog
-	p.visit("/users")
-	p.reads("shop")
-	p.gone("td div.critical")
 	var groups []struct {
-		Group string
-		Users []struct{ Name string }
+		Group, Error string
+		Users        []struct{ Name string }
 	}
-	read(t, first.Admin, "/v1/users", &groups)
+	eventually(t, func() error { // the console's cached view of the nodes may be from before the start of n1
+		groups = nil
+		read(t, first.Admin, "/v1/users", &groups)
+		for _, g := range groups {
+			if g.Error != "" {
+				return fmt.Errorf("the users of %s were not read: %s", g.Group, g.Error)
+			}
+		}
+		return nil
+	})
 	for _, g := range groups {
 		if len(g.Users) != 1 || g.Users[0].Name != "shop" {
 			t.Errorf("%s has the users %v", g.Group, g.Users)
 		}
 	}
+	p.visit("/users")
+	p.reads("shop")
+	p.gone("td div.critical")
 
 	// Creating a topic does not overwrite one that only another broker group has.
 	p.visit("/topics?group=RaftNode01")
