@@ -37,7 +37,7 @@ func TestBundleMatchesSources(t *testing.T) {
 			t.Fatalf("npm %q: %v: %s", args, err, out)
 		}
 	}
-	assets := filepath.Join("dist", "assets") // dist/index.html is not generated
+	assets := filepath.Join("dist", "assets") // console/web/dist/index.html is not generated
 	if !maps.Equal(contents(t, filepath.Join(sources, assets)), contents(t, filepath.Join(copied, assets))) {
 		t.Error("console/web/dist/assets differs from what the sources build: run make console and commit the result")
 	}
