@@ -12,9 +12,9 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// BenchmarkGroupsFloor is an upper bound for 126 messages of 1 KiB in flight, spread over one or nine groups of three members on this machine. It has no
+// BenchmarkGroupsFloor measures the copies and fsyncs for 126 messages of 1 KiB in flight, spread over one or nine groups of three members on this machine. It has no
 // Raft, broker or client, and its batches are always full. A leader only sends each batch to two followers over TCP, all three write and fsync it, and the
-// followers acknowledge it. TMPDIR has to be on the disk that is meant.
+// followers acknowledge it. Unlike Raft, it waits for both followers and has one batch in flight, so it is no strict bound. TMPDIR has to be on the disk that is meant.
 func BenchmarkGroupsFloor(b *testing.B) {
 	const inFlight = 126
 	for _, groups := range []int{1, 9} {

@@ -9,7 +9,7 @@ var historyMutants = []mutant{
 	},
 	{
 		name: "forwarded-to-one-queue", what: "a member hands every send on to the same queue, and so parts the messages of a key",
-		file: "broker/internal/dispatch/forward.go", is: "r.AppendForwardedFields(room[:0]), Body: r.Body,", becomes: "r.AppendForwardedFields(room[:0]).Set(\"e\", \"1\"), Body: r.Body,",
+		file: "broker/internal/dispatch/forward.go", is: "r.AppendForwardedFields(fields[:0]), Body: r.Body,", becomes: "r.AppendForwardedFields(fields[:0]).Set(\"e\", \"1\"), Body: r.Body,",
 		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "1", "-seed", "11"},
 	},
 }

@@ -243,14 +243,14 @@ func (f *Forwarder) abortIfUnresponsive(l *leaderLink, stream *remoting.Conn, se
 	}
 }
 
-// fieldRoom holds the extFields of a forwarded request while its header is encoded. Those of a signed send fit.
-type fieldRoom [24]protocol.Field
+// fieldBuffer holds the extFields of a forwarded request while its header is encoded. Those of a signed send fit.
+type fieldBuffer [24]protocol.Field
 
-var fieldRooms = sync.Pool{New: func() any { return &fieldRoom{} }}
+var fieldBuffers = sync.Pool{New: func() any { return &fieldBuffer{} }}
 
-func (room *fieldRoom) release() {
-	*room = fieldRoom{}
-	fieldRooms.Put(room)
+func (b *fieldBuffer) release() {
+	*b = fieldBuffer{}
+	fieldBuffers.Put(b)
 }
 
 // send sends r on stream. The caller has already counted r in l.inFlight.
@@ -265,11 +265,11 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 		r.Fail(ErrStreamFull)
 		return
 	}
-	room := fieldRooms.Get().(*fieldRoom)
-	defer room.release() // Go and Oneway have encoded the header when they return
+	fields := fieldBuffers.Get().(*fieldBuffer)
+	defer fields.release() // Go and Oneway have encoded the header when they return
 	req := &remoting.Command{
 		Code: r.Code, Language: r.Language, Version: r.Version, Flag: r.Flag & remoting.FlagOneway,
-		Ext: r.AppendForwardedFields(room[:0]), Body: r.Body, Serialize: remoting.RocketMQ,
+		Ext: r.AppendForwardedFields(fields[:0]), Body: r.Body, Serialize: remoting.RocketMQ,
 	}
 	if r.Code > math.MaxInt16 { // the code does not fit into a binary header
 		req.Serialize = remoting.JSON
