@@ -141,6 +141,10 @@ func (e *engine) raftConfig() *raft.Config {
 
 func (e *engine) newInstance() (*instance, error) {
 	s := e.store
+	terms, err := newStableStore(s.stable)
+	if err != nil {
+		return nil, err
+	}
 	var current atomic.Pointer[raft.Raft]
 	f := &fsm{applier: s.applier, log: s.log, history: s.history, fatal: e.fail, changed: e.applied.changed}
 	f.applied.Store(uint64(s.applier.Applied()))
@@ -174,7 +178,7 @@ func (e *engine) newInstance() (*instance, error) {
 		t.Grew(s.log.LastIndex())
 		e.appends.Touch()
 	}
-	r, err := raft.NewRaft(e.raftConfig(), f, logs, s.stable, s.images, t)
+	r, err := raft.NewRaft(e.raftConfig(), f, logs, terms, s.images, t)
 	if err != nil {
 		t.Cut()
 		return nil, err

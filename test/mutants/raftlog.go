@@ -23,6 +23,11 @@ var raftlogMutants = []mutant{
 		pkg: commitlogTests, test: "TestCrashAfterEveryOperation",
 	},
 	{
+		name: "panic-on-term-write", what: "a failed write of the term ends the process, with its other broker groups",
+		file: "raftlog/engine.go", is: "logs, terms, s.images", becomes: "logs, terms.Store, s.images",
+		pkg: "raftlog", test: "TestAFailedTermWriteStopsOnlyTheMember",
+	},
+	{
 		name: "no-term-on-disk", what: "term and vote are kept in memory only",
 		file: "raftlog/internal/stable/store.go", is: "\tdefer s.began.Store(nil)\n", becomes: "\tdefer s.began.Store(nil)\n\tif key != \"\" {\n\t\treturn nil\n\t}\n",
 		pkg: simTests, test: "TestPowerCuts", args: []string{"-cuts", "4"},
