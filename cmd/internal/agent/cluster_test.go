@@ -5,11 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,11 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
-	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/agent"
 	"github.com/raftmq/raftmq/internal/admin"
 	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/netsim"
@@ -29,7 +21,6 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
-	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -58,36 +49,6 @@ type cluster struct {
 
 	mu           sync.Mutex
 	acknowledged map[string]map[int64]string // by broker group and queue offset
-}
-
-type node struct {
-	c          *cluster
-	name, host string
-	level      uint32 // of its binary; 0 is the present one
-	wiped      bool
-	disk       *vfs.Mem
-	databases  string   // the real directory of the bbolt files
-	process    *process // nil while it is down
-}
-
-// process is one run of a node. It is the agent.Host.
-type process struct {
-	*node
-	ctx       context.Context
-	cancel    context.CancelFunc
-	net       *netsim.Host
-	disk      *vfs.Mem
-	databases string
-	agent     *agent.Agent
-
-	mu      sync.Mutex
-	members map[string]*member
-}
-
-type member struct {
-	broker  *broker.Broker
-	failure error
-	stop    func()
 }
 
 // simulate runs a test on stopped nodes, of which the first size have a member of each broker group.
@@ -217,189 +178,6 @@ func (c *cluster) leader(group string) (leader *node, status raftlog.Status) {
 	return leader, status
 }
 
-func (n *node) broker(group string) *broker.Broker {
-	if n.process == nil {
-		return nil
-	}
-	b, _ := n.process.Broker(group)
-	return b
-}
-
-func (n *node) hasData(group string) bool {
-	_, err := n.disk.Stat("/data/" + group)
-	return err == nil
-}
-
-// cached reads the layout on the node's disk.
-func (n *node) cached() *layout.Layout {
-	f, err := n.disk.Open("/data/" + layout.FileName)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	size, _ := f.Size()
-	text := make([]byte, size)
-	_, _ = f.ReadAt(text, 0)
-	l, err := layout.Decode(text)
-	n.c.must(err)
-	return l
-}
-
-// boot starts a node from its cached layout, or else from the cluster file.
-func (n *node) boot() {
-	if n.process != nil {
-		return
-	}
-	c := n.c
-	p := &process{node: n, net: c.net.Host(n.host), disk: n.disk, databases: n.databases, members: map[string]*member{}}
-	p.ctx, p.cancel = context.WithCancel(c.ctx)
-	o := agent.Options{Node: n.name, FS: n.disk, Dir: "/data", Cached: n.cached(), File: func() *layout.Layout { return c.file }, Linger: time.Second, Logger: hclog.NewNullLogger()}
-	var catalog *broker.CatalogClient
-	o.Exchange = func(ctx context.Context, report []byte) ([]byte, error) { return catalog.Report(ctx, report) }
-	p.agent = agent.New(o)
-	catalog = broker.NewCatalogClient(func() broker.CatalogOptions {
-		join := p.catalogOptions()
-		for _, other := range c.nodes { // as --join can give them
-			join.Addresses = append(join.Addresses, other.host+":20911")
-		}
-		return join
-	}, p.net.Dial)
-	for _, g := range p.layout().Groups {
-		if g.RunsOn(n.name) {
-			p.Start(g.Name)
-		}
-	}
-	n.process = p
-	c.running.Go(func() {
-		defer catalog.Close()
-		p.agent.Run(p.ctx, p)
-	})
-}
-
-// crash cuts the node's power. Its goroutines end on a copy of its files.
-func (n *node) crash() {
-	p := n.process
-	if p == nil {
-		return
-	}
-	p.net.Kill()
-	synctest.Wait()
-	n.disk, n.databases, n.process = n.disk.CrashClone(n.c.rng), vfs.MemDir(n.c.t), nil
-	n.c.must(os.CopyFS(n.databases, os.DirFS(p.databases))) // the commits of bbolt count as atomic
-	p.cancel()
-}
-
-func (n *node) wipe() {
-	n.crash()
-	n.disk, n.databases, n.wiped = newDisk(), vfs.MemDir(n.c.t), true
-}
-
-func (p *process) layout() *layout.Layout {
-	if l := p.agent.Layout(); l != nil {
-		return l
-	}
-	return p.c.file
-}
-
-func (p *process) catalogOptions() broker.CatalogOptions {
-	o := broker.CatalogOptions{Group: "g0", Secret: secret}
-	for _, m := range p.layout().Groups[0].Running() {
-		o.Addresses = append(o.Addresses, m.Raft)
-	}
-	return o
-}
-
-func (p *process) Update(*layout.Layout) {
-	for _, group := range p.Groups() {
-		if b, _ := p.Broker(group); b != nil {
-			if err := b.Reload(broker.Options{Catalog: p.catalogOptions(), AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"}}); err != nil {
-				p.c.t.Error(err)
-			}
-		}
-	}
-}
-
-func (p *process) Groups() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Sorted(maps.Keys(p.members))
-}
-
-func (p *process) Start(group string) {
-	ctx, cancel := context.WithCancel(p.ctx)
-	done := make(chan struct{})
-	m := &member{stop: func() { cancel(); <-done }}
-	m.broker, m.failure = p.open(p.layout().Group(group))
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.members[group] = m
-	p.c.running.Go(func() {
-		defer close(done)
-		if m.broker == nil {
-			return
-		}
-		if err := m.broker.Run(ctx); err != nil && ctx.Err() == nil && !p.net.Killed() {
-			p.c.t.Errorf("%s of %s ended: %v", p.name, group, err)
-		}
-	})
-}
-
-func (p *process) open(g *layout.Group) (_ *broker.Broker, err error) {
-	self, dir, databases := g.Member(p.name), "/data/"+g.Name, filepath.Join(p.databases, g.Name)
-	if _, err := p.disk.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		if err := errors.Join(os.RemoveAll(databases), os.Mkdir(databases, 0o700)); err != nil {
-			return nil, err
-		}
-	}
-	o := broker.Options{
-		Cluster: clusterName, Name: g.Name, Node: p.name, Advertise: self.Client, NameServers: []string{nameServer}, Dial: p.net.Dial,
-		FS: p.disk, Dir: dir, RealDir: databases, AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"},
-		Raft: raftlog.Options{Secret: secret, Dial: p.net.Dial, Level: p.level, SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10, ReserveBytes: 1 << 20, EntryBytesMax: 64 << 10},
-	}
-	if !p.c.alone {
-		o.Catalog = p.catalogOptions()
-	}
-	for _, m := range g.Running() {
-		o.Raft.Peers = append(o.Raft.Peers, raftlog.Peer{Name: m.Node, Address: m.Raft})
-	}
-	if o.Listener, err = p.net.Listen(self.Client); err != nil {
-		return nil, err
-	}
-	if o.Raft.Listener, err = p.net.Listen(self.Raft); err != nil {
-		return nil, errors.Join(err, o.Listener.Close())
-	}
-	return broker.New(o)
-}
-
-func (p *process) Stop(group string) {
-	p.mu.Lock()
-	m := p.members[group]
-	delete(p.members, group)
-	p.mu.Unlock()
-	m.stop()
-}
-
-func (p *process) Broker(group string) (*broker.Broker, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if m := p.members[group]; m != nil {
-		return m.broker, m.failure
-	}
-	return nil, errors.New("it has stopped")
-}
-
-func (p *process) Withdraw(ctx context.Context, group string) {
-	for ctx.Err() == nil {
-		if b, _ := p.Broker(group); b != nil {
-			b.Withdraw(ctx)
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(100 * hop):
-		}
-	}
-}
-
 // start boots all nodes, waits until the broker groups serve, and creates the topic.
 func (c *cluster) start() {
 	c.t.Helper()
@@ -518,90 +296,4 @@ func (c *cluster) settle() (l *layout.Layout) {
 		return ""
 	})
 	return l
-}
-
-// fields is a request header of names and values.
-type fields []string
-
-func (f fields) AppendFields(dst protocol.Fields) protocol.Fields {
-	for pair := range slices.Chunk(f, 2) {
-		dst = dst.Set(pair[0], pair[1])
-	}
-	return dst
-}
-
-// sendMessage sends a message to a broker group, and notes its offset if it is acknowledged.
-func (c *cluster) sendMessage(group, body string) error {
-	resp, err := c.at(group).Invoke(c.ctx, protocol.CodeSendMessage, fields{"producerGroup", "p", "topic", topic, "defaultTopic", "TBW102", "defaultTopicQueueNums", "1",
-		"queueId", "0", "sysFlag", "0", "bornTimestamp", "1", "flag", "0"}, []byte(body))
-	if err != nil {
-		return err
-	}
-	var at int64
-	text, _ := resp.Ext.Get("queueOffset")
-	if _, err := fmt.Sscan(text, &at); err != nil {
-		return err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.acknowledged[group] == nil {
-		c.acknowledged[group] = map[int64]string{}
-	}
-	for earlier := range c.acknowledged[group] {
-		if earlier >= at {
-			c.t.Errorf("%s has given out offset %d after %d", group, at, earlier)
-		}
-	}
-	c.acknowledged[group][at] = body
-	return nil
-}
-
-// load sends to each broker group until the returned function is called, which then requires that every acknowledged message is at its offset.
-func (c *cluster) load() (verify func()) {
-	ctx, cancel := context.WithCancel(c.ctx)
-	var senders sync.WaitGroup
-	for _, g := range c.file.Groups {
-		c.must(c.sendMessage(g.Name, "first"))
-		senders.Go(func() {
-			for i := 0; ctx.Err() == nil; i++ {
-				_ = c.sendMessage(g.Name, fmt.Sprint("message ", i)) // it may fail while nodes crash
-				<-time.After(250 * hop)
-			}
-		})
-	}
-	c.running.Go(senders.Wait)
-	return func() {
-		c.t.Helper()
-		cancel()
-		senders.Wait()
-		for _, g := range c.file.Groups {
-			c.until(func() string { err := c.sendMessage(g.Name, "last"); return unless(err == nil, fmt.Sprint(err)) })
-			c.verifyMessages(g.Name)
-		}
-	}
-}
-
-func (c *cluster) verifyMessages(group string) {
-	c.t.Helper()
-	var stored []string
-	for last := slices.Max(slices.Collect(maps.Keys(c.acknowledged[group]))); int64(len(stored)) <= last; {
-		c.until(func() string {
-			resp, err := c.at(group).Invoke(c.ctx, protocol.CodePullMessage, fields{"consumerGroup", "reader", "topic", topic, "queueId", "0", "queueOffset", fmt.Sprint(len(stored)),
-				"maxMsgNums", "32", "sysFlag", "4", "commitOffset", "0", "suspendTimeoutMillis", "0", "subscription", "*", "subVersion", "1", "expressionType", "TAG"}, nil)
-			if err != nil {
-				return err.Error()
-			}
-			for rest := resp.Body; len(rest) > 0; {
-				m, size, err := message.DecodeStored(rest)
-				c.must(err)
-				stored, rest = append(stored, string(m.Body)), rest[size:]
-			}
-			return unless(len(resp.Body) > 0, "messages are missing")
-		})
-	}
-	for at, body := range c.acknowledged[group] {
-		if stored[at] != body {
-			c.t.Fatalf("%s has %q at offset %d, want %q", group, stored[at], at, body)
-		}
-	}
 }
