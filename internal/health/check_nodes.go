@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -62,7 +61,11 @@ func checkLeader(g *Group) []Finding {
 	case l == nil || !l.Serving:
 		return []Finding{NoLeader.Find("group", g.Name)}
 	case len(l.NameServers) > 0 && !l.isRegistered():
-		return []Finding{Unregistered.Find("node", l.Node, "group", g.Name).withDetail(fmt.Sprint(l.NameServers))}
+		var reasons []string
+		for _, address := range slices.Sorted(maps.Keys(l.NameServers)) {
+			reasons = append(reasons, address+": "+l.NameServers[address])
+		}
+		return []Finding{Unregistered.Find("node", l.Node, "group", g.Name).withDetail(strings.Join(reasons, "; "))}
 	}
 	return nil
 }

@@ -33,6 +33,14 @@ func healthyGroup(size int) Group {
 	return g
 }
 
+func TestUnregisteredLeaderListsEachNameServersError(t *testing.T) {
+	g := healthyGroup(3)
+	g.Leader.NameServers = map[string]string{"b:9876": "timeout", "a:9876": "connection refused"}
+	if found := checkLeader(&g); len(found) != 1 || found[0].Detail != "a:9876: connection refused; b:9876: timeout" {
+		t.Errorf("got %+v", found)
+	}
+}
+
 func TestNodes(t *testing.T) {
 	const refused = "dial tcp: connection refused"
 	down := func(g *Group, at int) { g.Peers[at].Down, g.Peers[at].AdminErr = true, refused }
