@@ -76,6 +76,11 @@ func missingSecrets(c *config.Loaded) (warnings []string) {
 	if _, err := c.Admin.LoadToken(); err != nil {
 		warnings = append(warnings, fmt.Sprintf("brokers cannot start on this machine: %v", err))
 	}
+	if c.Tier.Bucket != "" {
+		if _, _, err := c.Tier.LoadKeys(); err != nil {
+			warnings = append(warnings, fmt.Sprintf("brokers cannot start on this machine: %v", err))
+		}
+	}
 	if _, err := c.Namesrv.LoadSecret(); err != nil {
 		warnings = append(warnings, fmt.Sprintf("brokers and NameServers cannot start on this machine: %v", err))
 	}

@@ -111,6 +111,13 @@ func TestConfigSaysWhatIsStillToDo(t *testing.T) {
 	if r := raftmq(t, nil, "config", "validate", file); r.Code != 0 || !strings.Contains(r.Stderr, "warning: brokers and NameServers cannot start on this machine: namesrv secret: "+filepath.Dir(file)) {
 		t.Errorf("validate without the secret of the NameServers: %+v", r)
 	}
+	text = "tier {\n  bucket = \"raftmq\"\n  endpoint = \"https://s3.example\"\n  region = \"r\"\n  access_key_file = \"none.key\"\n  secret_key_file = \"none.secret\"\n}\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if r := raftmq(t, nil, "config", "validate", file); r.Code != 0 || !strings.Contains(r.Stderr, "warning: brokers cannot start on this machine: tier access_key: "+filepath.Dir(file)) {
+		t.Errorf("validate without the keys of the bucket: %+v", r)
+	}
 	if r := raftmq(t, nil, "config", "validate", file+".none.hcl"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "there is no such file") {
 		t.Errorf("validate no file: %+v", r)
 	}
