@@ -201,6 +201,8 @@ func TestTopicsArePlacedAndExpanded(t *testing.T) {
 		c.refused(create("clicks", placement.Selection{Count: 4}, false), "4 broker groups are needed, but 3 are available")
 		c.refused(create("clicks", named("g0"), false), "only raftmq topic resize takes a broker group away")
 		c.refused(create("clicks", named("g0", "g2"), true), "only raftmq topic resize can give it a fixed layout")
+		_, err := op.Create(c.ctx, client.TopicChange{Name: "clicks", Attributes: "+cleanup.policy=COMPACTION"}, placement.Selection{}, true)
+		c.refused(err, "only a new topic can be compacted")
 		c.refused(g0.at().putTopic(orders, 0), "has a fixed layout without broker group g0")
 		c.refused(g2.at().putTopic(orders, 0), "has a fixed layout with 8 write queues")
 		c.refused(resize(c.ctx, newResizer(op), placement.Target{}), "is not being resized")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -30,6 +31,9 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
 		return c.createOrdered(ctx, s, change, chosen)
 	case ordered && newest.Layout == "" && newest.Ordered != OrderedByCompaction:
+		if slices.Contains(strings.Split(change.Attributes, ","), compacted.SetAttribute) {
+			return nil, refuse("topic %s exists, and only a new topic can be compacted", change.Name)
+		}
 		return nil, refuse("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
 	}
 	return c.grow(ctx, s, change, chosen)
