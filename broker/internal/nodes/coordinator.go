@@ -29,7 +29,7 @@ type coordinator struct {
 	began    time.Time
 	requests sync.WaitGroup
 	reported wait.Bell
-	writing  sync.Mutex // held while a change of the layout is computed and stored
+	writing  wait.Lock // held while a change of the layout is computed and stored
 
 	mu      sync.Mutex
 	reports map[string]timedReport // by node
@@ -46,7 +46,7 @@ type timedReport struct {
 
 func newCoordinator(term context.Context, d *Deps) *coordinator {
 	return &coordinator{
-		Deps: d, term: term, began: time.Now(), reported: wait.NewBell(),
+		Deps: d, term: term, began: time.Now(), reported: wait.NewBell(), writing: wait.NewLock(),
 		reports: map[string]timedReport{}, steps: map[string]layout.Step{}, release: make(chan struct{}),
 	}
 }
