@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -105,6 +106,34 @@ func TestPullFromASlowDiskEndsEarly(t *testing.T) {
 		if len(all) != pull.MessagesPerTimeCheck || number(t, resp, "nextBeginOffset") != pull.MessagesPerTimeCheck {
 			t.Errorf("%d messages from a slow disk, want %d", len(all), pull.MessagesPerTimeCheck)
 		}
+	})
+}
+
+// A retried send is compared with the stored message on a worker. It must not queue behind consumers that wait for the disk.
+func TestRetriedSendDoesNotWaitForReadsOfConsumers(t *testing.T) {
+	one(t, func(o *Options) { o.Raft.TailCacheBytes, o.HotBytes = 1, 1 }, func(t *testing.T, g *testGroup) {
+		const pulls = 16
+		g.withWindow(0, "2m")
+		for range pulls {
+			g.send(0, "T", 1, "", strings.Repeat("x", 256<<10), protocol.Success)
+		}
+		send := single(unique("A"), "x")
+		first := send.at(g, 0)
+		g.drain(0, "T", 0)           // makes the group
+		time.Sleep(10 * time.Second) // what was read is forgotten
+
+		var consumers sync.WaitGroup
+		removeHook := readHook(g.members[0].fs, func() { time.Sleep(time.Second) })
+		for i := range int64(pulls) {
+			consumers.Go(func() { _, _ = g.try(0, 11, pullFields("drain", "T", 1, i, "maxMsgNums", 1), nil) })
+		}
+		time.Sleep(100 * time.Millisecond) // the pulls have arrived
+		removeHook()
+		began := time.Now()
+		if again := send.at(g, 0); again != first || time.Since(began) > 100*time.Millisecond {
+			t.Errorf("stored at %s; the retry was answered with %s after %v", first, again, time.Since(began))
+		}
+		consumers.Wait()
 	})
 }
 

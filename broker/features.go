@@ -27,7 +27,7 @@ var features = []feature{
 	newFeature(produce.Feature, func(m *member) produce.Deps {
 		return produce.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
-			Workers: m.workers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
+			Workers: m.sendWorkers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
 			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas,
 		}
 	}),

@@ -230,6 +230,11 @@ var brokerMutants = []mutant{
 		pkg: "broker", test: "TestTheWindowEndsAndMayBeSetForAllTopics",
 	},
 	{
+		name: "retry-behind-reads", what: "a retried send queues behind consumers that wait for the disk",
+		file: "broker/features.go", is: "Workers: m.sendWorkers,", becomes: "Workers: m.workers,",
+		pkg: "broker", test: "TestRetriedSendDoesNotWaitForReadsOfConsumers",
+	},
+	{
 		name: "two-retries-at-once", what: "an attempt does not wait for another one that is under way",
 		file: "broker/internal/produce/dedup.go", is: "inFlight := p.inFlight[id]; inFlight {", becomes: "inFlight := p.inFlight[id]; inFlight && false {",
 		pkg: "broker", test: "TestAttemptsThatComeTogetherAreStoredOnce",
