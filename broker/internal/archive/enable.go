@@ -77,7 +77,7 @@ func (a *Archiver) writeMarker(ctx context.Context) error {
 // enable turns the tier on if the broker group is ready for it.
 func (u *uploader) enable(ctx context.Context) error {
 	if u.State.FeatureLevel() < state.LevelArchive {
-		return fmt.Errorf("%w: every member of the broker group must run release 0.6 or later", errNotYet)
+		return fmt.Errorf("%w: the leader has not yet heard from every member that it runs release 0.6 or later", errNotYet)
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

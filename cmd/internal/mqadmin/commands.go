@@ -132,7 +132,7 @@ func Run(ctx context.Context, args []string, out io.Writer, connect Connect) err
 	}
 	c := find(args[0])
 	if c == nil {
-		return fmt.Errorf("%w %s is not included in raftmq; RocketMQ's own mqadmin works with this cluster, too\n'mqadmin help' lists the available commands", ErrUsage, args[0])
+		return fmt.Errorf("%w %s is not included in raftmq; RocketMQ's own mqadmin works with this cluster, too, for the features that raftmq has\n'mqadmin help' lists the available commands", ErrUsage, args[0])
 	}
 	if slices.Contains(args[1:], "-h") || slices.Contains(args[1:], "--help") {
 		fmt.Fprintln(out, c.help())
