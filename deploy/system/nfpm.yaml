@@ -34,6 +34,11 @@ contents:
   - {src: "${STAGE}/LICENSES-OF-PARTS", dst: /usr/share/doc/raftmq/LICENSES-OF-PARTS, expand: true, file_info: {mode: 0644}}
   - {src: ../system/copyright, dst: /usr/share/doc/raftmq/copyright, packager: deb, file_info: {mode: 0644}}
   - {src: "${STAGE}/LICENSE", dst: /usr/share/licenses/raftmq/LICENSE, packager: rpm, expand: true, file_info: {mode: 0644}}
+  # rpm removes only the directories that a package lists.
+  - {dst: /usr/share/doc/raftmq, type: dir, packager: rpm, file_info: {mode: 0755}}
+  - {dst: /usr/share/doc/raftmq/examples, type: dir, packager: rpm, file_info: {mode: 0755}}
+  - {dst: /usr/share/doc/raftmq/monitoring, type: dir, packager: rpm, file_info: {mode: 0755}}
+  - {dst: /usr/share/licenses/raftmq, type: dir, packager: rpm, file_info: {mode: 0755}}
 
 deb:
   compression: gzip

@@ -45,6 +45,7 @@ type release struct {
 
 var (
 	podName = regexp.MustCompile(`mq-(\d)\.mq-members\.default\.svc`)
+	peerID  = regexp.MustCompile(`(?m)^( +)id: mq-(\d)$`)
 	port    = regexp.MustCompile(`:(109\d\d|409\d\d|8082|9876)\b`)
 )
 
@@ -97,7 +98,8 @@ func (r *release) upgrade(nodes int) {
 	if r.pods > 0 {
 		r.runJob(manifests["Job mq-shrink"])
 	}
-	r.write("cluster.yaml", manifests["ConfigMap mq"].Data["cluster.yaml"])
+	// Pods listen for admin requests on all interfaces. These processes share their interfaces, so each gets its own address.
+	r.write("cluster.yaml", peerID.ReplaceAllString(manifests["ConfigMap mq"].Data["cluster.yaml"], fmt.Sprintf("$0\n${1}admin: 127.0.0.1$2:%d", r.other)))
 	set := manifests["StatefulSet mq"].Spec
 	for i := max(r.pods, set.Replicas) - 1; i >= 0; i-- {
 		pod := fmt.Sprint("mq-", i)

@@ -50,7 +50,10 @@ that have not restarted yet, so an upgrade never moves to require by itself. The
 {{- end }}
 {{- end }}
 
-{{- /* The cluster file. Members find each other by the names of their pods. Clients are told one address for all, unless the value nodes is set. */}}
+{{- /*
+The cluster file. Members find each other by the names of their pods. Clients are told one address for all, unless the value nodes is set.
+No listen address may contain a pod's name, which rules out the peer key admin: when a pod starts, DNS still lacks its name or has its previous address.
+*/}}
 {{- define "raftmq.cluster" -}}
 {{- $name := include "raftmq.name" . }}
 {{- $hosts := list }}
@@ -74,7 +77,7 @@ that have not restarted yet, so an upgrade never moves to require by itself. The
 {{- end }}
 {{- $peers := list }}
 {{- range $i, $host := $hosts }}
-{{- $peer := dict "id" (printf "%s-%d" $name $i) "raft" (printf "%s:%d" $host (add 40911 $shift)) "admin" (printf "%s:8082" $host) "client" $client "client_listen" (printf ":%d" (add 10911 $shift)) }}
+{{- $peer := dict "id" (printf "%s-%d" $name $i) "raft" (printf "%s:%d" $host (add 40911 $shift)) "client" $client "client_listen" (printf ":%d" (add 10911 $shift)) }}
 {{- if $.Values.nodes }}
 {{- $_ := set $peer "client" (printf "%s:%d" $host (add 10911 $shift)) }}
 {{- end }}
