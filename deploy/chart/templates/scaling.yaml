@@ -17,6 +17,9 @@
 {{- else if and $config (not $running) (gt $nodes $replicas) }}
 {{- fail "upgrade with nodes equal to replicas first, and raise it when all pods have restarted" }}
 {{- end }}
+{{- end }}
+{{- /* The upgrade that first sets nodes has no jobs: nothing moves, and the running pods would refuse them, as they lack config.admin.allow. */}}
+{{- if and $nodes (or $running (not $config)) }}
 {{- $adds := list }}
 {{- $remove := list "node" "remove" "--all-except" }}
 {{- range $i := until $nodes }}
