@@ -200,7 +200,7 @@ final class ConsumeCases {
         sink.await(SETTLE, want);
         AtomicInteger resets = new AtomicInteger(); // mqadmin gives up after 5 s, and the broker may have served the request
         Cluster.eventually(SETTLE, () -> {
-            resets.incrementAndGet();
+            resets.addAndGet(1 + c.repeatedAddresses(topic)); // mqadmin asks each broker name, and a second request through one member is a new reset
             String output = MqAdmin.run(c, "resetOffsetByTime", "-g", group, "-t", topic, "-s", "0");
             check(output.contains(topic), "mqadmin printed %s", output);
         });
