@@ -198,9 +198,11 @@ final class ConsumeCases {
         Sink sink = new Sink();
         c.consume(group, topic, "*", sink);
         sink.await(SETTLE, want);
+        // mqadmin asks each broker name, and a second request through one member is a new reset.
+        Cluster.eventually(SETTLE, () -> check(c.repeatedAddresses(topic) == 0, "two broker names in the route of %s lead to one member", topic));
         AtomicInteger resets = new AtomicInteger(); // mqadmin gives up after 5 s, and the broker may have served the request
         Cluster.eventually(SETTLE, () -> {
-            resets.addAndGet(1 + c.repeatedAddresses(topic)); // mqadmin asks each broker name, and a second request through one member is a new reset
+            resets.incrementAndGet();
             String output = MqAdmin.run(c, "resetOffsetByTime", "-g", group, "-t", topic, "-s", "0");
             check(output.contains(topic), "mqadmin printed %s", output);
         });
