@@ -9,12 +9,13 @@
 //
 // # Flow
 //
-// The lists, one file an area, have the mutants: the file, what stands there, what stands there instead, and the shortest test that finds it. main.go writes
-// the overlay, runs the test with it, and prints a line of a table. table_test.go sees to it that the list keeps up
-// with the code.
+// The lists, one file an area, have the mutants: the file, what stands there, what stands there instead, and the shortest test that finds it. shared.go puts
+// them into one build, each behind a switch. build.go compiles and runs a test with an overlay, trial.go reaches a verdict for each mutant, and main.go
+// prints the table. table_test.go sees to it that the list keeps up with the code.
 //
 // # Invariants
 //
 //  1. The text to be replaced stands in its file exactly once.
 //  2. A mutant counts as found when its test fails and says which check failed; a mutant that does not compile is a fault of the list.
+//  3. A mutant counts as found only if its test passes in the shared build while no mutant is active.
 package main
