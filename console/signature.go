@@ -17,7 +17,7 @@ const (
 	headerSignature = "X-Raftmq-Signature" // KIND=HEX, separated by commas
 	headerTime      = "X-Raftmq-Time"      // seconds since 1970
 	headerUser      = "X-Raftmq-User"      // query-escaped name of the user who signed
-	// headerFor has the host of the client on whose behalf a node sends a request.
+	// headerFor has the host of the client on whose behalf a node sends a request. It is trusted only with the token or a signature by the Raft secret.
 	headerFor = "X-Raftmq-For"
 	// headerDelegated marks a request that a node sends on behalf of a client without the token. The node's own token then does not replace a login.
 	headerDelegated = "X-Raftmq-Delegated"
