@@ -45,7 +45,7 @@ git ls-files '*.go' | xargs gofmt -l | sed 's/$/: not formatted/' | tee -a "$fin
 modules=$(git ls-files '*go.mod' | xargs dirname)
 for dir in $modules; do go vet -C "$dir" ./...; done # what follows needs code that compiles
 
-go test -vet=off -run TestEveryMutantCompiles ./test/mutants
+go test -vet=off -run 'TestEveryMutantCompiles|TestVerdicts' ./test/mutants
 
 staticcheck=$(go tool -n staticcheck)
 git diff --no-renames --diff-filter=A --name-only "$first" -- '*.go' >"$work/new"
