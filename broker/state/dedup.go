@@ -233,27 +233,25 @@ func (s *State) DedupEntries() (entries int, evicted uint64) {
 
 // fingerprintTable maps fingerprints to the position of their newest message. The zero table is empty.
 //
-// It is a hash table with linear probing. A large table misses the processor's cache at every insertion, so insertions are made in batches, whose misses overlap.
+// It is a hash table with linear probing. The slots of a large table are in neither the processor's cache nor its TLB, so probing reads a separate array with
+// one byte of hash for each slot, and a look-up of a new fingerprint rarely touches a slot. Insertions are made in batches, whose cache misses overlap.
 // With a Go map they took 4 % of the processor time of a broker group at full load.
 type fingerprintTable struct {
 	slots      []fingerprinted // a power of two of them, at most three quarters used
+	tags       []uint8         // for each slot: 0 if it is empty, whatever it contains; otherwise the tag of its fingerprint
 	used       int
 	multiplier uint64          // odd. Seeded as a Go map is: clients cannot choose fingerprints with the same slot, and no result depends on it
 	batch      []fingerprinted // not in slots yet, the newest last
 	added      int             // calls of put
-	touched    offset.Physical // keeps the compiler from dropping the loads of prefetch
+	touched    uint8           // keeps the compiler from dropping the loads of prefetch
 }
 
-// fingerprinted is an empty slot if at is 0, where no message lies.
 type fingerprinted struct {
 	fingerprint uint64
 	at          offset.Physical
 }
 
-const (
-	fingerprintBatch = 32
-	slotsPerPage     = 4096 / dedupEntrySize
-)
+const fingerprintBatch = 32
 
 func (t *fingerprintTable) put(fingerprint uint64, at offset.Physical) {
 	t.added++
@@ -268,16 +266,20 @@ func (t *fingerprintTable) get(fingerprint uint64) (at offset.Physical, found bo
 			return e.at, true
 		}
 	}
-	if t.used > 0 {
-		at = t.slot(fingerprint).at
+	if t.used == 0 {
+		return 0, false
 	}
-	return at, at != 0
+	if i, _ := t.probe(fingerprint); t.tags[i] != 0 {
+		return t.slots[i].at, true
+	}
+	return 0, false
 }
 
-// prefetch loads the slot of a fingerprint into the cache. Nothing waits for the result, so the misses of consecutive calls overlap.
+// prefetch loads the first tag that probe will read into the cache. Nothing waits for the result, so the misses of consecutive calls overlap.
 func (t *fingerprintTable) prefetch(fingerprint uint64) {
-	if len(t.slots) > 0 {
-		t.touched += t.slots[t.home(fingerprint)].at
+	if len(t.tags) > 0 {
+		home, _ := t.hash(fingerprint)
+		t.touched += t.tags[home]
 	}
 }
 
@@ -286,8 +288,8 @@ func (t *fingerprintTable) recycle(entries int) fingerprintTable {
 	if len(t.slots) > 4*entries {
 		return fingerprintTable{}
 	}
-	clear(t.slots)
-	return fingerprintTable{slots: t.slots, multiplier: t.multiplier}
+	clear(t.tags)
+	return fingerprintTable{slots: t.slots, tags: t.tags, multiplier: t.multiplier}
 }
 
 func (t *fingerprintTable) flush() {
@@ -297,48 +299,46 @@ func (t *fingerprintTable) flush() {
 	for _, e := range t.batch {
 		t.prefetch(e.fingerprint)
 	}
-	t.insert(t.batch)
+	for _, e := range t.batch {
+		t.insert(e)
+	}
 	t.batch = t.batch[:0]
 }
 
 // grow doubles the table. Entries keep their order, so it reads and writes memory in sequence.
 func (t *fingerprintTable) grow() {
-	old := t.slots
-	if old == nil {
+	slots, tags := t.slots, t.tags
+	if slots == nil {
 		t.multiplier = maphash.Comparable(maphash.MakeSeed(), 0) | 1
 	}
-	t.slots, t.used = make([]fingerprinted, 2*max(len(old), fingerprintBatch)), 0
-	// Memory fresh from the kernel takes two page faults if it is read before it is written, as insert would do, and one otherwise.
-	for i := 0; i < len(t.slots); i += slotsPerPage {
-		t.slots[i].at = 0
-	}
-	t.insert(old)
-}
-
-func (t *fingerprintTable) insert(entries []fingerprinted) {
-	for _, e := range entries {
-		if e.at == 0 {
-			continue
+	size := 2 * max(len(slots), fingerprintBatch)
+	t.slots, t.tags, t.used = make([]fingerprinted, size), make([]uint8, size), 0
+	for i, tag := range tags {
+		if tag != 0 {
+			t.insert(slots[i])
 		}
-		s := t.slot(e.fingerprint)
-		if s.at == 0 {
-			t.used++
-		}
-		*s = e
 	}
 }
 
-// home is the first slot that a fingerprint may have.
-func (t *fingerprintTable) home(fingerprint uint64) int {
-	i, _ := bits.Mul64(fingerprint*t.multiplier, uint64(len(t.slots)))
-	return int(i)
+func (t *fingerprintTable) insert(e fingerprinted) {
+	i, tag := t.probe(e.fingerprint)
+	if t.tags[i] == 0 {
+		t.used++
+	}
+	t.slots[i], t.tags[i] = e, tag
 }
 
-// slot returns the slot that has a fingerprint, or the empty one that it would get.
-func (t *fingerprintTable) slot(fingerprint uint64) *fingerprinted {
-	for i := t.home(fingerprint); ; i = (i + 1) & (len(t.slots) - 1) {
-		if s := &t.slots[i]; s.at == 0 || s.fingerprint == fingerprint {
-			return s
-		}
+// hash returns the first slot that a fingerprint may have, and its tag, which is never 0. They come from different bits of the product.
+func (t *fingerprintTable) hash(fingerprint uint64) (home int, tag uint8) {
+	high, low := bits.Mul64(fingerprint*t.multiplier, uint64(len(t.tags)))
+	return int(high), max(uint8(low>>56), 1)
+}
+
+// probe returns the slot that has a fingerprint, or the empty one that it would get, and its tag.
+func (t *fingerprintTable) probe(fingerprint uint64) (slot int, tag uint8) {
+	slot, tag = t.hash(fingerprint)
+	for t.tags[slot] != 0 && (t.tags[slot] != tag || t.slots[slot].fingerprint != fingerprint) {
+		slot = (slot + 1) & (len(t.tags) - 1)
 	}
+	return slot, tag
 }
