@@ -15,7 +15,7 @@ import (
 const (
 	watchInterval = 100 * time.Millisecond // while the log grows, or something is wrong; else it is commitlog.StallGap
 	stallSuspends = time.Second            // a storage call older than this stops the member's Raft traffic
-	stallFatal    = 30 * time.Second       // and one older than this ends the process
+	stallFatal    = 30 * time.Second       // and one older than this stops the member
 )
 
 // watchdog looks at storage (design D12). Raft goes on heart-beating while the leader's disk hangs, so somebody else must make

@@ -71,7 +71,7 @@ func (f *flags) read(cmd *cobra.Command, names []string) ([]protocol.PlainAccoun
 // TestImportDecidesLikeRocketMQ checks that the list is complete, that each item is true, and that each command grants what it says.
 const commonDifferences = `
 Differences from RocketMQ 4.9.8 for all normal users:
-  RocketMQ allowed any account these requests. Here they need a rule, which the command creates:
+  RocketMQ allowed any account these requests. Here each needs a rule; run the command below it to create the rule:
     batch sends, ending transactions, locks, pop, offset queries, viewing by ID and sending back, beyond the account's own topics and consumer groups
       raftmq acl allow USER pub,sub Topic:NAME Group:NAME
     reading status, consumer progress and configuration (get also allows looking up messages by key and ID)
