@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Measures sends as applications make them, each kind beside its yardstick in the same round: the stock Java producer beside one RocketMQ broker without a
 # replica or an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
+# Its "floor" rows are the same sends to servers that do only the unavoidable work (test/floorbroker, test/emptygrpc), beside the same yardstick.
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
 #
-# Let nothing else run meanwhile: a round takes 1.5 minutes, or 3 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# Let nothing else run meanwhile: a round takes 2.5 minutes, or 4 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
 # meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
 # PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
@@ -13,7 +14,7 @@ cd "$(dirname "$0")/.."
 rounds=${1:-5} commit=${2:-} port=${PORT:-25800} each=${SECONDS_EACH:-3}
 # shellcheck source=scripts/members.sh
 . scripts/members.sh
-peer=127.0.0.1:$((port + 100)) programs=(raftmq)
+peer=127.0.0.1:$((port + 100)) floor=127.0.0.1:$((port + 60)) empty=127.0.0.1:$((port + 90)) programs=(raftmq) servers=()
 times=(--warmup 1s --duration "${each}s")
 
 # note KIND VALUE adds a row.
@@ -32,19 +33,6 @@ stock() {
     java_rate "$1" $threads "$each"
     note "stock $threads@$2" "$java_rate"
   done
-}
-
-# fsyncs measures how many small synced writes each of three processes gets per second when they write at once, as three members do.
-fsyncs() {
-  local member writers=() from
-  for member in 0 1 2; do dd if=/dev/zero of="$work/fsync$member" bs=4k count=2000 conv=fsync status=none; done
-  from=$EPOCHREALTIME
-  for member in 0 1 2; do
-    dd if=/dev/zero of="$work/fsync$member" bs=4k count=2000 conv=notrunc oflag=dsync status=none &
-    writers+=($!)
-  done
-  wait "${writers[@]}"
-  note fsyncs "$(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { print 2000 / (to - from) }')"
 }
 
 # disk measures how fast the disk takes synced writes into a file that was written before. Three members share that.
@@ -80,15 +68,52 @@ measure() { # PROGRAM
   done
 }
 
-# row TITLE KIND YARDSTICK prints the row of each program. A yardstick that ends in @ is one of the same program.
+stop_servers() {
+  [ ${#servers[@]} = 0 ] || { kill "${servers[@]}"; wait "${servers[@]}"; } 2>/dev/null || true
+  servers=()
+}
+
+# floor_brokers GROUPS starts the three nodes of test/floorbroker.
+floor_brokers() {
+  local node
+  stop_servers
+  rm -rf "$work/floor"
+  mkdir "$work/floor"
+  for node in 0 1 2; do
+    "$work/floorbroker" -node $node -groups "$1" -port "${floor#*:}" -dir "$work/floor" 2>>"$work/floor.log" &
+    servers+=($!)
+  done
+  until bench produce -n "$floor" --messages 100 >/dev/null 2>&1; do
+    kill -0 "${servers[@]}" || { cat "$work/floor.log" >&2; exit 1; }
+    sleep 0.1
+  done
+}
+
+measure_floors() {
+  floor_brokers 1
+  stock "$floor" floor
+  rate connections@floor produce -n "$floor" -w 1000 --connections 1000 "${times[@]}"
+  rate large@floor produce -n "$floor" --size 256KiB -w 16 "${times[@]}"
+  "$work/emptygrpc" "$empty" &
+  servers+=($!)
+  until bench receive -n "$floor" --endpoint "$empty" --messages 1 >/dev/null 2>&1; do kill -0 $!; sleep 0.1; done
+  rate grpc@floor receive -n "$floor" --endpoint "$empty" -w 1024 --timeout 10s "${times[@]}"
+  floor_brokers 9
+  rate "9 groups@floor" produce -n "$floor" -w 126 --connections 1 "${times[@]}"
+  stop_servers
+}
+
+# row TITLE KIND YARDSTICK prints the row of each program, and of the floor if there is one. A yardstick that ends in @ is one of the same program; for the floor, of raftmq.
 row() {
   local program
   for program in "${programs[@]}"; do
     ratios "${3/%@/@$program}" "$2@$program" | sed "s/^| [^|]*/| $1 | $program /"
   done
+  ratios "${3/%@/@raftmq}" "$2@floor" | sed "/| 0 |$/d; s/^| [^|]*/| $1 | floor /"
 }
 
 build "$raftmq"
+CGO_ENABLED=0 go build -trimpath -o "$work" ./test/floorbroker ./test/emptygrpc
 if [ -n "$commit" ]; then
   mkdir "$work/source"
   git archive "$commit" | tar -x -C "$work/source"
@@ -107,7 +132,7 @@ done
 "$raftmq" topic create stock --queues 8 -n "$peer" >/dev/null
 coproc producer { exec java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java; }
 # shellcheck disable=SC2154
-trap 'kill -CONT -- "-$rocketmq"; kill "$rocketmq" "$producer_PID"; wait; finish' EXIT
+trap 'stop_servers; kill -CONT -- "-$rocketmq"; kill "$rocketmq" "$producer_PID"; wait; finish' EXIT
 say "warming up the JVMs"
 for threads in 16 1 128 1; do java_rate "$peer" $threads $((${WARM_UP:-60} / 4)); done # one thread leaves a core to the compilers
 
@@ -119,7 +144,8 @@ for round in $(seq "$rounds"); do
   kill -STOP -- "-$rocketmq"
   sync
   disk
-  fsyncs
+  say "round $round, floors"
+  measure_floors
   for turn in "${!programs[@]}"; do
     program=${programs[(round + turn) % ${#programs[@]}]} # each goes first in every other round
     say "round $round, $program"
@@ -130,9 +156,14 @@ done
 echo '| Sends | Build | Ratio, median (lowest–highest) | msg/s |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
-ratios "stock 1@rocketmq" fsyncs | sed 's/^| [^|]*/| one synced write at a time by each of three processes, beside that broker with 1 in flight | dd /'
 row "gRPC, beside remoting" grpc plain@
 row "through follower aliases, beside the leader alone" aliases leader@
 row "nine broker groups, beside one" "9 groups" "1 groups@"
 row "1,000 connections, beside four" connections plain@
 row "256 KiB, beside a third of the disk's rate" large disk
+if [ -n "$commit" ]; then
+  printf '\n| Sends | Ratio to %s, median (lowest–highest) | msg/s |\n|---|---|---|\n' "$commit"
+  for kind in "stock 128" "stock 16" "stock 1" plain grpc aliases leader connections large "1 groups" "9 groups"; do
+    ratios "$kind@$commit" "$kind@raftmq" | sed 's/@raftmq//'
+  done
+fi
