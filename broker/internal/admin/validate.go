@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -128,6 +129,9 @@ func validatePlacedUpdate(t *state.Topic, c *protocol.TopicConfig) error {
 	case queuelayout.IsResizing(t.Attributes):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel", t.Name)
 	case queuelayout.IsFixed(t.Attributes) && c.WriteQueueNums != t.WriteQueues:
+		if t.Compacted() {
+			return compaction.RefuseResize(t)
+		}
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has a fixed layout with %d write queues here; change them with raftmq topic resize", t.Name, t.WriteQueues)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 )
@@ -87,9 +88,13 @@ func (s placements) checkTopicUpdate(rec *state.CatalogRecord) error {
 		return nil
 	}
 	for _, other := range s.topicRecords(rec.Name) {
-		if isPlaced(other) {
-			return invalid("topic %s has a fixed layout without broker group %s; add it with raftmq topic resize, or name the topic's broker groups with --groups", rec.Name, rec.Scope)
+		if !isPlaced(other) {
+			continue
 		}
+		if compacted.Is(decodeTopic(other).Attributes) {
+			return invalid("topic %s is compacted, so it cannot get queues in broker group %s; name the topic's broker groups with --groups", rec.Name, rec.Scope)
+		}
+		return invalid("topic %s has a fixed layout without broker group %s; add it with raftmq topic resize, or name the topic's broker groups with --groups", rec.Name, rec.Scope)
 	}
 	return nil
 }

@@ -107,6 +107,7 @@ func (h *handler) topicStatus(t *state.Topic, ends []int64) *placement.TopicStat
 	}
 	subscribers := h.subscribers()[t.Name]
 	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.lag(t, subscribers, ends)}
+	status.Static, status.Managed = statictopic.Of(t.Attributes).IsStatic(), h.isManaged(t.Name)
 	status.Version, status.Layout = queuelayout.Split(t.Attributes[queuelayout.Attribute])
 	if queuelayout.IsResizing(t.Attributes) {
 		_ = json.Unmarshal([]byte(t.Attributes[queuelayout.AttributeResize]), &status.Resize) // a broker has encoded it
@@ -158,7 +159,7 @@ func (h *handler) change(r *rpc.Request) error {
 	case h.isManaged(t.Name):
 		return rpc.Refuse(rpc.ErrBadParameter, "the brokers manage the queues of topic %s", t.Name)
 	case statictopic.Of(t.Attributes).IsStatic():
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static; its logical queues cannot move, and only mqadmin updateStaticTopic adds to them", t.Name)
+		return rpc.Refuse(rpc.ErrBadParameter, "%s", placement.RemarkStaticQueues(t.Name))
 	}
 	if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)

@@ -27,14 +27,17 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	if err := s.err(); err != nil {
 		return nil, err
 	}
-	switch _, newest := s.newest(); {
+	_, newest := s.newest()
+	isCompacted := newest != nil && newest.Ordered == OrderedByCompaction
+	switch {
+	case newest != nil && !isCompacted && slices.Contains(strings.Split(change.Attributes, ","), compacted.SetAttribute):
+		return nil, refuse("topic %s exists, and only a new topic can be compacted; choose another name, or delete the topic first", change.Name)
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
 		return c.createOrdered(ctx, s, change, chosen)
-	case ordered && newest.Layout == "" && newest.Ordered != OrderedByCompaction:
-		if slices.Contains(strings.Split(change.Attributes, ","), compacted.SetAttribute) {
-			return nil, refuse("topic %s exists, and only a new topic can be compacted", change.Name)
-		}
-		return nil, refuse("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
+	case ordered && newest.Layout == "" && !isCompacted:
+		return nil, s.adviseResize("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
+	case isCompacted && newest.Layout != "" && change.WriteQueues != nil && *change.WriteQueues != newest.Write:
+		return nil, errCompacted(change.Name) // else ChangeTopic would advise waiting for the consumers of removed queues
 	}
 	return c.grow(ctx, s, change, chosen)
 }
@@ -64,7 +67,7 @@ func (c Cluster) grow(ctx context.Context, s *survey, change client.TopicChange,
 	added := slices.DeleteFunc(slices.Clone(chosen), func(group string) bool { return slices.Contains(present, group) })
 	for _, group := range present {
 		if isActive(s.status[group]) && !slices.Contains(chosen, group) {
-			return nil, refuse("topic %s has queues in %s; only raftmq topic resize takes a broker group away", s.topic, strings.Join(present, ", "))
+			return nil, s.adviseResize("topic %s has queues in %s; only raftmq topic resize takes a broker group away", s.topic, strings.Join(present, ", "))
 		}
 	}
 	if len(added) > 0 && len(s.groups(hasTopic)) > 0 {
@@ -82,10 +85,10 @@ func (c Cluster) grow(ctx context.Context, s *survey, change client.TopicChange,
 // checkGrowth returns an error if an existing topic must not get queues in more broker groups.
 func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.TopicChange, added []string) error {
 	for _, group := range s.groups(hasTopic) {
-		if why := s.status[group].Topic.Ordered; why == OrderedByCompaction {
-			return errCompacted(s.topic)
-		} else if why != "" {
-			return refuse("topic %s is ordered, because %s; more queues would move its keys, so use raftmq topic resize", s.topic, why)
+		if t := s.status[group].Topic; t.Static {
+			return refuse("%s", RemarkStaticQueues(s.topic))
+		} else if t.Ordered != "" {
+			return s.adviseResize("topic %s is ordered, because %s; more queues would move its keys, so use raftmq topic resize", s.topic, t.Ordered)
 		}
 		if slices.Contains(added, group) && change.WriteQueues == nil {
 			return refuse("broker group %s has topic %s without write queues; add them with raftmq topic create %[2]s --broker %[1]s --queues N", group, s.topic)
@@ -145,7 +148,7 @@ func (c Cluster) checkLayout(ctx context.Context, s *survey, l queuelayout.Layou
 		return refusal{err}
 	}
 	if message.IsRetryTopic(s.topic) || message.IsDLQTopic(s.topic) || message.IsSystemTopic(s.topic) {
-		return refuse("the brokers manage the queues of topic %s", s.topic)
+		return errManaged(s.topic)
 	}
 	if err := s.requireCatalog(groups); err != nil {
 		return err

@@ -56,6 +56,8 @@ type TopicStatus struct {
 	Layout  string           `json:"layout,omitempty"`  // the fixed layout
 	Resize  *Resize          `json:"resize,omitempty"`  // the resize in progress
 	Ordered string           `json:"ordered,omitempty"` // why the topic counts as ordered
+	Static  bool             `json:"static,omitempty"`  // it has logical queues
+	Managed bool             `json:"managed,omitempty"` // the brokers decide about its queues
 	Ends    []int64          `json:"ends"`              // the offsets up to which Lag is counted
 	Lag     map[string]int64 `json:"lag,omitempty"`     // by consumer group, without those that have none
 }
@@ -66,6 +68,16 @@ const OrderedByCompaction = "it is compacted"
 // errCompacted refuses to change the queues of a compacted topic.
 func errCompacted(topic string) error {
 	return refuse("topic %s is compacted, so its keys must stay in their queues; copy it to a new topic and delete it", topic)
+}
+
+// errManaged refuses to change the queues of a system, retry or dead-letter topic.
+func errManaged(topic string) error {
+	return refuse("the brokers manage the queues of topic %s", topic)
+}
+
+// RemarkStaticQueues says why the queues of a static topic cannot be placed, and what to do.
+func RemarkStaticQueues(topic string) string {
+	return "topic " + topic + " is static; its logical queues cannot move, and only mqadmin updateStaticTopic adds to them"
 }
 
 // Queues are the queues of a topic in one broker group.

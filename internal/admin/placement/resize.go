@@ -53,8 +53,8 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 	if t == nil {
 		return nil, s.errNoTopic()
 	}
-	if t.Ordered == OrderedByCompaction {
-		return nil, errCompacted(r.Topic)
+	if err := s.checkResizable(); err != nil {
+		return nil, err
 	}
 	given := !target.Groups.isZero() || target.PerGroup != 0 || target.Total != 0
 	if rs := t.Resize; rs != nil {

@@ -136,6 +136,26 @@ func (s *survey) errNoTopic() error {
 	return cmp.Or(s.err(), refuse("there is no topic %s; raftmq topic list shows the existing topics", s.topic))
 }
 
+// checkResizable returns an error if the topic is of a kind that cannot be resized.
+func (s *survey) checkResizable() error {
+	for _, group := range s.groups(hasTopic) {
+		switch t := s.status[group].Topic; {
+		case t.Static:
+			return refuse("%s", RemarkStaticQueues(s.topic))
+		case t.Ordered == OrderedByCompaction:
+			return errCompacted(s.topic)
+		case t.Managed:
+			return errManaged(s.topic)
+		}
+	}
+	return nil
+}
+
+// adviseResize returns a refusal that advises a resize, or else the reason why the topic cannot be resized.
+func (s *survey) adviseResize(format string, args ...any) error {
+	return cmp.Or(s.checkResizable(), refuse(format, args...))
+}
+
 // requireCatalog returns an error unless one change can reach all of groups.
 func (s *survey) requireCatalog(groups []string) error {
 	for _, group := range groups {
