@@ -34,6 +34,8 @@ type TopicChanged struct {
 	Addr string
 	Was  *protocol.TopicConfig // nil: it was made
 	Is   protocol.TopicConfig
+
+	unmetRetention string // protocol.UnmetRetentionField of the topic that this one is a copy of
 }
 
 // ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is read first. Nothing is changed
@@ -58,6 +60,9 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 			if t.Was == nil && groups != nil {
 				header, body = withSubscribers{header}, groups
 			}
+			if t.unmetRetention != "" {
+				header = withUnmetRetention{header, t.unmetRetention}
+			}
 			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, header, body); err != nil {
 				failures = append(failures, fmt.Errorf("topic %s at %s: %w", c.Name, a.client.LeaderNow(t.Addr), err))
 				continue
@@ -71,6 +76,16 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 	return done, errors.Join(failures...)
 }
 
+// withUnmetRetention adds protocol.UnmetRetentionField to a header.
+type withUnmetRetention struct {
+	protocol.Header
+	retention string
+}
+
+func (h withUnmetRetention) AppendFields(dst protocol.Fields) protocol.Fields {
+	return h.Header.AppendFields(dst).Set(protocol.UnmetRetentionField, h.retention)
+}
+
 // PlanTopic is what ChangeTopic would do at each address, or why it would not.
 func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
 	queues := int32(8)
@@ -80,20 +95,23 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 		}
 	}
 	is := protocol.TopicConfig{TopicName: c.Name, ReadQueueNums: queues, WriteQueueNums: queues, Perm: protocol.PermRead | protocol.PermWrite}
+	var unmetRetention string
 	all := make([]TopicChanged, len(addrs))
 	for i, addr := range slices.Backward(addrs) { // the first one is the example
-		was, err := a.TopicAt(ctx, addr, c.Name)
+		was, ext, err := topicConfigAt(ctx, a.client, addr, c.Name)
 		if err != nil {
 			return nil, fmt.Errorf("topic %s at %s: %w", c.Name, addr, err)
 		}
 		if all[i] = (TopicChanged{Addr: addr, Was: was}); was != nil {
 			is = *was
+			unmetRetention, _ = ext.Get(protocol.UnmetRetentionField)
 		}
 	}
 	for i := range all {
-		all[i].Is = c.apply(is)
 		if all[i].Was != nil {
 			all[i].Is = c.apply(*all[i].Was)
+		} else {
+			all[i].Is, all[i].unmetRetention = c.apply(is), unmetRetention
 		}
 		if err := a.hides(ctx, &all[i], c.HideUnread); err != nil {
 			return nil, fmt.Errorf("topic %s at %s: %w", c.Name, all[i].Addr, err)
@@ -279,24 +297,30 @@ func (a *Admin) Leaders(ctx context.Context, cluster string) (addrs []string, er
 
 // TopicAt is a topic as the leader at addr has it, nil if it has none.
 func (a *Admin) TopicAt(ctx context.Context, addr, topic string) (*protocol.TopicConfig, error) {
-	resp, err := a.client.Invoke(ctx, addr, protocol.CodeGetTopicConfig, &protocol.TopicHeader{Topic: topic}, nil)
+	t, _, err := topicConfigAt(ctx, a.client, addr, topic)
+	return t, err
+}
+
+// topicConfigAt is TopicAt that also returns the extFields of the response.
+func topicConfigAt(ctx context.Context, c *Client, addr, topic string) (*protocol.TopicConfig, protocol.Fields, error) {
+	resp, err := c.Invoke(ctx, addr, protocol.CodeGetTopicConfig, &protocol.TopicHeader{Topic: topic}, nil)
 	switch {
 	case IsCode(err, protocol.TopicNotExist):
-		return nil, nil
+		return nil, nil, nil
 	case IsCode(err, protocol.RequestCodeNotSupported): // RocketMQ 4 has the whole table only
-		if resp, err = a.client.Invoke(ctx, addr, protocol.CodeGetAllTopicConfig, nil, nil); err != nil {
-			return nil, err
+		if resp, err = c.Invoke(ctx, addr, protocol.CodeGetAllTopicConfig, nil, nil); err != nil {
+			return nil, nil, err
 		}
 		var all protocol.TopicConfigSerializeWrapper
 		if err := all.Decode(resp.Body); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return valueAt(all.TopicConfigTable, topic), nil
+		return valueAt(all.TopicConfigTable, topic), nil, nil
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	}
 	t := &protocol.TopicConfig{}
-	return t, t.Decode(resp.Body)
+	return t, resp.Ext, t.Decode(resp.Body)
 }
 
 // GroupAt is a consumer group as the leader at addr has it, nil if it has none.

@@ -37,6 +37,10 @@ const AbsentGroupsField = "raftmqAbsent"
 // body is a GroupList of consumer groups that subscribe to the topic in other broker groups.
 const SubscribersField = "raftmqSubscribers"
 
+// UnmetRetentionField, in the answer to 351, is the topic's retention if the broker group cannot keep messages for that long, for example because its tier was
+// turned off. A request 17 that copies the topic to another broker group repeats the field, so that this retention is accepted there too.
+const UnmetRetentionField = "raftmqUnmetRetention"
+
 // AllGroupsField with the value "true" makes DELETE_TOPIC_IN_BROKER delete the topic in all broker groups that follow the cluster catalog, including those
 // that are down. Only raftmq's brokers know it.
 const AllGroupsField = "raftmqAllGroups"

@@ -18,19 +18,28 @@ func (s *Settings) TopicRetention(t *state.Topic) time.Duration {
 	return own
 }
 
+// UnmetRetention returns the retention of topic t if the broker group cannot keep messages for that long, or else 0.
+func (s *Settings) UnmetRetention(t *state.Topic) time.Duration {
+	if own := topicretention.Of(t.Attributes); s.exceedsLog(own) {
+		return own
+	}
+	return 0
+}
+
 // exceedsLog reports whether the log ends before a retention has passed, with no tier to take over.
 func (s *Settings) exceedsLog(retention time.Duration) bool {
 	ofLog, _ := s.RetentionTime()
 	return ofLog > 0 && retention > ofLog && !s.Config().HasTier && s.state.Archive() == nil
 }
 
-// AdmitRetention returns a refusal if the broker group cannot keep the messages of a topic for the given time. 0, the default, is always admitted.
-func (s *Settings) AdmitRetention(retention time.Duration) error {
+// AdmitRetention returns a refusal if the broker group cannot keep the messages of a topic for the given time. 0, the default, is always admitted. So is unmet,
+// a retention that the topic already has in a broker group that cannot meet it either.
+func (s *Settings) AdmitRetention(retention, unmet time.Duration) error {
 	const attributes = "attribute [" + protocol.AttributeReserveTime + "] or [" + topicretention.Attribute + "]"
 	if retention > 0 && s.state.FeatureLevel() < state.LevelExpire {
 		return rpc.Refuse(rpc.ErrUnavailable, "%s can be set when every member of this broker group runs release 0.6 or later", attributes)
 	}
-	if ofLog, _ := s.RetentionTime(); s.exceedsLog(retention) {
+	if ofLog, _ := s.RetentionTime(); s.exceedsLog(retention) && retention != unmet {
 		return rpc.Refuse(rpc.ErrSystem, "%s asks for %s, but broker group %s keeps its log for %s; raise store.retention, or configure a tier to keep messages in an object store",
 			attributes, topicretention.Format(retention), s.Config().Name, topicretention.Format(ofLog))
 	}
