@@ -142,3 +142,24 @@ func TestScalingTheChartAddsAndRemovesNodes(t *testing.T) {
 		}
 	}
 }
+
+// The pod's own NameServer sees the command come from loopback, and so answers with the outside address, through which admin requests are refused.
+func TestTheChartNotesCreateATopicThroughTheInsideService(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("needs helm")
+	}
+	out, err := exec.Command("helm", "install", "mq", "../../../deploy/chart", "--namespace", "default", "--dry-run=client",
+		"--set", "groups=2,outside.address=mq.example.com:10911").CombinedOutput()
+	if bytes.Contains(out, []byte("cluster unreachable")) {
+		t.Skip("this version of helm prints the notes only with a Kubernetes cluster")
+	}
+	if err != nil {
+		t.Fatalf("helm: %v\n%s", err, out)
+	}
+	_, notes, _ := strings.Cut(string(out), "NOTES:")
+	for _, want := range []string{"/raftmq topic create orders -n mq.default.svc:9876\n", "outside.podNetwork"} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("the notes lack %q:%s", want, notes)
+		}
+	}
+}
