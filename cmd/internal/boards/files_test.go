@@ -2,7 +2,6 @@ package boards
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -43,6 +42,15 @@ func TestFilesAreWhatTheCommandsPrint(t *testing.T) {
 	holds(t, "../../../deploy/monitoring/rules.yaml", written(t, writeRules))
 }
 
+// tableRow returns a row of a Markdown table. It escapes pipes, which end a cell even inside a code span.
+func tableRow(cells ...string) string {
+	line := "|"
+	for _, cell := range cells {
+		line += " " + strings.ReplaceAll(cell, "|", `\|`) + " |"
+	}
+	return line + "\n"
+}
+
 // TestPageListsMetricsAndRules holds the tables of the page.
 func TestPageListsMetricsAndRules(t *testing.T) {
 	const name = "../../../docs/monitoring.md"
@@ -53,11 +61,11 @@ func TestPageListsMetricsAndRules(t *testing.T) {
 	rules := "| Rule | Severity | Fires when | For | What to do |\n|---|---|---|---|---|\n"
 	for _, a := range alerts {
 		next := labelUse.ReplaceAllStringFunc(a.next, func(use string) string { return strings.ToUpper(labelUse.FindStringSubmatch(use)[1]) })
-		rules += fmt.Sprintf("| `%s` | %s | `%s` | %s | %s |\n", a.name, a.severity, a.expr, a.after, next)
+		rules += tableRow("`"+a.name+"`", a.severity, "`"+a.expr+"`", a.after, next)
 	}
 	list := "| Metric | Kind | Labels | Meaning |\n|---|---|---|---|\n"
 	for _, m := range slices.Concat(broker.Metrics(), namesrv.Metrics(), process.Metrics()) {
-		list += fmt.Sprintf("| `%s` | %s | %s | %s |\n", m.Name, m.Kind, strings.Join(m.Labels, ", "), m.Help)
+		list += tableRow("`"+m.Name+"`", string(m.Kind), strings.Join(m.Labels, ", "), m.Help)
 	}
 	text := string(content)
 	for _, table := range []string{rules, list} {
