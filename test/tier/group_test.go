@@ -227,6 +227,9 @@ func (g *group) evictAll() {
 		return unless(!slices.ContainsFunc(g.members, func(m *member) bool { return m.broker != nil && m.broker.State().Retained() < boundary }),
 			"the log before snapshot point %d is not removed", boundary)
 	})
+	g.until(func() string { // the files follow the state a little later, and a backup would still contain them
+		return unless(g.leader().broker.Status().Raft.FirstIndex >= boundary, "the leader still has the log before snapshot point %d", boundary)
+	})
 }
 
 // snapshotPointsOnRequest configures a member to make no snapshot points by time, so that a test knows which messages share an interval. Archived log is
