@@ -44,7 +44,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "cancel-ends-twice", what: "a timed message whose key is its id is cancelled, but the request fails",
-		file: "broker/internal/ingest/pending.go", is: "if i > 0 && position == positions[i-1] {", becomes: "if i < 0 {",
+		file: "broker/internal/ingest/scheduled.go", is: "return slices.Compact(all),", becomes: "return all,",
 		pkg: "broker", test: "TestCancellingAMessageWhoseKeyIsItsID",
 	},
 	{
