@@ -109,8 +109,9 @@ func TestDedupIndexRecyclesTables(t *testing.T) {
 }
 
 // BenchmarkDedupIndex is the steady state of a window of two minutes at 50,000 sends a second: what each member does for a send, and what the leader does before.
+// It also reports the peak of the live heap, sampled once for each simulated second.
 func BenchmarkDedupIndex(b *testing.B) {
-	const perSecond, filled = 50_000, 179 * 50_000 // just before the oldest generation expires
+	const perSecond, filled = 50_000, 240 * 50_000 // several generations have expired by then
 	s := New(Options{})
 	m := s.live.Load()
 	step := func(n int) {
@@ -121,18 +122,21 @@ func BenchmarkDedupIndex(b *testing.B) {
 			m.forgetChanges()
 		}
 	}
-	n := 0
+	var memory runtime.MemStats
+	n, most, entries := 0, uint64(0), 0
 	for ; n < filled; n++ {
+		if n%perSecond == 0 {
+			runtime.GC()
+			if runtime.ReadMemStats(&memory); memory.HeapAlloc > most {
+				most = memory.HeapAlloc
+				entries, _ = s.DedupEntries()
+			}
+		}
 		step(n)
 	}
-	var memory runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&memory)
-	most := memory.HeapAlloc
-	entries, _ := s.DedupEntries()
 	for ; b.Loop(); n++ {
 		step(n)
 	}
-	b.ReportMetric(float64(most)/(1<<20), "MiB")
+	b.ReportMetric(float64(most)/(1<<20), "peak-MiB")
 	b.ReportMetric(float64(most)/float64(entries), "B/entry")
 }
