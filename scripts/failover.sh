@@ -12,7 +12,7 @@
 # Modes with one fault, after which the clients go on for `last` seconds and until everything has been delivered:
 #   dead-leader     kill -9 of the leader's whole node, which stays dead
 #   dead-follower   the same of a follower
-#   dead-node       the same of one node in the recommended layout (three broker groups on three nodes, no follower aliases). Runs alone
+#   dead-node       the same of one node among three broker groups on three nodes, without follower aliases. Runs alone
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
 #
