@@ -232,7 +232,7 @@ func TestAnAppendWaitsForTheSpareBeingMade(t *testing.T) {
 		<-hung
 		leaveFree(m, 0)
 		done := make(chan error, 1)
-		go func() { done <- l.Append(entriesFrom(1, 1, smallestBytes, 100)) }()
+		go func() { done <- l.Append(entriesFrom(1, 1, smallestBytes, payloadBytes)) }()
 		synctest.Wait()
 		release()
 		must(t, <-done)
