@@ -108,7 +108,7 @@ boot() {
     [ -d /run/systemd/system ] || own_cgroup "$1"
     exec systemd-nspawn --quiet --machine="$1" --directory="$work/$1/root" --network-bridge=machines --register=no "${options[@]}" --boot --console=pipe
   ) </dev/null >"$work/$1/console" 2>&1 &
-  until init=$(pgrep --parent $! systemd); do kill -0 $! || { cat "$work/$1/console"; fail "$1 does not start"; }; done
+  until init=$(pgrep --parent $! --exact systemd); do kill -0 $! || { cat "$work/$1/console"; fail "$1 does not start"; }; done
   echo "$init" >"$work/$1/init"
   nsenter --target "$init" --net ip address add "$2/24" dev host0
   nsenter --target "$init" --net ip link set host0 up
