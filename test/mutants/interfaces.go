@@ -10,7 +10,7 @@ var interfaceMutants = []mutant{
 	{
 		name: "column-inserted", what: "a table gains a column in the middle, which shifts the fields that scripts cut out",
 		file: "cmd/internal/devcmd/status.go", is: `"NODE", "PID", "ROLE",`, becomes: `"NODE", "PID", "HOST", "ROLE",`,
-		pkg: "cmd/internal/cli", test: "TestReleasedOutput",
+		pkg: "cmd/internal/cli", test: "TestReleasedOutput", ownBuild: true,
 	},
 	{
 		name: "exit-code-changed", what: "an unhealthy cluster has a different exit code",

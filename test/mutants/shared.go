@@ -38,7 +38,7 @@ func sharedSources(chosen []mutant) (files map[string]string, contained map[stri
 		if err != nil {
 			return nil, nil, fmt.Errorf("mutant %s: %w", m.name, err)
 		}
-		if filepath.Ext(m.file) != ".go" {
+		if m.ownBuild || filepath.Ext(m.file) != ".go" {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), m.file, source, parser.SkipObjectResolution)

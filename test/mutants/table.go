@@ -10,6 +10,7 @@ type mutant struct {
 	becomes    string // … and is replaced by this
 	pkg, test  string // the shortest test that finds it: package and -run
 	args       []string
+	ownBuild   bool // its test reads the source, and would see it in the shared build even while it is not active
 }
 
 var (
