@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -139,6 +140,22 @@ func TestCancellingAMessageWhoseKeyIsItsID(t *testing.T) {
 		g.send(0, "T", 1, timedAt("cancel", due)+"TIMER_DEL_UNIQKEY\x01B\x02", "cancel", protocol.Success)
 		g.pass(6 * time.Second)
 		g.wantBodies("T")
+	})
+}
+
+// The key index lists a message once for each of its keys, and a client may repeat a key as often as it likes.
+func TestASearchByIDReadsAMessageOnce(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		g.waitTransactions()
+		g.send(0, "T", 1, timedAt("A", time.Now().Add(time.Minute))+"KEYS\x01"+strings.Repeat("A ", 10)+"\x02", "A", protocol.Success)
+		reads := 0
+		_, err := g.members[0].broker.member.Load().scheduled.FindByID("A", func(*message.Message) bool {
+			reads++
+			return false
+		})
+		if reads != 1 || err != nil {
+			t.Errorf("the message was read %d times, %v", reads, err)
+		}
 	})
 }
 

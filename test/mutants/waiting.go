@@ -43,9 +43,9 @@ var waitingMutants = []mutant{
 		pkg: "broker", test: "TestInstructionsPage",
 	},
 	{
-		name: "cancel-ends-twice", what: "a timed message whose key is its id is cancelled, but the request fails",
-		file: "broker/internal/ingest/scheduled.go", is: "return slices.Compact(all),", becomes: "return all,",
-		pkg: "broker", test: "TestCancellingAMessageWhoseKeyIsItsID",
+		name: "read-for-each-key", what: "a search by id reads a scheduled message once for each key that repeats its id",
+		file: "broker/internal/ingest/pending.go", is: "if i > 0 && position == positions[i-1] {", becomes: "if i < 0 {",
+		pkg: "broker", test: "TestASearchByIDReadsAMessageOnce",
 	},
 	{
 		name: "check-no-window", what: "checks that a proxy does not confirm block the stream to its member",

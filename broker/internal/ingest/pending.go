@@ -123,10 +123,12 @@ func (p *Pending) FindByIDSince(unique string, since int64, matches func(m *mess
 	return false, searchErr
 }
 
-// matchAt calls matches for the messages at positions that are in the staging topic and have the given unique key, until it returns true. The key index
-// lists a message once for each of its keys with the same hash, so matches may see it more than once.
+// matchAt calls matches for the messages at positions that are in the staging topic and have the given unique key, until it returns true.
 func (p *Pending) matchAt(positions []offset.Physical, unique string, matches func(m *message.Message) bool) (found bool, err error) {
-	for _, position := range positions {
+	for i, position := range positions {
+		if i > 0 && position == positions[i-1] { // the index lists a message once for each of its keys with this hash
+			continue
+		}
 		m, err := msginfo.Read(p.Messages, position)
 		if errors.Is(err, commitlog.ErrNotFound) {
 			continue
