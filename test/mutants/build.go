@@ -81,7 +81,7 @@ func (b *build) test(m *mutant, active string) (testRun, error) {
 	began := time.Now()
 	out, err := test.CombinedOutput()
 	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
+	if err != nil && (!errors.As(err, &exit) || !exit.Exited() && ctx.Err() == nil) { // a test that somebody else killed has found nothing
 		return testRun{}, err
 	}
 	return testRun{failed: err != nil, output: string(out), took: time.Since(began)}, nil
