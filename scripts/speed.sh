@@ -109,7 +109,7 @@ row() {
   for program in "${programs[@]}"; do
     ratios "${3/%@/@$program}" "$2@$program" | sed "s/^| [^|]*/| $1 | $program /"
   done
-  ratios "${3/%@/@raftmq}" "$2@floor" | sed "/| 0 |$/d; s/^| [^|]*/| $1 | floor /"
+  ratios "${3/%@/@raftmq}" "$2@floor" | sed "/| 0\.0 |$/d; s/^| [^|]*/| $1 | floor /"
 }
 
 build "$raftmq"

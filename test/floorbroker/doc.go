@@ -1,5 +1,6 @@
 // Command floorbroker is one of three nodes of a broker that does only what a durable send requires: it acknowledges a message when two nodes have fsynced
-// its body. Its speed is the limit that the machine, the client and package remoting set for raftmq. scripts/speed.sh runs it.
+// its body. Its speed shows what the machine, the client and package remoting allow. It is no strict bound: a server could overlap more of
+// the work. scripts/speed.sh runs it.
 //
 //	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY
 //

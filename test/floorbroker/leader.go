@@ -49,7 +49,7 @@ func (l *leader) send(r *remoting.Request) {
 	l.arrived.Ring()
 }
 
-// replicate makes one batch of all that arrived during the previous fsync. It does not wait for the followers.
+// replicate makes one batch of all that arrived during the previous fsync. It waits for the followers only while their sockets are full.
 func (l *leader) replicate(own *ringLog, followers []net.Conn) {
 	var batch []byte
 	for range l.arrived {
