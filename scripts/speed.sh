@@ -45,6 +45,14 @@ disk() {
   rm "$work/disk"
 }
 
+# spread_leaders PROGRAM GROUPS gives the nodes the leaders in turn. Not every release does that by itself, and the placement changes the rate.
+spread_leaders() {
+  local group
+  for ((group = 0; group < $2; group++)); do
+    "$work/$1" raft transfer-leader -c "$work/cluster.hcl" --group "RaftNode0$group" --to "n$((group % 3))" >/dev/null
+  done
+}
+
 measure() { # PROGRAM
   local endpoint groups
   group "$work/$1"
@@ -63,7 +71,8 @@ measure() { # PROGRAM
     "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups $groups >/dev/null 2>&1
     sed -i 's/^broker .*{$/&\n  store { commitlog_file_size = "64MiB" }/' "$work/cluster.hcl" # releases before 0.5 reserve two segments for each member
     "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
-    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}" --warmup "${groups}s" # nine leaders take that long to spread
+    spread_leaders "$1" $groups
+    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}" --warmup "${groups}s"
     "$raftmq" dev down --wipe --dir "$dir" >/dev/null
   done
 }
