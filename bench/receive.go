@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -100,11 +102,16 @@ func (w *leaseWork) enter(ctx context.Context) error {
 		}
 		w.clients = append(w.clients, c)
 	}
+	var first errgroup.Group // in parallel, because RocketMQ's proxy holds each for seconds, although it asks not to wait
 	for range w.clients[0].queues {
-		if _, _, err := w.clients[0].receive(ctx, 1, 0); err != nil {
-			w.leave()
-			return fmt.Errorf("the first receive: %w", err)
-		}
+		first.Go(func() error {
+			_, _, err := w.clients[0].receive(ctx, 1, 0)
+			return err
+		})
+	}
+	if err := first.Wait(); err != nil {
+		w.leave()
+		return fmt.Errorf("the first receive: %w", err)
 	}
 	return nil
 }

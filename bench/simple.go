@@ -28,6 +28,8 @@ const (
 	simplePoll, simpleHold = 5 * time.Second, 5 * time.Minute
 	// simpleBatch is the most that a request receives, as in the servers' settings for clients.
 	simpleBatch = 32
+	// heartbeatInterval is that of the stock clients. RocketMQ's proxy forgets a client after two minutes without a heartbeat, and then fails its receives.
+	heartbeatInterval = 10 * time.Second
 )
 
 // simple is one client of RocketMQ 5 as a server sees it: a producer and a simple consumer on one connection.
@@ -41,7 +43,7 @@ type simple struct {
 	group    *pb.Resource
 	queues   []*pb.MessageQueue
 	turn     atomic.Uint64
-	leave    context.CancelFunc // ends its telemetry
+	leave    context.CancelFunc // ends its telemetry and its heartbeats
 }
 
 // lease is a message that was received and is to be acknowledged.
@@ -64,6 +66,9 @@ func (t *Target) enter(ctx context.Context, s *Settings, n int) (*simple, error)
 	c.api = pb.NewMessagingServiceClient(c.conn)
 	if err = c.introduce(ctx); err == nil {
 		err = c.findQueues(ctx, endpoints)
+	}
+	if err == nil {
+		err = c.heartbeat(ctx)
 	}
 	if err != nil {
 		c.close()
@@ -137,7 +142,22 @@ func (c *simple) introduce(ctx context.Context) error {
 			_, err = stream.Recv()
 		}
 	}()
+	go c.sendHeartbeats(life)
 	return nil
+}
+
+// sendHeartbeats keeps the client registered until ctx ends.
+func (c *simple) sendHeartbeats(ctx context.Context) {
+	for pause(ctx, heartbeatInterval); ctx.Err() == nil; pause(ctx, heartbeatInterval) {
+		_ = c.heartbeat(ctx) // the next one may succeed, and the measured requests report a server that stays away
+	}
+}
+
+func (c *simple) heartbeat(ctx context.Context) error {
+	ctx, cancel := c.request(ctx, 0)
+	defer cancel()
+	resp, err := c.api.Heartbeat(ctx, &pb.HeartbeatRequest{Group: c.group, ClientType: pb.ClientType_SIMPLE_CONSUMER})
+	return outcomeOf(resp.GetStatus(), err)
 }
 
 func (c *simple) findQueues(ctx context.Context, endpoints *pb.Endpoints) error {
@@ -155,8 +175,7 @@ func (c *simple) findQueues(ctx context.Context, endpoints *pb.Endpoints) error 
 	if len(c.queues) == 0 {
 		return errors.New("the topic has no queue to read")
 	}
-	beat, err := c.api.Heartbeat(ctx, &pb.HeartbeatRequest{Group: c.group, ClientType: pb.ClientType_SIMPLE_CONSUMER})
-	return outcomeOf(beat.GetStatus(), err)
+	return nil
 }
 
 func outcomeOf(s *pb.Status, err error) error {
