@@ -2,7 +2,7 @@
 # Measures what clients of RocketMQ 5 do on this machine: messages are sent, received and acknowledged through the ports for gRPC of a three-node group, and through
 # RocketMQ's proxy 5.5.0 in front of its three brokers with DLedger, in alternating runs. Prints medians. Let nothing else run meanwhile.
 #
-#   scripts/grpc.sh [ROUNDS]   default: 5 rounds. On two cores, one round of RocketMQ can take five minutes
+#   scripts/grpc.sh [ROUNDS]   default: 5 rounds. On two cores, a round takes about three minutes
 #
 # PEERS= leaves RocketMQ out, which needs what scripts/peers/rocketmq/run.sh says, and 8 GB of memory. CONCURRENCY (1 16 128 1024), SECONDS_EACH (3).
 # TMPDIR is where the data lies: it has to be on the disk that is meant. PORT (25000) to PORT+199 are used.
