@@ -102,7 +102,7 @@ func (w *leaseWork) enter(ctx context.Context) error {
 		}
 		w.clients = append(w.clients, c)
 	}
-	var first errgroup.Group // in parallel, because RocketMQ's proxy holds each for seconds, although it asks not to wait
+	var first errgroup.Group // in parallel, because RocketMQ's proxy holds an empty receive for seconds, even one that asks not to wait
 	for range w.clients[0].queues {
 		first.Go(func() error {
 			_, _, err := w.clients[0].receive(ctx, 1, 0)

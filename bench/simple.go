@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha1"
@@ -21,6 +22,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 const (
@@ -119,13 +122,15 @@ func (c *simple) request(ctx context.Context, wait time.Duration) (context.Conte
 
 // introduce opens the stream on which client and server tell each other what they are.
 func (c *simple) introduce(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, reachTimeout, fmt.Errorf("no response to the client's settings within %v", reachTimeout))
+	defer cancel()
 	var life context.Context
 	life, c.leave = context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, c.leave)
 	defer stop()
 	stream, err := c.api.Telemetry(c.asking(life))
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	kind := pb.ClientType_SIMPLE_CONSUMER
 	everything := &pb.SubscriptionEntry{Topic: c.topic, Expression: &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"}}
@@ -135,7 +140,7 @@ func (c *simple) introduce(ctx context.Context) error {
 		return err
 	}
 	if _, err := stream.Recv(); err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	go func() { // what the server wants later is not answered
 		for err == nil {
@@ -148,7 +153,7 @@ func (c *simple) introduce(ctx context.Context) error {
 
 // sendHeartbeats keeps the client registered until ctx ends.
 func (c *simple) sendHeartbeats(ctx context.Context) {
-	for pause(ctx, heartbeatInterval); ctx.Err() == nil; pause(ctx, heartbeatInterval) {
+	for wait.Sleep(ctx, heartbeatInterval) {
 		_ = c.heartbeat(ctx) // the next one may succeed, and the measured requests report a server that stays away
 	}
 }

@@ -2,7 +2,7 @@ package bench
 
 import (
 	"context"
-	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,7 +10,8 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/raftmq/raftmq/internal/netsim"
 )
 
 // expiringProxy behaves like RocketMQ's proxy in one respect: it fails the receives of a client that has sent no heartbeat for two minutes.
@@ -54,15 +55,41 @@ func (p *expiringProxy) ReceiveMessage(_ *pb.ReceiveMessageRequest, stream pb.Me
 	return stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Status{Status: status}})
 }
 
+// silentProxy accepts a telemetry stream and never responds.
+type silentProxy struct {
+	pb.UnimplementedMessagingServiceServer
+}
+
+func (silentProxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
+	<-stream.Context().Done()
+	return nil
+}
+
+// connectTo serves proxy on a simulated network and connects a client to it.
+func connectTo(t *testing.T, proxy pb.MessagingServiceServer) (*simple, error) {
+	network, server := netsim.New(), grpc.NewServer()
+	listener, err := network.Host("proxy").Listen(":8081")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pb.RegisterMessagingServiceServer(server, proxy)
+	go server.Serve(listener)
+	t.Cleanup(server.Stop)
+	target := &Target{Dial: network.Host("client").Dial}
+	return target.enter(t.Context(), &Settings{Endpoint: "proxy:8081", Timeout: Duration{Duration: time.Second}}, 0)
+}
+
+func TestGRPCClientGivesUpOnASilentServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := connectTo(t, silentProxy{}); err == nil || !strings.Contains(err.Error(), "proxy:8081: no response to the client's settings within 15s") {
+			t.Fatalf("got %v, want an error that names the server and the missing response", err)
+		}
+	})
+}
+
 func TestGRPCClientStaysRegistered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		listener, server := bufconn.Listen(1<<16), grpc.NewServer()
-		pb.RegisterMessagingServiceServer(server, &expiringProxy{})
-		go server.Serve(listener)
-		defer server.Stop()
-
-		target := &Target{Dial: func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }}
-		c, err := target.enter(t.Context(), &Settings{Endpoint: "proxy:8081", Timeout: Duration{Duration: time.Second}}, 0)
+		c, err := connectTo(t, &expiringProxy{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -72,7 +72,7 @@ measure() { # PROGRAM
     sed -i 's/^broker .*{$/&\n  store { commitlog_file_size = "64MiB" }/' "$work/cluster.hcl" # releases before 0.5 reserve two segments for each member
     "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
     spread_leaders "$1" $groups
-    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}" --warmup "${groups}s"
+    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
     "$raftmq" dev down --wipe --dir "$dir" >/dev/null
   done
 }
