@@ -26,18 +26,26 @@ type failure struct {
 var (
 	// messageStart matches the first line of a message of t.Error or t.Log, which "go test -json" does not tell apart, and of a crash.
 	messageStart = regexp.MustCompile(`^(\s+\S+\.go:\d+: |panic: |fatal error: |WARNING: DATA RACE)`)
+	// raceAccess matches the heading of one of the two stacks in the report of a data race.
+	raceAccess = regexp.MustCompile(`(?i)^(previous )?(atomic )?(read|write) at 0x[0-9a-f]+ by `)
 	// verdictLine matches the lines in which "go test" only states a result.
 	verdictLine = regexp.MustCompile(`^(\s*--- (FAIL|PASS|SKIP): |(FAIL|PASS)(\t|$)|exit status \d+$)`)
 )
 
-// newFailure keeps the first lines of each message in the output of a test.
+// newFailure keeps the first lines of each message in the output of a test, and of a data race the first frames of this module in both stacks.
 func newFailure(name, output string) failure {
 	f, kept := failure{name: name}, 0
+	inRace := false
 	for line := range strings.Lines(output) {
 		if messageStart.MatchString(line) {
-			kept = 0
+			kept, inRace = 0, false
+		} else if raceAccess.MatchString(line) {
+			kept, inRace = 0, true
 		}
 		line = strings.TrimSpace(line)
+		if inRace && kept > 0 && !isOwnFrame(line) {
+			continue
+		}
 		if line == "" || verdictLine.MatchString(line) || kept == messageLinesMax {
 			continue
 		}
@@ -48,6 +56,9 @@ func newFailure(name, output string) failure {
 	}
 	return f
 }
+
+// isOwnFrame reports whether a line of a stack trace names a function or a file of this module.
+func isOwnFrame(line string) bool { return strings.HasPrefix(line, module+"/") }
 
 // excerpt returns at most n lines. It keeps both ends, because a test may log before and after it fails.
 func (f failure) excerpt(n int) []string {
