@@ -36,6 +36,9 @@ type member struct {
 	stop context.CancelFunc // of the broker and its proxy
 	host *netsim.Host
 	fs   *vfs.Mem
+
+	proxyListener net.Listener
+	proxyEnded    chan error // the result of the proxy's Run
 }
 
 const (
@@ -104,13 +107,14 @@ func (c *cluster) start(ctx context.Context, i int) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	p, err := New(Options{Listener: c.listen(m.host, 8081), NameServers: o.NameServers, Dial: m.host.Dial,
+	m.proxyListener, m.proxyEnded = c.listen(m.host, 8081), make(chan error, 1)
+	p, err := New(Options{Listener: m.proxyListener, NameServers: o.NameServers, Dial: m.host.Dial,
 		Members: map[string]func(context.Context, net.Conn) error{groupName: b.ServeConn}})
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.running.Go(func() { _ = b.Run(ctx) })
-	c.running.Go(func() { _ = p.Run(ctx) })
+	c.running.Go(func() { m.proxyEnded <- p.Run(ctx) })
 }
 
 // catalog returns the options with which a broker group follows the catalog of the first.

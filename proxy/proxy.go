@@ -34,7 +34,7 @@ type Proxy struct {
 	sends         unanswered
 	server        *grpc.Server
 	dial          func(ctx context.Context, addr string) (net.Conn, error)
-	serving       sync.WaitGroup // connections to members in this process
+	serving       sync.WaitGroup // Run, connections to members in this process, and work that outlasts a request
 	stopping      chan struct{}
 	routes        router
 	queues        queueReader
@@ -110,10 +110,14 @@ func New(o Options) (*Proxy, error) {
 	return p, nil
 }
 
-// Run serves until ctx ends; then it answers what is under way and closes all connections. The listener is closed then.
+// Run serves until ctx ends or the listener fails; then it answers what is under way and closes all connections. The listener is closed then.
 func (p *Proxy) Run(ctx context.Context) error {
 	defer p.client.Close()
+	// A dial may add to serving at any time until its session is closed, and a WaitGroup must not leave zero concurrently with Wait. So Run counts itself
+	// until the closing of every session is counted.
+	p.serving.Add(1)
 	defer p.serving.Wait()
+	defer p.serving.Done()
 	defer p.own.leave(ctx)
 	defer p.sessions.close()
 	expiring, stopExpiring := context.WithCancel(context.WithoutCancel(ctx))
@@ -134,6 +138,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 		<-stopped
 		return nil
 	}
+	p.stop() // the listener has failed, but the connections that it accepted are still served
 	return err
 }
 
