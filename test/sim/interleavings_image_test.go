@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,19 +17,23 @@ import (
 // away is longer than the log waits for a voter that nobody hears of.
 const away = 10*time.Minute + 10*time.Second
 
-// sender sends single messages, recorded like those of the load.
+// sender sends single messages, recorded like those of the load. Several sends may be in flight at once.
 type sender struct {
 	l *load
 	p *producer
+
+	mu sync.Mutex // guards p while a send begins
 }
 
 func (c *Cluster) sender() *sender {
 	cl := c.client("sender")
-	return &sender{&load{c: c}, &producer{Producer: cl.NewProducer(client.ProducerOptions{OnlyNotSent: true, RetryFor: 5 * time.Second}), name: "sender", rng: c.rng}}
+	return &sender{l: &load{c: c}, p: &producer{Producer: cl.NewProducer(client.ProducerOptions{OnlyNotSent: true, RetryFor: 5 * time.Second}), name: "sender", rng: c.rng}}
 }
 
 func (s *sender) send(q int32, size int) {
+	s.mu.Lock()
 	record, m := s.l.begin(s.p)
+	s.mu.Unlock()
 	m.Body = history.AppendBody(nil, record.Value, size)
 	res, err := s.p.SendTo(context.Background(), queue(q), m)
 	s.l.end(record, res, err)
@@ -91,7 +96,7 @@ func TestInterleaving04(t *testing.T) {
 		next := c.lead(old)
 		cl := c.client("big")
 		p := cl.NewProducer(client.ProducerOptions{RetryFor: 10 * time.Second, RetryWait: 100 * time.Millisecond})
-		big := &sender{&load{c: c}, &producer{Producer: p, name: "big", rng: c.rng}}
+		big := &sender{l: &load{c: c}, p: &producer{Producer: p, name: "big", rng: c.rng}}
 		c.Run(away)
 		for c.status(next).FirstIndex <= end.CommitIndex && !t.Failed() {
 			c.call(func(context.Context) { big.send(1, 300<<10) })
