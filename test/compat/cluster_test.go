@@ -101,7 +101,13 @@ const dedupWindow = "10m"
 // newTopic creates a topic with that many queues on each leader and returns when the NameServer shows all of them.
 func (c *cluster) newTopic(t *testing.T, queues int) string {
 	t.Helper()
-	topic, addrs := unique(t, "topic"), c.leaders(t)
+	return c.newNamedTopic(t, unique(t, "topic"), queues)
+}
+
+// newNamedTopic is newTopic for a test that depends on the name.
+func (c *cluster) newNamedTopic(t *testing.T, topic string, queues int) string {
+	t.Helper()
+	addrs := c.leaders(t)
 	if c.operator == nobody {
 		c.createTopic(t, topic, queues, addrs)
 		if os.Getenv("NAMESRV_ADDR") == "" { // Apache RocketMQ refuses the attribute
