@@ -107,14 +107,15 @@ func (c *cluster) start(ctx context.Context, i int) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	m.proxyListener, m.proxyEnded = c.listen(m.host, 8081), make(chan error, 1)
+	ended := make(chan error, 1)
+	m.proxyListener, m.proxyEnded = c.listen(m.host, 8081), ended
 	p, err := New(Options{Listener: m.proxyListener, NameServers: o.NameServers, Dial: m.host.Dial,
 		Members: map[string]func(context.Context, net.Conn) error{groupName: b.ServeConn}})
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.running.Go(func() { _ = b.Run(ctx) })
-	c.running.Go(func() { m.proxyEnded <- p.Run(ctx) })
+	c.running.Go(func() { ended <- p.Run(ctx) })
 }
 
 // catalog returns the options with which a broker group follows the catalog of the first.

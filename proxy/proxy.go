@@ -113,7 +113,7 @@ func New(o Options) (*Proxy, error) {
 // Run serves until ctx ends or the listener fails; then it answers what is under way and closes all connections. The listener is closed then.
 func (p *Proxy) Run(ctx context.Context) error {
 	defer p.client.Close()
-	// A dial may add to serving at any time until its session is closed, and a WaitGroup must not leave zero concurrently with Wait. So Run counts itself
+	// A dial may add to serving at any time until its session is closed, and an Add to a zero counter must not race with Wait. So Run counts itself
 	// until the closing of every session is counted.
 	p.serving.Add(1)
 	defer p.serving.Wait()
