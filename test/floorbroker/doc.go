@@ -2,15 +2,20 @@
 // its body. Its speed shows what the machine, the client and package remoting allow. It is no strict bound: a server could overlap more of
 // the work. scripts/speed.sh runs it.
 //
-//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY
+//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY [-aliases] [-delay DURATION]
 //
 // # What it is not
 //
-// It has no Raft, message header, checksum, queue, index or follower alias, and nothing can be read from it. Each log is a small file that was written before,
+// It has no Raft, message header, checksum, queue or index, and nothing can be read from it. Each log is a small file that was written before,
 // and is overwritten in a circle. Any error ends the process.
 //
 // # Flow
 //
-// Node g%3 leads broker group g, whose clients connect to PORT+g and also get their routes there (main.go). A leader sends the bodies that have arrived to both
-// followers, and then writes and fsyncs them (leader.go). Node n accepts leaders at PORT+groups+n, and stores whatever their streams have delivered (log.go).
+// Node g%3 leads broker group g, and also answers requests for routes (cluster.go, handler.go). A leader sends the bodies that have arrived to both
+// followers, and then writes and fsyncs them (leader.go). A follower stores whatever the leader's stream has delivered (log.go).
+//
+// With -aliases, routes list two follower aliases for each broker group, as raftmq's do by default. A follower copies the bytes of such a connection to the
+// leader and back without decoding them, which is the least that forwarding can do (alias.go).
+//
+// With -delay, a leader holds sends back to make larger batches. raftmq never does (design D7).
 package main

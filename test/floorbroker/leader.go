@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
@@ -31,10 +32,10 @@ type send struct {
 	end     uint64 // of its body in the stream
 }
 
-func newLeader(address netip.AddrPort, own *ringLog, followers ...net.Conn) *leader {
+func newLeader(address netip.AddrPort, delay time.Duration, own *ringLog, followers ...net.Conn) *leader {
 	header := protocol.SendMessageResponseHeader{MsgID: message.OffsetID(address, 0), Region: "DefaultRegion", TraceOn: true}
 	l := &leader{response: remoting.Command{Ext: header.AppendFields(nil)}, arrived: wait.NewBell()}
-	go l.replicate(own, followers)
+	go l.replicate(delay, own, followers)
 	for i, follower := range followers {
 		go l.readAcknowledgements(1+i, follower)
 	}
@@ -49,10 +50,11 @@ func (l *leader) send(r *remoting.Request) {
 	l.arrived.Ring()
 }
 
-// replicate makes one batch of all that arrived during the previous fsync. It waits for the followers only while their sockets are full.
-func (l *leader) replicate(own *ringLog, followers []net.Conn) {
+// replicate makes one batch of all that arrived during the previous fsync and the delay. It waits for the followers only while their sockets are full.
+func (l *leader) replicate(delay time.Duration, own *ringLog, followers []net.Conn) {
 	var batch []byte
 	for range l.arrived {
+		time.Sleep(delay)
 		l.mu.Lock()
 		batch, l.batch = l.batch, batch[:0]
 		l.mu.Unlock()
