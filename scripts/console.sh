@@ -34,7 +34,7 @@ send() {
 medians() {
   local i
   for i in 1 2 3; do
-    printf ' %s |' "$(cut -d' ' -f"$i" "$1" | sort -g | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }')"
+    printf ' %s |' "$(cut -d' ' -f"$i" "$1" | awk "$(<scripts/median.awk)"'{ all[NR] = $1 + 0 } END { print median(all, NR) }')"
   done
 }
 

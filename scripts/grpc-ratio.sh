@@ -83,18 +83,18 @@ done
 
 echo '| System | Step | msg/s | Relative to remoting sends | CPU per message, µs: server | other members | generator |'
 echo '|---|---|---|---|---|---|---|'
-awk -F '\t' '
-  function median(row, column, v, i, j, x) {
-    for (i = 1; i <= count[row]; i++) { x = value[row, column, i] + 0; for (j = i - 1; j > 0 && v[j] > x; j--) v[j + 1] = v[j]; v[j + 1] = x }
-    return v[int((count[row] + 1) / 2)]
+awk -F '\t' "$(<scripts/median.awk)"'
+  function middle(row, column, v, i) {
+    for (i = 1; i <= count[row]; i++) v[i] = value[row, column, i] + 0
+    return median(v, count[row])
   }
   { row = $1 " | " $2; if (!count[row]++) rows[++n] = row; for (c = 3; c <= 6; c++) value[row, c, count[row]] = $c }
   END {
     for (r = 1; r <= n; r++) {
       row = rows[r]
-      if (row ~ /remoting/) remoting = median(row, 3)
-      printf "| %s | %.0f | %.2f |", row, median(row, 3), median(row, 3) / remoting
-      for (c = 4; c <= 6; c++) printf row ~ /send/ ? " %.1f |" : " |", median(row, c)
+      if (row ~ /remoting/) remoting = middle(row, 3)
+      printf "| %s | %.0f | %.2f |", row, middle(row, 3), middle(row, 3) / remoting
+      for (c = 4; c <= 6; c++) printf row ~ /send/ ? " %.1f |" : " |", middle(row, c)
       print ""
     }
   }' "$work/rows"

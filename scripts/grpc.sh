@@ -91,13 +91,9 @@ done
 
 echo '| System | Step | In flight | msg/s, median (lowest–highest) | p50, ms | p99, ms |'
 echo '|---|---|---|---|---|---|'
-sort -t "$(printf '\t')" -k1,1 -k2,2r -k3,3n -k4,4n "$work/rows" | awk -F '\t' '
-  function median(v, i, j, x) { # of v[1..n], which it sorts
-    for (i = 2; i <= n; i++) { x = v[i]; for (j = i - 1; j > 0 && v[j] > x; j--) v[j + 1] = v[j]; v[j + 1] = x }
-    return v[int((n + 1) / 2)]
-  }
+sort -t "$(printf '\t')" -k1,1 -k2,2r -k3,3n -k4,4n "$work/rows" | awk -F '\t' "$(<scripts/median.awk)"'
   function row() {
-    if (n) printf "| %s | %s | %d | %.0f (%.0f–%.0f) | %.2f | %.1f |\n", key[1], key[2], key[3], median(rate), rate[1], rate[n], median(p50) / 1000, median(p99) / 1000
+    if (n) printf "| %s | %s | %d | %.0f (%.0f–%.0f) | %.2f | %.1f |\n", key[1], key[2], key[3], median(rate, n), rate[1], rate[n], median(p50, n) / 1000, median(p99, n) / 1000
   }
   $1 != key[1] || $2 != key[2] || $3 != key[3] { row(); n = 0; for (i = 1; i <= 3; i++) key[i] = $i }
   { n++; rate[n] = $4 + 0; p50[n] = $5 + 0; p99[n] = $6 + 0 }

@@ -82,15 +82,18 @@ rate() {
   printf '%s\t%s\t%s\n' "$round" "$1" "$rate" >>"$work/rows"
 }
 
-# ratios PLAIN KIND…: a table row for each kind, beside the plain ones of the same round.
+# ratios PLAIN KIND…: a table row for each kind that was measured: its ratio to the plain ones of the same round, and its median rate.
 ratios() {
   local plain=$1 kind
   for kind in "${@:2}"; do
-    awk -F '\t' -v plain="$plain" -v kind="$kind" '
+    awk -F '\t' -v plain="$plain" -v kind="$kind" "$(<scripts/median.awk)"'
       $2 == plain { of[$1] = $3 }
-      $2 == kind { rate[$1] = $3 }
-      END { for (round in rate) print rate[round] / of[round], rate[round] }' "$work/rows" | sort -n | awk -v kind="$kind" '
-      { ratio[NR] = $1; rate[NR] = $2 }
-      END { m = int((NR + 1) / 2); printf "| %s | %.2f (%.2f–%.2f) | %." (rate[m] < 10 ? 1 : 0) "f |\n", kind, ratio[m], ratio[1], ratio[NR], rate[m] }'
+      $2 == kind { round[++n] = $1; rate[n] = $3 + 0 }
+      END {
+        if (!n) exit
+        for (i = 1; i <= n; i++) ratio[i] = rate[i] / of[round[i]]
+        middle = median(ratio, n); usual = median(rate, n)
+        printf "| %s | %.2f (%.2f–%.2f) | %." (usual < 10 ? 1 : 0) "f |\n", kind, middle, ratio[1], ratio[n], usual
+      }' "$work/rows"
   done
 }

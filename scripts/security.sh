@@ -51,9 +51,10 @@ echo '|---|---|---|'
 for kind in users TLS both; do
   printf '| %s |' "$kind"
   for flight in 1 128; do
-    awk -F '\t' -v plain="plain, $flight" -v kind="$kind, $flight" '
+    awk -F '\t' -v plain="plain, $flight" -v kind="$kind, $flight" "$(<scripts/median.awk)"'
       $2 == plain { of[$1] = $3 }
-      $2 == kind { print $3 / of[$1] }' "$work/rows" | sort -n | awk '{ r[NR] = $1 } END { printf " %.2f (%.2f–%.2f) |", r[int((NR + 1) / 2)], r[1], r[NR] }'
+      $2 == kind { r[++n] = $3 / of[$1] }
+      END { middle = median(r, n); printf " %.2f (%.2f–%.2f) |", middle, r[1], r[n] }' "$work/rows"
   done
   echo
 done

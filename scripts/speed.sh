@@ -2,10 +2,11 @@
 # Measures sends as applications make them, each kind beside its yardstick in the same round: the stock Java producer beside one RocketMQ broker without a
 # replica or an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
 # Its "floor" rows are the same sends to servers that do only the unavoidable work (test/floorbroker, test/emptygrpc), beside the same yardstick.
+# The "delayed floor" also holds each batch back for 2 ms.
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
 #
-# Let nothing else run meanwhile: a round takes 2.5 minutes, or 4 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# Let nothing else run meanwhile: a round takes 3 minutes, or 4.5 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
 # meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
 # PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
@@ -20,9 +21,9 @@ times=(--warmup 1s --duration "${each}s")
 # note KIND VALUE adds a row.
 note() { printf '%s\t%s\t%s\n' "$round" "$1" "$2" >>"$work/rows"; }
 
-# java_rate NAMESRV THREADS SECONDS sets $java_rate to the rate of the stock Java producer.
+# java_rate NAMESRV THREADS SECONDS [TOPIC] sets $java_rate to the rate of the stock Java producer.
 java_rate() {
-  echo "$1 stock $2 $3" >&"${producer[1]}"
+  echo "$1 ${4:-stock} $2 $3" >&"${producer[1]}"
   until read -r java_rate <&"${producer[0]}" || exit; [[ $java_rate =~ ^[0-9]+$ ]]; do :; done # the client's logger may print too
 }
 
@@ -58,6 +59,11 @@ measure() { # PROGRAM
   group "$work/$1"
   "$raftmq" topic create stock --queues 8 >/dev/null
   stock "$NAMESRV_ADDR" "$1"
+  if [ "$1" = raftmq ]; then # not every release can turn aliases off for a topic
+    "$raftmq" topic create direct --queues 8 --follower-aliases off >/dev/null
+    java_rate "$NAMESRV_ADDR" 128 "$each" direct
+    note direct@raftmq "$java_rate"
+  fi
   rate "plain@$1" produce -w 1024 "${times[@]}"
   endpoint=$("$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $9 }')
   rate "grpc@$1" receive --endpoint "$endpoint" -w 1024 --timeout 10s "${times[@]}"
@@ -82,14 +88,14 @@ stop_servers() {
   servers=()
 }
 
-# floor_brokers GROUPS starts the three nodes of test/floorbroker.
+# floor_brokers [FLAG…] starts the three nodes of test/floorbroker.
 floor_brokers() {
   local node
   stop_servers
   rm -rf "$work/floor"
   mkdir "$work/floor"
   for node in 0 1 2; do
-    "$work/floorbroker" -node $node -groups "$1" -port "${floor#*:}" -dir "$work/floor" 2>>"$work/floor.log" &
+    "$work/floorbroker" -node $node -port "${floor#*:}" -dir "$work/floor" "$@" 2>>"$work/floor.log" &
     servers+=($!)
   done
   until bench produce -n "$floor" --messages 100 >/dev/null 2>&1; do
@@ -99,26 +105,30 @@ floor_brokers() {
 }
 
 measure_floors() {
-  floor_brokers 1
+  floor_brokers -aliases
   stock "$floor" floor
+  floor_brokers -aliases -delay 2ms
+  stock "$floor" "delayed floor"
+  floor_brokers
+  java_rate "$floor" 128 "$each"
+  note direct@floor "$java_rate"
   rate connections@floor produce -n "$floor" -w 1000 --connections 1000 "${times[@]}"
   rate large@floor produce -n "$floor" --size 256KiB -w 16 "${times[@]}"
   "$work/emptygrpc" "$empty" &
   servers+=($!)
   until bench receive -n "$floor" --endpoint "$empty" --messages 1 >/dev/null 2>&1; do kill -0 $!; sleep 0.1; done
   rate grpc@floor receive -n "$floor" --endpoint "$empty" -w 1024 --timeout 10s "${times[@]}"
-  floor_brokers 9
+  floor_brokers -groups 9
   rate "9 groups@floor" produce -n "$floor" -w 126 --connections 1 "${times[@]}"
   stop_servers
 }
 
-# row TITLE KIND YARDSTICK prints the row of each program, and of the floor if there is one. A yardstick that ends in @ is one of the same program; for the floor, of raftmq.
+# row TITLE KIND YARDSTICK prints a row for each server that was measured. A yardstick that ends in @ is one of the same program; for a floor, of raftmq.
 row() {
-  local program
-  for program in "${programs[@]}"; do
-    ratios "${3/%@/@$program}" "$2@$program" | sed "s/^| [^|]*/| $1 | $program /"
+  local server
+  for server in "${programs[@]}" floor "delayed floor"; do
+    ratios "${3/%@/@${server/*floor/raftmq}}" "$2@$server" | sed "s/^| [^|]*/| $1 | $server /"
   done
-  ratios "${3/%@/@raftmq}" "$2@floor" | sed "/| 0\.0 |$/d; s/^| [^|]*/| $1 | floor /"
 }
 
 build "$raftmq"
@@ -165,6 +175,7 @@ done
 echo '| Sends | Build | Ratio, median (lowest–highest) | msg/s |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
+row "the same with 128 in flight and follower aliases off" direct "stock 128@rocketmq"
 row "gRPC, beside remoting" grpc plain@
 row "through follower aliases, beside the leader alone" aliases leader@
 row "nine broker groups, beside one" "9 groups" "1 groups@"

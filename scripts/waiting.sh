@@ -61,7 +61,7 @@ cat <<END
 | timed messages | $timed |
 | open transactions | $transactions |
 
-Of 50,000 more that were due at once, the last was delivered after $(sort -n "$work/late" | awk '{ late[NR] = $1 / 1e6 } END { printf "%.2f s (%.2f–%.2f)", late[int((NR + 1) / 2)], late[1], late[NR] }').
+Of 50,000 more that were due at once, the last was delivered after $(awk "$(<scripts/median.awk)"'{ late[NR] = $1 / 1e6 } END { middle = median(late, NR); printf "%.2f s (%.2f–%.2f)", middle, late[1], late[NR] }' "$work/late").
 
 | | Times plain messages (lowest–highest) | msg/s |
 |---|---|---|
