@@ -1,133 +1,145 @@
 #!/usr/bin/env bash
-# Measures sends as applications make them, each kind beside its yardstick in the same round: the stock Java producer beside one RocketMQ broker without a
-# replica or an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
+# Measures sends as applications make them, each kind right beside its yardstick: the stock Java producer beside one RocketMQ broker without a replica or
+# an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
 # Its "floor" rows are the same sends to servers that do only the unavoidable work (test/floorbroker, test/emptygrpc), beside the same yardstick.
 # The "delayed floor" also holds each batch back for 2 ms.
 #
-#   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that release takes turns with this one
+#   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that earlier release is measured too
 #
-# Let nothing else run meanwhile: a round takes 3 minutes, or 4.5 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
-# meant, with 10 GB free. SECONDS_EACH (3) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
-# PORT (25800) to PORT+199 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
+# Let nothing else run meanwhile: a round takes 2 minutes, or 3 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# meant, with 20 GB free. SECONDS_EACH (2) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
+# PORT (25600) to PORT+399 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-rounds=${1:-5} commit=${2:-} port=${PORT:-25800} each=${SECONDS_EACH:-3}
+rounds=${1:-5} commit=${2:-} port=${PORT:-25600} each=${SECONDS_EACH:-2}
 # shellcheck source=scripts/members.sh
 . scripts/members.sh
-peer=127.0.0.1:$((port + 100)) floor=127.0.0.1:$((port + 60)) empty=127.0.0.1:$((port + 90)) programs=(raftmq) servers=()
+programs=(raftmq ${commit:+earlier}) children=() rocketmq=
 times=(--warmup 1s --duration "${each}s")
+declare -A ports=([raftmq]=$port [rocketmq]=$((port + 100)) [earlier]=$((port + 200))
+  [floor]=$((port + 300)) ['delayed floor']=$((port + 310)) ['direct floor']=$((port + 320)) ['nine floors']=$((port + 330)) [empty]=$((port + 390)))
 
-# note KIND VALUE adds a row.
+# A round takes these measurements, KIND@SERVER, forwards or backwards in turn. The speed of a shared machine changes within a minute, so those that
+# are compared are neighbours.
+measurements=(
+  direct@floor direct@raftmq
+  'stock 128@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
+  'stock 16@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
+  'stock 1@'{earlier,raftmq,rocketmq,floor}
+  grpc@{earlier,raftmq,floor} plain@{raftmq,earlier} connections@{floor,raftmq,earlier}
+  {leader,aliases}@earlier {aliases,leader}@raftmq
+  {nine,one}@earlier {one,nine}@raftmq nine@floor
+  large@{earlier,raftmq} disk@disk large@floor
+)
+
+address() { echo "127.0.0.1:${ports[$1]}"; }
+
+# note MEASUREMENT VALUE adds a row.
 note() { printf '%s\t%s\t%s\n' "$round" "$1" "$2" >>"$work/rows"; }
 
-# java_rate NAMESRV THREADS SECONDS [TOPIC] sets $java_rate to the rate of the stock Java producer.
-java_rate() {
-  echo "$1 ${4:-stock} $2 $3" >&"${producer[1]}"
-  until read -r java_rate <&"${producer[0]}" || exit; [[ $java_rate =~ ^[0-9]+$ ]]; do :; done # the client's logger may print too
-}
-
-# stock NAMESRV SYSTEM measures the stock Java producer.
-stock() {
-  local threads
-  for threads in 1 16 128; do
-    java_rate "$1" $threads "$each"
-    note "stock $threads@$2" "$java_rate"
+# await SERVER PID… waits until a server accepts sends, unless one of its processes ends.
+await() {
+  local deadline=$((SECONDS + 600))
+  until bench produce -n "$(address "$1")" --messages 1 >/dev/null 2>&1; do
+    kill -0 "${@:2}" 2>/dev/null && [ $SECONDS -lt $deadline ] || { cat "$work/$1.log" >&2; exit 1; }
+    sleep 0.5
   done
 }
 
-# disk measures how fast the disk takes synced writes into a file that was written before. Three members share that.
-disk() {
+# start_floor SERVER [FLAG…] starts the three nodes of test/floorbroker.
+start_floor() {
+  local node
+  mkdir "$work/$1"
+  for node in 0 1 2; do
+    "$work/floorbroker" -node $node -port "${ports[$1]}" -dir "$work/$1" "${@:2}" 2>>"$work/$1.log" &
+    children+=($!)
+  done
+  await "$1" "${children[@]: -3}"
+}
+
+# start_group PROGRAM starts a new broker group, so that the logs of all rounds need not fit on the disk.
+start_group() {
+  dir=$work/dev-$1 port=${ports[$1]} group "$work/$1"
+  "$raftmq" topic create stock --queues 8 -n "$(address "$1")" >/dev/null
+}
+
+stop_all() {
+  [ -z "$rocketmq" ] || kill -CONT -- "-$rocketmq" || true
+  kill "${children[@]}" 2>/dev/null || true
+  wait
+  for program in "${programs[@]}"; do "$raftmq" dev down --wipe --dir "$work/dev-$program" >/dev/null 2>&1 || true; done
+  finish
+}
+
+# java_rate SERVER TOPIC THREADS SECONDS sets $java_rate to the rate of the stock Java producer.
+java_rate() {
+  echo "$(address "$1") $2 $3 $4" >&"${producer[1]}"
+  until read -r java_rate <&"${producer[0]}" || exit; [[ $java_rate =~ ^[0-9]+$ ]]; do :; done # the client's logger may print too
+}
+
+# rocketmq_rate THREADS is java_rate for RocketMQ, which is suspended at all other times and leaves no unwritten data behind.
+rocketmq_rate() {
+  kill -CONT -- "-$rocketmq"
+  await rocketmq "$rocketmq" # its registration may have expired
+  java_rate rocketmq stock "$1" "$each"
+  kill -STOP -- "-$rocketmq"
+  sync
+}
+
+# disk_rate prints a third of the rate at which the disk takes synced writes into a file that was written before, in messages of 256 KiB per second.
+disk_rate() {
   local write=(dd if=/dev/zero of="$work/disk" bs=4M count=128 conv=notrunc oflag=dsync status=none) from
   "${write[@]}"
   from=$EPOCHREALTIME
   "${write[@]}"
-  note disk "$(awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { print 128 * 4 * 4 / (to - from) / 3 }')" # in messages of 256 KiB
+  awk -v from="$from" -v to="$EPOCHREALTIME" 'BEGIN { print 128 * 4 * 4 / (to - from) / 3 }'
   rm "$work/disk"
 }
 
-# spread_leaders PROGRAM GROUPS gives the nodes the leaders in turn. Not every release does that by itself, and the placement changes the rate.
-spread_leaders() {
+# nine_groups PROGRAM runs only while it is measured, because 27 idle members take noticeable CPU time.
+nine_groups() {
   local group
-  for ((group = 0; group < $2; group++)); do
+  rm -f "$work/cluster.hcl"
+  "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups 9 >/dev/null 2>&1
+  sed -i 's/^broker .*{$/&\n  store { commitlog_file_size = "64MiB" }/' "$work/cluster.hcl" # releases before 0.5 reserve two segments for each member
+  "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
+  for group in {0..8}; do # not every release spreads the leaders by itself, and the placement changes the rate
     "$work/$1" raft transfer-leader -c "$work/cluster.hcl" --group "RaftNode0$group" --to "n$((group % 3))" >/dev/null
   done
-}
-
-measure() { # PROGRAM
-  local endpoint groups
-  group "$work/$1"
-  "$raftmq" topic create stock --queues 8 >/dev/null
-  stock "$NAMESRV_ADDR" "$1"
-  if [ "$1" = raftmq ]; then # not every release can turn aliases off for a topic
-    "$raftmq" topic create direct --queues 8 --follower-aliases off >/dev/null
-    java_rate "$NAMESRV_ADDR" 128 "$each" direct
-    note direct@raftmq "$java_rate"
-  fi
-  rate "plain@$1" produce -w 1024 "${times[@]}"
-  endpoint=$("$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $9 }')
-  rate "grpc@$1" receive --endpoint "$endpoint" -w 1024 --timeout 10s "${times[@]}"
-  rate "aliases@$1" produce -w 1024 --connections 1 --aliases "${times[@]}"
-  rate "leader@$1" produce -w 1024 --connections 3 "${times[@]}"
-  rate "connections@$1" produce -w 1000 --connections 1000 "${times[@]}"
-  rate "large@$1" produce --topic large --size 256KiB -w 16 "${times[@]}"
+  rate "nine@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
   "$raftmq" dev down --wipe --dir "$dir" >/dev/null
-  for groups in 1 9; do
-    rm -f "$work/cluster.hcl"
-    "$raftmq" config init "$work/cluster.hcl" --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --groups $groups >/dev/null 2>&1
-    sed -i 's/^broker .*{$/&\n  store { commitlog_file_size = "64MiB" }/' "$work/cluster.hcl" # releases before 0.5 reserve two segments for each member
-    "$work/$1" dev up -c "$work/cluster.hcl" --dir "$dir" >/dev/null
-    spread_leaders "$1" $groups
-    rate "$groups groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
-    "$raftmq" dev down --wipe --dir "$dir" >/dev/null
-  done
 }
 
-stop_servers() {
-  [ ${#servers[@]} = 0 ] || { kill "${servers[@]}"; wait "${servers[@]}"; } 2>/dev/null || true
-  servers=()
+grpc_endpoint() {
+  if [ "$1" = floor ]; then address empty; else "$raftmq" dev status --dir "$work/dev-$1" | awk '$3 == "leader" { print $9 }'; fi
 }
 
-# floor_brokers [FLAG…] starts the three nodes of test/floorbroker.
-floor_brokers() {
-  local node
-  stop_servers
-  rm -rf "$work/floor"
-  mkdir "$work/floor"
-  for node in 0 1 2; do
-    "$work/floorbroker" -node $node -port "${floor#*:}" -dir "$work/floor" "$@" 2>>"$work/floor.log" &
-    servers+=($!)
-  done
-  until bench produce -n "$floor" --messages 100 >/dev/null 2>&1; do
-    kill -0 "${servers[@]}" || { cat "$work/floor.log" >&2; exit 1; }
-    sleep 0.1
-  done
-}
-
-measure_floors() {
-  floor_brokers -aliases
-  stock "$floor" floor
-  floor_brokers -aliases -delay 2ms
-  stock "$floor" "delayed floor"
-  floor_brokers
-  java_rate "$floor" 128 "$each"
-  note direct@floor "$java_rate"
-  rate connections@floor produce -n "$floor" -w 1000 --connections 1000 "${times[@]}"
-  rate large@floor produce -n "$floor" --size 256KiB -w 16 "${times[@]}"
-  "$work/emptygrpc" "$empty" &
-  servers+=($!)
-  until bench receive -n "$floor" --endpoint "$empty" --messages 1 >/dev/null 2>&1; do kill -0 $!; sleep 0.1; done
-  rate grpc@floor receive -n "$floor" --endpoint "$empty" -w 1024 --timeout 10s "${times[@]}"
-  floor_brokers -groups 9
-  rate "9 groups@floor" produce -n "$floor" -w 126 --connections 1 "${times[@]}"
-  stop_servers
+measure() { # KIND@SERVER
+  local kind=${1%@*} server=${1#*@}
+  send() { rate "$kind@$server" "$1" -n "$(address "$server")" "${@:2}" "${times[@]}"; }
+  case $1 in
+    stock*@rocketmq) rocketmq_rate "${kind#* }"; note "$1" "$java_rate" ;;
+    stock*) java_rate "$server" stock "${kind#* }" "$each"; note "$1" "$java_rate" ;;
+    direct@*) java_rate "${server/floor/direct floor}" direct 128 "$each"; note "$1" "$java_rate" ;;
+    grpc@*) send receive --endpoint "$(grpc_endpoint "$server")" -w 1024 --timeout 10s ;;
+    plain@*) send produce -w 1024 ;;
+    connections@*) send produce -w 1000 --connections 1000 ;;
+    aliases@*) send produce -w 1024 --connections 1 --aliases ;;
+    leader@*) send produce -w 1024 --connections 3 ;;
+    one@*) send produce -w 126 --connections 1 ;;
+    nine@floor) rate "$1" produce -n "$(address 'nine floors')" -w 126 --connections 1 "${times[@]}" ;;
+    nine@*) nine_groups "$server" ;;
+    large@*) send produce --topic large --size 256KiB -w 16 ;;
+    disk@*) note "$1" "$(disk_rate)" ;;
+  esac
 }
 
 # row TITLE KIND YARDSTICK prints a row for each server that was measured. A yardstick that ends in @ is one of the same program; for a floor, of raftmq.
 row() {
   local server
-  for server in "${programs[@]}" floor "delayed floor"; do
-    ratios "${3/%@/@${server/*floor/raftmq}}" "$2@$server" | sed "s/^| [^|]*/| $1 | $server /"
+  for server in "${programs[@]}" floor 'delayed floor'; do
+    ratios "${3/%@/@${server/*floor/raftmq}}" "$2@$server" | sed "s/^| [^|]*/| $1 | ${server/earlier/$commit} /"
   done
 }
 
@@ -136,54 +148,50 @@ CGO_ENABLED=0 go build -trimpath -o "$work" ./test/floorbroker ./test/emptygrpc
 if [ -n "$commit" ]; then
   mkdir "$work/source"
   git archive "$commit" | tar -x -C "$work/source"
-  (cd "$work/source" && build "$work/$commit")
-  programs+=("$commit")
+  (cd "$work/source" && build "$work/earlier")
 fi
+trap stop_all EXIT
 set -m
-scripts/peers/rocketmq/single.sh $((port + 100)) "$work/peer" >"$work/peer.log" 2>&1 </dev/null &
-rocketmq=$!
+scripts/peers/rocketmq/single.sh "${ports[rocketmq]}" "$work/peer" >"$work/rocketmq.log" 2>&1 </dev/null &
+rocketmq=$! children+=($!)
 set +m
-trap 'kill -CONT -- "-$rocketmq"; kill "$rocketmq"; wait; finish' EXIT
-until bench produce -n "$peer" --messages 1 >/dev/null 2>&1; do
-  kill -0 "$rocketmq" 2>/dev/null && [ $SECONDS -lt 600 ] || { cat "$work/peer.log" >&2; exit 1; }
-  sleep 1
-done
-"$raftmq" topic create stock --queues 8 -n "$peer" >/dev/null
+"$work/emptygrpc" "$(address empty)" &
+children+=($!)
+start_floor floor -aliases
+start_floor 'delayed floor' -aliases -delay 2ms
+start_floor 'direct floor'
+start_floor 'nine floors' -groups 9
+await rocketmq "$rocketmq"
+"$raftmq" topic create stock --queues 8 -n "$(address rocketmq)" >/dev/null
 coproc producer { exec java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java; }
-# shellcheck disable=SC2154
-trap 'stop_servers; kill -CONT -- "-$rocketmq"; kill "$rocketmq" "$producer_PID"; wait; finish' EXIT
+children+=($!)
 say "warming up the JVMs"
-for threads in 16 1 128 1; do java_rate "$peer" $threads $((${WARM_UP:-60} / 4)); done # one thread leaves a core to the compilers
+for threads in 16 1 128 1; do java_rate rocketmq stock $threads $((${WARM_UP:-60} / 4)); done # one thread leaves a core to the compilers
+kill -STOP -- "-$rocketmq"
+sync
 
 for round in $(seq "$rounds"); do
-  say "round $round, RocketMQ"
-  kill -CONT -- "-$rocketmq"
-  until bench produce -n "$peer" --messages 1 >/dev/null 2>&1; do sleep 1; done # its registration may have expired
-  stock "$peer" rocketmq
-  kill -STOP -- "-$rocketmq"
-  sync
-  disk
-  say "round $round, floors"
-  measure_floors
-  for turn in "${!programs[@]}"; do
-    program=${programs[(round + turn) % ${#programs[@]}]} # each goes first in every other round
-    say "round $round, $program"
-    measure "$program"
+  say "round $round"
+  for program in "${programs[@]}"; do start_group "$program"; done
+  "$raftmq" topic create direct --queues 8 --follower-aliases off >/dev/null
+  for i in "${!measurements[@]}"; do
+    measurement=${measurements[round % 2 ? i : -1 - i]}
+    [[ -z $commit && $measurement = *@earlier ]] || measure "$measurement"
   done
 done
 
-echo '| Sends | Build | Ratio, median (lowest–highest) | msg/s |'
+echo '| Sends | Server | Ratio, median (lowest–highest) | msg/s, median |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
-row "the same with 128 in flight and follower aliases off" direct "stock 128@rocketmq"
+row "stock Java producer with 128 in flight and no follower aliases, beside the same" direct "stock 128@rocketmq"
 row "gRPC, beside remoting" grpc plain@
 row "through follower aliases, beside the leader alone" aliases leader@
-row "nine broker groups, beside one" "9 groups" "1 groups@"
+row "nine broker groups, beside one" nine one@
 row "1,000 connections, beside four" connections plain@
-row "256 KiB, beside a third of the disk's rate" large disk
+row "256 KiB, beside a third of the disk's rate" large disk@disk
 if [ -n "$commit" ]; then
-  printf '\n| Sends | Ratio to %s, median (lowest–highest) | msg/s |\n|---|---|---|\n' "$commit"
-  for kind in "stock 128" "stock 16" "stock 1" plain grpc aliases leader connections large "1 groups" "9 groups"; do
-    ratios "$kind@$commit" "$kind@raftmq" | sed 's/@raftmq//'
+  printf '\n| Sends | Ratio to %s, median (lowest–highest) | msg/s, median |\n|---|---|---|\n' "$commit"
+  for kind in "stock 128" "stock 16" "stock 1" plain grpc aliases leader connections large one nine; do
+    ratios "$kind@earlier" "$kind@raftmq" | sed 's/@raftmq//'
   done
 fi
