@@ -28,7 +28,7 @@ measurements=(
   'stock 16@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
   'stock 1@'{earlier,raftmq,rocketmq,floor}
   grpc@{earlier,raftmq,floor} plain@{raftmq,earlier} connections@{floor,raftmq,earlier}
-  {leader,aliases}@earlier {aliases,leader}@raftmq
+  {leader,aliases}@earlier {aliases,leader}@raftmq aliases@floor
   {nine,one}@earlier {one,nine}@raftmq nine@floor
   large@{earlier,raftmq} disk@disk large@floor
 )
