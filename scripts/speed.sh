@@ -38,6 +38,9 @@ address() { echo "127.0.0.1:${ports[$1]}"; }
 # note MEASUREMENT VALUE adds a row.
 note() { printf '%s\t%s\t%s\n' "$round" "$1" "$2" >>"$work/rows"; }
 
+# cpu_ticks prints the machine's CPU time so far: all of it, and the part that the hypervisor gave to other machines.
+cpu_ticks() { awk '$1 == "cpu" { for (i = 2; i <= 9; i++) all += $i; print all, $9 }' /proc/stat; }
+
 # await SERVER PID… waits until a server accepts sends, unless one of its processes ends.
 await() {
   local deadline=$((SECONDS + 600))
@@ -170,6 +173,7 @@ for threads in 16 1 128 1; do java_rate rocketmq stock $threads $((${WARM_UP:-60
 kill -STOP -- "-$rocketmq"
 sync
 
+ticks_before=$(cpu_ticks)
 for round in $(seq "$rounds"); do
   say "round $round"
   for program in "${programs[@]}"; do start_group "$program"; done
@@ -180,6 +184,7 @@ for round in $(seq "$rounds"); do
   done
 done
 
+echo "$ticks_before $(cpu_ticks)" | awk '{ printf "CPU steal time: %.0f %%\n\n", 100 * ($4 - $2) / ($3 - $1) }'
 echo '| Sends | Server | Ratio, median (lowest–highest) | msg/s, median |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
