@@ -18,18 +18,19 @@ rounds=${1:-5} commit=${2:-} port=${PORT:-25600} each=${SECONDS_EACH:-2}
 programs=(raftmq ${commit:+earlier}) children=() rocketmq=
 times=(--warmup 1s --duration "${each}s")
 declare -A ports=([raftmq]=$port [rocketmq]=$((port + 100)) [earlier]=$((port + 200))
-  [floor]=$((port + 300)) ['delayed floor']=$((port + 310)) ['direct floor']=$((port + 320)) ['nine floors']=$((port + 330)) [empty]=$((port + 390)))
+  [floor]=$((port + 300)) ['delayed floor']=$((port + 310))
+  ['floor without aliases']=$((port + 320)) ['floor with nine groups']=$((port + 330)) [empty]=$((port + 390)))
 
 # A round takes these measurements, KIND@SERVER, forwards or backwards in turn. The speed of a shared machine changes within a minute, so those that
-# are compared are neighbours.
+# are compared are close together.
 measurements=(
-  direct@floor direct@raftmq
+  no-aliases@floor no-aliases@raftmq
   'stock 128@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
   'stock 16@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
   'stock 1@'{earlier,raftmq,rocketmq,floor}
   grpc@{earlier,raftmq,floor} plain@{raftmq,earlier} connections@{floor,raftmq,earlier}
   {leader,aliases}@earlier {aliases,leader}@raftmq aliases@floor
-  {nine,one}@earlier {one,nine}@raftmq nine@floor
+  {nine-groups,one-group}@earlier {one-group,nine-groups}@raftmq nine-groups@floor
   large@{earlier,raftmq} disk@disk large@floor
 )
 
@@ -110,7 +111,7 @@ nine_groups() {
   for group in {0..8}; do # not every release spreads the leaders by itself, and the placement changes the rate
     "$work/$1" raft transfer-leader -c "$work/cluster.hcl" --group "RaftNode0$group" --to "n$((group % 3))" >/dev/null
   done
-  rate "nine@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
+  rate "nine-groups@$1" produce -n 127.0.0.1:9876 -w 126 --connections 1 "${times[@]}"
   "$raftmq" dev down --wipe --dir "$dir" >/dev/null
 }
 
@@ -124,15 +125,15 @@ measure() { # KIND@SERVER
   case $1 in
     stock*@rocketmq) rocketmq_rate "${kind#* }"; note "$1" "$java_rate" ;;
     stock*) java_rate "$server" stock "${kind#* }" "$each"; note "$1" "$java_rate" ;;
-    direct@*) java_rate "${server/floor/direct floor}" direct 128 "$each"; note "$1" "$java_rate" ;;
+    no-aliases@*) java_rate "${server/floor/floor without aliases}" no-aliases 128 "$each"; note "$1" "$java_rate" ;;
     grpc@*) send receive --endpoint "$(grpc_endpoint "$server")" -w 1024 --timeout 10s ;;
     plain@*) send produce -w 1024 ;;
     connections@*) send produce -w 1000 --connections 1000 ;;
     aliases@*) send produce -w 1024 --connections 1 --aliases ;;
     leader@*) send produce -w 1024 --connections 3 ;;
-    one@*) send produce -w 126 --connections 1 ;;
-    nine@floor) rate "$1" produce -n "$(address 'nine floors')" -w 126 --connections 1 "${times[@]}" ;;
-    nine@*) nine_groups "$server" ;;
+    one-group@*) send produce -w 126 --connections 1 ;;
+    nine-groups@floor) rate "$1" produce -n "$(address 'floor with nine groups')" -w 126 --connections 1 "${times[@]}" ;;
+    nine-groups@*) nine_groups "$server" ;;
     large@*) send produce --topic large --size 256KiB -w 16 ;;
     disk@*) note "$1" "$(disk_rate)" ;;
   esac
@@ -162,8 +163,8 @@ set +m
 children+=($!)
 start_floor floor -aliases
 start_floor 'delayed floor' -aliases -delay 2ms
-start_floor 'direct floor'
-start_floor 'nine floors' -groups 9
+start_floor 'floor without aliases'
+start_floor 'floor with nine groups' -groups 9
 await rocketmq "$rocketmq"
 "$raftmq" topic create stock --queues 8 -n "$(address rocketmq)" >/dev/null
 coproc producer { exec java -Xmx1g -Duser.home="$work" -cp "$work/peer/lib/*" scripts/peers/stock/Producer.java; }
@@ -177,7 +178,7 @@ ticks_before=$(cpu_ticks)
 for round in $(seq "$rounds"); do
   say "round $round"
   for program in "${programs[@]}"; do start_group "$program"; done
-  "$raftmq" topic create direct --queues 8 --follower-aliases off >/dev/null
+  "$raftmq" topic create no-aliases --queues 8 --follower-aliases off >/dev/null
   for i in "${!measurements[@]}"; do
     measurement=${measurements[round % 2 ? i : -1 - i]}
     [[ -z $commit && $measurement = *@earlier ]] || measure "$measurement"
@@ -188,15 +189,15 @@ echo "$ticks_before $(cpu_ticks)" | awk '{ printf "CPU steal time: %.0f %%\n\n",
 echo '| Sends | Server | Ratio, median (lowest–highest) | msg/s, median |'
 echo '|---|---|---|---|'
 for threads in 128 16 1; do row "stock Java producer with $threads in flight, beside one RocketMQ broker" "stock $threads" "stock $threads@rocketmq"; done
-row "stock Java producer with 128 in flight and no follower aliases, beside the same" direct "stock 128@rocketmq"
+row "stock Java producer with 128 in flight and no follower aliases, beside the same" no-aliases "stock 128@rocketmq"
 row "gRPC, beside remoting" grpc plain@
 row "through follower aliases, beside the leader alone" aliases leader@
-row "nine broker groups, beside one" nine one@
+row "nine broker groups, beside one" nine-groups one-group@
 row "1,000 connections, beside four" connections plain@
 row "256 KiB, beside a third of the disk's rate" large disk@disk
 if [ -n "$commit" ]; then
   printf '\n| Sends | Ratio to %s, median (lowest–highest) | msg/s, median |\n|---|---|---|\n' "$commit"
-  for kind in "stock 128" "stock 16" "stock 1" plain grpc aliases leader connections large one nine; do
+  for kind in "stock 128" "stock 16" "stock 1" plain grpc aliases leader connections large one-group nine-groups; do
     ratios "$kind@earlier" "$kind@raftmq" | sed 's/@raftmq//'
   done
 fi
