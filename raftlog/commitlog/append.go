@@ -36,7 +36,8 @@ type writer struct {
 
 	synced bool // the append under way fsyncs before it publishes
 
-	zeros []byte // what is written ahead of small appends; none in FlushAsync, where few fsyncs carry much
+	zeros  []byte // what is written ahead of small appends; none in FlushAsync, where few fsyncs carry much
+	recent recentAppends
 
 	limit  int64    // the size at which this Append ends the active segment
 	spares []*spare // for the rolls of this Append
@@ -180,23 +181,6 @@ func fillSegment(entries []Entry, size, limit int64) (n int, filled int64) {
 }
 
 func (e *Entry) recordSize() int64 { return RecordHeaderSize + int64(len(e.Data)) }
-
-// zeroAhead writes zeros where a small append, which ends at need, and those after it will stand. Preallocated space counts as empty until something
-// is written there, and the fsync of the first bytes has to make that change of metadata durable, too. Done ahead, this happens once for
-// many appends instead of with each fsync. The disk writes twice as much for it, so that an append of more than an eighth of the zeros gains nothing.
-func (l *Log) zeroAhead(need int64) error {
-	seg := l.w.active
-	from := seg.fileOffset(l.next.position)
-	if need <= seg.written || need-from > int64(len(l.w.zeros)/8) {
-		return nil
-	}
-	to := min(from+int64(len(l.w.zeros)), seg.allocated)
-	if err := l.writeAt(l.w.zeros[:to-from], from); err != nil {
-		return fullError(err)
-	}
-	seg.written = to
-	return nil
-}
 
 // write writes the records, fsyncs and publishes: once for all, or where a segment ends, or where more than W
 // bytes would be unsynced (design D10).

@@ -8,7 +8,7 @@
 //
 // # Flow
 //
-// Append (append.go) checks the sequence of indexes, reserves disk space, draws records (record.go, batch.go) into
+// Append (append.go) checks the sequence of indexes, reserves disk space (zerofill.go prepares it for small appends), draws records (record.go, batch.go) into
 // one buffer or writes them from where they are, fsyncs once, and publishes them to the index of the segment
 // (segment.go) and the tail cache (cache.go). A full segment is sealed and the preallocated spare becomes the next
 // one (roll.go, spare.go); that may be a segment that retention has removed (reuse.go). Segments start small and grow with the log (growth.go).

@@ -481,10 +481,21 @@ func TestZerosAreWrittenAheadOfSmallAppendsOnly(t *testing.T) {
 	if times != 4 {
 		t.Error("zeros were written before large appends")
 	}
+	for range 10 {
+		add(2, 960)
+		add(1, 20_000)
+	}
+	if times != 4 {
+		t.Error("zeros were written before small appends between large ones")
+	}
+	add(appendsPerZeroFill, 960)
+	if times != 5 {
+		t.Errorf("%d times after the large appends have ended, want 5", times)
+	}
 	must(t, l.TruncateSuffix(50))
 	next = 50
 	add(1, 960)
-	if times != 5 {
+	if times != 6 {
 		t.Error("no zeros after a truncation")
 	}
 	checkEntries(t, l, entriesFrom(50, 1, 960))

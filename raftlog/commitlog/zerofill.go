@@ -1,0 +1,38 @@
+package commitlog
+
+// appendsPerZeroFill is how many appends must fit into the zeros of zeroAhead, so that they save more time than they take to write.
+const appendsPerZeroFill = 8
+
+// recentAppends holds the sizes of the latest appends in bytes, newest first.
+type recentAppends [appendsPerZeroFill]int64
+
+// add records an append, and returns the total size of the latest appends including it.
+func (r *recentAppends) add(size int64) (total int64) {
+	copy(r[1:], r[:])
+	r[0] = size
+	for _, s := range r {
+		total += s
+	}
+	return total
+}
+
+// zeroAhead writes zeros over the space of a small append, which ends at the file offset need, and of the appends that will follow it.
+//
+// The first write to preallocated space changes file system metadata, which the fsync has to make durable too. With zeros written ahead, this happens
+// once for many appends, but the disk writes every byte twice. So zeros are written only if they would also have covered the latest appends: under load,
+// a small append is usually followed by large ones.
+func (l *Log) zeroAhead(need int64) error {
+	seg, fillBytes := l.w.active, int64(len(l.w.zeros))
+	from := seg.fileOffset(l.next.position)
+	size := need - from
+	recentBytes := l.w.recent.add(size)
+	if need <= seg.written || size > fillBytes/appendsPerZeroFill || recentBytes > fillBytes {
+		return nil
+	}
+	to := min(from+fillBytes, seg.allocated)
+	if err := l.writeAt(l.w.zeros[:to-from], from); err != nil {
+		return fullError(err)
+	}
+	seg.written = to
+	return nil
+}
