@@ -81,13 +81,27 @@ func (w *writer) writeOnce(pieces *net.Buffers, late bool) (int64, error) {
 	if w.records != nil {
 		write = w.records.write
 	} else if w.armWrite(time.Now(), late); len(*pieces) > 1 {
-		return pieces.WriteTo(w.conn.nc)
+		return writeBuffers(w.conn.nc, pieces)
 	}
 	n, err := write((*pieces)[0])
 	if (*pieces)[0] = (*pieces)[0][n:]; len((*pieces)[0]) == 0 {
 		*pieces = (*pieces)[1:]
 	}
 	return int64(n), err
+}
+
+// buffersWriter is a connection wrapper that passes vectored writes on. net.Buffers uses writev only on the connection types of package net, and would
+// write to a wrapper piece by piece.
+type buffersWriter interface {
+	// WriteBuffers writes pieces and removes from them what it has written, as net.Buffers.WriteTo does.
+	WriteBuffers(pieces *net.Buffers) (int64, error)
+}
+
+func writeBuffers(nc net.Conn, pieces *net.Buffers) (int64, error) {
+	if w, ok := nc.(buffersWriter); ok {
+		return w.WriteBuffers(pieces)
+	}
+	return pieces.WriteTo(nc)
 }
 
 // armWrite moves the write deadline when a tenth of the time has gone, so that few writes pay for it. late: only the last part of the time is left.

@@ -53,6 +53,9 @@ func (l *link) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
+// WriteBuffers lets package remoting write a batch of forwarded requests, or of their responses, with one system call.
+func (l *link) WriteBuffers(pieces *net.Buffers) (int64, error) { return pieces.WriteTo(l.Conn) }
+
 func newLink(owner *Network, conn net.Conn, other raft.ServerID, p purpose, outbound bool) *link {
 	l := &link{Conn: conn, from: other, purpose: p, outbound: outbound, owner: owner, ended: make(chan struct{})}
 	if p != purposeStream && p != purposeGuest {
