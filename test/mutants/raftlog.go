@@ -3,6 +3,11 @@ package main
 // raftlogMutants are faults of the log and its replication.
 var raftlogMutants = []mutant{
 	{
+		name: "held-batch-forgotten", what: "a small batch that waited for the entries in flight is not sent when they have committed",
+		file: "raftlog/proposer.go", is: "if p.readyLocked() || p.drains > 0 {", becomes: "if len(p.inFlight) == p.opts.EntriesInFlight-1 || p.drains > 0 {",
+		pkg: "raftlog", test: "TestNoBatchIsLeftWaiting",
+	},
+	{
 		name: "one-fsync-a-request", what: "a member fsyncs every append request by itself, and one with a slow disk falls behind for ever",
 		file: "raftlog/internal/wire/submit.go", is: "if !open || !join(a, b) {", becomes: "if !open || b != nil {",
 		pkg: "raftlog", test: "TestAMemberWithASlowerDiskIsPromotedUnderLoad",
