@@ -7,7 +7,7 @@ import (
 
 // The linker replaces these (-X).
 var (
-	version = "0.7.2"
+	version = "0.7.3"
 	commit  string
 )
 
