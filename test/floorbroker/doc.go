@@ -17,5 +17,5 @@
 // With -aliases, routes list two follower aliases for each broker group, as raftmq's do by default. A follower copies the bytes of such a connection to the
 // leader and back without decoding them, which is the least that forwarding can do (alias.go).
 //
-// With -delay, a leader holds sends back to make larger batches. raftmq never does (design D7).
+// With -delay, a leader holds sends back for a fixed time to make larger batches. raftmq uses no such timer (design D7).
 package main
