@@ -4,6 +4,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/raftmq/raftmq/remoting"
 )
 
 // TestAStreamEndsOneWay: a member has said all over a stream, and answers still come to it. They reset nothing: the other one gets everything, and its end.
@@ -41,5 +43,35 @@ func TestAStreamEndsOneWay(t *testing.T) {
 	far.Close()
 	if got, err := io.ReadAll(stream); string(got) != "a late answer, and another" || err != nil {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// plainWriteCounter counts the calls of a link's Write. The link's vectored writes go past it.
+type plainWriteCounter struct {
+	*link
+	writes int
+}
+
+func (c *plainWriteCounter) Write(b []byte) (int, error) {
+	c.writes++
+	return c.link.Write(b)
+}
+
+// Package remoting finds WriteBuffers by a type assertion, so the compiler would not notice if the name or the signature changed on one side only.
+func TestRemotingUsesTheVectoredWriteOfAStream(t *testing.T) {
+	near, far := net.Pipe()
+	stream := &plainWriteCounter{link: newLink(&Network{}, near, "", purposeStream, true)}
+	c := remoting.NewConn(stream, remoting.ClientOptions{})
+	const size = 64 << 10 // a large body is a piece of its own, behind the frame's header
+	if err := c.Oneway(&remoting.Command{Body: make([]byte, size)}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(far, make([]byte, size)); err != nil {
+		t.Error(err)
+	}
+	c.Close()
+	<-c.Done()
+	if stream.writes != 0 {
+		t.Errorf("%d plain writes, want the frame in one vectored write", stream.writes)
 	}
 }
