@@ -3,6 +3,7 @@ package remoting
 import (
 	"crypto/tls"
 	"errors"
+	"net"
 	"os"
 	"sync"
 	"time"
@@ -14,7 +15,7 @@ const recordSize = 16 << 10
 // records writes to a TLS connection, each record in a time of its own. No write has a deadline: one that times out is the last of its connection, also if this
 // process had only stood still.
 type records struct {
-	nc    *tls.Conn
+	nc    net.Conn
 	limit time.Duration // for the peer to take a record
 
 	mu       sync.Mutex
@@ -22,6 +23,15 @@ type records struct {
 	lastLook time.Time // when the peer is given up; zero until the last part of its time
 	timer    *time.Timer
 	armed    bool
+}
+
+// usesTLS reports whether nc is a TLS connection, or a wrapper whose method UsesTLS says that it writes to one.
+func usesTLS(nc net.Conn) bool {
+	if wrapper, ok := nc.(interface{ UsesTLS() bool }); ok {
+		return wrapper.UsesTLS()
+	}
+	_, ok := nc.(*tls.Conn)
+	return ok
 }
 
 // write writes the first record of b. It ends with errNotRead when the peer takes nothing of it for the time of a write.

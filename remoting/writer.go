@@ -1,7 +1,6 @@
 package remoting
 
 import (
-	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -24,8 +23,8 @@ type writer struct {
 
 func (w *writer) init(c *Conn) {
 	w.conn = c
-	if t, ok := c.nc.(*tls.Conn); ok {
-		w.records = &records{nc: t, limit: c.o.limits.WriteTimeout}
+	if usesTLS(c.nc) {
+		w.records = &records{nc: c.nc, limit: c.o.limits.WriteTimeout}
 	}
 	w.queue = outQueue{pool: c.o.pool, total: c.o.unread, start: func() { w.running.Go(w.writeOut) }}
 }

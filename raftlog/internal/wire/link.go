@@ -56,6 +56,12 @@ func (l *link) CloseWrite() error {
 // WriteBuffers lets package remoting write a batch of forwarded requests, or of their responses, with one system call.
 func (l *link) WriteBuffers(pieces *net.Buffers) (int64, error) { return pieces.WriteTo(l.Conn) }
 
+// UsesTLS tells package remoting that the connection is unusable after a write has timed out.
+func (l *link) UsesTLS() bool {
+	_, ok := l.Conn.(*tls.Conn)
+	return ok
+}
+
 func newLink(owner *Network, conn net.Conn, other raft.ServerID, p purpose, outbound bool) *link {
 	l := &link{Conn: conn, from: other, purpose: p, outbound: outbound, owner: owner, ended: make(chan struct{})}
 	if p != purposeStream && p != purposeGuest {

@@ -1,9 +1,16 @@
 package wire
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"io"
+	"math/big"
 	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/raftmq/raftmq/remoting"
 )
@@ -74,4 +81,39 @@ func TestRemotingUsesTheVectoredWriteOfAStream(t *testing.T) {
 	if stream.writes != 0 {
 		t.Errorf("%d plain writes, want the frame in one vectored write", stream.writes)
 	}
+}
+
+// A TLS connection is unusable after a write has timed out, so remoting must not put one deadline on a whole batch of frames.
+func TestASlowTLSStreamStaysOpenWhileItMakesProgress(t *testing.T) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
+	synctest.Test(t, func(t *testing.T) {
+		const size, bytesPerSecond = 1 << 20, 64 << 10
+		near, far := net.Pipe()
+		c := remoting.NewConn(newLink(&Network{}, tls.Server(near, config), "", purposeStream, true), remoting.ClientOptions{})
+		peer := tls.Client(far, &tls.Config{InsecureSkipVerify: true}) // the server is this test
+		if err := peer.Handshake(); err != nil {
+			t.Error(err)
+		}
+		if err := c.Oneway(&remoting.Command{Body: make([]byte, size)}); err != nil {
+			t.Error(err)
+		}
+		for read := 0; read < size; read += bytesPerSecond {
+			time.Sleep(time.Second) // simulated time
+			if _, err := io.CopyN(io.Discard, peer, bytesPerSecond); err != nil {
+				t.Errorf("the stream ended after %d of %d bytes: %v", read, size, err)
+				break
+			}
+		}
+		far.Close()
+		<-c.Done()
+	})
 }
