@@ -100,7 +100,7 @@ var arrows = map[string][]string{
 	"test/catalog":               {},
 	"test/cluster":               {"*"},
 	"test/emptygrpc":             {},
-	"test/floorbroker":           {"remoting", "remoting/protocol", "remoting/message", "internal/vfs", "internal/wait"},
+	"test/floorbroker":           {"remoting", "remoting/protocol", "remoting/message", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait"},
 	"test/grpcapp":               {},
 	"test/upgrade":               {},
 	"test/history":               {"client", "test/linear"},

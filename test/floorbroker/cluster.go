@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const nodes = 3
@@ -17,8 +19,10 @@ const nodes = 3
 // cluster is the layout that all nodes agree on. It uses consecutive ports: one for each leader, then one for each node, then those of the aliases.
 type cluster struct {
 	groups  int
-	aliases int           // of each broker group, with the ids 1 to aliases
-	delay   time.Duration // before a leader closes a batch
+	aliases int            // of each broker group, with the ids 1 to aliases
+	delay   time.Duration  // before a leader closes a batch
+	raft    bool           // the only broker group replicates through package raftlog
+	outside netip.AddrPort // if valid, the address of another broker that leads the only broker group
 	port    int
 	dir     string
 }
@@ -28,7 +32,12 @@ func (c cluster) address(n int) netip.AddrPort {
 }
 
 // leaderAddress is where the clients of a broker group connect.
-func (c cluster) leaderAddress(group int) netip.AddrPort { return c.address(group) }
+func (c cluster) leaderAddress(group int) netip.AddrPort {
+	if c.outside.IsValid() {
+		return c.outside
+	}
+	return c.address(group)
+}
 
 // replicationAddress is where a node accepts the streams of leaders.
 func (c cluster) replicationAddress(node int) netip.AddrPort { return c.address(c.groups + node) }
@@ -42,16 +51,32 @@ func nodeOf(group, id int) int { return (group + id) % nodes }
 
 // run serves everything that belongs to a node. It does not return.
 func (c cluster) run(node int) {
+	for group := range c.groups {
+		for id := 1; id <= c.aliases; id++ {
+			if nodeOf(group, id) == node {
+				go serveAlias(listen(c.aliasAddress(group, id)), c.leaderAddress(group))
+			}
+		}
+	}
+	switch {
+	case c.outside.IsValid():
+		if node == 0 {
+			c.serve(0, func(r *remoting.Request) { r.ReplyCode(protocol.SystemError, "sends go to "+c.outside.String()) })
+		}
+		select {}
+	case c.raft:
+		c.replicateByRaft(node)
+	default:
+		c.replicateStreams(node)
+	}
+}
+
+func (c cluster) replicateStreams(node int) {
 	newLog := func(n int) *ringLog { return newRingLog(filepath.Join(c.dir, fmt.Sprintf("node%d-%d", node, n))) }
 	fromLeaders := listen(c.replicationAddress(node))
 	for group := range c.groups {
 		if nodeOf(group, 0) == node {
 			go c.lead(group, newLog(group))
-		}
-		for id := 1; id <= c.aliases; id++ {
-			if nodeOf(group, id) == node {
-				go serveAlias(listen(c.aliasAddress(group, id)), c.leaderAddress(group))
-			}
 		}
 	}
 	for n := c.groups; ; n++ {
@@ -62,9 +87,26 @@ func (c cluster) run(node int) {
 }
 
 func (c cluster) lead(group int, own *ringLog) {
-	l := newLeader(c.leaderAddress(group), c.delay, own, dial(c.replicationAddress(nodeOf(group, 1))), dial(c.replicationAddress(nodeOf(group, 2))))
-	server := remoting.NewServer(remoting.ServerOptions{Handler: handler(l, c)})
-	check(server.Serve(context.Background(), listen(c.leaderAddress(group))))
+	l := newLeader(sendResponse(c.leaderAddress(group)), c.delay, own, dial(c.replicationAddress(nodeOf(group, 1))), dial(c.replicationAddress(nodeOf(group, 2))))
+	c.serve(group, l.send)
+}
+
+func (c cluster) replicateByRaft(node int) {
+	var peers []raftlog.Peer
+	for n := range nodes {
+		peers = append(peers, raftlog.Peer{Name: memberName(n), Address: c.replicationAddress(n).String()})
+	}
+	m := openRaftMember(node, peers, listen(c.replicationAddress(node)), filepath.Join(c.dir, memberName(node)), sendResponse(c.leaderAddress(0)))
+	if node == 0 {
+		go c.serve(0, m.send)
+	}
+	check(m.run(context.Background()))
+}
+
+// serve answers the clients on the port of a broker group. It does not return.
+func (c cluster) serve(group int, send remoting.HandlerFunc) {
+	server := remoting.NewServer(remoting.ServerOptions{Handler: handler(send, c)})
+	check(server.Serve(context.Background(), listen(c.address(group))))
 }
 
 func listen(address netip.AddrPort) net.Listener {

@@ -2,11 +2,11 @@
 // its body. Its speed shows what the machine, the client and package remoting allow. It is no strict bound: a server could overlap more of
 // the work. scripts/speed.sh runs it.
 //
-//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY [-aliases] [-delay DURATION]
+//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY [-aliases] [-delay DURATION | -raft | -leader ADDRESS]
 //
 // # What it is not
 //
-// It has no Raft, message header, checksum, queue or index, and nothing can be read from it. Each log is a small file that was written before,
+// By default it has no Raft, message header, checksum, queue or index, and nothing can be read from it. Each log is a small file that was written before,
 // and is overwritten in a circle. Any error ends the process.
 //
 // # Flow
@@ -18,4 +18,9 @@
 // leader and back without decoding them, which is the least that forwarding can do (alias.go).
 //
 // With -delay, a leader holds sends back for a fixed time to make larger batches. raftmq uses no such timer (design D7).
+//
+// With -raft, the only broker group replicates through package raftlog: hashicorp/raft with raftmq's transport and commit log (raft.go). It has no state machine
+// and never removes log. The difference to raftmq is the cost of the broker, and the difference to the default mode is the cost of the Raft log.
+//
+// With -leader, the nodes store nothing. Routes name a real broker as the leader, and the aliases relay to it. That shows what the extra hop alone costs.
 package main

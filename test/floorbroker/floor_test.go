@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,11 +16,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
+var anyPort = netip.MustParseAddrPort("127.0.0.1:0")
+
 func addressOf(ln net.Listener) netip.AddrPort { return netip.MustParseAddrPort(ln.Addr().String()) }
 
 // A floor that acknowledged too early would be faster than any correct broker can be. The servers of this test end with the process, as the command's do.
 func TestSendWaitsForAMajority(t *testing.T) {
-	anyPort := netip.MustParseAddrPort("127.0.0.1:0")
 	for _, path := range []string{"leader", "alias"} {
 		t.Run(path, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -28,9 +30,9 @@ func TestSendWaitsForAMajority(t *testing.T) {
 			second, toSecond := net.Pipe()
 			ln := listen(anyPort)
 			address := addressOf(ln)
-			l := newLeader(address, 0, newRingLog(filepath.Join(t.TempDir(), "log")), toFirst, toSecond)
+			l := newLeader(sendResponse(address), 0, newRingLog(filepath.Join(t.TempDir(), "log")), toFirst, toSecond)
 			go func() {
-				check(remoting.NewServer(remoting.ServerOptions{Handler: handler(l, cluster{groups: 1})}).Serve(context.Background(), ln))
+				check(remoting.NewServer(remoting.ServerOptions{Handler: handler(l.send, cluster{groups: 1})}).Serve(context.Background(), ln))
 			}()
 			if path == "alias" {
 				alias := listen(anyPort)
@@ -83,5 +85,16 @@ func TestEveryBrokerNameHasItsOwnPort(t *testing.T) {
 	}
 	if want := nodes + 9*3; len(owners) != want {
 		t.Errorf("%d ports, want %d", len(owners), want)
+	}
+}
+
+func TestRouteNamesAnOutsideLeader(t *testing.T) {
+	c := cluster{groups: 1, aliases: 2, port: 25000, outside: netip.MustParseAddrPort("127.0.0.1:10911")}
+	var got []string
+	for _, b := range c.route().BrokerDatas {
+		got = append(got, b.BrokerAddrs[0])
+	}
+	if want := []string{"127.0.0.1:10911", "127.0.0.1:25004", "127.0.0.1:25005"}; !slices.Equal(got, want) {
+		t.Errorf("the route has the addresses %v, want %v", got, want)
 	}
 }

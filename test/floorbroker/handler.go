@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -14,12 +15,12 @@ const (
 )
 
 // handler serves the sends of one broker group, and says that every topic is on all broker groups.
-func handler(l *leader, c cluster) remoting.HandlerFunc {
+func handler(send remoting.HandlerFunc, c cluster) remoting.HandlerFunc {
 	route, info := c.route(), c.info()
 	return func(r *remoting.Request) {
 		switch r.Code {
 		case protocol.CodeSendMessage, protocol.CodeSendMessageV2:
-			l.send(r)
+			send(r)
 		case protocol.CodeGetRouteInfoByTopic:
 			r.Reply(&remoting.Command{Body: route.Encode()})
 		case protocol.CodeGetBrokerClusterInfo:
@@ -30,6 +31,12 @@ func handler(l *leader, c cluster) remoting.HandlerFunc {
 			r.ReplyCode(protocol.RequestCodeNotSupported, "floorbroker only stores messages")
 		}
 	}
+}
+
+// sendResponse returns the response of the leader at address to every send.
+func sendResponse(address netip.AddrPort) remoting.Command {
+	header := protocol.SendMessageResponseHeader{MsgID: message.OffsetID(address, 0), Region: "DefaultRegion", TraceOn: true}
+	return remoting.Command{Ext: header.AppendFields(nil)}
 }
 
 func groupName(group int) string { return fmt.Sprint("g", group) }

@@ -4,15 +4,12 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
-	"github.com/raftmq/raftmq/remoting/message"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // leader replicates the bodies of sends as one stream of bytes.
@@ -32,9 +29,8 @@ type send struct {
 	end     uint64 // of its body in the stream
 }
 
-func newLeader(address netip.AddrPort, delay time.Duration, own *ringLog, followers ...net.Conn) *leader {
-	header := protocol.SendMessageResponseHeader{MsgID: message.OffsetID(address, 0), Region: "DefaultRegion", TraceOn: true}
-	l := &leader{response: remoting.Command{Ext: header.AppendFields(nil)}, arrived: wait.NewBell()}
+func newLeader(response remoting.Command, delay time.Duration, own *ringLog, followers ...net.Conn) *leader {
+	l := &leader{response: response, arrived: wait.NewBell()}
 	go l.replicate(delay, own, followers)
 	for i, follower := range followers {
 		go l.readAcknowledgements(1+i, follower)
