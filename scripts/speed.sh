@@ -2,7 +2,8 @@
 # Measures sends as applications make them, each kind right beside its yardstick: the stock Java producer beside one RocketMQ broker without a replica or
 # an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
 # Its "floor" rows are the same sends to servers that do only the unavoidable work (test/floorbroker, test/emptygrpc), beside the same yardstick.
-# The "delayed floor" also holds each batch back for 2 ms.
+# The "delayed floor" also holds each batch back for 2 ms, and the "Raft floor" replicates through raftmq's Raft log. The "relay floor" only copies the
+# bytes of follower aliases to raftmq's leader and back.
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that earlier release is measured too
 #
@@ -19,19 +20,21 @@ programs=(raftmq ${commit:+earlier}) children=() rocketmq=
 times=(--warmup 1s --duration "${each}s")
 declare -A ports=([raftmq]=$port [rocketmq]=$((port + 100)) [earlier]=$((port + 200))
   [floor]=$((port + 300)) ['delayed floor']=$((port + 310))
-  ['floor without aliases']=$((port + 320)) ['floor with nine groups']=$((port + 330)) [empty]=$((port + 390)))
+  ['floor without aliases']=$((port + 320)) ['floor with nine groups']=$((port + 330))
+  ['Raft floor']=$((port + 360)) ['relay floor']=$((port + 370)) [empty]=$((port + 390)))
+declare -A floor_nodes # the processes of each floor
 
 # A round takes these measurements, KIND@SERVER, forwards or backwards in turn. The speed of a shared machine changes within a minute, so those that
 # are compared are close together.
 measurements=(
   no-aliases@floor no-aliases@raftmq
-  'stock 128@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
-  'stock 16@'{earlier,raftmq,rocketmq,floor,'delayed floor'}
-  'stock 1@'{earlier,raftmq,rocketmq,floor}
+  'stock 128@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed floor'}
+  'stock 16@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed floor'}
+  'stock 1@'{earlier,raftmq,rocketmq,'Raft floor',floor}
   grpc@{earlier,raftmq,floor} plain@{raftmq,earlier} connections@{floor,raftmq,earlier}
-  {leader,aliases}@earlier {aliases,leader}@raftmq aliases@floor
+  {leader,aliases}@earlier aliases@{raftmq,'relay floor'} leader@raftmq
   {nine-groups,one-group}@earlier {one-group,nine-groups}@raftmq nine-groups@floor
-  large@{earlier,raftmq} disk@disk large@floor
+  large@{earlier,raftmq} disk@disk large@{'Raft floor',floor}
 )
 
 address() { echo "127.0.0.1:${ports[$1]}"; }
@@ -51,15 +54,26 @@ await() {
   done
 }
 
-# start_floor SERVER [FLAG…] starts the three nodes of test/floorbroker.
+# start_floor SERVER [FLAG…] starts the three nodes of test/floorbroker, with empty logs and the timer slack of raftmq's members.
 start_floor() {
-  local node
+  local node pids=()
+  stop_floor "$1"
   mkdir "$work/$1"
   for node in 0 1 2; do
-    "$work/floorbroker" -node $node -port "${ports[$1]}" -dir "$work/$1" "${@:2}" 2>>"$work/$1.log" &
-    children+=($!)
+    (
+      echo 1000000 >/proc/$BASHPID/timerslack_ns
+      exec "$work/floorbroker" -node $node -port "${ports[$1]}" -dir "$work/$1" "${@:2}" 2>>"$work/$1.log"
+    ) &
+    pids+=($!)
   done
-  await "$1" "${children[@]: -3}"
+  floor_nodes[$1]=${pids[*]}
+  await "$1" "${pids[@]}"
+}
+
+stop_floor() {
+  local pid
+  for pid in ${floor_nodes[$1]:-}; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
+  rm -rf "${work:?}/$1"
 }
 
 # start_group PROGRAM starts a new broker group, so that the logs of all rounds need not fit on the disk.
@@ -68,7 +82,13 @@ start_group() {
   "$raftmq" topic create stock --queues 8 -n "$(address "$1")" >/dev/null
 }
 
+# leader_address PROGRAM PORT prints the address of the leader's CLIENT or GRPC port.
+leader_address() {
+  "$raftmq" dev status --dir "$work/dev-$1" | awk -v name="$2" 'NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i } $at["ROLE"] == "leader" { print $at[name] }'
+}
+
 stop_all() {
+  for server in "${!floor_nodes[@]}"; do stop_floor "$server"; done
   [ -z "$rocketmq" ] || kill -CONT -- "-$rocketmq" || true
   kill "${children[@]}" 2>/dev/null || true
   wait
@@ -116,7 +136,7 @@ nine_groups() {
 }
 
 grpc_endpoint() {
-  if [ "$1" = floor ]; then address empty; else "$raftmq" dev status --dir "$work/dev-$1" | awk '$3 == "leader" { print $9 }'; fi
+  if [ "$1" = floor ]; then address empty; else leader_address "$1" GRPC; fi
 }
 
 measure() { # KIND@SERVER
@@ -142,7 +162,7 @@ measure() { # KIND@SERVER
 # row TITLE KIND YARDSTICK prints a row for each server that was measured. A yardstick that ends in @ is one of the same program; for a floor, of raftmq.
 row() {
   local server
-  for server in "${programs[@]}" floor 'delayed floor'; do
+  for server in "${programs[@]}" floor 'delayed floor' 'Raft floor' 'relay floor'; do
     ratios "${3/%@/@${server/*floor/raftmq}}" "$2@$server" | sed "s/^| [^|]*/| $1 | ${server/earlier/$commit} /"
   done
 }
@@ -179,6 +199,9 @@ for round in $(seq "$rounds"); do
   say "round $round"
   for program in "${programs[@]}"; do start_group "$program"; done
   "$raftmq" topic create no-aliases --queues 8 --follower-aliases off >/dev/null
+  start_floor 'Raft floor' -aliases -raft # its log only grows
+  bench produce --messages 1 >/dev/null # creates the topic, which the relay floor cannot
+  start_floor 'relay floor' -aliases -leader "$(leader_address raftmq CLIENT)"
   for i in "${!measurements[@]}"; do
     measurement=${measurements[round % 2 ? i : -1 - i]}
     [[ -z $commit && $measurement = *@earlier ]] || measure "$measurement"
