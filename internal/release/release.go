@@ -7,7 +7,7 @@ import (
 
 // The linker replaces these (-X).
 var (
-	version = "0.7.3"
+	version = "0.7.4"
 	commit  string
 )
 
