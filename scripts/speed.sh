@@ -62,7 +62,7 @@ start_floor() {
   for node in 0 1 2; do
     (
       echo 1000000 >/proc/$BASHPID/timerslack_ns
-      exec "$work/floorbroker" -node $node -port "${ports[$1]}" -dir "$work/$1" "${@:2}" 2>>"$work/$1.log"
+      exec setsid "$work/floorbroker" -node $node -port "${ports[$1]}" -dir "$work/$1" "${@:2}" 2>>"$work/$1.log"
     ) &
     pids+=($!)
   done
@@ -175,11 +175,11 @@ if [ -n "$commit" ]; then
   (cd "$work/source" && build "$work/earlier")
 fi
 trap stop_all EXIT
-set -m
-scripts/peers/rocketmq/single.sh "${ports[rocketmq]}" "$work/peer" >"$work/rocketmq.log" 2>&1 </dev/null &
+# Every server gets a session of its own, as the members of "raftmq dev up" do. Linux schedules each session as one group (autogroup), and a server that
+# shares the producer's session reaches a different rate.
+setsid scripts/peers/rocketmq/single.sh "${ports[rocketmq]}" "$work/peer" >"$work/rocketmq.log" 2>&1 </dev/null &
 rocketmq=$! children+=($!)
-set +m
-"$work/emptygrpc" "$(address empty)" &
+setsid "$work/emptygrpc" "$(address empty)" &
 children+=($!)
 start_floor floor -aliases
 start_floor 'delayed floor' -aliases -delay 2ms
