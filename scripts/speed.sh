@@ -7,7 +7,7 @@
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that earlier release is measured too
 #
-# Let nothing else run meanwhile: a round takes 2 minutes, or 3 with COMMIT. It needs a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
+# Let nothing else run meanwhile: a round takes 2 minutes, or 3 with COMMIT. It needs Linux, a JDK 11 or later and Maven. TMPDIR has to be on the disk that is
 # meant, with 20 GB free. SECONDS_EACH (2) is the length of a measurement, WARM_UP (60) that of the JVMs' warm-up.
 # PORT (25600) to PORT+399 are used, and the default ports on 127.0.0.1 to 127.0.0.3.
 set -euo pipefail
