@@ -167,6 +167,9 @@ func TestAChangeOfAnotherVersionHasNoEffect(t *testing.T) {
 			if first, second := <-results, <-results; (first == nil) == (second == nil) {
 				c.t.Errorf("%d broker groups: two changes of one version gave %v and %v", groups, first, second)
 			}
+			// The receiving broker refuses an older version early, but only the comparison at the commit refuses a newer one.
+			ahead := fmt.Appendf(nil, `{"expected":7,"version":8,"groups":{"g%d":{"write":4}}}`, groups-1)
+			c.refused(to.ask(placement.CodeChange, fields{"topic", orders}, ahead), "changed at the same time")
 		})
 	}
 }

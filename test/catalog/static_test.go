@@ -160,6 +160,7 @@ func TestALogicalQueueNeverMoves(t *testing.T) {
 		c.refused(g0.putStatic(6, 1, 0), "cannot be lowered")
 		c.refused(g0.putStatic(4, 3, 0, 2), "older")
 		c.refused(g0.at().putMapping("g1", statictopic.New(6, 2, []int32{0})), "this is broker group g0")
+		c.refused(g2.at().putTopic(orders, 0), "is static in broker group")
 		_, err := op.Expand(c.ctx, orders, named("g2"))
 		c.refused(err, "is static")
 		c.refused(resize(c.ctx, newResizer(op), placement.Target{Total: 8}), "is static")
