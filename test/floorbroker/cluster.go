@@ -18,13 +18,13 @@ const nodes = 3
 
 // cluster is the layout that all nodes agree on. It uses consecutive ports: one for each leader, then one for each node, then those of the aliases.
 type cluster struct {
-	groups  int
-	aliases int            // of each broker group, with the ids 1 to aliases
-	delay   time.Duration  // before a leader closes a batch
-	raft    bool           // the only broker group replicates through package raftlog
-	outside netip.AddrPort // if valid, the address of another broker that leads the only broker group
-	port    int
-	dir     string
+	groups         int
+	aliases        int            // of each broker group, with the ids 1 to aliases
+	delay          time.Duration  // before a leader closes a batch
+	raft           bool           // the only broker group replicates through package raftlog
+	externalLeader netip.AddrPort // if valid, the address of another broker that leads the only broker group
+	port           int
+	dir            string
 }
 
 func (c cluster) address(n int) netip.AddrPort {
@@ -33,8 +33,8 @@ func (c cluster) address(n int) netip.AddrPort {
 
 // leaderAddress is where the clients of a broker group connect.
 func (c cluster) leaderAddress(group int) netip.AddrPort {
-	if c.outside.IsValid() {
-		return c.outside
+	if c.externalLeader.IsValid() {
+		return c.externalLeader
 	}
 	return c.address(group)
 }
@@ -59,9 +59,9 @@ func (c cluster) run(node int) {
 		}
 	}
 	switch {
-	case c.outside.IsValid():
+	case c.externalLeader.IsValid():
 		if node == 0 {
-			c.serve(0, func(r *remoting.Request) { r.ReplyCode(protocol.SystemError, "sends go to "+c.outside.String()) })
+			c.serve(0, func(r *remoting.Request) { r.ReplyCode(protocol.SystemError, "sends go to "+c.externalLeader.String()) })
 		}
 		select {}
 	case c.raft:

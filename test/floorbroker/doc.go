@@ -20,7 +20,7 @@
 // With -delay, a leader holds sends back for a fixed time to make larger batches. raftmq uses no such timer (design D7).
 //
 // With -raft, the only broker group replicates through package raftlog: hashicorp/raft with raftmq's transport and commit log (raft.go). It has no state machine
-// and never removes log. The difference to raftmq is the cost of the broker, and the difference to the default mode is the cost of the Raft log.
+// and never removes log, so it writes to new disk space as a new raftmq member does, and unlike the default mode.
 //
 // With -leader, the nodes store nothing. Routes name a real broker as the leader, and the aliases relay to it. That shows what the extra hop alone costs.
 package main

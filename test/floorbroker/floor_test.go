@@ -88,8 +88,8 @@ func TestEveryBrokerNameHasItsOwnPort(t *testing.T) {
 	}
 }
 
-func TestRouteNamesAnOutsideLeader(t *testing.T) {
-	c := cluster{groups: 1, aliases: 2, port: 25000, outside: netip.MustParseAddrPort("127.0.0.1:10911")}
+func TestRouteNamesAnExternalLeader(t *testing.T) {
+	c := cluster{groups: 1, aliases: 2, port: 25000, externalLeader: netip.MustParseAddrPort("127.0.0.1:10911")}
 	var got []string
 	for _, b := range c.route().BrokerDatas {
 		got = append(got, b.BrokerAddrs[0])

@@ -17,9 +17,9 @@ import (
 
 // raftMember replicates the bodies of sends through raftmq's Raft log, with its default options and without a state machine.
 type raftMember struct {
-	node     *raftlog.Node
-	first    string           // the name of the member that should lead
-	response remoting.Command // the same for all sends
+	node            *raftlog.Node
+	preferredLeader string
+	response        remoting.Command // the same for all sends
 }
 
 func memberName(node int) string { return fmt.Sprint("n", node) }
@@ -28,22 +28,22 @@ func memberName(node int) string { return fmt.Sprint("n", node) }
 func openRaftMember(node int, peers []raftlog.Peer, ln net.Listener, dir string, response remoting.Command) *raftMember {
 	n, err := raftlog.Open(raftlog.Options{FS: vfs.OS(), Dir: dir, Group: groupName(0), Name: peers[node].Name, Peers: peers, Listener: ln, Applier: emptyState{}})
 	check(err)
-	return &raftMember{node: n, first: peers[0].Name, response: response}
+	return &raftMember{node: n, preferredLeader: peers[0].Name, response: response}
 }
 
 // run runs the member until ctx ends.
 func (m *raftMember) run(ctx context.Context) error {
-	if m.node.ID().Name() != m.first {
+	if m.node.ID().Name() != m.preferredLeader {
 		go m.yieldLeadership(ctx)
 	}
 	return m.node.Run(ctx)
 }
 
-// yieldLeadership passes leadership to the first member whenever this one has won an election, because the route never changes.
+// yieldLeadership passes leadership to the preferred leader whenever this one has won an election, because the route never changes.
 func (m *raftMember) yieldLeadership(ctx context.Context) {
 	for ctx.Err() == nil {
 		now, changed := m.node.Leadership()
-		if now.Self && m.node.TransferLeadership(ctx, m.first) != nil {
+		if now.Self && m.node.TransferLeadership(ctx, m.preferredLeader) != nil {
 			continue
 		}
 		select {

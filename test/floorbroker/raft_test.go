@@ -45,18 +45,27 @@ func TestRaftFloorAcknowledgesOnlyWithAMajority(t *testing.T) {
 	}()
 	client := remoting.NewConn(dial(addressOf(clients)), remoting.ClientOptions{})
 	defer client.Close()
+	var remark string
 	acknowledged := func() bool {
 		response, err := client.Invoke(ctx, &remoting.Command{Code: protocol.CodeSendMessageV2, Body: []byte("a message")})
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%v; the last remark was %q", err, remark)
 		}
+		remark = response.Remark
 		return response.Code == protocol.Success
 	}
 
-	if err := wait.Until(ctx, acknowledged); err != nil {
-		t.Fatalf("the first member acknowledged no send: %v", err)
+	awaitAcknowledgement := func(when string) {
+		if err := wait.Until(ctx, acknowledged); err != nil {
+			t.Fatalf("no acknowledgement %s: %v; the last remark was %q", when, err, remark)
+		}
 	}
+
+	awaitAcknowledgement("after the start")
+	_ = first.node.TransferLeadership(ctx, memberName(1)) // it may report a failure, because leadership comes back at once
+	awaitAcknowledgement("after another member was elected")
 	stopSecond()
+	awaitAcknowledgement("with one follower")
 	stopThird()
 	if acknowledged() {
 		t.Fatal("the first member acknowledged a send without a follower")
