@@ -47,9 +47,12 @@ cpu_ticks() { awk '$1 == "cpu" { for (i = 2; i <= 9; i++) all += $i; print all, 
 
 # await SERVER PID… waits until a server accepts sends, unless one of its processes ends.
 await() {
-  local deadline=$((SECONDS + 600))
-  until bench produce -n "$(address "$1")" --messages 1 >/dev/null 2>&1; do
-    kill -0 "${@:2}" 2>/dev/null && [ $SECONDS -lt $deadline ] || { cat "$work/$1.log" >&2; exit 1; }
+  local deadline=$((SECONDS + 600)) ready pid
+  while :; do
+    ready=yes
+    bench produce -n "$(address "$1")" --messages 1 >/dev/null 2>&1 || ready=
+    for pid in "${@:2}"; do kill -0 "$pid" 2>/dev/null && [ $SECONDS -lt $deadline ] || { cat "$work/$1.log" >&2; exit 1; }; done
+    [ -z "$ready" ] || return 0
     sleep 0.5
   done
 }
@@ -88,6 +91,7 @@ leader_address() {
 }
 
 stop_all() {
+  trap '' INT TERM HUP # no signal from the terminal reaches the servers, so only this function ends them
   for server in "${!floor_nodes[@]}"; do stop_floor "$server"; done
   [ -z "$rocketmq" ] || kill -CONT -- "-$rocketmq" || true
   kill "${children[@]}" 2>/dev/null || true
@@ -201,7 +205,8 @@ for round in $(seq "$rounds"); do
   "$raftmq" topic create no-aliases --queues 8 --follower-aliases off >/dev/null
   start_floor 'Raft floor' -aliases -raft # its log only grows
   bench produce --messages 1 >/dev/null # creates the topic, which the relay floor cannot
-  start_floor 'relay floor' -aliases -leader "$(leader_address raftmq CLIENT)"
+  leader=$(leader_address raftmq CLIENT)
+  start_floor 'relay floor' -aliases -leader "${leader:?raftmq has no leader}"
   for i in "${!measurements[@]}"; do
     measurement=${measurements[round % 2 ? i : -1 - i]}
     [[ -z $commit && $measurement = *@earlier ]] || measure "$measurement"
