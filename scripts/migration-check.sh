@@ -120,6 +120,8 @@ start_mirror() {
   "$raftmq" migrate --from "$old" --to "$new" "${ignore[@]}" >"$dir/migrate.out" 2>>"$dir/migrate.err" &
   pid[mirror]=$!
 }
+# printed_more LINES succeeds once raftmq migrate has printed more than so many lines.
+printed_more() { [ "$(wc -l <"$dir/migrate.err")" -gt "$1" ]; }
 kill_process() { kill -9 "${pid[$1]}"; wait "${pid[$1]}" 2>/dev/null || true; }
 
 step "RocketMQ $version with two masters; billing has read 200 messages and not read 100, audit has read 10 and not read 100"
@@ -165,7 +167,9 @@ if [ "${version%%.*}" -ge 5 ]; then
   client send "$old" orders timed 20 TIMER_DELAY_SEC=20 && expect billing timed 20
   holds '"kind":"timed","count":20'
   kill_process mirror
+  printed=$(wc -l <"$dir/migrate.err")
   start_mirror
+  await "the first report" printed_more "$printed" # an error during its start ends raftmq migrate
   "$raftmq" dev kill leader --dir "$dir/new" >/dev/null
   signs orders $((orders += 20))
 
