@@ -87,8 +87,9 @@ func (c cluster) replicateStreams(node int) {
 }
 
 func (c cluster) lead(group int, own *ringLog) {
-	l := newLeader(sendResponse(c.leaderAddress(group)), c.delay, own, dial(c.replicationAddress(nodeOf(group, 1))), dial(c.replicationAddress(nodeOf(group, 2))))
-	c.serve(group, l.send)
+	q := newSendQueue(sendResponse(c.leaderAddress(group)), c.delay)
+	newLeader(q, own, dial(c.replicationAddress(nodeOf(group, 1))), dial(c.replicationAddress(nodeOf(group, 2))))
+	c.serve(group, q.add)
 }
 
 func (c cluster) replicateByRaft(node int) {

@@ -20,6 +20,12 @@ var anyPort = netip.MustParseAddrPort("127.0.0.1:0")
 
 func addressOf(ln net.Listener) netip.AddrPort { return netip.MustParseAddrPort(ln.Addr().String()) }
 
+func waitingSends(q *sendQueue) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting)
+}
+
 // A floor that acknowledged too early would be faster than any correct broker can be. The servers of this test end with the process, as the command's do.
 func TestSendWaitsForAMajority(t *testing.T) {
 	for _, path := range []string{"leader", "alias"} {
@@ -30,9 +36,10 @@ func TestSendWaitsForAMajority(t *testing.T) {
 			second, toSecond := net.Pipe()
 			ln := listen(anyPort)
 			address := addressOf(ln)
-			l := newLeader(sendResponse(address), 0, newRingLog(filepath.Join(t.TempDir(), "log")), toFirst, toSecond)
+			q := newSendQueue(sendResponse(address), 0)
+			l := newLeader(q, newRingLog(filepath.Join(t.TempDir(), "log")), toFirst, toSecond)
 			go func() {
-				check(remoting.NewServer(remoting.ServerOptions{Handler: handler(l.send, cluster{groups: 1})}).Serve(context.Background(), ln))
+				check(remoting.NewServer(remoting.ServerOptions{Handler: handler(q.add, cluster{groups: 1})}).Serve(context.Background(), ln))
 			}()
 			if path == "alias" {
 				alias := listen(anyPort)
@@ -51,14 +58,12 @@ func TestSendWaitsForAMajority(t *testing.T) {
 					t.Fatalf("a follower received %q (%v), want %q", got, err, body)
 				}
 			}
-			var waiting int
 			err := wait.Until(ctx, func() bool {
 				l.mu.Lock()
 				defer l.mu.Unlock()
-				waiting = len(l.waiting)
 				return l.durable[0] == uint64(len(body))
 			})
-			if err != nil || waiting != 1 {
+			if waiting := waitingSends(q); err != nil || waiting != 1 {
 				t.Fatalf("after the leader's own fsync, %d sends wait (%v), want 1", waiting, err)
 			}
 			if _, err := second.Write(binary.BigEndian.AppendUint64(nil, uint64(len(body)))); err != nil {
