@@ -100,7 +100,7 @@ var arrows = map[string][]string{
 	"test/catalog":               {},
 	"test/cluster":               {"*"},
 	"test/emptygrpc":             {},
-	"test/floorbroker":           {"remoting", "remoting/protocol", "remoting/message", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait"},
+	"test/floorbroker":           {"remoting", "remoting/protocol", "remoting/message", "internal/vfs", "internal/wait"},
 	"test/grpcapp":               {},
 	"test/upgrade":               {},
 	"test/history":               {"client", "test/linear"},
@@ -232,7 +232,7 @@ var homes = []struct {
 	imports string // prefix
 	in      []string
 }{
-	{"github.com/hashicorp/raft", []string{"raftlog"}},
+	{"github.com/hashicorp/raft", []string{"raftlog", "test/floorbroker"}}, // the latter measures the library alone
 	{"github.com/spf13/viper", []string{"config"}},
 	{"github.com/hashicorp/hcl", []string{"config"}},
 	{"github.com/spf13/cobra", []string{"cmd"}},

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/wait"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -21,7 +20,7 @@ type cluster struct {
 	groups         int
 	aliases        int            // of each broker group, with the ids 1 to aliases
 	delay          time.Duration  // before a leader closes a batch
-	raft           bool           // the only broker group replicates through package raftlog
+	raft           bool           // the only broker group replicates through hashicorp/raft
 	externalLeader netip.AddrPort // if valid, the address of another broker that leads the only broker group
 	port           int
 	dir            string
@@ -93,15 +92,18 @@ func (c cluster) lead(group int, own *ringLog) {
 }
 
 func (c cluster) replicateByRaft(node int) {
-	var peers []raftlog.Peer
+	var addresses []string
 	for n := range nodes {
-		peers = append(peers, raftlog.Peer{Name: memberName(n), Address: c.replicationAddress(n).String()})
+		addresses = append(addresses, c.replicationAddress(n).String())
 	}
-	m := openRaftMember(node, peers, listen(c.replicationAddress(node)), filepath.Join(c.dir, memberName(node)), sendResponse(c.leaderAddress(0)))
-	if node == 0 {
-		go c.serve(0, m.send)
+	own := newRingLog(filepath.Join(c.dir, fmt.Sprint("node", node)))
+	r := startRaft(node, addresses, listenForRaft(addresses[node]), own)
+	if node != 0 {
+		select {}
 	}
-	check(m.run(context.Background()))
+	q := newSendQueue(sendResponse(c.leaderAddress(0)), c.delay)
+	go propose(r, q, own)
+	c.serve(0, q.add)
 }
 
 // serve answers the clients on the port of a broker group. It does not return.

@@ -2,7 +2,7 @@
 // its body. Its speed shows what the machine, the client and package remoting allow. It is no strict bound: a server could overlap more of
 // the work. scripts/speed.sh runs it.
 //
-//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY [-aliases] [-delay DURATION | -raft | -leader ADDRESS]
+//	floorbroker -node 0 -groups 1 -port 25000 -dir DIRECTORY [-aliases] [-delay DURATION] [-raft | -leader ADDRESS]
 //
 // # What it is not
 //
@@ -11,7 +11,7 @@
 //
 // # Flow
 //
-// Node g%3 leads broker group g, and also answers requests for routes (cluster.go, handler.go). A leader sends the bodies that have arrived to both
+// Node g%3 leads broker group g, and also answers requests for routes (cluster.go, handler.go). A leader sends the bodies that have arrived (queue.go) to both
 // followers, and then writes and fsyncs them (leader.go). A follower stores whatever the leader's stream has delivered (log.go).
 //
 // With -aliases, routes list two follower aliases for each broker group, as raftmq's do by default. A follower copies the bytes of such a connection to the
@@ -19,8 +19,8 @@
 //
 // With -delay, a leader holds sends back for a fixed time to make larger batches. raftmq uses no such timer (design D7).
 //
-// With -raft, the only broker group replicates through package raftlog: hashicorp/raft with raftmq's transport and commit log (raft.go). It has no state machine
-// and never removes log, so it writes to new disk space as a new raftmq member does, and unlike the default mode.
+// With -raft, the only broker group replicates through hashicorp/raft and its own TCP transport, with the same small files and without a state machine
+// (raft.go). It uses nothing of package raftlog, so it shows what any broker on that library has to pay.
 //
 // With -leader, the nodes store nothing. Routes name a real broker as the leader, and the aliases relay to it. That shows what the extra hop alone costs.
 package main

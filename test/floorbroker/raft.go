@@ -1,96 +1,76 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"io"
-	"net"
+	"strconv"
+	"time"
 
-	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/vfs"
-	"github.com/raftmq/raftmq/raftlog"
-	"github.com/raftmq/raftmq/raftlog/commitlog"
-	"github.com/raftmq/raftmq/remoting"
-	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/hashicorp/raft"
 )
 
-// raftMember replicates the bodies of sends through raftmq's Raft log, with its default options and without a state machine.
-type raftMember struct {
-	node            *raftlog.Node
-	preferredLeader string
-	response        remoting.Command // the same for all sends
-}
-
-func memberName(node int) string { return fmt.Sprint("n", node) }
-
-// openRaftMember opens the log of one of peers in dir, which must be empty.
-func openRaftMember(node int, peers []raftlog.Peer, ln net.Listener, dir string, response remoting.Command) *raftMember {
-	n, err := raftlog.Open(raftlog.Options{FS: vfs.OS(), Dir: dir, Group: groupName(0), Name: peers[node].Name, Peers: peers, Listener: ln, Applier: emptyState{}})
+// startRaft starts one member of a hashicorp/raft group with the given addresses. Its log is in memory, and a follower also stores it in own.
+func startRaft(node int, addresses []string, transport raft.Transport, own *ringLog) *raft.Raft {
+	conf := raft.DefaultConfig()
+	conf.LocalID, conf.LogLevel = raft.ServerID(strconv.Itoa(node)), "off"
+	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = time.Second, 1, 256 // limits the memory of the log
+	var logs raft.LogStore = raft.NewInmemStore()
+	if node != 0 {
+		logs = followerStore{logs, own}
+		conf.HeartbeatTimeout, conf.ElectionTimeout = 24*time.Hour, 24*time.Hour // the route names node 0, so no other may start an election
+	}
+	r, err := raft.NewRaft(conf, emptyState{}, logs, raft.NewInmemStore(), raft.NewInmemSnapshotStore(), transport)
 	check(err)
-	return &raftMember{node: n, preferredLeader: peers[0].Name, response: response}
-}
-
-// run runs the member until ctx ends.
-func (m *raftMember) run(ctx context.Context) error {
-	if m.node.ID().Name() != m.preferredLeader {
-		go m.yieldLeadership(ctx)
-	}
-	return m.node.Run(ctx)
-}
-
-// yieldLeadership passes leadership to the preferred leader whenever this one has won an election, because the route never changes.
-func (m *raftMember) yieldLeadership(ctx context.Context) {
-	for ctx.Err() == nil {
-		now, changed := m.node.Leadership()
-		if now.Self && m.node.TransferLeadership(ctx, m.preferredLeader) != nil {
-			continue
+	if node == 0 {
+		var group raft.Configuration
+		for n, address := range addresses {
+			group.Servers = append(group.Servers, raft.Server{ID: raft.ServerID(strconv.Itoa(n)), Address: raft.ServerAddress(address)})
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		check(r.BootstrapCluster(group).Error())
+	}
+	return r
+}
+
+func listenForRaft(address string) *raft.NetworkTransport {
+	transport, err := raft.NewTCPTransport(address, nil, 3, time.Minute, io.Discard)
+	check(err)
+	return transport
+}
+
+// propose makes one log entry of all that arrived during the previous one. The leader fsyncs it in parallel with its followers. It does not return.
+func propose(r *raft.Raft, queue *sendQueue, own *ringLog) {
+	for {
+		batch := queue.nextBatch(nil) // Raft keeps the previous one
+		proposal := r.Apply(batch, 0)
+		end := own.store(batch)
+		for proposal.Error() != nil {
+			<-r.LeaderCh()
+			proposal = r.Apply(batch, 0)
 		}
+		queue.acknowledge(end)
 	}
 }
 
-func (m *raftMember) send(r *remoting.Request) {
-	s := raftSend{r, &m.response}
-	encode := func(dst []byte) []byte { return commitlog.AppendSubRecord(dst, 1, 1, 0, r.Body) }
-	if err := m.node.ProposeFunc(commitlog.SubRecordHeaderSize+len(r.Body), 1, encode, s); err != nil {
-		s.Done(raftlog.Outcome{Err: err})
+// followerStore fsyncs the data of entries before it adds them to a log in memory.
+type followerStore struct {
+	raft.LogStore
+	disk *ringLog
+}
+
+func (s followerStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
+
+func (s followerStore) StoreLogs(entries []*raft.Log) error {
+	for _, entry := range entries {
+		s.disk.write(entry.Data)
 	}
+	check(s.disk.file.Sync())
+	return s.LogStore.StoreLogs(entries)
 }
 
-// raftSend answers a send when its proposal has an outcome.
-type raftSend struct {
-	request  *remoting.Request
-	response *remoting.Command
-}
-
-func (s raftSend) Done(o raftlog.Outcome) {
-	if o.Err != nil {
-		s.request.ReplyCode(protocol.SystemError, o.Err.Error())
-		return
-	}
-	s.request.Reply(s.response)
-	s.request.Recycle()
-}
-
-// emptyState is a state machine that keeps nothing.
+// emptyState is a state machine that keeps nothing, and its snapshot.
 type emptyState struct{}
 
-func (emptyState) Start(raftlog.Host) error { return nil }
-func (emptyState) Stop() error              { return nil }
-func (emptyState) Applied() offset.Index    { return 0 }
-
-func (emptyState) Install(offset.Index, io.Reader) error { return errors.ErrUnsupported }
-
-func (emptyState) Apply(entries []raftlog.Committed) [][]raftlog.Result {
-	results := make([][]raftlog.Result, len(entries))
-	for i, e := range entries {
-		batch, err := commitlog.DecodeBatch(e.Data)
-		check(err)
-		results[i] = make([]raftlog.Result, batch.Count)
-	}
-	return results
-}
+func (emptyState) Apply(*raft.Log) any                  { return nil }
+func (emptyState) Snapshot() (raft.FSMSnapshot, error)  { return emptyState{}, nil }
+func (emptyState) Restore(r io.ReadCloser) error        { return r.Close() }
+func (emptyState) Persist(sink raft.SnapshotSink) error { return sink.Close() }
+func (emptyState) Release()                             {}

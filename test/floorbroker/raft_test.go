@@ -1,73 +1,76 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"net"
-	"sync"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftmq/raftmq/internal/wait"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The route names the first member, so it has to lead whichever member wins the first election.
+// The client port and the proposer of this test end with the process, as the command's do.
 func TestRaftFloorAcknowledgesOnlyWithAMajority(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	var listeners []net.Listener
-	var peers []raftlog.Peer
+	var transports []*raft.NetworkTransport
+	var addresses, files []string
 	for node := range nodes {
-		listeners = append(listeners, listen(anyPort))
-		peers = append(peers, raftlog.Peer{Name: memberName(node), Address: listeners[node].Addr().String()})
+		transports = append(transports, listenForRaft(anyPort.String()))
+		addresses = append(addresses, string(transports[node].LocalAddr()))
+		files = append(files, filepath.Join(t.TempDir(), "log"))
 	}
 	clients := listen(anyPort)
-	start := func(node int) (m *raftMember, stop func()) {
-		m = openRaftMember(node, peers, listeners[node], t.TempDir(), sendResponse(addressOf(clients)))
-		ctx, cancel := context.WithCancel(ctx)
-		var running sync.WaitGroup
-		running.Go(func() {
-			if err := m.run(ctx); err != nil {
-				t.Errorf("member %d: %v", node, err)
-			}
-		})
-		stop = func() { cancel(); running.Wait() }
-		t.Cleanup(stop)
-		return m, stop
+	queue := newSendQueue(sendResponse(addressOf(clients)), 0)
+	var members []*raft.Raft
+	stop := func(node int) { check(members[node].Shutdown().Error()) }
+	for node := range nodes {
+		own := newRingLog(files[node])
+		members = append(members, startRaft(node, addresses, transports[node], own))
+		defer stop(node)
+		if node == 0 {
+			go propose(members[0], queue, own)
+		}
 	}
-	first, _ := start(0)
-	_, stopSecond := start(1)
-	_, stopThird := start(2)
 	go func() {
-		check(remoting.NewServer(remoting.ServerOptions{Handler: handler(first.send, cluster{groups: 1})}).Serve(context.Background(), clients))
+		check(remoting.NewServer(remoting.ServerOptions{Handler: handler(queue.add, cluster{groups: 1})}).Serve(context.Background(), clients))
 	}()
 	client := remoting.NewConn(dial(addressOf(clients)), remoting.ClientOptions{})
 	defer client.Close()
-	var remark string
-	acknowledged := func() bool {
-		response, err := client.Invoke(ctx, &remoting.Command{Code: protocol.CodeSendMessageV2, Body: []byte("a message")})
-		if err != nil {
-			t.Fatalf("%v; the last remark was %q", err, remark)
+	request := func(body string) *remoting.Command {
+		return &remoting.Command{Code: protocol.CodeSendMessageV2, Body: []byte(body)}
+	}
+	copies := func(body string) (n int) {
+		for _, name := range files {
+			data, err := os.ReadFile(name)
+			check(err)
+			if bytes.Contains(data, []byte(body)) {
+				n++
+			}
 		}
-		remark = response.Remark
-		return response.Code == protocol.Success
+		return n
 	}
 
-	awaitAcknowledgement := func(when string) {
-		if err := wait.Until(ctx, acknowledged); err != nil {
-			t.Fatalf("no acknowledgement %s: %v; the last remark was %q", when, err, remark)
+	for i, body := range []string{"sent before the election, with two followers", "sent with one follower"} {
+		if response, err := client.Invoke(ctx, request(body)); err != nil || response.Code != protocol.Success {
+			t.Fatalf("%s: response %v, error %v", body, response, err)
 		}
+		if n := copies(body); n < 2 {
+			t.Fatalf("%s: acknowledged with %d copies", body, n)
+		}
+		stop(1 + i)
 	}
 
-	awaitAcknowledgement("after the start")
-	_ = first.node.TransferLeadership(ctx, memberName(1)) // it may report a failure, because leadership comes back at once
-	awaitAcknowledgement("after another member was elected")
-	stopSecond()
-	awaitAcknowledgement("with one follower")
-	stopThird()
-	if acknowledged() {
-		t.Fatal("the first member acknowledged a send without a follower")
+	const alone = "sent without a follower"
+	client.Go(request(alone), time.Minute, func(*remoting.Command, error) {})
+	err := wait.Until(ctx, func() bool { return members[0].State() != raft.Leader && copies(alone) == 1 })
+	if waiting := waitingSends(queue); err != nil || waiting != 1 {
+		t.Fatalf("after the leader has stepped down, %d sends wait (%v), want 1", waiting, err)
 	}
 }
