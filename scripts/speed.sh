@@ -2,8 +2,8 @@
 # Measures sends as applications make them, each kind right beside its yardstick: the stock Java producer beside one RocketMQ broker without a replica or
 # an fsync; gRPC, follower aliases, nine broker groups and 1,000 connections beside plain sends; large messages beside the disk. Prints a table.
 # Its "floor" rows are the same sends to servers that do only the unavoidable work (test/floorbroker, test/emptygrpc), beside the same yardstick.
-# The "delayed floor" also holds each batch back for 2 ms, and the "Raft floor" replicates through raftmq's Raft log. The "relay floor" only copies the
-# bytes of follower aliases to raftmq's leader and back.
+# The "Raft floor" replicates through hashicorp/raft. A "delayed" floor holds each batch back for 2 ms. The "relay floor" only copies the bytes of
+# follower aliases to raftmq's leader and back.
 #
 #   scripts/speed.sh [ROUNDS [COMMIT]]   default: 5 rounds; with COMMIT, that earlier release is measured too
 #
@@ -21,20 +21,20 @@ times=(--warmup 1s --duration "${each}s")
 declare -A ports=([raftmq]=$port [rocketmq]=$((port + 100)) [earlier]=$((port + 200))
   [floor]=$((port + 300)) ['delayed floor']=$((port + 310))
   ['floor without aliases']=$((port + 320)) ['floor with nine groups']=$((port + 330))
-  ['Raft floor']=$((port + 360)) ['relay floor']=$((port + 370)) [empty]=$((port + 390)))
+  ['Raft floor']=$((port + 360)) ['delayed Raft floor']=$((port + 370)) ['relay floor']=$((port + 380)) [empty]=$((port + 390)))
 declare -A floor_nodes # the processes of each floor
 
 # A round takes these measurements, KIND@SERVER, forwards or backwards in turn. The speed of a shared machine changes within a minute, so those that
 # are compared are close together.
 measurements=(
   no-aliases@floor no-aliases@raftmq
-  'stock 128@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed floor'}
-  'stock 16@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed floor'}
+  'stock 128@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed Raft floor','delayed floor'}
+  'stock 16@'{earlier,raftmq,rocketmq,'Raft floor',floor,'delayed Raft floor','delayed floor'}
   'stock 1@'{earlier,raftmq,rocketmq,'Raft floor',floor}
   grpc@{earlier,raftmq,floor} plain@{raftmq,earlier} connections@{floor,raftmq,earlier}
   {leader,aliases}@earlier aliases@{raftmq,'relay floor'} leader@raftmq
   {nine-groups,one-group}@earlier {one-group,nine-groups}@raftmq nine-groups@floor
-  large@{earlier,raftmq} disk@disk large@{'Raft floor',floor}
+  large@{earlier,raftmq} disk@disk large@floor
 )
 
 address() { echo "127.0.0.1:${ports[$1]}"; }
@@ -166,7 +166,7 @@ measure() { # KIND@SERVER
 # row TITLE KIND YARDSTICK prints a row for each server that was measured. A yardstick that ends in @ is one of the same program; for a floor, of raftmq.
 row() {
   local server
-  for server in "${programs[@]}" floor 'delayed floor' 'Raft floor' 'relay floor'; do
+  for server in "${programs[@]}" floor 'delayed floor' 'Raft floor' 'delayed Raft floor' 'relay floor'; do
     ratios "${3/%@/@${server/*floor/raftmq}}" "$2@$server" | sed "s/^| [^|]*/| $1 | ${server/earlier/$commit} /"
   done
 }
@@ -187,6 +187,8 @@ setsid "$work/emptygrpc" "$(address empty)" &
 children+=($!)
 start_floor floor -aliases
 start_floor 'delayed floor' -aliases -delay 2ms
+start_floor 'Raft floor' -aliases -raft
+start_floor 'delayed Raft floor' -aliases -raft -delay 2ms
 start_floor 'floor without aliases'
 start_floor 'floor with nine groups' -groups 9
 await rocketmq "$rocketmq"
@@ -203,7 +205,6 @@ for round in $(seq "$rounds"); do
   say "round $round"
   for program in "${programs[@]}"; do start_group "$program"; done
   "$raftmq" topic create no-aliases --queues 8 --follower-aliases off >/dev/null
-  start_floor 'Raft floor' -aliases -raft # its log only grows
   bench produce --messages 1 >/dev/null # creates the topic, which the relay floor cannot
   leader=$(leader_address raftmq CLIENT)
   start_floor 'relay floor' -aliases -leader "${leader:?raftmq has no leader}"
