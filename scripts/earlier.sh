@@ -40,8 +40,10 @@ build "$raftmq"
 mkdir "$work/source"
 git archive "$commit" | tar -x -C "$work/source"
 (cd "$work/source" && build "$work/earlier")
+programs=(earlier raftmq)
 for round in $(seq "$rounds"); do
-  for program in earlier raftmq; do
+  programs=("${programs[1]}" "${programs[0]}") # neither is always the first
+  for program in "${programs[@]}"; do
     say "round $round, $program"
     measure "$program"
   done
