@@ -19,8 +19,8 @@
 //
 // With -delay, a leader holds sends back for a fixed time to make larger batches. raftmq uses no such timer (design D7).
 //
-// With -raft, the only broker group replicates through hashicorp/raft and its own TCP transport, with the same small files and without a state machine
-// (raft.go). It uses nothing of package raftlog, so it shows what any broker on that library has to pay.
+// With -raft, the only broker group replicates through hashicorp/raft and that library's TCP transport, with the same small files and without a state machine
+// (raft.go). It uses nothing of package raftlog, so it shows roughly what the library adds. It keeps entries in memory, so it is not meant for large messages.
 //
 // With -leader, the nodes store nothing. Routes name a real broker as the leader, and the aliases relay to it. That shows what the extra hop alone costs.
 package main

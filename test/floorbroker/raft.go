@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"io"
 	"strconv"
 	"time"
@@ -12,7 +13,8 @@ import (
 func startRaft(node int, addresses []string, transport raft.Transport, own *ringLog) *raft.Raft {
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.LogLevel = raft.ServerID(strconv.Itoa(node)), "off"
-	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = time.Second, 1, 256 // limits the memory of the log
+	// Snapshots limit the memory of the log. A follower that lags behind them skips entries, which can only make the floor faster.
+	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = time.Second, 1, 256
 	var logs raft.LogStore = raft.NewInmemStore()
 	if node != 0 {
 		logs = followerStore{logs, own}
@@ -36,15 +38,18 @@ func listenForRaft(address string) *raft.NetworkTransport {
 	return transport
 }
 
-// propose makes one log entry of all that arrived during the previous one. The leader fsyncs it in parallel with its followers. It does not return.
+// propose makes one log entry of all that arrived while the previous entry was being committed; two entries in flight were no faster. It does not return.
+// The leader fsyncs in parallel with its followers. Raft counts the leader's copy in every majority, so an acknowledgement waits for that fsync too.
 func propose(r *raft.Raft, queue *sendQueue, own *ringLog) {
+	var batch []byte
 	for {
-		batch := queue.nextBatch(nil) // Raft keeps the previous one
-		proposal := r.Apply(batch, 0)
-		end := own.store(batch)
-		for proposal.Error() != nil {
+		batch = queue.nextBatch(batch)
+		entry := bytes.Clone(batch) // Raft keeps it
+		proposal := r.Apply(entry, 0)
+		end := own.store(entry)
+		for proposal.Error() != nil { // not the leader yet, or no longer
 			<-r.LeaderCh()
-			proposal = r.Apply(batch, 0)
+			proposal = r.Apply(entry, 0)
 		}
 		queue.acknowledge(end)
 	}

@@ -3,35 +3,68 @@ package main
 import (
 	"bytes"
 	"context"
-	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
+
+// recordedFile remembers what was written to a file, and how much of that was fsynced.
+type recordedFile struct {
+	vfs.File
+
+	mu      sync.Mutex
+	written []byte
+	synced  int
+}
+
+func (f *recordedFile) WriteAt(b []byte, at int64) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.written = append(f.written, b...)
+	return f.File.WriteAt(b, at)
+}
+
+func (f *recordedFile) Sync() error {
+	err := f.File.Sync() // only the goroutine that writes calls Sync
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.synced = len(f.written)
+	return err
+}
+
+func (f *recordedFile) hasSynced(body string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return bytes.Contains(f.written[:f.synced], []byte(body))
+}
 
 // The client port and the proposer of this test end with the process, as the command's do.
 func TestRaftFloorAcknowledgesOnlyWithAMajority(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var transports []*raft.NetworkTransport
-	var addresses, files []string
+	var addresses []string
+	var files []*recordedFile
 	for node := range nodes {
 		transports = append(transports, listenForRaft(anyPort.String()))
 		addresses = append(addresses, string(transports[node].LocalAddr()))
-		files = append(files, filepath.Join(t.TempDir(), "log"))
 	}
 	clients := listen(anyPort)
 	queue := newSendQueue(sendResponse(addressOf(clients)), 0)
 	var members []*raft.Raft
 	stop := func(node int) { check(members[node].Shutdown().Error()) }
 	for node := range nodes {
-		own := newRingLog(files[node])
+		own := newRingLog(filepath.Join(t.TempDir(), "log"))
+		files = append(files, &recordedFile{File: own.file})
+		own.file = files[node]
 		members = append(members, startRaft(node, addresses, transports[node], own))
 		defer stop(node)
 		if node == 0 {
@@ -47,10 +80,8 @@ func TestRaftFloorAcknowledgesOnlyWithAMajority(t *testing.T) {
 		return &remoting.Command{Code: protocol.CodeSendMessageV2, Body: []byte(body)}
 	}
 	copies := func(body string) (n int) {
-		for _, name := range files {
-			data, err := os.ReadFile(name)
-			check(err)
-			if bytes.Contains(data, []byte(body)) {
+		for _, file := range files {
+			if file.hasSynced(body) {
 				n++
 			}
 		}
@@ -62,7 +93,7 @@ func TestRaftFloorAcknowledgesOnlyWithAMajority(t *testing.T) {
 			t.Fatalf("%s: response %v, error %v", body, response, err)
 		}
 		if n := copies(body); n < 2 {
-			t.Fatalf("%s: acknowledged with %d copies", body, n)
+			t.Fatalf("%s: acknowledged with %d fsynced copies", body, n)
 		}
 		stop(1 + i)
 	}
