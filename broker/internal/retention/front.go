@@ -16,6 +16,7 @@ const recountPauseFactor = 10
 
 // frontEnd returns the end of the front of the log (see ingest.Headroom). The front extends to the first boundary after the oldest segment, and covers
 // at least one segment plus one interval, so that the next front needs no more space than removing this one frees.
+// That does not hold if a later interval is much longer than intervalBytes: there may be no room to empty it (see the limits in docs/compaction.md).
 func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes int64) offset.Physical {
 	segmentEnd := space.Oldest + offset.Physical(space.SegmentBytes)
 	end := segmentEnd + offset.Physical(intervalBytes)
