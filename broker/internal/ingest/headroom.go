@@ -17,8 +17,9 @@ import (
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
 //  3. Retention frees the space that copies took without its usual pause, and moves scheduled messages out of the front while a copy is being refused.
 //
-// So the front can always be emptied, its segment is removed, and the next part of the log becomes the front. If something else fills the disk, copies stop
-// short of the last bytes, which retention and elections need for their entries.
+// So the front can be emptied, its segment is removed, and the next part of the log becomes the front. This assumes that no interval is much longer than
+// store.boundary_size (see frontEnd in package retention). If something else fills the disk, copies stop short of the last bytes, which retention and
+// elections need for their entries.
 //
 // Its methods are safe for concurrent use.
 type Headroom struct {
