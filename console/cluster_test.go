@@ -43,12 +43,24 @@ type testNode struct {
 
 func (n *testNode) address() string { return n.admin.Addr().String() }
 
+// loopbackListener listens on a port that refuses connections from the listener's Close until the test ends. An idle connection to the port keeps the
+// kernel from assigning it to another listener, in this process or in the tests of another package.
 func loopbackListener(t testing.TB) net.Listener {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	dialed, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { dialed.Close() })
+	accepted, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { accepted.Close() })
 	return ln
 }
 

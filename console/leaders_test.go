@@ -49,12 +49,7 @@ func answering(t *testing.T, body func() []byte) string {
 
 // A NameServer that has just started knows some groups only, and one may name a leader that is gone. Those of other clusters are nobody's business here.
 func TestAllNameServersAreAskedForTheGroups(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone := ln.Addr().String()
-	ln.Close()
+	gone := closedListener(t).Addr().String()
 	young := telling(t, map[string]string{"A/one": "h1:1"})
 	old := telling(t, map[string]string{"A/one": "h2:1", "A/two": "h3:1", "A/led by nobody": "", "B/three": "h4:1"})
 	for name, tt := range map[string]struct {
@@ -151,11 +146,12 @@ func TestNameServersAreAskedOnceForAllGroups(t *testing.T) {
 // A leader that dies after it has answered the first question was not asked to change anything.
 func TestALeaderThatDiesBeforeItIsAsked(t *testing.T) {
 	for name, before := range map[string]bool{"nobody was asked": false, "a former leader may have made it": true} {
-		var leader *httptest.Server
-		leader = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			leader.Listener.Close()
+		ln := loopbackListener(t)
+		leader := &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			ln.Close()
 			reply(w, http.StatusOK, Process{})
-		}))
+		})}}
+		leader.Start()
 		w := httptest.NewRecorder()
 		New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil), &Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://"), Unknown: before}, nil)
 		leader.Close()

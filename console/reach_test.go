@@ -31,11 +31,7 @@ func listen(t *testing.T) (address string, accepted chan struct{}) {
 
 func TestAMemberTellsWhomItReaches(t *testing.T) {
 	raft, dials := listen(t)
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
+	closed := closedListener(t)
 	st := leading()
 	st.Raft.Members[1].Address = raft
 	files := map[string][2]string{"n1": {"", closed.Addr().String()}, "n2": {raft, ""}}

@@ -105,11 +105,11 @@ type gateway struct {
 
 func (c *ownCluster) startGateway(classPath string) *gateway {
 	t, home := c.t, c.t.TempDir()
-	ports := unusedPorts(t, 4)
+	ports := unusedPorts(t, 3)
 	for name, text := range map[string]string{
 		"connect.conf": fmt.Sprintf("mqttPort=%d\nmqttWsPort=%d\nrpcListenPort=%d\n", ports[0], ports[1], ports[2]),
-		"service.conf": fmt.Sprintf("username=%s\nsecretKey=%s\nNAMESRV_ADDR=%s\neventNotifyRetryTopic=mqtt-events\nclientRetryTopic=mqtt-retry\ncsRpcPort=%d\nmetaAddr=127.0.0.1:%d\n",
-			mqttUser, mqttSecret, c.namesrvList(), ports[2], ports[3]),
+		"service.conf": fmt.Sprintf("username=%s\nsecretKey=%s\nNAMESRV_ADDR=%s\neventNotifyRetryTopic=mqtt-events\nclientRetryTopic=mqtt-retry\ncsRpcPort=%d\nmetaAddr=%s\n",
+			mqttUser, mqttSecret, c.namesrvList(), ports[2], refusingAddress(t)),
 		"logback.xml": `<configuration><root level="OFF"/></configuration>`,
 	} {
 		if err := os.WriteFile(filepath.Join(home, name), []byte(text), 0o600); err != nil {
@@ -154,6 +154,28 @@ func unusedPorts(t *testing.T, count int) (ports []int) {
 		ports = append(ports, ln.Addr().(*net.TCPAddr).Port)
 	}
 	return ports
+}
+
+// refusingAddress returns an address that refuses connections until the test ends. An idle connection to the port keeps the kernel from assigning it to
+// another listener.
+func refusingAddress(t *testing.T) string {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	dialed, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { dialed.Close() })
+	accepted, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { accepted.Close() })
+	return ln.Addr().String()
 }
 
 func outcome(token mqtt.Token) error {
