@@ -19,13 +19,33 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
-		file: "broker/internal/retention/front.go", is: "free >= 0 && t.state.Survivors().InUse(),", becomes: "false,",
+		file: "broker/internal/retention/front.go", is: "= free >= 0, fullRemark", becomes: "= false, fullRemark",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{
 		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of survivors whose size has not been counted",
 		file: "broker/internal/retention/front.go", is: "uncounted = max(int64(end-oldest), 0)", becomes: "uncounted = 0",
 		pkg: "test/tier", test: "TestBurstLeavesRoomForTheCopiesOfSurvivors",
+	},
+	{
+		name: "long-interval-of-survivors", what: "a burst of sends to a compacted topic makes an interval that a full disk has no room to empty",
+		file: "broker/internal/ingest/interval.go", is: "r.Topic.Compacted() || ", becomes: "",
+		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
+	},
+	{
+		name: "long-interval-of-copies", what: "copies of survivors make an interval that a full disk has no room to empty",
+		file: "broker/internal/ingest/interval.go", is: "return r.Msg.PhysicalOffset > 0", becomes: "return false",
+		pkg: "test/tier", test: "TestCopiesOfSurvivorsMakeNoLongInterval",
+	},
+	{
+		name: "one-interval-per-second", what: "retention removes fewer intervals than are written",
+		file: "broker/internal/retention/retention.go", is: "total >= roundBytes", becomes: "total > 0",
+		pkg: "test/tier", test: "TestRetentionKeepsUpWithManyIntervalsPerSecond",
+	},
+	{
+		name: "full-disk-keeps-topic", what: "the topic that has filled the disk cannot be deleted",
+		file: "broker/internal/admin/handle_topic.go", is: "ProposeReserved(state.AppendDeleteTopic", becomes: "Propose(state.AppendDeleteTopic",
+		pkg: "test/tier", test: "TestDeletingATopicFreesAFullDisk",
 	},
 	{
 		name: "moved-survivor-skipped", what: "a reader passes over a survivor that has moved since it read the unit",

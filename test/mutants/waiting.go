@@ -19,8 +19,33 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "no-headroom", what: "sends take the disk space that copies of waiting messages need",
-		file: "broker/internal/ingest/headroom.go", is: "if (!h.low || h.front.PendingBytes == 0) && ", becomes: "if ",
+		file: "broker/internal/ingest/headroom.go", is: "if h.low && f.PendingBytes > 0 || f.Metered &&", becomes: "if false &&",
 		pkg: "broker", test: "TestADiskThatWaitingMessagesHaveFilledEmptiesAgain",
+	},
+	{
+		name: "long-interval-of-pending", what: "a burst of delayed messages makes an interval that a full disk has no room to empty",
+		file: "broker/internal/ingest/interval.go", is: "msginfo.IsStagingTopic(r.Topic.Name)", becomes: "msginfo.IsStagingTopic(\"\")",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
+	},
+	{
+		name: "first-burst-unmetered", what: "the first burst of delayed messages takes the room for its own copies",
+		file: "broker/internal/ingest/headroom.go", is: "f.HasPending || mayNeedCopy", becomes: "f.HasPending || false",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
+	},
+	{
+		name: "later-burst-unmetered", what: "a burst takes the room for the copies of delayed messages that are stored already",
+		file: "broker/internal/retention/front.go", is: "return oldest > 0, err", becomes: "return oldest < 0, err",
+		pkg: "test/tier", test: "TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes",
+	},
+	{
+		name: "front-grows-for-free", what: "messages that become part of the front of the log leave no room for their copies",
+		file: "broker/internal/retention/front.go", is: "max(room/2, room-max(unwritten, 0))", becomes: "room",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
+	},
+	{
+		name: "new-leader-unmetered", what: "a new leader stores messages before it has checked the disk",
+		file: "broker/internal/retention/retention.go", is: "_, _ = t.view()", becomes: "",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
 		name: "headroom-taken", what: "copies of later messages take the room of those in the front of the log",

@@ -229,25 +229,6 @@ func TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver(t *testing.T) {
 	})
 }
 
-// The oldest log has nothing but survivors, which are larger than the disk reserve. Sends must go on although they amount to several disks.
-func TestCompactionFreesAFullDisk(t *testing.T) {
-	skipLong(t)
-	const capacity = 20 << 20
-	configure := func(o *broker.Options) { o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 11<<20, 2<<20, 1<<20 }
-	simulateCompaction(t, 1, false, configure, func(g *group) {
-		g.members[0].disk.SetCapacity(capacity)
-		for i, key := range slices.Concat(numberedKeys(10, 110), slices.Repeat(numberedKeys(0, 10), 3*capacity/(400<<10))) {
-			m := g.keyed(stateQueue, key, 40<<10)
-			g.until(func() string {
-				err := g.trySend(stateQueue, m)
-				return unless(err == nil, "message %d: %v", i, err)
-			})
-			g.run(10 * time.Millisecond)
-		}
-		g.checkReplay(stateQueue)
-	})
-}
-
 // The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could ever be removed.
 func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
 	skipLong(t)

@@ -11,7 +11,8 @@
 //
 // A scheduled or half message is pending until it is ended: delivered, cancelled, committed, rolled back or discarded. [Pending] finds and ends such messages
 // (pending.go, scheduled.go). Delayed messages are released in order instead, by a cursor for each level (package schedule). Releasing a message appends a copy
-// of it, and [Headroom] reserves the disk space for those copies (headroom.go). pending_archive.go has what differs for messages that are only in the archive.
+// of it, and [Headroom] reserves the disk space for those copies (headroom.go). The Writer proposes snapshot points so that this space is enough
+// (interval.go). pending_archive.go has what differs for messages that are only in the archive.
 //
 // # Invariants
 //

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 
@@ -17,8 +18,8 @@ import (
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
 //  3. Retention frees the space that copies took without its usual pause, and moves scheduled messages out of the front while a copy is being refused.
 //
-// So the front can be emptied, its segment is removed, and the next part of the log becomes the front. This assumes that no interval is much longer than
-// store.boundary_size (see frontEnd in package retention). If something else fills the disk, copies stop short of the last bytes, which retention and
+// So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs no more room than was freed, because
+// of intervalLimiter (see frontEnd in package retention). If something else fills the disk, copies stop short of the last bytes, which retention and
 // elections need for their entries.
 //
 // Its methods are safe for concurrent use.
@@ -36,9 +37,20 @@ type Headroom struct {
 type LogFront struct {
 	Begin, End   offset.Physical
 	PendingBytes int64 // the size of the pending messages before End; left at 0 while the disk has room to copy the whole front
-	// With Metered, new messages may take only SpareBytes until the next Update. Otherwise sends between two checks of the disk could use up the room for the copies.
+	HasPending   bool  // the log has pending messages, not necessarily in the front, or a topic is compacted
+	// With Metered and HasPending, new messages may take only SpareBytes until the next Update. Otherwise sends between two checks of the disk could use up
+	// the room for the copies. Metered is false if the free space is unknown.
 	Metered    bool
 	SpareBytes int64
+	DiskFull   string // raftlog.Status.DiskFull
+}
+
+// refusal says why new messages are refused.
+func (f *LogFront) refusal() string {
+	if f.PendingBytes == 0 {
+		return cmp.Or(f.DiskFull, "the free space is needed to deliver delayed, scheduled or half messages, or to compact topics")
+	}
+	return fmt.Sprintf("the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", (f.PendingBytes+1<<20-1)>>20)
 }
 
 // Update records the result of retention's check of the disk. low says that free space is below the limit of rule 1. Zero values lift all limits.
@@ -48,15 +60,17 @@ func (h *Headroom) Update(front LogFront, low bool) {
 	h.front, h.low = front, low
 }
 
-// admit returns an error that wraps raftlog.ErrDiskFull if new messages of size bytes are refused.
-func (h *Headroom) admit(size int) error {
+// admit returns an error that wraps raftlog.ErrDiskFull if new messages of size bytes are refused. mayNeedCopy says that they add to the pending messages.
+func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if (!h.low || h.front.PendingBytes == 0) && (!h.front.Metered || h.front.SpareBytes >= int64(size)) {
-		h.front.SpareBytes -= int64(size)
-		return nil
+	f := &h.front
+	if h.low && f.PendingBytes > 0 || f.Metered && f.HasPending && f.SpareBytes < int64(size) {
+		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, f.refusal())
 	}
-	return fmt.Errorf("%w: the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", raftlog.ErrDiskFull, (h.front.PendingBytes+1<<20-1)>>20)
+	f.SpareBytes -= int64(size)
+	f.HasPending = f.HasPending || mayNeedCopy
+	return nil
 }
 
 // IsLow reports whether free space was below the limit of rule 1 at the last Update.

@@ -34,7 +34,7 @@ func TestWhatWaitsLeavesTheReserveOfAFullDisk(t *testing.T) {
 	const room, front = 10 << 20, 4 << 20
 	disk := &fullDisk{}
 	space := func() commitlog.Space { return commitlog.Space{Preallocated: int64(room - disk.bytes)} }
-	w := Pending{Writer: NewWriter(disk, clock.NewStore(time.Now), space), Kind: state.TimedMessages}
+	w := Pending{Writer: NewWriter(disk, clock.NewStore(time.Now), space, nil), Kind: state.TimedMessages}
 	w.Writer.Headroom.Update(LogFront{End: 100, PendingBytes: front}, true)
 	for _, c := range []struct {
 		original offset.Physical

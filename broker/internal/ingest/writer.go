@@ -92,6 +92,7 @@ func (r *Record) append(dst []byte, scratch *[]uint32) []byte {
 type Writer struct {
 	proposer rpc.Proposer
 	clock    *clock.Store
+	interval intervalLimiter
 	Headroom *Headroom
 	// ExplainFullDisk, if set before the first use, says why old log is not removed, or returns "".
 	ExplainFullDisk func() string
@@ -102,9 +103,10 @@ type Writer struct {
 	encoder func(dst []byte) []byte
 }
 
-// NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log.
-func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space) *Writer {
-	w := &Writer{proposer: p, clock: c, Headroom: &Headroom{space: space}}
+// NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log, and intervalRoom how many
+// bytes may still be appended until a snapshot point is due.
+func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space, intervalRoom func() int64) *Writer {
+	w := &Writer{proposer: p, clock: c, interval: intervalLimiter{proposer: p, room: intervalRoom}, Headroom: &Headroom{space: space}}
 	w.encoder = w.encode // bound once, because each use of a method value allocates
 	return w
 }
@@ -122,10 +124,13 @@ func (w *Writer) encode(dst []byte) []byte {
 // If Put returns an error, nothing was proposed and done is not called. The error wraps raftlog.ErrDiskFull if there is no room for new messages.
 func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 	err := w.clock.Propose(func(timestamp int64) error {
-		size, count := w.stamp(records, timestamp)
-		err := w.Headroom.admit(size)
+		size, count, mayNeedCopy := w.stamp(records, timestamp)
+		err := w.Headroom.admit(size, mayNeedCopy)
 		if err == nil {
 			err = w.proposer.ProposeFunc(size, count, w.encoder, done)
+		}
+		if err == nil && mayNeedCopy {
+			w.interval.proposed(size)
 		}
 		w.records = nil
 		return err
@@ -146,30 +151,40 @@ var errNoRoom = fmt.Errorf("%w: no room for a copy of the waiting message until 
 // allows.
 func (w *Writer) PutCopies(records []Record, done raftlog.Completion) error {
 	return w.clock.Propose(func(timestamp int64) error {
-		size, count := w.stamp(records, timestamp)
-		defer func() { w.records = nil }()
-		if !w.Headroom.isTight() {
-			if err := w.proposer.ProposeFunc(size, count, w.encoder, done); !errors.Is(err, raftlog.ErrDiskFull) {
-				return err
-			}
+		size, count, mayNeedCopy := w.stamp(records, timestamp)
+		err := w.proposeCopies(size, count, done)
+		if err == nil && mayNeedCopy {
+			w.interval.proposed(size)
 		}
-		var newest offset.Physical
-		for i := range records {
-			newest = max(newest, records[i].Msg.PhysicalOffset)
-		}
-		if newest > 0 && !w.Headroom.fits(newest, size) { // 0 means that nothing is copied, or that the room was already granted
-			return errNoRoom
-		}
-		err := w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
-		if err == nil {
-			w.Headroom.recordCopies(int64(size))
-		}
+		w.records = nil
 		return err
 	})
 }
 
-// stamp sets the timestamps of records and hands them to encode. It returns an upper bound on their encoded size, and the number of their commands.
-func (w *Writer) stamp(records []Record, timestamp int64) (size, count int) {
+// proposeCopies proposes the records that stamp was given.
+func (w *Writer) proposeCopies(size, count int, done raftlog.Completion) error {
+	if !w.Headroom.isTight() {
+		if err := w.proposer.ProposeFunc(size, count, w.encoder, done); !errors.Is(err, raftlog.ErrDiskFull) {
+			return err
+		}
+	}
+	var newest offset.Physical
+	for i := range w.records {
+		newest = max(newest, w.records[i].Msg.PhysicalOffset)
+	}
+	if newest > 0 && !w.Headroom.fits(newest, size) { // 0 means that nothing is copied, or that the room was already granted
+		return errNoRoom
+	}
+	err := w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
+	if err == nil {
+		w.Headroom.recordCopies(int64(size))
+	}
+	return err
+}
+
+// stamp sets the timestamps of records and hands them to encode. It returns an upper bound on their encoded size, the number of their commands, and
+// whether retention may have to copy any of them.
+func (w *Writer) stamp(records []Record, timestamp int64) (size, count int, mayNeedCopy bool) {
 	w.records = records
 	for i := range records {
 		record := &records[i]
@@ -180,8 +195,9 @@ func (w *Writer) stamp(records []Record, timestamp int64) (size, count int) {
 			count++
 		}
 		size, count = size+record.Size(), count+record.Count()
+		mayNeedCopy = mayNeedCopy || record.mayNeedCopy()
 	}
-	return size, count
+	return size, count, mayNeedCopy
 }
 
 // CheckProperties refuses encoded properties that are longer than message.PropertiesMax.

@@ -15,8 +15,8 @@ import (
 const recountPauseFactor = 10
 
 // frontEnd returns the end of the front of the log (see ingest.Headroom). The front extends to the first boundary after the oldest segment, and covers
-// at least one segment plus one interval, so that the next front needs no more space than removing this one frees.
-// That does not hold if a later interval is much longer than intervalBytes: there may be no room to empty it (see the limits in docs/compaction.md).
+// at least one segment plus one interval, so that the next front needs no more space than removing this one frees. A later interval may be longer, but
+// ingest.Writer keeps its pending messages within its first intervalBytes.
 func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes int64) offset.Physical {
 	segmentEnd := space.Oldest + offset.Physical(space.SegmentBytes)
 	end := segmentEnd + offset.Physical(intervalBytes)
@@ -27,20 +27,22 @@ func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes 
 }
 
 // measureFront updates the headroom with the current front and whether disk space is low. It returns how many bytes of the free space are set aside for
-// copies of the pending messages in the front.
-func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomBytes int64, err error) {
-	space, free := t.node.Space(), t.free()
+// copies of the pending messages in the front. fullRemark is raftlog.Status.DiskFull.
+func (t *Cleaner) measureFront(l Limits, v *LogView, fullRemark string) (headroomBytes int64, err error) {
+	space, free, diskFull := t.node.Space(), t.free(), fullRemark != ""
 	end := frontEnd(space, v.Boundaries, l.between)
 	oldest, compacts := v.waiting, t.state.Survivors().Needs(end)
-	var uncounted int64 // the room that sends must leave for the copies of survivors while their size is not counted
 	if compacts {
 		oldest = max(v.first, 1)
+	}
+	var uncounted int64 // the room that sends must leave for the copies while their size is not counted
+	if oldest > 0 {
 		uncounted = max(int64(end-oldest), 0)
 	}
 	switch {
-	case oldest == 0 || oldest >= end:
+	case uncounted == 0:
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
-	case !diskFull && (free < 0 || free-int64(end-oldest) >= max(l.free, l.reserve+uncounted)): // there is room even if every message is pending
+	case !diskFull && (free < 0 || free-uncounted >= max(l.free, l.reserve+uncounted)): // there is room even if every message is pending
 		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
 	case !time.Now().Before(t.nextRecount):
 		began := time.Now()
@@ -57,16 +59,33 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, diskFull bool) (headroomByt
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
 		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
 	}
-	// Unlike pending messages, survivors never go by themselves, so a disk without room for their copies would stay full.
-	t.front.Metered, t.front.SpareBytes = free >= 0 && t.state.Survivors().InUse(), free-l.reserve-t.front.PendingBytes-uncounted
+	if t.front.HasPending, err = t.hasPending(v); err != nil {
+		return 0, err
+	}
+	t.front.Metered, t.front.DiskFull = free >= 0, fullRemark
+	t.front.SpareBytes = spareBytes(free-l.reserve-t.front.PendingBytes-uncounted, int64(end-v.next))
 	t.headroom.Update(t.front, low)
 	return t.front.PendingBytes, nil
+}
+
+// spareBytes returns how much of room new messages may take. The first unwritten bytes become part of the front, and need room for their copies too.
+func spareBytes(room, unwritten int64) int64 {
+	return max(room/2, room-max(unwritten, 0))
+}
+
+// hasPending reports whether the log has messages that may have to be copied before it can be removed.
+func (t *Cleaner) hasPending(v *LogView) (bool, error) {
+	if inUse := t.state.Survivors().InUse(); inUse || v.waiting == 0 {
+		return inUse, nil
+	}
+	oldest, err := oldestHeld(t.pending) // v.waiting may be a popped message
+	return oldest > 0, err
 }
 
 // bytesToCopy returns the size of the copies that must be appended before the log up to end can be removed.
 func (t *Cleaner) bytesToCopy(v *LogView, end offset.Physical, compacts bool) (total int64, err error) {
 	if v.waiting > 0 && v.waiting < end {
-		total, err = t.pendingBytes(end)
+		total, err = pendingBytesBefore(t.pending, end)
 	}
 	if err != nil || !compacts {
 		return total, err

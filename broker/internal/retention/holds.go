@@ -16,6 +16,7 @@ type Hold interface {
 
 // Pending is a set of delayed, scheduled or half messages, each of which is delivered by appending a copy to the log.
 type Pending interface {
+	Hold
 	// BytesBefore returns the total size of the pending messages before end.
 	BytesBefore(end offset.Physical) (int64, error)
 }
@@ -30,9 +31,9 @@ type Movable interface {
 // holds combines all holds of a member.
 type holds []Hold
 
-// oldest returns the physical offset of the oldest held message, or 0 if there is none.
-func (hs holds) oldest() (oldest offset.Physical, err error) {
-	for _, hold := range hs {
+// oldestHeld returns the physical offset of the oldest message that any of all holds, or 0 if there is none.
+func oldestHeld[H Hold](all []H) (oldest offset.Physical, err error) {
+	for _, hold := range all {
 		first, err := hold.Oldest()
 		if err != nil {
 			return 0, err

@@ -33,6 +33,9 @@ import (
 const (
 	// CheckInterval is how often the Cleaner checks the limits.
 	CheckInterval = time.Second
+	// roundBytes is the size of removed log from which on further removals wait for the next check. With a small store.boundary_size, many intervals
+	// can be written from one check to the next.
+	roundBytes = 1 << 30
 	// BoundariesPerRetention is how many boundaries a slowly growing log gets within the retention time. Without them its age could not be limited.
 	BoundariesPerRetention = 8
 	// voterSilence is how long a voter may be out of reach, or take none of the entries that it lacks, before the log is no longer kept for it.
@@ -137,8 +140,8 @@ func (v *LogView) OldestInterval() (end state.Boundary, ok bool) {
 	return v.Boundaries[at], true
 }
 
-// retainFrom returns the boundary from which the log is to be kept; ok is false if nothing is to be removed. The oldest interval is removed, one per
-// round, if it is too old, the log after it reaches the size limit, or the disk is too full. The messages in the entry of the boundary that ends the
+// retainFrom returns the boundary from which the log is to be kept; ok is false if nothing is to be removed. The oldest interval is removed
+// if it is too old, the log after it reaches the size limit, or the disk is too full. The messages in the entry of the boundary that ends the
 // interval are removed with it (state.AppendRetain).
 //
 // An interval is never removed before it is archived, if there is a tier, or while a healthy voter or a Hold still needs it. A pending delayed or half message thus lets the log grow beyond its
@@ -206,16 +209,15 @@ type Cleaner struct {
 	node         *raftlog.Node
 	state        *state.State
 	free         func() int64
-	waiting      func() (offset.Physical, error)
+	holds        holds
+	pending      []Pending
 	move         func(ctx context.Context, before offset.Physical) error // see Movable.Move
 	movableBytes func(before offset.Physical) (int64, error)             // size of the messages that move can move
-	pendingBytes func(before offset.Physical) (int64, error)             // size of all pending messages
 	compactor    Compactor
 	headroom     *ingest.Headroom
 	wall         func() time.Time
 	groupTime    func() int64 // group time, ms
 	proposer     rpc.Proposer
-	permit       func(ctx context.Context, limits Limits, v LogView, due bool) bool
 	losses       *lossReporter
 	expirer      *expirer
 	logger       hclog.Logger
@@ -248,14 +250,14 @@ type Deps struct {
 	Logger     hclog.Logger
 }
 
-// New returns a Cleaner. Call its Run for each term in which this member is the leader.
+// New returns a Cleaner. Call its Prepare and then Run for each term in which this member is the leader.
 func New(d Deps) *Cleaner {
 	all := holds(d.Holds)
 	return &Cleaner{
-		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, free: d.DiskFree, waiting: all.oldest,
+		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, free: d.DiskFree, holds: all, pending: d.Pending,
 		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
-		pendingBytes: func(end offset.Physical) (int64, error) { return pendingBytesBefore(d.Pending, end) }, headroom: d.Headroom, proposer: d.Node,
-		permit: all.PermitRemoval, losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
+		headroom: d.Headroom, proposer: d.Node,
+		losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
 		expirer: &expirer{state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, compactor: d.Compactor, logger: d.Logger},
 	}
 }
@@ -266,10 +268,16 @@ type taken struct {
 	at    time.Time
 }
 
+// Prepare begins a term as leader. It measures the front of the log, and must return before the leader stores messages: those that have waited for a leader
+// would otherwise take the room that ingest.Headroom is to keep.
+func (t *Cleaner) Prepare() {
+	t.took, t.boundaryTimes, t.nextRecount = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, time.Time{}
+	_, _ = t.view() // the first round of Run logs an error
+}
+
 // Run checks the limits every CheckInterval until ctx ends, with at most one proposal in flight. After a long pause of the process it skips a round,
 // because all voters would appear silent. Calls of Run must not overlap.
 func (t *Cleaner) Run(ctx context.Context) {
-	t.took, t.boundaryTimes = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}
 	tick := wait.NewTicker(CheckInterval)
 	defer tick.Stop()
 	defer t.headroom.Update(ingest.LogFront{}, false)
@@ -282,12 +290,13 @@ func (t *Cleaner) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			removed := false
 			if time.Since(lastTick) < voterSilence {
-				t.decide(ctx)
+				removed = t.round(ctx) > 0
 			} else {
 				clear(t.took)
 			}
-			if t.expirer.expired.Swap(false) {
+			if t.expirer.expired.Swap(false) || removed {
 				t.losses.report()
 			}
 			lastTick = time.Now()
@@ -295,11 +304,23 @@ func (t *Cleaner) Run(ctx context.Context) {
 	}
 }
 
-func (t *Cleaner) decide(ctx context.Context) {
+// round removes the intervals that are due, up to roundBytes, and returns their size. A low disk gets one removal, because the next may need the space
+// that this one frees.
+func (t *Cleaner) round(ctx context.Context) (total int64) {
+	for {
+		removed := t.decide(ctx)
+		if total += removed; removed == 0 || total >= roundBytes || t.headroom.IsLow() {
+			return total
+		}
+	}
+}
+
+// decide proposes a boundary and the removal of the oldest interval, if they are due. It returns the size of the log that it has removed.
+func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	v, err := t.view()
 	if err != nil {
 		t.logger.Warn("old log not removed", "error", err)
-		return
+		return 0
 	}
 	limits := t.limits()
 	if limits.boundaryDue(v) {
@@ -309,9 +330,9 @@ func (t *Cleaner) decide(ctx context.Context) {
 	}
 	t.warnIfUnreachable(limits, &v)
 	from, ok := limits.retainFrom(v)
-	if !t.permit(ctx, limits, v, t.compact(ctx, limits, v, ok)) {
+	if !t.holds.PermitRemoval(ctx, limits, v, t.compact(ctx, limits, v, ok)) {
 		t.moveScheduled(ctx, limits, v)
-		return
+		return 0
 	}
 	results, err := rpc.ProposeAndWait(ctx, t.proposer.ProposeReserved, state.AppendRetain(nil, from), 1)
 	switch {
@@ -320,10 +341,11 @@ func (t *Cleaner) decide(ctx context.Context) {
 	case results[0].Code == state.OK:
 		t.cut = time.Now()
 		end, _ := v.OldestInterval()
-		t.headroom.Freed(int64(end.Position - v.first))
+		removed = int64(end.Position - v.first)
+		t.headroom.Freed(removed)
 		t.logger.Info("old log removed", "index", from, "firstPosition", int64(v.first), "nextPosition", int64(v.next), "diskFree", v.free)
-		t.losses.report()
 	}
+	return removed
 }
 
 // moveScheduled moves the scheduled messages in the oldest interval to the end of the log if only holds prevent its removal. A later round then removes
@@ -375,7 +397,7 @@ func (t *Cleaner) view() (LogView, error) {
 	var err error
 	archive := t.state.Archive()
 	if archive == nil {
-		waiting, err = t.waiting()
+		waiting, err = oldestHeld(t.holds)
 	}
 	boundaries, first := t.state.Boundaries(), s.FirstPosition
 	if len(boundaries) > 0 && boundaries[0].Index == t.state.Retained() {
@@ -402,7 +424,7 @@ func (t *Cleaner) view() (LogView, error) {
 		archive:     archive,
 	}
 	if err == nil {
-		v.headroomBytes, err = t.measureFront(t.limits(), &v, s.DiskFull != "")
+		v.headroomBytes, err = t.measureFront(t.limits(), &v, s.DiskFull)
 	}
 	if end, ok := v.OldestInterval(); ok {
 		v.oldest = t.age(slices.All(v.Boundaries[slices.Index(v.Boundaries, end):]))
