@@ -7,7 +7,7 @@ import (
 
 // The linker replaces these (-X).
 var (
-	version = "0.7.4"
+	version = "0.7.5"
 	commit  string
 )
 
