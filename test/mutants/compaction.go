@@ -19,7 +19,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
-		file: "broker/internal/retention/front.go", is: "= free >= 0, fullRemark", becomes: "= false, fullRemark",
+		file: "broker/internal/retention/front.go", is: "FreeKnown: free >= 0", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{
@@ -39,7 +39,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "one-interval-per-second", what: "retention removes fewer intervals than are written",
-		file: "broker/internal/retention/retention.go", is: "total >= roundBytes", becomes: "total > 0",
+		file: "broker/internal/retention/retention.go", is: "removed < roundBytes", becomes: "removed == 0",
 		pkg: "test/tier", test: "TestRetentionKeepsUpWithManyIntervalsPerSecond",
 	},
 	{

@@ -19,7 +19,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "no-headroom", what: "sends take the disk space that copies of waiting messages need",
-		file: "broker/internal/ingest/headroom.go", is: "if h.low && f.PendingBytes > 0 || f.Metered &&", becomes: "if false &&",
+		file: "broker/internal/ingest/headroom.go", is: "if c.Low && c.Front.PendingBytes > 0 || c.FreeKnown &&", becomes: "if false &&",
 		pkg: "broker", test: "TestADiskThatWaitingMessagesHaveFilledEmptiesAgain",
 	},
 	{
@@ -29,7 +29,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "first-burst-unmetered", what: "the first burst of delayed messages takes the room for its own copies",
-		file: "broker/internal/ingest/headroom.go", is: "f.HasPending || mayNeedCopy", becomes: "f.HasPending || false",
+		file: "broker/internal/ingest/headroom.go", is: "c.HasPending || mayNeedCopy", becomes: "c.HasPending || false",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
@@ -39,7 +39,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "front-grows-for-free", what: "messages that become part of the front of the log leave no room for their copies",
-		file: "broker/internal/retention/front.go", is: "max(room/2, room-max(unwritten, 0))", becomes: "room",
+		file: "broker/internal/retention/front.go", is: "max(room/2, room-unwritten)", becomes: "room",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
@@ -48,8 +48,33 @@ var waitingMutants = []mutant{
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
+		name: "copies-without-overhead", what: "no room is left for the commands and index entries of copies",
+		file: "broker/internal/ingest/headroom.go", is: "const MessageOverhead = 128", becomes: "const MessageOverhead = 0",
+		pkg: "test/tier", test: "TestSmallPendingMessagesLeaveAFullDisk",
+	},
+	{
+		name: "removal-frees-nothing", what: "retention removes more of a full disk than is missing",
+		file: "broker/internal/retention/retention.go", is: "v.free += size", becomes: "v.free += 0",
+		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
+	},
+	{
+		name: "short-intervals-with-tier", what: "delayed messages multiply the uploads to the tier",
+		file: "broker/internal/retention/front.go", is: "st.Archive() != nil &&", becomes: "false &&",
+		pkg: "test/tier", test: "TestDelayedMessagesMakeNoSnapshotPointsWithATier",
+	},
+	{
+		name: "copies-unmetered", what: "a burst of copies fills the disk between two checks",
+		file: "broker/internal/ingest/headroom.go", is: "h.check.SpareBytes -= int64(size)", becomes: "h.check.SpareBytes -= 0",
+		pkg: "test/tier", test: "TestSmallPendingMessagesLeaveAFullDisk",
+	},
+	{
+		name: "shortage-removed-again", what: "each copy on a full disk makes retention remove the whole shortage again",
+		file: "broker/internal/retention/retention.go", is: "v.stillFreeing && !owes", becomes: "false && !owes",
+		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
+	},
+	{
 		name: "headroom-taken", what: "copies of later messages take the room of those in the front of the log",
-		file: "broker/internal/ingest/headroom.go", is: "/4*3) - h.front.PendingBytes", becomes: "/4*3)",
+		file: "broker/internal/ingest/headroom.go", is: "/4*3) - h.check.Front.PendingBytes", becomes: "/4*3)",
 		pkg: "broker/internal/ingest", test: "TestWhatWaitsLeavesTheReserveOfAFullDisk",
 	},
 	{

@@ -32,12 +32,18 @@ func simulateCompaction(t *testing.T, members int, tiered bool, configure func(*
 			}
 		}
 		g.start()
-		g.until(func() string {
-			return unless(g.state().FeatureLevel() >= state.LevelTopicKinds, "the feature level is too low")
-		})
-		g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute)
+		g.putCompactedTopic()
 		test(g)
 	})
+}
+
+// putCompactedTopic creates the topic of stateQueue.
+func (g *group) putCompactedTopic() {
+	g.t.Helper()
+	g.until(func() string {
+		return unless(g.state().FeatureLevel() >= state.LevelTopicKinds, "the feature level is too low")
+	})
+	g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute)
 }
 
 // keyed returns a message with a key, which is also its message group.

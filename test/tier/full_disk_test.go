@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,27 +23,29 @@ const (
 	fillerBytes   = 40 << 10
 )
 
-// simulateSmallDisk runs a test on one member with a small disk and the topics of stateQueue and orders. With compacts, the former is compacted.
-func simulateSmallDisk(t *testing.T, compacts bool, test func(g *group)) {
-	skipLong(t)
-	configure := func(o *broker.Options) {
-		o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 11<<20, smallInterval, 1<<20
+// startWithoutTier starts a broker group that has the topic orders.
+func (g *group) startWithoutTier(configure func(o *broker.Options)) {
+	g.configure = func(o *broker.Options) {
+		configure(o)
 		withoutTier(o)
 	}
-	run := func(g *group) {
-		g.putTopic("orders", 1, "")
+	g.start()
+	g.putTopic("orders", 1, "")
+}
+
+// simulateSmallDisk runs a test on one member with a small disk and the topic orders. With compacts, it also has the compacted topic of stateQueue.
+func simulateSmallDisk(t *testing.T, compacts bool, test func(g *group)) {
+	skipLong(t)
+	simulate(t, 1, func(g *group) {
+		g.startWithoutTier(func(o *broker.Options) {
+			o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 11<<20, smallInterval, 1<<20
+		})
+		if compacts {
+			g.putCompactedTopic()
+		}
 		g.members[0].disk.SetCapacity(smallDisk)
 		g.run(time.Second) // the next check of the disk
 		test(g)
-	}
-	if compacts {
-		simulateCompaction(t, 1, false, configure, run)
-		return
-	}
-	simulate(t, 1, func(g *group) {
-		g.configure = configure
-		g.start()
-		run(g)
 	})
 }
 
@@ -123,6 +127,79 @@ func TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes(t *testing.T) {
 		g.run(2 * time.Second)
 		ordinary := g.sendUntilRefused(func(int) client.Message { return client.Message{} })
 		g.awaitDelivered(delayed + ordinary)
+	})
+}
+
+// The copy of a very small message takes much more disk space than its stored size.
+func TestSmallPendingMessagesLeaveAFullDisk(t *testing.T) {
+	skipLong(t)
+	for name, m := range map[string]client.Message{"delay level": {DelayLevel: 5}, "scheduled": delayedBy(60)} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(g *group) {
+				g.startWithoutTier(func(o *broker.Options) { o.DiskFreeMin, o.BoundaryBytes = 4<<20, 7<<20 })
+				g.members[0].disk.SetCapacity(28 << 20)
+				g.run(time.Second)
+				producer := g.client.NewProducer(client.ProducerOptions{Retries: -1})
+				var stored atomic.Int64
+				var senders sync.WaitGroup
+				for range 200 {
+					senders.Go(func() {
+						for {
+							m := client.Message{Topic: "orders", Body: []byte{1}, DelayLevel: m.DelayLevel, Properties: m.Properties}
+							if _, err := producer.SendTo(g.ctx, queue("orders", 0), &m); err != nil {
+								return
+							}
+							stored.Add(1)
+						}
+					})
+				}
+				senders.Wait()
+				if stored.Load() < 20000 {
+					t.Errorf("only %d messages were accepted", stored.Load())
+				}
+				g.run(time.Minute)
+				g.awaitDelivered(int(stored.Load()))
+			})
+		})
+	}
+}
+
+// Delayed messages have made the intervals short. Retention must remove as many of them at once as the disk is short of. While the disk does not show that
+// yet, the copy of a scheduled message may cost one more interval.
+func TestFullDiskWithShortIntervalsIsFreedAtOnce(t *testing.T) {
+	const interval, free, missing, copies = 256 << 10, 900 << 10, 4 << 20, 4
+	simulate(t, 1, func(g *group) {
+		g.startWithoutTier(func(o *broker.Options) {
+			o.DiskFreeMin, o.BoundaryBytes, o.Raft.SegmentBytes = free+missing, interval, 4<<20
+		})
+		for range 3 * missing / fillerBytes {
+			g.must(g.sendFiller(client.Message{DelayLevel: 1}))
+		}
+		g.awaitDelivered(3 * missing / fillerBytes)
+		for n := range copies {
+			g.must(g.sendFiller(delayedBy(2 + n)))
+		}
+		total, before, err := g.members[0].disk.Usage("/data")
+		g.must(err)
+		g.members[0].disk.SetCapacity(total - before + free)
+		g.run((copies + 3) * time.Second)
+		if removed := g.state().Boundaries()[0].Position; removed < missing || removed > missing+(copies+1)*(interval+2*fillerBytes) {
+			t.Errorf("%d bytes of log were removed, want a little more than %d", removed, missing)
+		}
+	})
+}
+
+// With a tier nothing is copied for a delayed message, and each snapshot point costs requests to the object store.
+func TestDelayedMessagesMakeNoSnapshotPointsWithATier(t *testing.T) {
+	simulate(t, 1, func(g *group) {
+		g.startWithOrders(func(o *broker.Options) { o.BoundaryBytes = 64 << 10 })
+		before := len(g.state().Boundaries())
+		for range 40 {
+			g.must(g.sendFiller(client.Message{DelayLevel: 5}))
+		}
+		if made := len(g.state().Boundaries()) - before; made > 2 {
+			t.Errorf("%d snapshot points were made", made)
+		}
 	})
 }
 

@@ -129,20 +129,20 @@ func (c *Compactor) explain(k consumequeue.Key, err error) error {
 	return fmt.Errorf("queue %d of topic %s: %w", k.Queue, t.Name, err)
 }
 
-// BytesBefore returns an upper bound on what CompactLog would write for the log before end. It reads the consume queues, but not the log.
+// BytesBefore returns the disk space that CompactLog needs for the log before end if no message is superseded. It reads the consume queues, but not the log.
 func (c *Compactor) BytesBefore(end offset.Physical) (total int64, err error) {
 	table := c.State.Survivors()
 	var units []consumequeue.Unit
 	for k := range table.Backlog(math.MaxInt64) {
 		for s := range table.Before(k, end) {
-			total += int64(s.Size)
+			total += int64(s.Size) + ingest.MessageOverhead
 		}
 		_, horizon, _ := table.Bounds(k)
 		ordinals, err := c.State.OrdinalsIn(k, 0, end)
 		for at := max(ordinals.Min, horizon); err == nil && at < ordinals.Max; at += offset.Queue(max(len(units), 1)) {
 			units, err = c.State.Units(units[:0], k, at+c.State.Origin(k), int(min(ordinals.Max-at, ingest.UnitsPerRead)))
 			for _, u := range units {
-				total += int64(u.Size) + copyOverhead
+				total += int64(u.Size) + copyOverhead + ingest.MessageOverhead
 			}
 		}
 		if err != nil && !errors.Is(err, consumequeue.ErrOutOfRange) { // else the topic was deleted, or its messages have expired

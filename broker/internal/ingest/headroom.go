@@ -12,9 +12,10 @@ import (
 
 // Headroom keeps pending messages from filling the disk permanently. A delayed, scheduled or half message holds its part of the log until a copy of it is
 // appended, and so does the last message of a key in a compacted topic. So freeing space first takes space.
-// The front of the log is the part that must be free of pending messages before the oldest segment file can be removed. Three rules guarantee progress:
+// The front of the log is the part that must be free of pending messages before the oldest segment file can be removed. These rules guarantee progress:
 //
-//  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the front.
+//  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the front. The disk is checked once a
+//     second, and in between new messages take no more than was spare at the last check.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
 //  3. Retention frees the space that copies took without its usual pause, and moves scheduled messages out of the front while a copy is being refused.
 //
@@ -27,49 +28,58 @@ type Headroom struct {
 	space func() commitlog.Space
 
 	mu        sync.Mutex
-	front     LogFront
-	low       bool  // free space is below the limit of rule 1
-	owedBytes int64 // bytes of copies stored on a low disk that retention has not yet freed again
-	refused   bool  // a copy was refused since the last call of Pressure
+	check     DiskCheck // the last one, which admit keeps up to date
+	owedBytes int64     // bytes of copies stored on a low disk that retention has not yet freed again
+	refused   bool      // a copy was refused since the last call of Pressure
 }
+
+// MessageOverhead is the disk space that is set aside for a message or its copy beyond its stored size: for the commands around it, its consume queue unit
+// and two entries of the key index.
+const MessageOverhead = 128
 
 // LogFront describes the front of the log, the range [Begin, End). See [Headroom].
 type LogFront struct {
 	Begin, End   offset.Physical
-	PendingBytes int64 // the size of the pending messages before End; left at 0 while the disk has room to copy the whole front
-	HasPending   bool  // the log has pending messages, not necessarily in the front, or a topic is compacted
-	// With Metered and HasPending, new messages may take only SpareBytes until the next Update. Otherwise sends between two checks of the disk could use up
-	// the room for the copies. Metered is false if the free space is unknown.
-	Metered    bool
+	PendingBytes int64 // the disk space for copies of the pending messages before End; left at 0 while the disk has room to copy the whole front
+}
+
+// DiskCheck is the result of retention's check of the disk.
+type DiskCheck struct {
+	Front      LogFront
+	Low        bool   // free space is below the limit of rule 1
+	FullRemark string // raftlog.Status.DiskFull
+	// With FreeKnown and HasPending, new messages may take only SpareBytes until the next check. Copies beyond that are checked one by one.
+	FreeKnown  bool
+	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
 	SpareBytes int64
-	DiskFull   string // raftlog.Status.DiskFull
 }
 
 // refusal says why new messages are refused.
-func (f *LogFront) refusal() string {
-	if f.PendingBytes == 0 {
-		return cmp.Or(f.DiskFull, "the free space is needed to deliver delayed, scheduled or half messages, or to compact topics")
+func (c *DiskCheck) refusal() string {
+	if c.Front.PendingBytes == 0 {
+		return cmp.Or(c.FullRemark, "the free space is needed to deliver delayed, scheduled or half messages, or to compact topics")
 	}
-	return fmt.Sprintf("the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", (f.PendingBytes+1<<20-1)>>20)
+	return fmt.Sprintf("the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", (c.Front.PendingBytes+1<<20-1)>>20)
 }
 
-// Update records the result of retention's check of the disk. low says that free space is below the limit of rule 1. Zero values lift all limits.
-func (h *Headroom) Update(front LogFront, low bool) {
+// Update records the result of a check. The zero value lifts all limits.
+func (h *Headroom) Update(check DiskCheck) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.front, h.low = front, low
+	h.check = check
 }
 
-// admit returns an error that wraps raftlog.ErrDiskFull if new messages of size bytes are refused. mayNeedCopy says that they add to the pending messages.
+// admit returns an error that wraps raftlog.ErrDiskFull if new messages that take size bytes of the disk are refused. mayNeedCopy says that they add to the
+// pending messages.
 func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	f := &h.front
-	if h.low && f.PendingBytes > 0 || f.Metered && f.HasPending && f.SpareBytes < int64(size) {
-		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, f.refusal())
+	c := &h.check
+	if c.Low && c.Front.PendingBytes > 0 || c.FreeKnown && c.HasPending && c.SpareBytes < int64(size) {
+		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, c.refusal())
 	}
-	f.SpareBytes -= int64(size)
-	f.HasPending = f.HasPending || mayNeedCopy
+	c.SpareBytes -= int64(size)
+	c.HasPending = c.HasPending || mayNeedCopy
 	return nil
 }
 
@@ -77,14 +87,22 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 func (h *Headroom) IsLow() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.low
+	return h.check.Low
 }
 
-// isTight reports whether copies must be checked with fits.
-func (h *Headroom) isTight() bool {
+// isTight reports whether copies of size bytes must be checked with fits.
+func (h *Headroom) isTight(size int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.low || h.front.PendingBytes > 0
+	c := &h.check
+	return c.Low || c.Front.PendingBytes > 0 || c.FreeKnown && c.SpareBytes < int64(size)
+}
+
+// useSpare records that copies took size bytes of a disk that was not tight.
+func (h *Headroom) useSpare(size int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.check.SpareBytes -= int64(size)
 }
 
 // fits reports whether copies of size bytes in total may be stored on a tight disk. newest is the highest position among their originals.
@@ -97,10 +115,10 @@ func (h *Headroom) fits(newest offset.Physical, size int) bool {
 	leaving := func(keep int64) int64 { return space.Room(keep) - keep/2 }
 	var room int64
 	switch {
-	case newest < h.front.End:
+	case newest < h.check.Front.End:
 		room = leaving(space.ReserveBytes / 4)
-	case space.Oldest == h.front.Begin: // otherwise the front has moved, and its pending messages are not counted yet
-		room = leaving(space.ReserveBytes/4*3) - h.front.PendingBytes
+	case space.Oldest == h.check.Front.Begin: // otherwise the front has moved, and its pending messages are not counted yet
+		room = leaving(space.ReserveBytes/4*3) - h.check.Front.PendingBytes
 	}
 	h.refused = h.refused || int64(size) > room
 	return int64(size) <= room
@@ -109,7 +127,7 @@ func (h *Headroom) fits(newest offset.Physical, size int) bool {
 // Allows reports whether [Writer.PutCopies] would find room for copies of size bytes, whose newest original is at the given position. Callers use it to choose
 // what to copy. It reserves nothing, but a refusal shows in [Headroom.Pressure].
 func (h *Headroom) Allows(newest offset.Physical, size int) bool {
-	return !h.isTight() || h.fits(newest, size)
+	return !h.isTight(size) || h.fits(newest, size)
 }
 
 // recordCopies records that size bytes of copies were stored on a tight disk.
@@ -119,18 +137,19 @@ func (h *Headroom) recordCopies(size int64) {
 	h.owedBytes += size
 }
 
-// Freed records that retention has removed size bytes of log.
-func (h *Headroom) Freed(size int64) {
+// Freed records that retention has removed size bytes of log, and reports whether it still has to free space that copies took.
+func (h *Headroom) Freed(size int64) (owes bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.owedBytes = max(h.owedBytes-size, 0)
+	return h.owedBytes > 0
 }
 
 // Pressure reports whether retention still has to free space that copies took on a low disk, and whether a copy was refused since the last call.
 func (h *Headroom) Pressure() (owes, refused bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.low {
+	if !h.check.Low {
 		h.owedBytes = 0
 	}
 	refused, h.refused = h.refused, false

@@ -35,7 +35,7 @@ func TestWhatWaitsLeavesTheReserveOfAFullDisk(t *testing.T) {
 	disk := &fullDisk{}
 	space := func() commitlog.Space { return commitlog.Space{Preallocated: int64(room - disk.bytes)} }
 	w := Pending{Writer: NewWriter(disk, clock.NewStore(time.Now), space, nil), Kind: state.TimedMessages}
-	w.Writer.Headroom.Update(LogFront{End: 100, PendingBytes: front}, true)
+	w.Writer.Headroom.Update(DiskCheck{Front: LogFront{End: 100, PendingBytes: front}, Low: true})
 	for _, c := range []struct {
 		original offset.Physical
 		most     int

@@ -16,18 +16,18 @@ import (
 // raftlog.Options.QueueBytesMax limits those, and the disk reserve has room for their copies.
 type intervalLimiter struct {
 	proposer  rpc.Proposer
-	room      func() int64 // the bytes that the newest applied interval lacks to store.boundary_size
+	room      func() int64 // how many bytes may follow the applied log until a snapshot point is due
 	proposing atomic.Bool  // a snapshot point is in flight
 }
 
-// proposed must be called after such messages of size bytes were proposed. Calls must not overlap.
-func (l *intervalLimiter) proposed(size int) {
+// afterProposal proposes a snapshot point if such messages of size bytes, which were just proposed, fill the interval. Calls must not overlap.
+func (l *intervalLimiter) afterProposal(size int) {
 	if l.proposing.Load() || l.room() > int64(size) {
 		return
 	}
 	l.proposing.Store(true)
 	if l.proposer.ProposeReserved(state.AppendBoundary(nil), 1, l) != nil {
-		l.proposing.Store(false) // the next message or retention tries again
+		l.proposing.Store(false) // the queue of proposals is full or the term is over; the next message tries again
 	}
 }
 

@@ -293,7 +293,7 @@ func (p *Pending) Oldest() (offset.Physical, error) {
 // ReleaseBytesMax is the size at which an entry of released messages is closed. An entry always takes at least one message, whatever its size.
 const ReleaseBytesMax = 512 << 10
 
-// BytesBefore returns the total size of the pending messages before the position end.
+// BytesBefore returns the disk space that copies of the pending messages before the position end take.
 func (p *Pending) BytesBefore(end offset.Physical) (total int64, err error) {
 	k, ok := p.Queue()
 	if !ok {
@@ -302,7 +302,7 @@ func (p *Pending) BytesBefore(end offset.Physical) (total int64, err error) {
 	bounds := p.State.Range(k)
 	_, err = p.ForEach(k, bounds.Min, bounds.Max, func(_ offset.Queue, u consumequeue.Unit) bool {
 		if u.Position < end {
-			total += int64(u.Size)
+			total += int64(u.Size) + MessageOverhead
 		}
 		return u.Position < end
 	})

@@ -125,12 +125,12 @@ func (w *Writer) encode(dst []byte) []byte {
 func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 	err := w.clock.Propose(func(timestamp int64) error {
 		size, count, mayNeedCopy := w.stamp(records, timestamp)
-		err := w.Headroom.admit(size, mayNeedCopy)
+		err := w.Headroom.admit(size+count*MessageOverhead, mayNeedCopy)
 		if err == nil {
 			err = w.proposer.ProposeFunc(size, count, w.encoder, done)
 		}
 		if err == nil && mayNeedCopy {
-			w.interval.proposed(size)
+			w.interval.afterProposal(size)
 		}
 		w.records = nil
 		return err
@@ -154,7 +154,7 @@ func (w *Writer) PutCopies(records []Record, done raftlog.Completion) error {
 		size, count, mayNeedCopy := w.stamp(records, timestamp)
 		err := w.proposeCopies(size, count, done)
 		if err == nil && mayNeedCopy {
-			w.interval.proposed(size)
+			w.interval.afterProposal(size)
 		}
 		w.records = nil
 		return err
@@ -163,8 +163,12 @@ func (w *Writer) PutCopies(records []Record, done raftlog.Completion) error {
 
 // proposeCopies proposes the records that stamp was given.
 func (w *Writer) proposeCopies(size, count int, done raftlog.Completion) error {
-	if !w.Headroom.isTight() {
-		if err := w.proposer.ProposeFunc(size, count, w.encoder, done); !errors.Is(err, raftlog.ErrDiskFull) {
+	if !w.Headroom.isTight(size) {
+		err := w.proposer.ProposeFunc(size, count, w.encoder, done)
+		if err == nil {
+			w.Headroom.useSpare(size + count*MessageOverhead)
+		}
+		if !errors.Is(err, raftlog.ErrDiskFull) {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 // Compactor copies the last message of each key of the compacted topics to the end of the log. Until it has, Apply refuses to remove the originals.
 type Compactor interface {
-	// BytesBefore returns an upper bound on what CompactLog would write.
+	// BytesBefore returns the disk space that CompactLog may need.
 	BytesBefore(end offset.Physical) (int64, error)
 	// CompactLog copies what is needed of the log before end, the end of a snapshot point.
 	CompactLog(ctx context.Context, end offset.Physical) error

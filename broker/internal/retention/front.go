@@ -1,10 +1,12 @@
 package retention
 
 import (
+	"math"
 	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -59,18 +61,29 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, fullRemark string) (headroo
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
 		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
 	}
-	if t.front.HasPending, err = t.hasPending(v); err != nil {
+	hasPending, err := t.hasPending(v)
+	if err != nil {
 		return 0, err
 	}
-	t.front.Metered, t.front.DiskFull = free >= 0, fullRemark
-	t.front.SpareBytes = spareBytes(free-l.reserve-t.front.PendingBytes-uncounted, int64(end-v.next))
-	t.headroom.Update(t.front, low)
+	t.headroom.Update(ingest.DiskCheck{
+		Front: t.front, Low: low, FullRemark: fullRemark, FreeKnown: free >= 0, HasPending: hasPending,
+		SpareBytes: spareBytes(free-l.reserve-t.front.PendingBytes-uncounted, max(int64(end-v.next), 0)),
+	})
 	return t.front.PendingBytes, nil
 }
 
-// spareBytes returns how much of room new messages may take. The first unwritten bytes become part of the front, and need room for their copies too.
+// spareBytes returns how much of room new messages may take. The log still lacks unwritten bytes to the end of the front. Messages that land there count
+// twice, because they need room for their copies too.
 func spareBytes(room, unwritten int64) int64 {
-	return max(room/2, room-max(unwritten, 0))
+	return max(room/2, room-unwritten)
+}
+
+// IntervalRoom returns how many bytes may be appended until a message that may need a copy must be followed by a snapshot point. See ingest.NewWriter.
+func IntervalRoom(s *settings.Settings, st *state.State) int64 {
+	if st.Archive() != nil && !st.Survivors().InUse() {
+		return math.MaxInt64 // pending messages are read from the archive, so nothing is copied before log is removed
+	}
+	return s.Config().BoundaryBytes - st.BytesSinceBoundary()
 }
 
 // hasPending reports whether the log has messages that may have to be copied before it can be removed.

@@ -17,7 +17,7 @@ type Hold interface {
 // Pending is a set of delayed, scheduled or half messages, each of which is delivered by appending a copy to the log.
 type Pending interface {
 	Hold
-	// BytesBefore returns the total size of the pending messages before end.
+	// BytesBefore returns the disk space that copies of the pending messages before end take.
 	BytesBefore(end offset.Physical) (int64, error)
 }
 
@@ -45,7 +45,7 @@ func oldestHeld[H Hold](all []H) (oldest offset.Physical, err error) {
 	return oldest, nil
 }
 
-// pendingBytesBefore returns the total size of the delayed, scheduled and half messages that are pending before end.
+// pendingBytesBefore returns the sum of BytesBefore over all.
 func pendingBytesBefore(all []Pending, end offset.Physical) (total int64, err error) {
 	for _, pending := range all {
 		size, err := pending.BytesBefore(end)
@@ -59,7 +59,7 @@ func pendingBytesBefore(all []Pending, end offset.Physical) (total int64, err er
 
 // Evicter is a Hold that can give up its messages so that retention can proceed.
 type Evicter interface {
-	// PermitRemoval is called in every round of the Cleaner, on its goroutine, and may block. due says whether the oldest interval of v is about to be
+	// PermitRemoval is called at least once in every round of the Cleaner, on its goroutine, and may block. due says whether the oldest interval of v is about to be
 	// removed. The result says whether it may be, and must be false if due is false.
 	PermitRemoval(ctx context.Context, limits Limits, v LogView, due bool) bool
 }

@@ -103,7 +103,8 @@ type LogView struct {
 	since         int64            // bytes after the newest boundary
 	needed        offset.Index     // the lowest index that a healthy voter still needs
 	waiting       offset.Physical  // of the oldest message that a Hold needs; 0 if there is none
-	free          int64            // of the disk, bytes; negative if unknown or if what was cut last may not have been freed yet
+	free          int64            // of the disk, bytes; negative if unknown, or if stillFreeing and no space is owed for copies
+	stillFreeing  bool             // what was cut last may not have been freed yet
 	headroomBytes int64            // bytes of the free space set aside for copies of pending messages, see ingest.Headroom
 	copyRefused   bool             // such a copy was refused since the previous round
 	archive       *state.Archive   // nil without a tier
@@ -280,7 +281,7 @@ func (t *Cleaner) Prepare() {
 func (t *Cleaner) Run(ctx context.Context) {
 	tick := wait.NewTicker(CheckInterval)
 	defer tick.Stop()
-	defer t.headroom.Update(ingest.LogFront{}, false)
+	defer t.headroom.Update(ingest.DiskCheck{})
 	var expiry sync.WaitGroup
 	defer expiry.Wait()
 	expiry.Go(func() { t.expirer.run(ctx) })
@@ -292,7 +293,7 @@ func (t *Cleaner) Run(ctx context.Context) {
 		case <-tick.C:
 			removed := false
 			if time.Since(lastTick) < voterSilence {
-				removed = t.round(ctx) > 0
+				removed = t.decide(ctx) > 0
 			} else {
 				clear(t.took)
 			}
@@ -304,18 +305,7 @@ func (t *Cleaner) Run(ctx context.Context) {
 	}
 }
 
-// round removes the intervals that are due, up to roundBytes, and returns their size. A low disk gets one removal, because the next may need the space
-// that this one frees.
-func (t *Cleaner) round(ctx context.Context) (total int64) {
-	for {
-		removed := t.decide(ctx)
-		if total += removed; removed == 0 || total >= roundBytes || t.headroom.IsLow() {
-			return total
-		}
-	}
-}
-
-// decide proposes a boundary and the removal of the oldest interval, if they are due. It returns the size of the log that it has removed.
+// decide proposes a boundary if one is due, and removes the intervals that are due until their size reaches roundBytes. It returns that size.
 func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	v, err := t.view()
 	if err != nil {
@@ -329,23 +319,37 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 		}
 	}
 	t.warnIfUnreachable(limits, &v)
+	for removed < roundBytes && t.removeOldest(ctx, limits, v) {
+		end, _ := v.OldestInterval()
+		size := int64(end.Position - v.first)
+		if owes := t.headroom.Freed(size); v.stillFreeing && !owes {
+			v.free = -1
+		} else if v.free >= 0 {
+			v.free += size // it shows on the disk later
+		}
+		removed, v.first = removed+size, end.Position
+		v.oldest = t.oldestAge(&v)
+	}
+	return removed
+}
+
+// removeOldest removes the oldest interval of v if that is due and nothing needs it, and reports whether it has.
+func (t *Cleaner) removeOldest(ctx context.Context, limits Limits, v LogView) bool {
 	from, ok := limits.retainFrom(v)
 	if !t.holds.PermitRemoval(ctx, limits, v, t.compact(ctx, limits, v, ok)) {
 		t.moveScheduled(ctx, limits, v)
-		return 0
+		return false
 	}
 	results, err := rpc.ProposeAndWait(ctx, t.proposer.ProposeReserved, state.AppendRetain(nil, from), 1)
-	switch {
-	case err != nil:
+	if err != nil {
 		t.logger.Warn("old log not removed", "index", from, "error", err)
-	case results[0].Code == state.OK:
-		t.cut = time.Now()
-		end, _ := v.OldestInterval()
-		removed = int64(end.Position - v.first)
-		t.headroom.Freed(removed)
-		t.logger.Info("old log removed", "index", from, "firstPosition", int64(v.first), "nextPosition", int64(v.next), "diskFree", v.free)
 	}
-	return removed
+	if err != nil || results[0].Code != state.OK {
+		return false
+	}
+	t.cut = time.Now()
+	t.logger.Info("old log removed", "index", from, "firstPosition", int64(v.first), "nextPosition", int64(v.next), "diskFree", v.free)
+	return true
 }
 
 // moveScheduled moves the scheduled messages in the oldest interval to the end of the log if only holds prevent its removal. A later round then removes
@@ -408,32 +412,41 @@ func (t *Cleaner) view() (LogView, error) {
 		freeing = deferredFreeingTime
 	}
 	owesSpace, copyRefused := t.headroom.Pressure()
-	if owesSpace || time.Since(t.cut) > freeing {
+	stillFreeing := time.Since(t.cut) <= freeing
+	if owesSpace || !stillFreeing {
 		free = t.free()
 	}
 	v := LogView{
-		now:         t.wall(),
-		Boundaries:  boundaries,
-		first:       first,
-		next:        s.NextPosition,
-		since:       t.state.BytesSinceBoundary(),
-		needed:      neededIndex(s, time.Now()),
-		waiting:     waiting,
-		free:        free,
-		copyRefused: copyRefused,
-		archive:     archive,
+		now:          t.wall(),
+		Boundaries:   boundaries,
+		first:        first,
+		next:         s.NextPosition,
+		since:        t.state.BytesSinceBoundary(),
+		needed:       neededIndex(s, time.Now()),
+		waiting:      waiting,
+		free:         free,
+		stillFreeing: stillFreeing,
+		copyRefused:  copyRefused,
+		archive:      archive,
 	}
 	if err == nil {
 		v.headroomBytes, err = t.measureFront(t.limits(), &v, s.DiskFull)
 	}
-	if end, ok := v.OldestInterval(); ok {
-		v.oldest = t.age(slices.All(v.Boundaries[slices.Index(v.Boundaries, end):]))
-	}
+	v.oldest = t.oldestAge(&v)
 	if len(v.Boundaries) > 0 {
 		v.newest = t.age(slices.Backward(v.Boundaries))
 		maps.DeleteFunc(t.boundaryTimes, func(i offset.Index, _ int64) bool { return i < v.Boundaries[0].Index })
 	}
 	return v, err
+}
+
+// oldestAge returns the age of the boundary that ends the oldest interval of v, or 0 if there is none.
+func (t *Cleaner) oldestAge(v *LogView) time.Duration {
+	end, ok := v.OldestInterval()
+	if !ok {
+		return 0
+	}
+	return t.age(slices.All(v.Boundaries[slices.Index(v.Boundaries, end):]))
 }
 
 // age returns the age, in group time, of the first of boundaries whose entry can be read. If none can, it returns 0, so that only the other limits

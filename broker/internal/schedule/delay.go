@@ -234,7 +234,7 @@ func (d *Delays) Oldest() (oldest offset.Physical, err error) {
 	return oldest, nil
 }
 
-// BytesBefore returns the total size of the unreleased delayed messages before the position end.
+// BytesBefore returns the disk space that copies of the unreleased delayed messages before the position end take.
 func (d *Delays) BytesBefore(end offset.Physical) (total int64, err error) {
 	topic := d.state.Topic(message.ScheduleTopic)
 	if topic == nil {
@@ -250,7 +250,7 @@ func (d *Delays) BytesBefore(end offset.Physical) (total int64, err error) {
 			}
 			before := sort.Search(len(units), func(i int) bool { return units[i].Position >= end })
 			for _, u := range units[:before] {
-				total += int64(u.Size)
+				total += int64(u.Size) + ingest.MessageOverhead
 			}
 			if before < ingest.UnitsPerRead {
 				break
