@@ -212,6 +212,8 @@ func TestRestoreBeforeTheFirstInterval(t *testing.T) {
 		}
 		var failChunk atomic.Bool
 		g.store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
+			// Without a delay, the tier and retention may both make a first snapshot point. With two unarchived intervals the backup waits for the archive.
+			f.Delay = time.Millisecond
 			if strings.Contains(r.Name, "/intervals/") || r.Method == "Put" && strings.Contains(r.Name, "/log/") && failChunk.Swap(false) {
 				f.Err = errOutage
 			}
