@@ -1,4 +1,5 @@
 """The driver of the Python client: reads a request from each line of its input and answers with a line."""
+import asyncio
 import collections
 import json
 import math
@@ -11,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, LitePushConsumer, Message, MessageListener, Producer,
                       PushConsumer, SimpleConsumer, TransactionChecker)
 from rocketmq.grpc_protocol import FilterType, TransactionResolution
+from rocketmq.v5.client.connection import RpcClient
 
 endpoint = sys.argv[1]
 out = os.fdopen(os.dup(1), "w")
@@ -47,12 +49,18 @@ class Checker(TransactionChecker):
             verdict, TransactionResolution.TRANSACTION_RESOLUTION_UNSPECIFIED)
 
 
+def startup(client):
+    """Starts a client. If the route arrives very quickly, the client opens its telemetry stream on this thread, which needs the client's event loop."""
+    asyncio.set_event_loop(RpcClient.get_channel_io_loop())
+    client.startup()
+
+
 def producer(topic):
     """The producer, which begins with the first message."""
     with starting:
         if "producer" not in clients:
             started = Producer(configuration(), [topic], checker=Checker())
-            started.startup()
+            startup(started)
             clients["producer"] = started
         return clients["producer"]
 
@@ -117,7 +125,7 @@ class Listener(MessageListener):
 
 
 def start(r, consumer):
-    consumer.startup()
+    startup(consumer)
     clients[r["group"]] = consumer
     return {}
 
