@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -41,6 +42,8 @@ type supervisor struct {
 	logger hclog.Logger
 	// stopTime is how long a child may take to stop before it is killed.
 	stopTime time.Duration
+	// steadyTime replaces steadyAfter if it is not 0.
+	steadyTime time.Duration
 
 	held []held
 }
@@ -75,7 +78,7 @@ func supervise(ctx context.Context, s supervisor) error {
 		if told || final(err) {
 			return childError(err)
 		}
-		wait = backOff(wait, time.Since(started))
+		wait = backOff(wait, time.Since(started) >= cmp.Or(s.steadyTime, steadyAfter))
 		s.logger.Warn("the broker exited; restarting it", "reason", err, "after", time.Since(started).Round(time.Millisecond), "in", wait)
 		if wait > holdMax {
 			s.letGo()
@@ -105,8 +108,8 @@ func toldWithin(ctx context.Context, wait time.Duration, signals <-chan os.Signa
 }
 
 // backOff is the pause before the next start: none after a child that had been steady, else doubling.
-func backOff(last, lived time.Duration) time.Duration {
-	if lived >= steadyAfter {
+func backOff(last time.Duration, wasSteady bool) time.Duration {
+	if wasSteady {
 		return 0
 	}
 	return min(max(2*last, backOffFirst), backOffMax)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
@@ -54,7 +55,7 @@ func TestTheNextChildHasThePortsOfTheConfiguration(t *testing.T) {
 // TestPortsAreLetGoWhileStartsFail: clients are refused instead of waiting for a broker that does not come up, and each start has the ports again.
 func TestPortsAreLetGoWhileStartsFail(t *testing.T) {
 	starts := filepath.Join(t.TempDir(), "starts")
-	address, stop, _ := supervised(t, "exit 1", startsVariable+"="+starts)
+	address, stop, _ := supervisedSteadyAfter(t, time.Hour, "exit 1", startsVariable+"="+starts) // on a busy machine, a failing start can take seconds
 	count := func() int { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") }
 	var ln net.Listener
 	commandtest.Eventually(t, "the port is free", func() (free bool) {

@@ -25,12 +25,18 @@ var quietLog = config.Log{Level: "error"}
 // supervised runs supervise with children in a role and returns its address and a way to stop it and get its error.
 func supervised(t *testing.T, role string, environ ...string) (address string, stop func() error, done <-chan error) {
 	t.Helper()
+	return supervisedSteadyAfter(t, steadyAfter, role, environ...)
+}
+
+// supervisedSteadyAfter is supervised for children that count as steady only after steadyTime.
+func supervisedSteadyAfter(t *testing.T, steadyTime time.Duration, role string, environ ...string) (address string, stop func() error, done <-chan error) {
+	t.Helper()
 	address = commandtest.FreeAddress(t)
 	env := command.Environment{Environ: append(append(os.Environ(), roleVariable+"="+role), environ...), Stdout: io.Discard, Stderr: os.Stderr}
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
 	go func() {
-		result <- supervise(ctx, supervisor{env: env, ports: func() []port { return []port{{"client", address}} }, logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout})
+		result <- supervise(ctx, supervisor{env: env, ports: func() []port { return []port{{"client", address}} }, logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout, steadyTime: steadyTime})
 	}()
 	return address, func() error { cancel(); return <-result }, result
 }
@@ -116,11 +122,11 @@ func TestAFailingChildIsStartedAgain(t *testing.T) {
 func TestBackOff(t *testing.T) {
 	wait := time.Duration(0)
 	for _, want := range []time.Duration{50, 100, 200, 400, 800, 1600, 3200, 5000, 5000} {
-		if wait = backOff(wait, 10*time.Millisecond); wait != want*time.Millisecond {
+		if wait = backOff(wait, false); wait != want*time.Millisecond {
 			t.Errorf("got %v, want %v ms", wait, int(want))
 		}
 	}
-	if wait = backOff(wait, time.Minute); wait != 0 {
+	if wait = backOff(wait, true); wait != 0 {
 		t.Errorf("after a steady run: %v", wait)
 	}
 }
