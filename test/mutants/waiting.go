@@ -65,7 +65,7 @@ var waitingMutants = []mutant{
 	{
 		name: "copies-unmetered", what: "a burst of copies fills the disk between two checks",
 		file: "broker/internal/ingest/headroom.go", is: "h.check.SpareBytes -= int64(size)", becomes: "h.check.SpareBytes -= 0",
-		pkg: "test/tier", test: "TestSmallPendingMessagesLeaveAFullDisk",
+		pkg: "broker/internal/ingest", test: "TestBurstOfCopiesBetweenTwoChecksDoesNotFillTheDisk",
 	},
 	{
 		name: "shortage-removed-again", what: "each copy on a full disk makes retention remove the whole shortage again",

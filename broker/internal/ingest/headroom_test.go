@@ -50,3 +50,27 @@ func TestWhatWaitsLeavesTheReserveOfAFullDisk(t *testing.T) {
 		}
 	}
 }
+
+// uncheckedDisk is a proposer that has not noticed yet that its disk is filling up.
+type uncheckedDisk struct{ fullDisk }
+
+func (p *uncheckedDisk) ProposeFunc(size, _ int, _ func([]byte) []byte, _ raftlog.Completion) error {
+	p.bytes += size
+	return nil
+}
+
+func TestBurstOfCopiesBetweenTwoChecksDoesNotFillTheDisk(t *testing.T) {
+	const room = 10 << 20
+	disk := &uncheckedDisk{}
+	space := func() commitlog.Space { return commitlog.Space{Preallocated: int64(room - disk.bytes)} }
+	w := NewWriter(disk, clock.NewStore(time.Now), space, nil)
+	w.Headroom.Update(DiskCheck{FreeKnown: true, SpareBytes: room / 2})
+	m := message.Message{Topic: "T", Body: make([]byte, 1<<20), PhysicalOffset: 100}
+	var err error
+	for range 12 {
+		err = w.PutCopies([]Record{NewRecord(&state.Topic{ID: 1}, m)}, nil)
+	}
+	if disk.bytes < room-2<<20 || disk.bytes > room || !errors.Is(err, raftlog.ErrDiskFull) {
+		t.Errorf("%d bytes were stored, then %v; want almost %d", disk.bytes, err, room)
+	}
+}
