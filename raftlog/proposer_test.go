@@ -298,3 +298,30 @@ func TestAProposalIsEncodedInItsEntry(t *testing.T) {
 		}
 	})
 }
+
+// The caller of a proposal with an unknown outcome looks in the applied state before it tries again.
+func TestNothingIsProposedBehindAnEntryThatAStallGaveUp(t *testing.T) {
+	proposerBubble(t, Options{}, func(t *testing.T, p *proposer, entries <-chan *fakeFuture) {
+		propose := func() error {
+			return p.propose(commitlog.AppendSubRecord(nil, 1, 1, 0, nil), 1, ignoreOutcome{}, false)
+		}
+		if err := propose(); err != nil {
+			t.Fatal(err)
+		}
+		first := <-entries
+		p.stall(true)
+		p.stall(false)
+		if err := propose(); !errors.Is(err, ErrStalled) {
+			t.Errorf("before the first entry is applied: %v, want %v", err, ErrStalled)
+		}
+		first.answer(nil)
+		synctest.Wait()
+		if err := propose(); err != nil {
+			t.Errorf("after the first entry is applied: %v", err)
+		}
+	})
+}
+
+type ignoreOutcome struct{}
+
+func (ignoreOutcome) Done(Outcome) {}
