@@ -23,6 +23,6 @@
 // # Concurrency
 //
 // Writer, Router, Pending and Headroom are safe for concurrent use. A Record belongs to its caller. Writer holds the mutex of
-// clock.Store while it encodes and proposes, and takes Headroom.mu under it. Most methods of Pending read the disk or wait for a
+// clock.Store while it encodes and proposes, and takes Headroom.mu and the state's read lock under it. Most methods of Pending read the disk or wait for a
 // proposal, so they must not run on the reader goroutine of a connection.
 package ingest

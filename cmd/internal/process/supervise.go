@@ -78,7 +78,7 @@ func supervise(ctx context.Context, s supervisor) error {
 		if told || final(err) {
 			return childError(err)
 		}
-		wait = backOff(wait, time.Since(started) >= cmp.Or(s.steadyTime, steadyAfter))
+		wait = s.backOff(wait, time.Since(started))
 		s.logger.Warn("the broker exited; restarting it", "reason", err, "after", time.Since(started).Round(time.Millisecond), "in", wait)
 		if wait > holdMax {
 			s.letGo()
@@ -108,8 +108,8 @@ func toldWithin(ctx context.Context, wait time.Duration, signals <-chan os.Signa
 }
 
 // backOff is the pause before the next start: none after a child that had been steady, else doubling.
-func backOff(last time.Duration, wasSteady bool) time.Duration {
-	if wasSteady {
+func (s *supervisor) backOff(last, lived time.Duration) time.Duration {
+	if lived >= cmp.Or(s.steadyTime, steadyAfter) {
 		return 0
 	}
 	return min(max(2*last, backOffFirst), backOffMax)

@@ -120,13 +120,14 @@ func TestAFailingChildIsStartedAgain(t *testing.T) {
 }
 
 func TestBackOff(t *testing.T) {
+	var s supervisor
 	wait := time.Duration(0)
 	for _, want := range []time.Duration{50, 100, 200, 400, 800, 1600, 3200, 5000, 5000} {
-		if wait = backOff(wait, false); wait != want*time.Millisecond {
+		if wait = s.backOff(wait, 10*time.Millisecond); wait != want*time.Millisecond {
 			t.Errorf("got %v, want %v ms", wait, int(want))
 		}
 	}
-	if wait = backOff(wait, true); wait != 0 {
+	if wait = s.backOff(wait, time.Minute); wait != 0 {
 		t.Errorf("after a steady run: %v", wait)
 	}
 }
