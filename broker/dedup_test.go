@@ -3,8 +3,10 @@ package broker
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -12,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -160,6 +163,33 @@ func TestAttemptsThatComeTogetherAreStoredOnce(t *testing.T) {
 			t.Errorf("%d messages, at %q", n, places)
 		}
 	})
+}
+
+// The first attempt is answered as unknown after a second. The member is still the leader after a stall of two seconds, but not after one of ten.
+func TestASendThatIsRetriedThroughADiskStallIsStoredOnce(t *testing.T) {
+	for _, stall := range []time.Duration{2 * time.Second, 10 * time.Second} {
+		t.Run(stall.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := newTestGroup(t, 3, func(o *Options) { o.Raft.HeartbeatTimeout = 5 * time.Second })
+				leader := g.leader()
+				g.withWindow(leader, "")
+				for i := range 3 {
+					g.net.SetLatency(g.members[i].name, g.members[(i+1)%3].name, 20*time.Millisecond)
+				}
+				hangs, release := g.members[leader].fs.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpSync && strings.Contains(op.Path, "/commitlog/") })
+				time.AfterFunc(stall, release)
+				g.oneway(leader, protocol.CodeSendMessageV2, sendFields("T", 0, ""), []byte("first"))
+				<-hangs // so the next entry is replicated only after the stall
+				a := single(unique("A"), "x").call("1")
+				g.eventually("an acknowledgement", func() bool {
+					return g.call(leader, a.code, sendFields("T", a.queue, a.props, a.more...), a.body).Code == protocol.Success
+				})
+				if n := g.stored(g.leader()); n != 2 {
+					t.Errorf("%d messages are stored, want the first and one more", n)
+				}
+			})
+		})
+	}
 }
 
 func TestTheWindowEndsAndMayBeSetForAllTopics(t *testing.T) {

@@ -28,7 +28,7 @@ var features = []feature{
 		return produce.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
 			Workers: m.sendWorkers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
-			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas,
+			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas, Node: m.node,
 		}
 	}),
 	newFeature(pull.Feature, func(m *member) pull.Deps {

@@ -35,6 +35,10 @@ func (n *Node) ProposeFunc(size, count int, encode func(dst []byte) []byte, done
 	return n.proposer.proposeFunc(size, count, encode, done, false)
 }
 
+// HasAbandonedEntries reports whether an entry is still in flight whose proposals got ErrUnknown because storage stalled. It is true from before their
+// completions are called until the entry is applied or the leadership is lost. Meanwhile proposals are refused with ErrStalled. It costs one atomic read.
+func (n *Node) HasAbandonedEntries() bool { return n.proposer.hasAbandoned() }
+
 // Space says how much the log can still take on this member's disk. It is the zero value while the storage is not open.
 func (n *Node) Space() commitlog.Space {
 	if !n.store.isOpen() {

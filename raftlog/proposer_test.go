@@ -314,6 +314,8 @@ func TestNothingIsProposedBehindAnEntryThatAStallGaveUp(t *testing.T) {
 		if err := propose(); !errors.Is(err, ErrStalled) {
 			t.Errorf("before the first entry is applied: %v, want %v", err, ErrStalled)
 		}
+		p.stall(true) // a second stall does not count the entry again
+		p.stall(false)
 		first.answer(nil)
 		synctest.Wait()
 		if err := propose(); err != nil {

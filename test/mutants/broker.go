@@ -235,6 +235,11 @@ var brokerMutants = []mutant{
 		pkg: "broker", test: "TestRetriedSendDoesNotWaitForReadsOfConsumers",
 	},
 	{
+		name: "retry-ignores-abandoned-entry", what: "a retry misses its first attempt, whose entry is applied just after the index was read",
+		file: "broker/internal/produce/dedup.go", is: "if p.hasAbandoned() {", becomes: "if false {",
+		pkg: "broker/internal/produce", test: "TestARetryFindsAnAbandonedAttemptWheneverItIsApplied",
+	},
+	{
 		name: "two-retries-at-once", what: "an attempt does not wait for another one that is under way",
 		file: "broker/internal/produce/dedup.go", is: "inFlight := p.inFlight[id]; inFlight {", becomes: "inFlight := p.inFlight[id]; inFlight && false {",
 		pkg: "broker", test: "TestAttemptsThatComeTogetherAreStoredOnce",

@@ -8,6 +8,16 @@ var raftlogMutants = []mutant{
 		pkg: "raftlog", test: "TestNoBatchIsLeftWaiting",
 	},
 	{
+		name: "proposal-behind-abandoned-entry", what: "a proposal is accepted while an entry that was answered as unknown is still in flight",
+		file: "raftlog/proposer.go", is: "case p.stalled, p.hasAbandoned():", becomes: "case p.stalled:",
+		pkg: "raftlog", test: "TestNothingIsProposedBehindAnEntryThatAStallGaveUp",
+	},
+	{
+		name: "abandoned-entry-not-counted", what: "a send that is retried after a disk stall is stored twice",
+		file: "raftlog/proposer.go", is: "return p.abandoned.Load() > 0", becomes: "return false",
+		pkg: "broker", test: "TestASendThatIsRetriedThroughADiskStallIsStoredOnce",
+	},
+	{
 		name: "one-fsync-a-request", what: "a member fsyncs every append request by itself, and one with a slow disk falls behind for ever",
 		file: "raftlog/internal/wire/submit.go", is: "if !open || !join(a, b) {", becomes: "if !open || b != nil {",
 		pkg: "raftlog", test: "TestAMemberWithASlowerDiskIsPromotedUnderLoad",

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 // Deps is what the handlers of this package need from the member.
@@ -23,6 +24,7 @@ type Deps struct {
 	Config     *settings.Config // the configuration at startup
 	Settings   *settings.Settings
 	Self       *replica.Member
+	Node       *raftlog.Node
 	Host       func() netip.AddrPort // the advertised address, which offset message ids contain
 	Now        func() time.Time      // the wall clock
 	GroupClock *clock.Group

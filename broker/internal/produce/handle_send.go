@@ -69,6 +69,7 @@ func newSender(d *Deps) *sender {
 		consumesInOrder: func(group string) bool { return d.State.HasLocks(group, d.GroupClock.Now()) },
 		scheduled:       d.Scheduled,
 		router:          d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
+		proposed: proposedSends{findStored: d.State.FindSend, hasAbandoned: d.Node.HasAbandonedEntries},
 	}
 	s.quotas = newSendQuotas(s, d.Quotas, s.serve)
 	return s
