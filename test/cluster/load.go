@@ -70,6 +70,7 @@ type Load struct {
 	tails  []atomic.Int64 // next offset of each queue
 
 	delivered, locked atomic.Bool // see awaitGroups
+	changeUnanswered  atomic.Bool // a change of topic Owed has an unknown outcome, see restoreQueues
 }
 
 // StartLoad begins. The history begins now.

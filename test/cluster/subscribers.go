@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -64,6 +65,9 @@ func (l *Load) sendOwed(ctx context.Context) {
 func (l *Load) changeTopic(ctx context.Context) {
 	for queues := int32(1); ; queues = min(queues+1, owedQueues) {
 		err := l.client.Admin().CreateTopic(ctx, clusterName, client.TopicSpec{Name: history.Owed, ReadQueues: queues})
+		if client.OutcomeOf(err) == client.Unknown {
+			l.changeUnanswered.Store(true)
+		}
 		if !l.pauseUpTo(ctx, 3*time.Second) {
 			return
 		}
@@ -120,12 +124,35 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, owedWithin)
 		l.done.Go(func() { l.subscribe(ctx, group, owedWithin) })
 		poll(ctx, func() error {
-			if left := l.History.Missing(group); len(left) > 0 {
-				return fmt.Errorf("%d messages are left", len(left)) // which K18 finds
+			left := l.History.Missing(group)
+			if len(left) == 0 {
+				return nil
 			}
-			return nil
+			if err := l.restoreQueues(ctx, left); err != nil {
+				return err
+			}
+			return fmt.Errorf("%d messages are left", len(left)) // which K18 finds
 		})
 		cancel()
 		l.done.Wait()
 	}
+}
+
+// restoreQueues adds queues to the topic again if a missing message is in one that it no longer has. The load never asks for fewer queues, but a request
+// that timed out can be executed after its successors, for example when a partition heals. The consumer groups must then still get the message.
+func (l *Load) restoreQueues(ctx context.Context, missing []*history.Send) error {
+	if !l.changeUnanswered.Load() {
+		return nil
+	}
+	admin := l.client.Admin()
+	leaders, err := admin.Leaders(ctx, clusterName)
+	if err != nil {
+		return err
+	}
+	topic, err := admin.TopicAt(ctx, leaders[0], history.Owed)
+	if err != nil || topic == nil || !slices.ContainsFunc(missing, func(s *history.Send) bool { return s.Queue >= topic.ReadQueueNums }) {
+		return err
+	}
+	l.History.Event("%s has only %d queues, and gets %d", history.Owed, topic.ReadQueueNums, owedQueues)
+	return admin.CreateTopic(ctx, clusterName, client.TopicSpec{Name: history.Owed, ReadQueues: owedQueues})
 }
