@@ -96,17 +96,17 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "minimum-out-of-reach", what: "a `disk_free_min` above the size of the disk removes all messages",
-		file: "broker/internal/retention/retention.go", is: "\treturn min(l.free, 2*l.reserve)\n", becomes: "\treturn l.free\n",
+		file: "broker/internal/retention/limits.go", is: "\treturn min(l.free, 2*l.reserve)\n", becomes: "\treturn l.free\n",
 		pkg: "broker", test: "TestAMinimumOutOfReachTakesNoMessages",
 	},
 	{
 		name: "log-kept-for-nobody", what: "retention does not wait for a voter that is behind",
-		file: "broker/internal/retention/retention.go", is: "\t\tneeded = min(needed, m.MatchIndex)\n", becomes: "",
+		file: "broker/internal/retention/limits.go", is: "\t\tneeded = min(needed, m.MatchIndex)\n", becomes: "",
 		pkg: "broker/internal/retention", test: "TestNeededIndexIsThatOfTheSlowestVoterHeardFrom",
 	},
 	{
 		name: "age-by-wall-clock", what: "a clock that is ahead for a moment makes the log too old",
-		file: "broker/internal/retention/retention.go", is: "t.groupTime()-created", becomes: "t.wall().UnixMilli()-b.WallTime",
+		file: "broker/internal/retention/cleaner.go", is: "t.groupTime()-created", becomes: "t.wall().UnixMilli()-b.WallTime",
 		pkg: "broker", test: "TestWrongClocks",
 	},
 	{
@@ -121,7 +121,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "one-image-stops-retention", what: "nothing is removed any more when the image is missing with which the log would begin",
-		file: "broker/internal/retention/retention.go", is: "first = max(first, boundaries[0].Position)", becomes: "first = max(first, 0)",
+		file: "broker/internal/retention/cleaner.go", is: "first = max(first, boundaries[0].Position)", becomes: "first = max(first, 0)",
 		pkg: "broker", test: "TestRetentionGoesOnWithoutAnImage",
 	},
 	{

@@ -39,7 +39,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "one-interval-per-second", what: "retention removes fewer intervals than are written",
-		file: "broker/internal/retention/retention.go", is: "removed < roundBytes", becomes: "removed == 0",
+		file: "broker/internal/retention/cleaner.go", is: "removed < roundBytes", becomes: "removed == 0",
 		pkg: "test/tier", test: "TestRetentionKeepsUpWithManyIntervalsPerSecond",
 	},
 	{

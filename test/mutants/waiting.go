@@ -44,7 +44,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "new-leader-unmetered", what: "a new leader stores messages before it has checked the disk",
-		file: "broker/internal/retention/retention.go", is: "_, _ = t.view()", becomes: "",
+		file: "broker/internal/retention/cleaner.go", is: "_, _ = t.view()", becomes: "",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
@@ -54,7 +54,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "removal-frees-nothing", what: "retention removes more of a full disk than is missing",
-		file: "broker/internal/retention/retention.go", is: "v.free += size", becomes: "v.free += 0",
+		file: "broker/internal/retention/cleaner.go", is: "v.free += size", becomes: "v.free += 0",
 		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
 	},
 	{
@@ -69,7 +69,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "shortage-removed-again", what: "each copy on a full disk makes retention remove the whole shortage again",
-		file: "broker/internal/retention/retention.go", is: "v.stillFreeing && !owes", becomes: "false && !owes",
+		file: "broker/internal/retention/cleaner.go", is: "v.stillFreeing && !owes", becomes: "false && !owes",
 		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
 	},
 	{

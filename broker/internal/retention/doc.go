@@ -5,7 +5,7 @@
 //
 // # Flow
 //
-// Every [CheckInterval], the [Cleaner] (retention.go) builds a [LogView] and compares it with the [Limits] on age, size and free disk space. It
+// Every [CheckInterval], the [Cleaner] (cleaner.go) builds a [LogView] and compares it with the [Limits] on age, size and free disk space (limits.go). It
 // proposes a boundary if one is due, and the removal of the oldest intervals if a limit requires it and no [Hold] objects (holds.go). If scheduled
 // messages hold the oldest interval, it moves them to the end of the log. It also measures the disk space that is needed to deliver the oldest pending
 // messages (front.go), and records an event when a consumer group loses messages that it has not consumed (loss_reporter.go).

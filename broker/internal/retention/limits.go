@@ -1,0 +1,182 @@
+package retention
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
+)
+
+// The log is cut only at boundary entries, and only through a replicated Retain entry (design D13), so all members keep the same
+// messages. The leader decides when. The age of a boundary is measured in group time, which a wrong wall clock cannot advance. Time during which the
+// broker group had no leader does not count, so consumers have the full retention time to read a message.
+
+const (
+	// BoundariesPerRetention is how many boundaries a slowly growing log gets within the retention time. Without them its age could not be limited.
+	BoundariesPerRetention = 8
+	// voterSilence is how long a voter may be out of reach, or take none of the entries that it lacks, before the log is no longer kept for it.
+	voterSilence = 10 * time.Minute
+)
+
+// Limits say how much of the log is kept. Zero fields do not limit.
+type Limits struct {
+	age     time.Duration
+	bytes   int64           // of the newest messages are kept, and less than an interval more
+	free    int64           // of the disk, bytes
+	reserve int64           // free bytes of the disk below which sends are refused
+	between int64           // bytes from one boundary to the next
+	at      []time.Duration // times of day when what is too old goes, each for an hour; none: at once
+}
+
+// limitsOf returns the limits that apply now.
+func limitsOf(s *settings.Settings) Limits {
+	c := s.Config()
+	l := Limits{bytes: c.RetentionBytes, between: c.BoundaryBytes, free: c.DiskFreeMin, reserve: cmp.Or(c.DiskReserve, commitlog.DefaultReserveBytes)}
+	l.age, l.at = s.RetentionTime()
+	return l
+}
+
+// logLimits returns a function, for one goroutine, that returns the limits of the log. With an archive, the log need not keep messages for their whole
+// retention. While a tier is configured but not on, the log stands in for it, because topics are already granted any retention.
+func logLimits(s *settings.Settings, st *state.State) func() Limits {
+	var longest time.Duration // of the topics' own retentions
+	var version state.DataVersion
+	return func() Limits {
+		l, c := limitsOf(s), s.Config()
+		switch archive := st.Archive(); {
+		case archive != nil && (l.age <= 0 || c.LocalRetention < l.age):
+			l.age = c.LocalRetention
+		case archive == nil && c.HasTier && l.age > 0:
+			if version != st.TopicsVersion() {
+				var topics []*state.Topic
+				topics, version = st.Topics()
+				longest = 0
+				for _, t := range topics {
+					longest = max(longest, topicretention.Of(t.Attributes))
+				}
+			}
+			l.age = max(l.age, longest)
+		}
+		return l
+	}
+}
+
+// unknownTime stands for the time of a boundary whose entry could not be read.
+const unknownTime = -1
+
+// LogView is the state of the log and the disk on which one round of retention decisions is based.
+type LogView struct {
+	now           time.Time        // of day
+	Boundaries    []state.Boundary // retained, oldest first; the first may be the start of the log already
+	oldest        time.Duration    // age of the boundary that ends the oldest interval
+	newest        time.Duration    // age of the newest boundary
+	first, next   offset.Physical  // bounds of the log that the broker group retains
+	since         int64            // bytes after the newest boundary
+	needed        offset.Index     // the lowest index that a healthy voter still needs
+	waiting       offset.Physical  // of the oldest message that a Hold needs; 0 if there is none
+	free          int64            // of the disk, bytes; negative if unknown, or if stillFreeing and no space is owed for copies
+	stillFreeing  bool             // what was cut last may not have been freed yet
+	headroomBytes int64            // bytes of the free space set aside for copies of pending messages, see ingest.Headroom
+	copyRefused   bool             // such a copy was refused since the previous round
+	archive       *state.Archive   // nil without a tier
+}
+
+// isUnarchived reports whether there is an archive that has not reached a boundary.
+func (v *LogView) isUnarchived(b state.Boundary) bool {
+	return v.archive != nil && b.Index > v.archive.Boundary
+}
+
+// boundaryDue reports whether a boundary is to be proposed.
+func (l Limits) boundaryDue(v LogView) bool {
+	if v.since >= l.between {
+		return true
+	}
+	if l.age <= 0 || v.since == 0 {
+		return false
+	}
+	if len(v.Boundaries) == 0 {
+		return true // there is nothing yet to measure the age by
+	}
+	if v.isUnarchived(v.Boundaries[len(v.Boundaries)-1]) {
+		return false // nothing can be removed, and during an outage of the store the snapshots would use up the disk reserve
+	}
+	return v.newest >= l.age/BoundariesPerRetention
+}
+
+// OldestInterval returns the boundary that ends the oldest retained interval of the log. ok is false if there is no such boundary.
+func (v *LogView) OldestInterval() (end state.Boundary, ok bool) {
+	at := slices.IndexFunc(v.Boundaries, func(b state.Boundary) bool { return b.Position > v.first })
+	if at < 0 {
+		return state.Boundary{}, false // the log begins at the last one already
+	}
+	return v.Boundaries[at], true
+}
+
+// retainFrom returns the boundary from which the log is to be kept; ok is false if nothing is to be removed. The oldest interval is removed
+// if it is too old, the log after it reaches the size limit, or the disk is too full. The messages in the entry of the boundary that ends the
+// interval are removed with it (state.AppendRetain).
+//
+// An interval is never removed before it is archived, if there is a tier, or while a healthy voter or a Hold still needs it. A pending delayed or half message thus lets the log grow beyond its
+// limits: for two hours, the longest delay, or until the last check of a transaction that was first checked after two hours.
+func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
+	end, ok := v.OldestInterval()
+	if !ok || v.isUnarchived(end) || end.Index > v.needed || v.waiting > 0 && end.End > v.waiting {
+		return 0, false
+	}
+	tooOld := l.age > 0 && l.open(v.now) && v.oldest > l.age
+	tooLarge := l.bytes > 0 && int64(v.next-end.End) >= l.bytes // the limit is reached even without this interval
+	tooFull := l.free > 0 && v.free >= 0 && v.free-v.headroomBytes < l.freeMin(&v)
+	if !tooOld && !tooLarge && !tooFull {
+		return 0, false
+	}
+	return end.Index, true
+}
+
+// freeMinReachable reports whether removing the whole log would achieve the configured minimum of free space.
+func (l Limits) freeMinReachable(v *LogView) bool { return v.free+int64(v.next-v.first) >= l.free }
+
+// freeMin returns the free space below which messages are removed. An unreachable minimum, such as one larger than the disk, would remove all messages
+// one interval after another and still not be met. In that case messages are removed only to keep sends from being refused, and not at all if other
+// files have filled the disk so far that even this cannot succeed.
+func (l Limits) freeMin(v *LogView) int64 {
+	switch {
+	case l.freeMinReachable(v):
+		return l.free
+	case v.free+int64(v.next-v.first) < l.reserve:
+		return 0
+	}
+	return min(l.free, 2*l.reserve)
+}
+
+// open reports whether what is too old may go now: within the hour after one of the times of day, or always if there are none.
+func (l Limits) open(now time.Time) bool {
+	if len(l.at) == 0 {
+		return true
+	}
+	hour, minute, second := now.Clock()
+	of := time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
+	for _, at := range l.at {
+		if since := of - at; since >= 0 && since < time.Hour || since+24*time.Hour < time.Hour {
+			return true
+		}
+	}
+	return false
+}
+
+// neededIndex is the lowest index that some voter heard from lately has not got yet.
+func neededIndex(s raftlog.Status, now time.Time) offset.Index {
+	needed := s.AppliedIndex
+	for _, m := range s.Members {
+		if m.ID == s.Self || now.Sub(m.LastContact) > voterSilence {
+			continue
+		}
+		needed = min(needed, m.MatchIndex)
+	}
+	return needed
+}
