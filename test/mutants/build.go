@@ -76,8 +76,8 @@ func (b *build) test(m *mutant, active string) (testRun, error) {
 	defer cancel()
 	test := exec.CommandContext(ctx, b.binary(), append([]string{"-test.run", m.test, "-test.failfast", "-test.timeout", "3m"}, m.args...)...)
 	test.Dir = m.pkg
-	// A test that builds the program has to get the mutant, too.
-	test.Env = append(os.Environ(), "TEST_BINARY=", "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+b.overlay(), switchVariable+"="+active)
+	// A test that builds the program has to get the mutant, too. A property test must not save the failure that it is expected to find.
+	test.Env = append(os.Environ(), "TEST_BINARY=", "RAPID_NOFAILFILE=true", "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+b.overlay(), switchVariable+"="+active)
 	began := time.Now()
 	out, err := test.CombinedOutput()
 	var exit *exec.ExitError
