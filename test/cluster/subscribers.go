@@ -128,8 +128,10 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 			if len(left) == 0 {
 				return nil
 			}
-			if err := l.restoreQueues(ctx, left); err != nil {
-				return err
+			if l.changeUnanswered.Load() {
+				if err := restoreQueues(ctx, l.client.Admin(), left); err != nil {
+					return err
+				}
 			}
 			return fmt.Errorf("%d messages are left", len(left)) // which K18 finds
 		})
@@ -140,11 +142,7 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 
 // restoreQueues adds queues to the topic again if a missing message is in one that it no longer has. The load never asks for fewer queues, but a request
 // that timed out can be executed after its successors, for example when a partition heals. The consumer groups must then still get the message.
-func (l *Load) restoreQueues(ctx context.Context, missing []*history.Send) error {
-	if !l.changeUnanswered.Load() {
-		return nil
-	}
-	admin := l.client.Admin()
+func restoreQueues(ctx context.Context, admin *client.Admin, missing []*history.Send) error {
 	leaders, err := admin.Leaders(ctx, clusterName)
 	if err != nil {
 		return err
@@ -153,6 +151,5 @@ func (l *Load) restoreQueues(ctx context.Context, missing []*history.Send) error
 	if err != nil || topic == nil || !slices.ContainsFunc(missing, func(s *history.Send) bool { return s.Queue >= topic.ReadQueueNums }) {
 		return err
 	}
-	l.History.Event("%s has only %d queues, and gets %d", history.Owed, topic.ReadQueueNums, owedQueues)
 	return admin.CreateTopic(ctx, clusterName, client.TopicSpec{Name: history.Owed, ReadQueues: owedQueues})
 }
