@@ -70,7 +70,7 @@ type Load struct {
 	tails  []atomic.Int64 // next offset of each queue
 
 	delivered, locked atomic.Bool // see awaitGroups
-	changeUnanswered  atomic.Bool // a change of topic Owed has an unknown outcome, see restoreQueues
+	unansweredCounts  []int32     // queue counts of topic Owed that were requested with an unknown outcome; owned by changeTopic until the load stops
 }
 
 // StartLoad begins. The history begins now.

@@ -66,7 +66,7 @@ func (l *Load) changeTopic(ctx context.Context) {
 	for queues := int32(1); ; queues = min(queues+1, owedQueues) {
 		err := l.client.Admin().CreateTopic(ctx, clusterName, client.TopicSpec{Name: history.Owed, ReadQueues: queues})
 		if client.OutcomeOf(err) == client.Unknown {
-			l.changeUnanswered.Store(true)
+			l.unansweredCounts = append(l.unansweredCounts, queues)
 		}
 		if !l.pauseUpTo(ctx, 3*time.Second) {
 			return
@@ -128,10 +128,8 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 			if len(left) == 0 {
 				return nil
 			}
-			if l.changeUnanswered.Load() {
-				if err := restoreQueues(ctx, l.client.Admin(), left); err != nil {
-					return err
-				}
+			if err := restoreQueues(ctx, l.client.Admin(), left, l.unansweredCounts); err != nil {
+				return err
 			}
 			return fmt.Errorf("%d messages are left", len(left)) // which K18 finds
 		})
@@ -140,16 +138,28 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 	}
 }
 
-// restoreQueues adds queues to the topic again if a missing message is in one that it no longer has. The load never asks for fewer queues, but a request
-// that timed out can be executed after its successors, for example when a partition heals. The consumer groups must then still get the message.
-func restoreQueues(ctx context.Context, admin *client.Admin, missing []*history.Send) error {
+// restoreQueues adds queues to the topic again if a late request explains why a missing message is in a queue that the topic no longer has. The consumer
+// groups must then still get the message.
+//
+// The load never asks for fewer queues, but a request that timed out can be executed after its successors, for example when a partition heals. Either it
+// lowered the count to the present one, or it raised the count of a re-created topic, which the next request lowered again.
+func restoreQueues(ctx context.Context, admin *client.Admin, missing []*history.Send, unansweredCounts []int32) error {
+	if len(unansweredCounts) == 0 {
+		return nil
+	}
 	leaders, err := admin.Leaders(ctx, clusterName)
 	if err != nil {
 		return err
 	}
 	topic, err := admin.TopicAt(ctx, leaders[0], history.Owed)
-	if err != nil || topic == nil || !slices.ContainsFunc(missing, func(s *history.Send) bool { return s.Queue >= topic.ReadQueueNums }) {
+	if err != nil || topic == nil {
 		return err
+	}
+	hiddenByLateRequest := func(s *history.Send) bool {
+		return s.Queue >= topic.ReadQueueNums && (slices.Contains(unansweredCounts, topic.ReadQueueNums) || s.Queue < slices.Max(unansweredCounts))
+	}
+	if !slices.ContainsFunc(missing, hiddenByLateRequest) {
+		return nil
 	}
 	return admin.CreateTopic(ctx, clusterName, client.TopicSpec{Name: history.Owed, ReadQueues: owedQueues})
 }

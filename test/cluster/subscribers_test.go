@@ -42,7 +42,7 @@ func TestAMessageInAQueueThatALateRequestRemovedIsDelivered(t *testing.T) {
 	result, err := producer.SendTo(t.Context(), client.Queue{Topic: history.Owed, Broker: GroupName, ID: 1}, &client.Message{Topic: history.Owed, Body: history.AppendBody(nil, s.Value, 0)})
 	l.History.Answer(s, result, err)
 	setQueues(1)
-	l.changeUnanswered.Store(true)
+	l.unansweredCounts = []int32{1}
 
 	h := c.Finish(l).History // checks K18
 	for _, group := range subscribers {
