@@ -313,19 +313,8 @@ func (a *apps) fillDisks() {
 			g.FillDisk(m.name, grpcReserve+room)
 		}
 	}
-	once, cancel := context.WithCancel(context.Background())
-	cancel()
-	// Once the first messages are due, retention frees room again and again, and eight refusals in a row may never come.
-	var firstRefusal time.Duration
-	for n, refused := 0, 0; refused < 8 && (firstRefusal == 0 || a.c.History.Since()-firstRefusal < time.Minute); n++ {
-		if refused++; a.producer.Send(once, grpcapp.Message{ID: fmt.Sprint("fill-", n), Topic: laterTopic, Size: 128 << 10, Delay: time.Minute}) == nil {
-			refused = 0
-		} else if firstRefusal == 0 {
-			firstRefusal = a.c.History.Since()
-		}
-		a.c.Run(tick / 5)
-		a.readDeadLetters() // before retention removes them
-	}
+	a.sendUntilRefused()
+	a.awaitSlowMember()
 	scheduled := a.ledger.Acknowledged(laterTopic)
 	released := a.await("after the disks were full", func() []string {
 		missing := offset.Queue(scheduled)
@@ -341,5 +330,48 @@ func (a *apps) fillDisks() {
 	})
 	if released {
 		a.mustSend(grpcapp.Message{ID: "after-full", Topic: laterTopic})
+	}
+}
+
+// sendUntilRefused sends scheduled messages until eight in a row are refused, or until a minute after the first refusal: once the first messages are due,
+// retention frees room again and again.
+func (a *apps) sendUntilRefused() {
+	const delay = time.Minute
+	once, cancel := context.WithCancel(context.Background())
+	cancel()
+	began, size := a.c.History.Since(), 128<<10
+	var firstRefusal time.Duration
+	for n, refused := 0, 0; refused < 8 && (firstRefusal == 0 || a.c.History.Since()-firstRefusal < time.Minute); n++ {
+		switch elapsed := a.c.History.Since() - began; {
+		case elapsed > 6*delay && firstRefusal == 0:
+			a.c.fail("K31", "no scheduled message was refused within %v, although the disks should be full", elapsed)
+			return
+		case elapsed > 2*delay && firstRefusal == 0: // a slow disk takes so few messages per minute that their delivery frees as much as they take
+			size = 1 << 20
+		}
+		if refused++; a.producer.Send(once, grpcapp.Message{ID: fmt.Sprint("fill-", n), Topic: laterTopic, Size: size, Delay: delay}) == nil {
+			refused = 0
+		} else if firstRefusal == 0 {
+			firstRefusal = a.c.History.Since()
+		}
+		a.c.Run(tick / 5)
+		a.readDeadLetters() // before retention removes them
+	}
+}
+
+// awaitSlowMember waits until the member with the slowest disk has the log that was written so far. Until then it sets the pace of retention, which keeps the
+// log that a voter lacks. With fsyncs of 320 ms that takes longer than livenessMax. The wait ends with an error if the member makes no progress.
+func (a *apps) awaitSlowMember() {
+	if a.c.opts.uneven == 1 {
+		return
+	}
+	applied := func(member int) offset.Index { return a.c.members[member].proc.broker.State().Applied() }
+	slow, end := len(a.c.members)-1, applied(0)
+	for progresses := true; progresses && applied(slow) < end; {
+		before := applied(slow)
+		progresses = a.c.until("the slow member applies an entry", time.Minute, func() bool {
+			a.readDeadLetters()
+			return applied(slow) > before
+		})
 	}
 }
