@@ -300,10 +300,10 @@ func TestAProposalIsEncodedInItsEntry(t *testing.T) {
 }
 
 // The caller of a proposal with an unknown outcome looks in the applied state before it tries again.
-func TestNothingIsProposedBehindAnEntryThatAStallGaveUp(t *testing.T) {
+func TestNothingIsProposedBehindAnAbandonedEntry(t *testing.T) {
 	proposerBubble(t, Options{}, func(t *testing.T, p *proposer, entries <-chan *fakeFuture) {
 		propose := func() error {
-			return p.propose(commitlog.AppendSubRecord(nil, 1, 1, 0, nil), 1, ignoreOutcome{}, false)
+			return p.propose(commitlog.AppendSubRecord(nil, 1, 1, 0, nil), 1, make(outcomes, 1), false)
 		}
 		if err := propose(); err != nil {
 			t.Fatal(err)
@@ -323,7 +323,3 @@ func TestNothingIsProposedBehindAnEntryThatAStallGaveUp(t *testing.T) {
 		}
 	})
 }
-
-type ignoreOutcome struct{}
-
-func (ignoreOutcome) Done(Outcome) {}

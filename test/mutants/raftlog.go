@@ -10,7 +10,7 @@ var raftlogMutants = []mutant{
 	{
 		name: "proposal-behind-abandoned-entry", what: "a proposal is accepted while an entry that was answered as unknown is still in flight",
 		file: "raftlog/proposer.go", is: "case p.stalled, p.hasAbandoned():", becomes: "case p.stalled:",
-		pkg: "raftlog", test: "TestNothingIsProposedBehindAnEntryThatAStallGaveUp",
+		pkg: "raftlog", test: "TestNothingIsProposedBehindAnAbandonedEntry",
 	},
 	{
 		name: "abandoned-entry-not-counted", what: "a send that is retried after a disk stall is stored twice",
