@@ -360,9 +360,10 @@ func (a *apps) sendUntilRefused() {
 }
 
 // awaitSlowMember waits until the member with the slowest disk has the log that was written so far. Until then it sets the pace of retention, which keeps the
-// log that a voter lacks. With fsyncs of 320 ms that takes longer than livenessMax. The wait ends with an error if the member makes no progress.
+// log that a voter lacks. Only with fsyncs of 320 ms and the large disk does that take longer than livenessMax, so no other history waits.
+// The wait ends with an error if the member makes no progress.
 func (a *apps) awaitSlowMember() {
-	if a.c.opts.uneven == 1 {
+	if slowest := a.c.opts.sync * time.Duration(a.c.opts.uneven); slowest < 320*time.Millisecond || !fillsLargeDisk(a.c) {
 		return
 	}
 	applied := func(member int) offset.Index { return a.c.members[member].proc.broker.State().Applied() }
