@@ -13,7 +13,7 @@ test checks ci campaign:
 	@CGO_ENABLED=0 go run -trimpath -buildvcs=false ./test/stages $@ $(STAGES)
 
 # Archives, .deb, .rpm, image, chart and checksums in dist/, see deploy/README.md.
-# VERSION=0.7.6 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
+# VERSION=0.8.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
 # DESKTOP= leaves out the archives for macOS and Windows.
 ARCH = amd64 arm64
 DESKTOP = darwin/amd64 darwin/arm64 windows/amd64

@@ -2,7 +2,7 @@
 // image, a Helm chart and checksums. macOS and Windows get an archive and a list of the parts (desktop.go).
 //
 //	make packages                     into dist/, with the version that the source names
-//	make packages VERSION=0.7.6       with another one
+//	make packages VERSION=0.8.1       with another one
 //
 // # Flow
 //

@@ -7,7 +7,7 @@ import (
 
 // The linker replaces these (-X).
 var (
-	version = "0.7.5"
+	version = "0.8.0"
 	commit  string
 )
 

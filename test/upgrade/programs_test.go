@@ -36,6 +36,7 @@ var releases = []*release{
 	{commit: "35526e3", level: 12, features: 3},
 	{commit: "b7fa8a0", level: 12, features: 3},
 	{commit: "8ac489a", level: 12, features: 3},
+	{commit: "425afff", level: 12, features: 3},
 }
 
 // The releases that CI upgrades from: the first, the last, and the last before de-duplication changed the log.
