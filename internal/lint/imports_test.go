@@ -117,6 +117,9 @@ var arrows = map[string][]string{
 	"test/pages":                 {"client", "internal/offset", "remoting/protocol", "remoting/message"},
 	"test/robustness":            {"*"},
 
+	"internal/simcluster":          {"*"},
+	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},
+
 	"internal/priority": {},
 	"test/priority":     {},
 
@@ -240,9 +243,9 @@ var homes = []struct {
 	{"github.com/anishathalye/porcupine", []string{"test/linear"}},
 	{"net/http", []string{"console", "cmd", "bench", "test/pages", "internal/objectstore/s3store"}},
 	{"github.com/minio/minio-go", []string{"internal/objectstore/s3store", "test/s3"}},
-	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
-	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc"}},
-	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc"}}, // it registers its file names, so no second copy may be linked
+	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/simcluster", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
+	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}},
+	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
 	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3"}},
 	{"unsafe", nil},
 }
@@ -268,7 +271,7 @@ var fileCalls = map[string]bool{"Open": true, "OpenFile": true, "Create": true, 
 
 func TestFilesAreTouchedThroughVFS(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || within(s.pkg, "internal/vfs", "config", "cmd", "test", "bench") {
+		if s.test || within(s.pkg, "internal/vfs", "internal/simcluster", "config", "cmd", "test", "bench") {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

@@ -7,9 +7,10 @@ import (
 
 // The directory internal holds two layers: internal/admin is above the client, and all its other packages are below everything else. Only
 // internal/tier may also use the units and queue keys of package consumequeue.
+// internal/simcluster is in neither layer, because only tests import it.
 func TestInternalHasTwoLayers(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || !within(s.pkg, "internal") || within(s.pkg, "internal/admin") {
+		if s.test || !within(s.pkg, "internal") || within(s.pkg, "internal/admin", "internal/simcluster") {
 			continue
 		}
 		for _, imp := range s.imports {
