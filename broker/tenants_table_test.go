@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/race"
@@ -144,6 +145,9 @@ var probes = map[int32]probe{
 	lightadmin.CodeList:     {fields: "topic=$topic"},
 	lightadmin.CodeDescribe: {fields: "topic=$topic", answer: protocol.InvalidParameter}, // test/light has the tenants of light queues
 	lightadmin.CodeDelete:   {fields: "topic=$topic", answer: protocol.InvalidParameter},
+
+	loss.CodeOfTopic:       {fields: "topic=$topic", body: `{"scope":"all"}`},
+	loss.CodeOfBrokerGroup: {body: `{"scope":"all"}`},
 
 	placement.CodeStatus:    {fields: "topic=$topic", body: `{}`},
 	placement.CodeChange:    {fields: "topic=$topic", body: `{"version":1,"groups":{"RaftNode00":{"write":1}}}`},

@@ -122,6 +122,29 @@ func (s *State) firstReadable(k consumequeue.Key, local offset.Range) offset.Que
 	return min(max(first, s.FirstOrdinal(k)), local.Max)
 }
 
+// LocalRange returns the part of [State.Range] that is in this member's log, without the survivors of a compacted queue.
+func (s *State) LocalRange(k consumequeue.Key) offset.Range {
+	if !s.ready.Load() {
+		return offset.Range{}
+	}
+	local, shift := s.store.Range(k), s.Origin(k)
+	return offset.Range{Min: max(local.Min, s.firstReadable(k, local)) + shift, Max: local.Max + shift}
+}
+
+// LocalPosition returns where this member's log has the first message of queue k from a queue offset on. ok is false if
+// it has none.
+func (s *State) LocalPosition(k consumequeue.Key, from offset.Queue) (at offset.Physical, ok bool, err error) {
+	local := s.LocalRange(k)
+	if from = max(from, local.Min); from >= local.Max {
+		return 0, false, nil
+	}
+	units, err := s.store.Read(nil, k, from-s.Origin(k), 1)
+	if len(units) == 0 {
+		return 0, false, s.markDamage(err)
+	}
+	return units[0].Position, true, nil
+}
+
 // IsOnlyArchived reports whether the message at a queue offset is before the start of the log in a broker group that has an archive. The survivors of a
 // compacted queue are in the log.
 func (s *State) IsOnlyArchived(k consumequeue.Key, at offset.Queue) bool {

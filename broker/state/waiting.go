@@ -176,8 +176,16 @@ func (s *State) Waits(of Waiting, at offset.Queue) (checks int, open bool) {
 func (s *State) WaitCount(of Waiting, end offset.Queue) (open int64) {
 	s.withWaitingList(of, func(l *waitingList) {
 		open = int64(end) - l.floor*blockSize
-		for _, b := range l.blocks {
-			open -= int64(b.ended.count())
+		last, place := blockOf(end)
+		for number, b := range l.blocks {
+			if number <= last {
+				open -= int64(b.ended.count())
+			}
+			if number == last {
+				beyond := b.ended
+				beyond.clear(place)
+				open += int64(beyond.count())
+			}
 		}
 	})
 	return max(open, 0)

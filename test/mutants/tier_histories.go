@@ -40,7 +40,7 @@ var tierHistoryMutants = []mutant{
 	},
 	{
 		name: "archive-expires-early", what: "all archived messages of a queue expire once one round is due",
-		file: "broker/internal/retention/expirer.go", is: "archive.Intervals[old].GroupTime <= cutoff", becomes: "cutoff >= 0",
+		file: "broker/internal/backlog/age.go", is: "archive.Intervals[old].GroupTime <= cutoff", becomes: "cutoff >= 0",
 		pkg: "test/tier", test: "TestHistories", args: shortTierHistories,
 	},
 	{

@@ -210,6 +210,23 @@ func (c Consumers) HasUnsubscribed(group, topic string) bool {
 	return g != nil && len(g.subscriptions) > 0 && g.subscriptions[topic] == nil && g.hasSubscriber()
 }
 
+// AllHaveUnsubscribed is HasUnsubscribed for decisions that lose messages. The group's subscriptions are those of the
+// last heartbeat, so it also requires each client to be known to subscribe only to other topics.
+func (c Consumers) AllHaveUnsubscribed(group, topic string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.consumers[group]
+	if g == nil || g.subscriptions[topic] != nil {
+		return false
+	}
+	for _, ch := range g.channels {
+		if len(ch.subscriptions) == 0 || slices.ContainsFunc(ch.subscriptions, func(s protocol.SubscriptionData) bool { return s.Topic == topic }) {
+			return false
+		}
+	}
+	return len(g.channels) > 0
+}
+
 // hasSubscriber reports whether any client of the group has, or may have, a subscription. g.subscriptions cannot tell, because it keeps the subscriptions
 // of a client that has left until another client sends its own.
 func (g *consumerGroup) hasSubscriber() bool {

@@ -2,7 +2,6 @@ package lightqueue
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -122,24 +121,4 @@ func lowestOffset(view light.View, q light.Queue, bound bindings) (lowest offset
 		}
 	}
 	return lowest, hasReaders
-}
-
-// Unread returns how many messages in the light queues of a topic have yet to be consumed: by a consumer group with an offset in the queue, or by anybody if
-// there is none. A message counts once for each queue. Lite topics do not count.
-func Unread(s *state.State, parent uint32) (count int64) {
-	view := s.Light()
-	if view.Count(parent) == 0 {
-		return 0
-	}
-	for q := range view.Queues(light.Filter{Parent: parent}) {
-		if strings.HasPrefix(q.Name, litetopic.QueuePrefix) {
-			continue
-		}
-		lowest, hasReaders := lowestOffset(view, q, nil)
-		if !hasReaders {
-			lowest = q.First
-		}
-		count += offset.Lag(s.LightRange(q.Name), lowest, 0)
-	}
-	return count
 }

@@ -8,7 +8,8 @@
 // # Flow
 //
 //	handle_placement.go  the rules, the status of a topic, and the validation of changes
-//	holdings.go          subscribers, their lag, and what a broker group has yet to deliver
+//	holdings.go          what keeps a broker group from being retired
+//	handle_loss.go       what a change would destroy, as package backlog counts it
 //	resizing.go          the topics that refuse sends, for the member's status
 //
 // # Invariants

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/compaction"
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -26,16 +26,16 @@ import (
 
 // Deps holds what the handlers of this package need from the member.
 type Deps struct {
-	State          *state.State
-	Config         *settings.Config
-	Settings       *settings.Settings
-	GroupClock     *clock.Group
-	InitialOffsets *offsets.Initial
-	Catalog        catalog.Placements
+	State      *state.State
+	Config     *settings.Config
+	Settings   *settings.Settings
+	GroupClock *clock.Group
+	Backlog    *backlog.View
+	Catalog    catalog.Placements
 }
 
 // Feature lists the handlers of this package.
-var Feature = rpc.Feature[Deps]{rpc.Factory(newHandler)}
+var Feature = rpc.Feature[Deps]{rpc.Factory(newHandler), rpc.Factory(newLossHandler)}
 
 type handler struct {
 	Deps
@@ -105,8 +105,8 @@ func (h *handler) topicStatus(t *state.Topic, ends []int64) *placement.TopicStat
 	if len(ends) == 0 {
 		ends = h.ends(t)
 	}
-	subscribers := h.subscribers()[t.Name]
-	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.lag(t, subscribers, ends)}
+	subscribers := h.Backlog.Subscribers()[t.Name]
+	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.Backlog.Lag(t, subscribers, ends)}
 	status.Static, status.Managed = statictopic.Of(t.Attributes).IsStatic(), h.isManaged(t.Name)
 	status.Version, status.Layout = queuelayout.Split(t.Attributes[queuelayout.Attribute])
 	if queuelayout.IsResizing(t.Attributes) {

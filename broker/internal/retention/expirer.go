@@ -1,17 +1,15 @@
 package retention
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"math"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
@@ -154,7 +152,7 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 			queues = append(queues, k)
 		}
 	}
-	due, findErr := e.find(ctx, queues, cutoff)
+	due, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), queues, cutoff)
 	findErr = errors.Join(findErr, e.compactExpiring(ctx, due)) // after a failure, Apply stops those queues at their horizons
 	var held []consumequeue.Key
 	for chunk := range slices.Chunk(due, queuesPerCommand) {
@@ -168,7 +166,7 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 			}
 		}
 	}
-	overdue, err := e.find(ctx, held, cutoff-LeaseHoldMax.Milliseconds())
+	overdue, err := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), held, cutoff-LeaseHoldMax.Milliseconds())
 	if len(overdue) > 0 { // they expire in the next round
 		below := map[consumequeue.Key]offset.Queue{}
 		for _, one := range overdue {
@@ -177,56 +175,6 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 		e.holds.evictLeases(ctx, below)
 	}
 	return errors.Join(findErr, err)
-}
-
-// find returns how far each of the queues can expire, and the first error. It leaves out the queues in which nothing is old enough.
-func (e *expirer) find(ctx context.Context, queues []consumequeue.Key, cutoff int64) (due []state.Expiry, firstErr error) {
-	// Queues that were written in the order of their ids would each need a read of the log. In random order, the expected number of reads is logarithmic.
-	rand.Shuffle(len(queues), func(i, j int) { queues[i], queues[j] = queues[j], queues[i] })
-	var archived []consumequeue.Key // their old messages, if any, are not in the log
-	ages := ageBounds{groupTimeAt: e.state.GroupTimeAt, cutoff: cutoff, youngFrom: math.MaxInt64}
-	for _, k := range queues {
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		first, found, err := e.state.FirstYoung(k, ages.isOld)
-		if found {
-			due = append(due, state.Expiry{Queue: k, First: first})
-		} else if e.state.IsOnlyArchived(k, e.state.DenseFrom(k)) {
-			archived = append(archived, k)
-		}
-		firstErr = cmp.Or(firstErr, err)
-	}
-	due, err := e.findArchived(ctx, due, archived, cutoff)
-	return due, cmp.Or(firstErr, err)
-}
-
-// findArchived appends to due where the queues continue after the archived intervals that ended at cutoff or before. It waits for the object store.
-func (e *expirer) findArchived(ctx context.Context, due []state.Expiry, queues []consumequeue.Key, cutoff int64) ([]state.Expiry, error) {
-	archive := e.state.Archive()
-	if archive == nil {
-		return due, nil
-	}
-	old := 0
-	for old < len(archive.Intervals) && archive.Intervals[old].GroupTime <= cutoff {
-		old++
-	}
-	if old == 0 {
-		return due, nil
-	}
-	slices.SortFunc(queues, func(a, b consumequeue.Key) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Queue, b.Queue))
-	}) // as in the index
-	for _, k := range queues {
-		first, err := e.state.Blocking(ctx).FirstAfterInterval(k, archive.Intervals[old-1])
-		if err != nil {
-			return due, err
-		}
-		if first+e.state.Origin(k) > e.state.DenseFrom(k) {
-			due = append(due, state.Expiry{Queue: k, First: first})
-		}
-	}
-	return due, nil
 }
 
 // propose expires those of the queues whose topics are still in class c, and returns them. It tries again while topics change faster than it proposes.
@@ -249,28 +197,4 @@ func (e *expirer) propose(ctx context.Context, c class, due []state.Expiry) ([]s
 			return due, rpc.ResultError(results[0])
 		}
 	}
-}
-
-// ageBounds tells whether the message at a position is old. The group times of messages never decrease along the log, so each read of the log narrows the
-// range of positions that need one. The other entries cannot be used: the first of a term may carry an outdated group time.
-type ageBounds struct {
-	groupTimeAt func(offset.Physical) (int64, error)
-	cutoff      int64           // a message of this group time or before is old
-	oldUpTo     offset.Physical // inclusive
-	youngFrom   offset.Physical
-}
-
-func (a *ageBounds) isOld(p offset.Physical) (bool, error) {
-	if p > a.oldUpTo && p < a.youngFrom {
-		appended, err := a.groupTimeAt(p)
-		switch {
-		case err != nil:
-			return false, err
-		case appended <= a.cutoff:
-			a.oldUpTo = p
-		default:
-			a.youngFrom = p
-		}
-	}
-	return p <= a.oldUpTo, nil
 }

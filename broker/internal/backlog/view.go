@@ -1,0 +1,169 @@
+package backlog
+
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/clients"
+	"github.com/raftmq/raftmq/broker/internal/offsets"
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/loss"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// An unread message that was found is reported again for reuseFactor times as long as the search took, at most reuseMax.
+const (
+	reuseFactor = 50
+	reuseMax    = 15 * time.Second
+)
+
+// Consumers is what a View needs to know of the connected consumers; see clients.Consumers.
+type Consumers interface {
+	Subscriptions() []protocol.ConsumerData
+	AllHaveUnsubscribed(group, topic string) bool
+}
+
+// View answers which messages are unread, and what a change would destroy.
+type View struct {
+	state     *state.State
+	settings  *settings.Settings
+	consumers Consumers
+	groupTime func() int64    // ms
+	system    map[string]bool // the names of this broker group's own topics
+	last      atomic.Pointer[finding]
+}
+
+type finding struct {
+	Unread
+	until time.Time
+}
+
+// New returns the view of a member's state.
+func New(s *state.State, config *settings.Settings, consumers Consumers, groupTime func() int64) *View {
+	return &View{state: s, settings: config, consumers: consumers, groupTime: groupTime, system: topics.SystemNames(config.Config())}
+}
+
+// Unread is a message that has yet to be read.
+type Unread struct {
+	Group    string // "" if no consumer group reads its topic or light queue
+	Topic    string
+	Kind     loss.Kind
+	Position offset.Physical
+}
+
+// FirstUnreadBefore returns the oldest unread message that is readable and stored in the local log before end, whether
+// or not the archive has it too. It leaves out pending messages and compacted topics, which retention protects by itself,
+// and consumer groups whose connected clients have unsubscribed.
+//
+// It reads one unit of each queue that has unread messages, and never waits for the object store. A message that was
+// found may have been read in the last reuseMax; that none was found is always current.
+func (v *View) FirstUnreadBefore(end offset.Physical) (u Unread, found bool, err error) {
+	began := time.Now()
+	if last := v.last.Load(); last != nil && last.Position < end && began.Before(last.until) {
+		return last.Unread, true, nil
+	}
+	all, _ := v.state.Topics()
+	readers := v.readers()
+	for _, t := range all {
+		if t.Compacted() || HoldsPending(t) {
+			continue
+		}
+		oldest := map[int32]span{}
+		v.eachUnread(t, v.withoutUnsubscribed(t, readers[t.Name]), windowOf(t, v.state.LocalRange), func(s span) {
+			if other, ok := oldest[s.queue]; !ok || s.first < other.first {
+				oldest[s.queue] = s
+			}
+		})
+		for queue, s := range oldest {
+			at, ok, err := v.state.LocalPosition(keyOf(t, queue), s.first)
+			if err != nil {
+				return Unread{}, false, err
+			}
+			if ok && at < end {
+				u, found, end = Unread{Group: s.group, Topic: t.Name, Kind: s.kind, Position: at}, true, at
+			}
+		}
+	}
+	if found {
+		v.last.Store(&finding{u, time.Now().Add(min(reuseFactor*time.Since(began), reuseMax))})
+	}
+	return u, found, nil
+}
+
+// HoldsPending reports whether t is the system topic of the delayed, scheduled or half messages.
+func HoldsPending(t *state.Topic) bool {
+	return t.Name == message.ScheduleTopic || t.Name == message.TimerTopic || t.Name == message.HalfTopic
+}
+
+func keyOf(t *state.Topic, queue int32) consumequeue.Key {
+	return consumequeue.Key{Topic: t.ID, Queue: queue}
+}
+
+// Subscribers returns, by topic, the consumer groups that have subscribed to it anywhere in the cluster or have offsets
+// in it here, sorted. A consumer group is always a subscriber of its retry topic.
+func (v *View) Subscribers() map[string][]string {
+	all := map[string][]string{}
+	for _, rec := range v.state.CatalogCopy().Records(catalogserver.KindSubscription) {
+		topic, group, _ := strings.Cut(rec.Name, "/")
+		all[topic] = append(all[topic], group)
+	}
+	groups, _ := v.state.Groups()
+	for _, g := range groups {
+		subscribed := append(v.state.SubscribedTopics(g.Name), message.RetryTopic(g.Name))
+		for _, topic := range append(subscribed, offsets.TopicsWithOffsets(v.state, g.Name)...) {
+			all[topic] = append(all[topic], g.Name)
+		}
+	}
+	for topic, names := range all {
+		slices.Sort(names)
+		all[topic] = slices.Compact(names)
+	}
+	return all
+}
+
+// readers are the consumer groups of one topic.
+type readers struct {
+	subscribed   []string
+	unsubscribed []string
+	broadcasting string // one of those that are connected
+}
+
+func (v *View) readers() map[string]readers {
+	all := map[string]readers{}
+	for topic, groups := range v.Subscribers() {
+		all[topic] = readers{subscribed: groups}
+	}
+	for _, c := range v.consumers.Subscriptions() {
+		if c.MessageModel != clients.ModelBroadcasting {
+			continue
+		}
+		for _, s := range c.SubscriptionDataSet {
+			r := all[s.Topic]
+			r.broadcasting = max(r.broadcasting, c.GroupName)
+			all[s.Topic] = r
+		}
+	}
+	return all
+}
+
+// withoutUnsubscribed sets the consumer groups aside whose clients no longer subscribe to t. Pop consumers read their
+// retry topic, and lite consumers their parent topic, without such a subscription.
+func (v *View) withoutUnsubscribed(t *state.Topic, all readers) readers {
+	r := readers{broadcasting: all.broadcasting}
+	for _, group := range all.subscribed {
+		if v.consumers.AllHaveUnsubscribed(group, t.Name) && t.Name != message.RetryTopic(group) && !offsets.IsLiteGroupOf(v.state, group, t.Name) {
+			r.unsubscribed = append(r.unsubscribed, group)
+		} else {
+			r.subscribed = append(r.subscribed, group)
+		}
+	}
+	return r
+}
