@@ -45,6 +45,9 @@ type ConsumerOptions struct {
 	Handle        Handler
 	// Failed, if set, gets what keeps queues from being read or assigned, each time. It is tried again after RetryPause, an assignment after RebalanceInterval.
 	Failed func(error)
+	// BeforeCommit, if set, is called before the offsets of consumed messages are committed, to make the work of Handle
+	// durable. If it fails, they are not committed this time. Calls may be concurrent.
+	BeforeCommit func() error
 	// Broadcasting gives every consumer all messages. Its offsets live in memory, as long as the PushConsumer.
 	Broadcasting bool
 	From         From
@@ -68,6 +71,9 @@ type ConsumerOptions struct {
 func (o *ConsumerOptions) ensureDefaults() {
 	if o.Failed == nil {
 		o.Failed = func(error) {}
+	}
+	if o.BeforeCommit == nil {
+		o.BeforeCommit = func() error { return nil }
 	}
 	setDefault(&o.BatchMax, 1)
 	setDefault(&o.Concurrency, 1)

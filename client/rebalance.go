@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -171,13 +172,19 @@ func (c *Client) invokeAll(ctx context.Context, addrs []string, code int32, head
 // commitAll stores the offsets that have changed since they were last stored. It does not wait; a failure is repeated at the next
 // interval.
 func (p *PushConsumer) commitAll() {
+	due := map[*queueLoop]offset.Queue{}
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	for q, l := range p.queues {
-		at, changed := l.uncommitted()
-		if !changed || p.opts.Broadcasting {
-			continue
+	for _, l := range p.queues {
+		if at, changed := l.uncommitted(); changed && !l.stopping { // commitNow commits a queue that stops
+			due[l] = at
 		}
+	}
+	p.mu.Unlock()
+	if len(due) == 0 || p.opts.Broadcasting || p.opts.BeforeCommit() != nil {
+		return
+	}
+	for l, at := range due {
+		q := l.queue
 		route := p.client.cachedRoute(q.Topic)
 		if route == nil {
 			continue
@@ -206,7 +213,7 @@ func (p *PushConsumer) commitNow(ctx context.Context, l *queueLoop) {
 		}
 		return
 	}
-	if !changed {
+	if !changed || p.opts.BeforeCommit() != nil {
 		return
 	}
 	err := l.commit(ctx, at)

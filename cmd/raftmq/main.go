@@ -11,5 +11,6 @@ import (
 
 func main() {
 	command.AbortOnPanic()
+	command.SurviveClosedPipes()
 	os.Exit(command.ExitCode(cli.Run(context.Background(), command.ThisProcess())))
 }

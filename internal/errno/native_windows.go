@@ -19,6 +19,8 @@ func nativeCodes(posix syscall.Errno) []syscall.Errno {
 		return []syscall.Errno{windows.WSAEADDRNOTAVAIL}
 	case syscall.EACCES:
 		return []syscall.Errno{windows.WSAEACCES, windows.ERROR_ACCESS_DENIED}
+	case syscall.EPIPE:
+		return []syscall.Errno{windows.ERROR_BROKEN_PIPE, windows.ERROR_NO_DATA}
 	case syscall.ENOSPC:
 		return []syscall.Errno{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL}
 	case syscall.EDQUOT:

@@ -26,7 +26,7 @@ var arrows = map[string][]string{
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
 	"cmd/internal/process":       {"cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
-	"cmd/internal/command":       {"cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc"},
+	"cmd/internal/command":       {"cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
 	"cmd/internal/backup":        {"cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},

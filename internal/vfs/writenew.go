@@ -17,5 +17,8 @@ func WriteNew(name string, text []byte, mode fs.FileMode) error {
 		return err
 	}
 	_, err = f.Write(text)
-	return errors.Join(err, f.Close())
+	if err = errors.Join(err, f.Close()); err != nil {
+		os.Remove(name) // the next attempt would keep a truncated file, such as an empty secret
+	}
+	return err
 }

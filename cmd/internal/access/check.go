@@ -161,7 +161,7 @@ func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error 
 
 // setAt asks any member that answers; followers pass it on to their leader.
 func setAt(ctx context.Context, c *client.Client, f *console.Nodes, group string, body []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, command.ElectionWait)
+	ctx, cancel := command.WithTimeout(ctx, command.ElectionWait)
 	defer cancel()
 	return client.Insist(ctx, func() error {
 		err := errors.New("no member has a client address")

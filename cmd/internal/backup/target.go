@@ -56,7 +56,7 @@ func (t *target) Write(b []byte) (int, error) {
 // finish gives the file its name, durably.
 func (t *target) finish() error {
 	if t.file == nil {
-		return nil
+		return command.Sync(t.out)
 	}
 	t.err = t.file.Sync()
 	if t.err == nil {

@@ -29,7 +29,7 @@ type devFaults struct {
 
 func (d *devFaults) fault(int) *bench.Fault {
 	return &bench.Fault{Name: d.flags.action + " " + d.flags.on, Do: func(ctx context.Context) (string, error) {
-		ctx, cancel := context.WithTimeout(ctx, faultTimeout)
+		ctx, cancel := command.WithTimeout(ctx, faultTimeout)
 		defer cancel()
 		if d.flags.action == "transfer" {
 			return d.transfer(ctx)
@@ -60,7 +60,7 @@ func (d *devFaults) heal(int) *bench.Fault {
 		return nil
 	}
 	return &bench.Fault{Name: name, Do: func(ctx context.Context) (string, error) {
-		ctx, cancel := context.WithTimeout(ctx, faultTimeout)
+		ctx, cancel := command.WithTimeout(ctx, faultTimeout)
 		defer cancel()
 		if d.down == "" {
 			return "", fmt.Errorf("no node is down")
@@ -107,7 +107,7 @@ func commandFault(commands []string) func(n int) *bench.Fault {
 		}
 		line := commands[n%len(commands)]
 		return &bench.Fault{Name: line, Do: func(ctx context.Context) (string, error) {
-			ctx, cancel := context.WithTimeout(ctx, faultTimeout)
+			ctx, cancel := command.WithTimeout(ctx, faultTimeout)
 			defer cancel()
 			words, err := command.SplitWords(line)
 			if err != nil {

@@ -1,6 +1,8 @@
 package benchcmd
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +58,7 @@ func (f *benchFlags) report(cmd *cobra.Command, measure func(context.Context, *b
 	if err != nil {
 		return err
 	}
-	ctx, cancel := command.WithSignals(cmd.Context())
+	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	context.AfterFunc(ctx, cancel)
 	b := &benchSession{flags: f, target: target, progress: newBenchProgress(f, cmd)}
@@ -131,16 +133,14 @@ func benchFormat(file string) string {
 
 // write prints the report and writes its files.
 func (f *benchFlags) write(cmd *cobra.Command, r *bench.Report) error {
-	if err := writeReport(cmd.OutOrStdout(), r, f.output); err != nil {
-		return err
-	}
+	printErr := writeReport(cmd.OutOrStdout(), r, f.output) // the files may still save the measurement
 	for _, file := range f.files {
 		if err := writeReportFile(file, r); err != nil {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "written: %s\n", file)
 	}
-	return nil
+	return printErr
 }
 
 func writeReportFile(file string, r *bench.Report) error {
@@ -148,7 +148,8 @@ func writeReportFile(file string, r *bench.Report) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeReport(out, r, benchFormat(file)), out.Close())
+	w := bufio.NewWriter(out) // Flush returns the error of any write
+	return cmp.Or(writeReport(w, r, benchFormat(file)), w.Flush(), out.Close())
 }
 
 func writeReport(w io.Writer, r *bench.Report, format string) error {

@@ -49,7 +49,7 @@ func (o *clusterStatusCommand) run(cmd *cobra.Command) error {
 	if !o.watch {
 		return o.once(cmd)
 	}
-	ctx, cancel := command.WithSignals(cmd.Context())
+	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	cmd.SetContext(ctx)
 	tick := time.NewTicker(time.Second)

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -74,7 +73,7 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "broker group %s is active\n", r.Group)
 		return nil
 	}
-	checking, cancel := context.WithTimeout(cmd.Context(), o.client.Timeout)
+	checking, cancel := command.WithTimeout(cmd.Context(), o.client.Timeout)
 	defer cancel()
 	if err := r.Check(checking); err != nil {
 		return err

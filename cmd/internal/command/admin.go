@@ -223,7 +223,7 @@ func (a *Admin) OnLeader(cmd *cobra.Command, do func(ctx context.Context, c cons
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
+	ctx, cancel := WithTimeout(cmd.Context(), a.Timeout)
 	defer cancel()
 	leader, err := LeaderClient(a.awaitLeader(cmd, f, group), group)
 	if err != nil {
@@ -234,7 +234,7 @@ func (a *Admin) OnLeader(cmd *cobra.Command, do func(ctx context.Context, c cons
 
 // awaitLeader looks again until group has a leader: an election may be under way. Who asks the result for it says what is missing.
 func (a *Admin) awaitLeader(cmd *cobra.Command, f *console.Nodes, group string) *console.Nodes {
-	ctx, cancel := context.WithTimeout(cmd.Context(), ElectionWait)
+	ctx, cancel := WithTimeout(cmd.Context(), ElectionWait)
 	defer cancel()
 	_ = wait.Until(ctx, func() bool {
 		if f.Leader(group) != nil || f.HiddenLeader(group) != "" {

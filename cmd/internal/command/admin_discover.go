@@ -59,7 +59,7 @@ func (a *Admin) registeredPorts(ctx context.Context) (ports map[string]adminPort
 	ports = map[string]adminPort{}
 	f := Client{Env: a.Settings.Env, Namesrv: a.Namesrv, credentials: a.User}
 	err = f.Connect(func(c *client.Client) error {
-		listCtx, cancel := context.WithTimeout(ctx, ClientTimeout)
+		listCtx, cancel := WithTimeout(ctx, ClientTimeout)
 		defer cancel()
 		groups, err := c.Admin().Cluster(listCtx, "")
 		if err != nil {
@@ -98,7 +98,7 @@ type adminPort struct {
 
 // adminPortOf asks a broker. If it answers without an address, as an older release or one that refuses this client does, the default port on its host is assumed.
 func adminPortOf(ctx context.Context, c *client.Client, broker string) adminPort {
-	ctx, cancel := context.WithTimeout(ctx, LookTimeout)
+	ctx, cancel := WithTimeout(ctx, LookTimeout)
 	defer cancel()
 	info, err := c.Admin().BrokerInfo(ctx, broker)
 	switch {
@@ -126,7 +126,7 @@ func (p adminPort) check(ctx context.Context, credentials *console.Credentials, 
 
 // checkServes returns an error unless the process at an admin port runs the member with the given client address.
 func checkServes(ctx context.Context, port console.Client, broker string) error {
-	ctx, cancel := context.WithTimeout(ctx, LookTimeout)
+	ctx, cancel := WithTimeout(ctx, LookTimeout)
 	defer cancel()
 	process, err := port.Process(ctx)
 	if err != nil {

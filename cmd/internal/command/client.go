@@ -93,7 +93,7 @@ func (f *Client) Login() (Login, error) {
 
 // With calls do with a client and a context bounded by --timeout. An answer without a broker group that has no leader looks like a whole one, so that it is noted.
 func (f *Client) With(cmd *cobra.Command, do func(ctx context.Context, c *client.Client) error) error {
-	ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
+	ctx, cancel := WithTimeout(cmd.Context(), f.Timeout)
 	defer cancel()
 	return f.Connect(func(c *client.Client) error {
 		err := do(ctx, c)

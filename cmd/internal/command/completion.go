@@ -1,7 +1,6 @@
 package command
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"time"
@@ -20,7 +19,7 @@ func FirstArgument(words func(cmd *cobra.Command) []string) cobra.CompletionFunc
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
+		ctx, cancel := WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
 		cmd.SetContext(ctx)
 		return words(cmd), cobra.ShellCompDirectiveNoFileComp

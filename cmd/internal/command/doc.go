@@ -20,6 +20,9 @@
 //  1. Data goes to standard output, talk to standard error.
 //  2. Exit codes: 0 done, 1 failed, 2 usage or configuration, 3 unhealthy, 4 quarantined (design D27). A command returns an error; ExitCode is asked once, in main.
 //  3. A command that is given addresses uses nothing from a context.
+//  4. Commands print through the checked writers that Execute gives them (stream.go), so a failed write fails the
+//     command. They call Sync before they commit what they have printed. Only servers use the streams of Environment.
+//  5. Time limits come from WithTimeout and AfterFunc, which do not count the time that output is blocked.
 //
 // # Concurrency
 //

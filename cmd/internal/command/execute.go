@@ -17,9 +17,11 @@ func Execute(ctx context.Context, root *cobra.Command, env Environment) error {
 	root.SetFlagErrorFunc(WrongFlag)
 	root.SetArgs(env.Args[1:])
 	root.SetIn(env.Stdin)
-	root.SetOut(env.Stdout)
-	root.SetErr(env.Stderr)
-	cmd, err := root.ExecuteContextC(ctx)
+	all := newStreams(env.Stdout, env.Stderr)
+	root.SetOut(all.stdout)
+	root.SetErr(all.stderr)
+	cmd, err := root.ExecuteContextC(context.WithValue(ctx, streamsKey{}, all))
+	err = all.outcome(err)
 	if asksForJSON(cmd, env.Args[1:]) {
 		reportJSON(env.Stderr, cmd, err)
 	} else {

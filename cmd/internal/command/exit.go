@@ -16,6 +16,7 @@ const (
 	ExitUsage       = 2
 	ExitUnhealthy   = 3
 	ExitQuarantined = 4
+	ExitClosedPipe  = 141 // what a shell reports for a process that SIGPIPE has ended
 )
 
 // ExitCode is the code with which a process ends after err.

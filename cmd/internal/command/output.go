@@ -80,6 +80,9 @@ func Plain(text string) string {
 
 // IsTerminal reports whether f, an input or output of a command, is a terminal: then a person sees it.
 func IsTerminal(f any) bool {
+	if s, ok := f.(*stream); ok {
+		f = s.to
+	}
 	file, ok := f.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }

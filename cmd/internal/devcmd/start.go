@@ -1,7 +1,6 @@
 package devcmd
 
 import (
-	"context"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +25,7 @@ func newDevStart(env command.Environment) *cobra.Command {
 			if err := devctl.CheckID(d, args[0]); err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			ctx, cancel := command.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			if err := devctl.Start(ctx, cmd, d, args[0]); err != nil {
 				return err

@@ -1,7 +1,6 @@
 package devcmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -76,7 +75,7 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), o.timeout)
+	ctx, cancel := command.WithTimeout(cmd.Context(), o.timeout)
 	defer cancel()
 	s, err := d.WaitReady(ctx)
 	if err != nil {

@@ -33,7 +33,7 @@ func Resolve(ctx context.Context, d *dev.Cluster, what, group string) (string, e
 	if group != "" && !strings.Contains(" "+strings.Join(d.GroupNames(), " ")+" ", " "+group+" ") {
 		return "", command.Usagef("unknown broker group %q; available: %v", group, d.GroupNames())
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := command.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var n *dev.Node
 	if err := wait.Until(ctx, func() bool { n = find(d.Status(ctx), group); return n != nil }); err != nil {

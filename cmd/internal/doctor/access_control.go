@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
 )
 
@@ -27,7 +28,7 @@ func accessControl(ctx context.Context, r *report, found *console.Nodes) {
 
 // askAccess asks the members of a group until one answers.
 func askAccess(ctx context.Context, found *console.Nodes, group string) groupAccess {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := command.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	access := groupAccess{name: group}
 	for i := range found.Members {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
 )
 
@@ -20,7 +21,7 @@ func reserveTimes(ctx context.Context, r *report, found *console.Nodes) {
 
 // askTopics asks the members of a broker group until one answers. Other checks report members that do not.
 func askTopics(ctx context.Context, found *console.Nodes, group string) []console.Topic {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := command.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	for i := range found.Members {
 		if m := &found.Members[i]; m.Group == group {

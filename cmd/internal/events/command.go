@@ -96,7 +96,7 @@ func (o *options) run(cmd *cobra.Command) error {
 
 // goOn prints what there is and what comes, a line each.
 func (o *options) goOn(cmd *cobra.Command, r *reader, all []event) error {
-	ctx, cancel := command.WithSignals(cmd.Context())
+	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	cmd.SetContext(ctx)
 	tick := time.NewTicker(followInterval)

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -31,7 +32,7 @@ const runningWait = 2 * time.Second
 
 // running is what the clients of a group say of themselves, by id. Those that do not answer are left out.
 func (c *cluster) running(ctx context.Context, group string, clients []protocol.Connection) map[string]client.Running {
-	ctx, cancel := context.WithTimeout(ctx, runningWait)
+	ctx, cancel := command.WithTimeout(ctx, runningWait)
 	defer cancel()
 	var mu sync.Mutex
 	said := map[string]client.Running{}

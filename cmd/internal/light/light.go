@@ -223,7 +223,7 @@ func nameBroker(cmd *cobra.Command, err error) error {
 
 // refuseMissing returns an error if there is no broker group, or if every one says within a time that it lacks a light queue.
 func refuseMissing(ctx context.Context, c *client.Client, queue string, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := command.WithTimeout(ctx, within)
 	defer cancel()
 	sources, err := lightadmin.Sources(ctx, c)
 	if err == nil {

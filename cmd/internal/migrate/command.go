@@ -105,7 +105,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	}
 	o.Warn = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text) }
 	m := NewMirror(from, to, o.Options)
-	ctx, stop := command.WithSignals(cmd.Context())
+	ctx, stop := command.WhileWritable(cmd.Context())
 	defer stop()
 	work := m.Run
 	if o.dryRun {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 )
@@ -74,7 +75,7 @@ func (l *lane) run(ctx context.Context, groups map[string]offset.Queue, noted of
 		l.insist(ctx, func() error { return l.copySome(ctx) })
 	}
 	if is := l.state(); is.begun && l.noted != is.next {
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteEvery)
+		last, cancel := command.WithTimeout(context.WithoutCancel(ctx), noteEvery)
 		defer cancel()
 		_ = l.note(last, is.place) // else the copies tell
 	}

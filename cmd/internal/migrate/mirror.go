@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -149,7 +150,7 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 	stop()
 	workers.Wait()
 
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastReportTimeout)
+	last, cancel := command.WithTimeout(context.WithoutCancel(ctx), lastReportTimeout)
 	defer cancel()
 	if !complete {
 		m.setTrouble(m.catchUp(last, old))

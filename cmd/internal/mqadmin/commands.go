@@ -110,6 +110,9 @@ type call struct {
 
 func (c *call) printf(format string, args ...any) { fmt.Fprintf(c.out, format, args...) }
 
+// writable reports whether all output has been written. Commands that print without a bound stop when it is false.
+func writable(ctx context.Context) bool { return terminal.OutputErr(ctx) == nil }
+
 // shown is a text that anybody may have written. A terminal gets no control characters; a script gets it as it is.
 func (c *call) shown(text string) string {
 	if terminal.IsTerminal(c.out) {

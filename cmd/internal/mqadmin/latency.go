@@ -117,6 +117,9 @@ func clusterRT(ctx context.Context, c *call) error {
 				c.printf("%-24s  %-24s  %-8s  %-16d  %-16d\n", g.Cluster, g.Name, fmt.Sprintf("%.2f", mean), n-failed, failed)
 			}
 		}
+		if !writable(ctx) {
+			break
+		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Duration(max(c.number('i', 10), 1)) * time.Second):

@@ -58,7 +58,7 @@ func consumeMessage(ctx context.Context, c *call) error {
 		if err != nil {
 			return err
 		}
-		for from < end && left > 0 {
+		for from < end && left > 0 && writable(ctx) {
 			r := client.NewPullRequest(q, from)
 			r.Max = int32(min(left, int64(end-from), 32))
 			got, err := pullStored(ctx, consumer, r)

@@ -93,7 +93,7 @@ func printLine(c *call, broker string, m *message.Message, body bool) {
 // walk calls do with the messages of a queue that pass -s, from from to below end.
 func (c *call) walk(ctx context.Context, q client.Queue, from, end offset.Queue, do func(m *message.Message)) error {
 	consumer := c.client.NewPullConsumer(message.ToolsConsumerGroup)
-	for from < end {
+	for from < end && writable(ctx) {
 		r := client.NewPullRequest(q, from)
 		r.Tags = c.text('s', "*")
 		got, err := pullStored(ctx, consumer, r)

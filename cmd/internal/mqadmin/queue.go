@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	terminal "github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -75,7 +76,7 @@ func indented(v any) string {
 
 // brokerConsumeStats prints how far all groups of a broker are, where they have consumed something and lack -l messages.
 func brokerConsumeStats(ctx context.Context, c *call) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.number('t', 50_000))*time.Millisecond)
+	ctx, cancel := terminal.WithTimeout(ctx, time.Duration(c.number('t', 50_000))*time.Millisecond)
 	defer cancel()
 	var all protocol.BrokerConsumeStats
 	if err := c.ask(ctx, c.text('b', ""), protocol.CodeGetBrokerConsumeStats, &protocol.BrokerConsumeStatsHeader{Order: c.bool('o', false)}, nil, &all); err != nil {

@@ -15,7 +15,7 @@ import (
 // repeatAtInterval calls show once, or each -i seconds until the program is stopped.
 func repeatAtInterval(ctx context.Context, c *call, show func() error) error {
 	for {
-		if err := show(); err != nil || !c.has('i') {
+		if err := show(); err != nil || !c.has('i') || !writable(ctx) {
 			return err
 		}
 		select {

@@ -69,7 +69,7 @@ type session struct {
 
 // send repeats a command until it is carried out or refused, or --timeout has passed.
 func (s *session) send(change *layout.Command) (*layout.Status, error) {
-	ctx, cancel := context.WithTimeout(s.cmd.Context(), s.flags.client.Timeout)
+	ctx, cancel := command.WithTimeout(s.cmd.Context(), s.flags.client.Timeout)
 	defer cancel()
 	var reason error
 	for {

@@ -113,7 +113,7 @@ func outcomeUnknown(err error) error {
 
 // leader returns the leader of the broker group, waiting for an election if necessary.
 func (m *memberChanges) leader(ctx context.Context) (*console.NodeMember, error) {
-	bounded, cancel := context.WithTimeout(ctx, command.ElectionWait)
+	bounded, cancel := command.WithTimeout(ctx, command.ElectionWait)
 	defer cancel()
 	var f *console.Nodes
 	_ = wait.Until(bounded, func() bool { // LeaderClient reports a missing leader

@@ -52,7 +52,7 @@ func newTransferLeader(env command.Environment) *cobra.Command {
 
 // newLeader returns the node that leads group after a transfer, or "" if that is not known soon.
 func newLeader(a *command.Admin, cmd *cobra.Command, group string) string {
-	ctx, cancel := context.WithTimeout(cmd.Context(), command.LookTimeout)
+	ctx, cancel := command.WithTimeout(cmd.Context(), command.LookTimeout)
 	defer cancel()
 	leader := ""
 	_ = wait.Until(ctx, func() bool { // it was handed over all the same
@@ -97,7 +97,7 @@ func addPeer(a *command.Admin, cmd *cobra.Command, n console.NewMember) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
+	ctx, cancel := command.WithTimeout(cmd.Context(), a.Timeout)
 	defer cancel()
 	if n.Voter {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is receiving the snapshot and log of %s, and becomes a voter once it has caught up; waiting up to %v\n", n.Node, m.group, a.Timeout)
@@ -133,7 +133,7 @@ broker group would stop and could not undo it.`,
 			if err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
+			ctx, cancel := command.WithTimeout(cmd.Context(), a.Timeout)
 			defer cancel()
 			if err := change(m, ctx, memberID(f, m.group, args[0])); err != nil {
 				return err

@@ -131,7 +131,7 @@ func statusOf(nodes *console.Nodes, group string) groupStatus {
 }
 
 func tierFindings(ctx context.Context, nodes *console.Nodes, groups []string) []health.Finding {
-	ctx, cancel := context.WithTimeout(ctx, command.LookTimeout)
+	ctx, cancel := command.WithTimeout(ctx, command.LookTimeout)
 	defer cancel()
 	report, _ := nodes.Health(ctx) // only the rules about consumers, backups and disks need further answers
 	return slices.DeleteFunc(report.Findings, func(f health.Finding) bool {
@@ -143,7 +143,7 @@ func topicSizes(ctx context.Context, nodes *console.Nodes, group string) (map[st
 	leader, err := command.LeaderClient(nodes, group)
 	for err == nil {
 		var sizes console.TierSizes
-		step, cancel := context.WithTimeout(ctx, stepTimeout)
+		step, cancel := command.WithTimeout(ctx, stepTimeout)
 		sizes, err = console.TierClient(leader).TierSizes(step, group)
 		if cancel(); sizes.Complete {
 			return sizes.Topics, nil

@@ -1,7 +1,6 @@
 package tiercmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -118,7 +117,7 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 		return err
 	}
 	for check := v.check; ; {
-		ctx, cancel := context.WithTimeout(cmd.Context(), v.admin.Timeout)
+		ctx, cancel := command.WithTimeout(cmd.Context(), v.admin.Timeout)
 		step, err := console.TierClient(leader).VerifyTier(ctx, r.Group, check)
 		if cancel(); err != nil {
 			return err

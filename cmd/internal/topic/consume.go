@@ -40,7 +40,8 @@ func newTopicConsume(env command.Environment) *cobra.Command {
 		Long: `Print the messages of a topic until interrupted, until --count messages are printed, or until none has arrived
 for --timeout (0 waits forever).
 
-Without --group the command reads all queues and stores no offsets. With --group it joins that consumer group.
+Without --group the command reads all queues and stores no offsets. With --group it joins that consumer group,
+and commits only the messages that it has written.
 
 --from takes first (or earliest), last (or latest), a time such as 2h or "2026-01-31 14:00", or an offset. An
 offset applies to every queue; a queue that does not contain it is read from its nearest end.`,
@@ -74,13 +75,13 @@ func (o *topicConsumeCommand) run(cmd *cobra.Command, topic string) error {
 	if err := o.output.Check(); err != nil {
 		return err
 	}
-	ctx, cancel := command.WithSignals(cmd.Context())
+	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	return o.client.Connect(func(c *client.Client) error {
 		if from == (admin.Target{}) && command.IsTerminal(cmd.OutOrStdout()) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "waiting for new messages; use --from first to include existing ones; press Ctrl-C to stop")
 		}
-		p := newPrinter(cmd, o.output.Format == "json", o.count, o.timeout, cancel)
+		p := newPrinter(ctx, cmd, o.output.Format == "json", o.count, o.timeout, cancel)
 		defer p.idle.Stop()
 		if o.group != "" {
 			return o.join(ctx, c, p, topic, from)
@@ -124,6 +125,7 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 		From:          start,
 		FromTime:      from.Time,
 		Handle:        p.handle,
+		BeforeCommit:  func() error { return command.Sync(p.out) },
 		Failed:        p.warnRetry,
 	})
 	if err != nil {
@@ -184,12 +186,14 @@ func (o *topicConsumeCommand) pull(ctx context.Context, c *client.Client, consum
 
 // begin is the first offset of a queue to read, asked for until it is known. It gives up after beginMax unless other queues are read.
 func (p *printer) begin(ctx context.Context, ask func() (offset.Queue, error), again func()) (offset.Queue, error) {
-	for deadline := time.Now().Add(beginMax); ; {
+	limit, cancel := command.WithTimeout(ctx, beginMax)
+	defer cancel()
+	for {
 		at, err := ask()
 		if err == nil {
 			p.reading.Store(true)
 		}
-		if err == nil || client.IsUnauthorized(err) || ctx.Err() != nil || !p.reading.Load() && time.Now().After(deadline) {
+		if err == nil || client.IsUnauthorized(err) || ctx.Err() != nil || !p.reading.Load() && limit.Err() != nil {
 			return at, err
 		}
 		p.warnRetry(err)

@@ -50,7 +50,7 @@ func (o *topicProduceCommand) chooseLiteQueue(ctx context.Context, c *client.Cli
 	if o.liteTopic == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout)
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
 	defer cancel()
 	home, err := lightadmin.HomeQueue(ctx, c, topic, o.liteTopic)
 	o.queue = &home
@@ -78,10 +78,10 @@ stores no offsets, and takes no message from a consumer.`,
 			if err := output.Check(); err != nil {
 				return err
 			}
-			ctx, cancel := command.WithSignals(cmd.Context())
+			ctx, cancel := command.WhileWritable(cmd.Context())
 			defer cancel()
 			return f.Connect(func(c *client.Client) error {
-				p := newPrinter(cmd, output.Format == "json", count, timeout, cancel)
+				p := newPrinter(ctx, cmd, output.Format == "json", count, timeout, cancel)
 				defer p.idle.Stop()
 				return pullLightQueues(ctx, cmd, c, p, lightadmin.ParseName(args[0]), target)
 			})

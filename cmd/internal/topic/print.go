@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,37 +22,36 @@ import (
 
 const warnInterval = 10 * time.Second // minimum time between two retry warnings
 
-// printer prints the messages of all queues. It stops the command after --count messages, or when none has arrived for idleTimeout.
+// printer prints the messages of all queues. It stops the command after --count messages, when none has
+// arrived for --timeout, or when a write fails.
 type printer struct {
-	out         io.Writer
-	warn        io.Writer
-	json        bool
-	stop        func()
-	idleTimeout time.Duration
-	idle        *time.Timer
+	out  io.Writer
+	warn io.Writer
+	json bool
+	stop func()
+	idle *command.Timer
 
 	reading atomic.Bool // at least one queue is being read
 
 	mu struct {
 		sync.Mutex
-		left   int // -1: no limit
-		err    error
-		warned time.Time
+		left     int // -1: no limit
+		err      error
+		writeErr error
+		warned   time.Time
 	}
 }
 
-func newPrinter(cmd *cobra.Command, asJSON bool, count int, idleTimeout time.Duration, stop func()) *printer {
-	p := &printer{out: cmd.OutOrStdout(), warn: cmd.ErrOrStderr(), json: asJSON, stop: stop, idleTimeout: idleTimeout}
+func newPrinter(ctx context.Context, cmd *cobra.Command, asJSON bool, count int, idleTimeout time.Duration, stop func()) *printer {
+	p := &printer{out: cmd.OutOrStdout(), warn: cmd.ErrOrStderr(), json: asJSON, stop: stop}
 	p.mu.left = count
 	if count == 0 {
 		p.mu.left = -1
 	}
-	if idleTimeout > 0 {
-		p.idle = time.AfterFunc(idleTimeout, stop)
-	} else {
-		p.idle = time.NewTimer(time.Hour)
-		p.idle.Stop()
+	if idleTimeout <= 0 {
+		idleTimeout = math.MaxInt64
 	}
+	p.idle = command.AfterFunc(ctx, idleTimeout, stop)
 	return p
 }
 
@@ -98,24 +98,30 @@ func (v *messageView) text() string {
 func (p *printer) print(q client.Queue, m *message.Message) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.left == 0 {
+	if p.mu.left == 0 || p.mu.writeErr != nil {
 		return false
 	}
-	if p.idleTimeout > 0 {
-		p.idle.Reset(p.idleTimeout)
-	}
-	v := viewMessage(q, m)
-	if p.json {
-		json.NewEncoder(p.out).Encode(v.json())
-	} else if command.IsTerminal(p.out) {
-		fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, command.Plain(v.text()))
-	} else {
-		fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
+	p.idle.Restart()
+	if p.mu.writeErr = p.write(viewMessage(q, m)); p.mu.writeErr != nil {
+		p.stop()
+		return false
 	}
 	if p.mu.left--; p.mu.left == 0 {
 		p.stop()
 	}
 	return true
+}
+
+func (p *printer) write(v messageView) error {
+	if p.json {
+		return json.NewEncoder(p.out).Encode(v.json())
+	}
+	text := v.text()
+	if command.IsTerminal(p.out) {
+		text = command.Plain(text)
+	}
+	_, err := fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, text)
+	return err
 }
 
 // handle is the callback of the push consumer. A printed message is consumed; any other stays in its queue.
@@ -145,6 +151,8 @@ func (p *printer) outcome(err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
+	case p.mu.writeErr != nil:
+		return p.mu.writeErr
 	case p.mu.left == 0, errors.Is(err, context.Canceled):
 		return nil
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -20,7 +21,7 @@ import (
 func TestUnprintedMessagesAreNotConsumed(t *testing.T) {
 	cmd := &cobra.Command{}
 	cmd.SetOut(io.Discard)
-	p := newPrinter(cmd, false, 2, 0, func() {})
+	p := newPrinter(t.Context(), cmd, false, 2, 0, func() {})
 	for i, want := range []client.Result{client.Consumed, client.Consumed, client.HandleAgain} {
 		if got := p.handle(t.Context(), client.Queue{}, []*message.Message{{}}); got != want {
 			t.Errorf("message %d of --count 2: %v, want %v", i+1, got, want)
@@ -40,7 +41,7 @@ func TestBinaryBodyIsBase64InJSON(t *testing.T) {
 		var out strings.Builder
 		cmd := &cobra.Command{}
 		cmd.SetOut(&out)
-		newPrinter(cmd, true, 0, 0, func() {}).print(client.Queue{}, &message.Message{Body: []byte(body)})
+		newPrinter(t.Context(), cmd, true, 0, 0, func() {}).print(client.Queue{}, &message.Message{Body: []byte(body)})
 		if !strings.HasSuffix(out.String(), want+"\n") {
 			t.Errorf("%q: %s", body, out.String())
 		}
@@ -52,7 +53,7 @@ func TestRetryWarningsAreRateLimited(t *testing.T) {
 		var out strings.Builder
 		cmd := &cobra.Command{}
 		cmd.SetErr(&out)
-		p := newPrinter(cmd, false, 0, 0, func() {})
+		p := newPrinter(t.Context(), cmd, false, 0, 0, func() {})
 		for i := range 20 {
 			p.warnRetry(fmt.Errorf("port %d refused", i))
 			time.Sleep(time.Second)
@@ -70,7 +71,7 @@ func TestUnavailableQueueIsRetried(t *testing.T) {
 			var noted strings.Builder
 			cmd := &cobra.Command{}
 			cmd.SetErr(&noted)
-			p, began := newPrinter(cmd, false, 0, 0, func() {}), time.Now()
+			p, began := newPrinter(t.Context(), cmd, false, 0, 0, func() {}), time.Now()
 			p.reading.Store(reading)
 			at, err := p.begin(t.Context(), func() (offset.Queue, error) {
 				if time.Since(began) < time.Minute {
@@ -83,4 +84,28 @@ func TestUnavailableQueueIsRetried(t *testing.T) {
 			}
 		})
 	}
+}
+
+type slowWriter struct{}
+
+func (slowWriter) Write(b []byte) (int, error) {
+	time.Sleep(time.Minute)
+	return len(b), nil
+}
+
+func TestASlowReaderIsNoIdleTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := &cobra.Command{Run: func(cmd *cobra.Command, _ []string) {
+			stopped, began := make(chan struct{}), time.Now()
+			p := newPrinter(cmd.Context(), cmd, false, 0, 5*time.Second, func() { close(stopped) })
+			time.Sleep(4 * time.Second)
+			p.print(client.Queue{}, &message.Message{})
+			if <-stopped; time.Since(began) != 69*time.Second {
+				t.Errorf("stopped after %v", time.Since(began))
+			}
+		}}
+		if err := command.Execute(t.Context(), root, command.Environment{Args: []string{"raftmq"}, Stdout: slowWriter{}}); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -131,7 +131,7 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 // queueOfKey returns the queue to which --key belongs if the topic is compacted, and otherwise nil. A topic of which no broker tells counts as compacted,
 // because a key in the wrong queue would stay there for ever.
 func (o *topicProduceCommand) queueOfKey(ctx context.Context, c *client.Client, topic string) *client.Queue {
-	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout)
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
 	defer cancel()
 	route, err := c.Route(ctx, topic)
 	if err != nil { // the send creates the topic, or fails too
@@ -227,7 +227,7 @@ type sentView struct {
 }
 
 func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *client.Producer, topic, body string) error {
-	ctx, cancel := context.WithTimeout(ctx, o.client.Timeout+time.Second)
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout+time.Second)
 	defer cancel()
 	send := p.Send
 	if o.queue != nil {
@@ -244,6 +244,6 @@ func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *c
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
 	}
 	status := map[int32]string{0: "SEND_OK", 10: "FLUSH_DISK_TIMEOUT", 11: "SLAVE_NOT_AVAILABLE", 12: "FLUSH_SLAVE_TIMEOUT"}[r.Code]
-	fmt.Fprintf(cmd.OutOrStdout(), "%s broker=%s queue=%d offset=%d msgId=%s\n", command.OrDash(status), v.Broker, v.Queue, v.Offset, strings.TrimSpace(v.ID))
-	return nil
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s broker=%s queue=%d offset=%d msgId=%s\n", command.OrDash(status), v.Broker, v.Queue, v.Offset, strings.TrimSpace(v.ID))
+	return err
 }

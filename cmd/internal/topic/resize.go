@@ -129,7 +129,7 @@ func (o *topicResizeCommand) check(cmd *cobra.Command) (err error) {
 
 func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 	r := &o.resizer
-	planning, cancel := context.WithTimeout(cmd.Context(), o.client.Timeout)
+	planning, cancel := command.WithTimeout(cmd.Context(), o.client.Timeout)
 	defer cancel()
 	plan, err := r.Plan(planning, o.target)
 	if err != nil {

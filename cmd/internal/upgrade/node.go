@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -71,7 +70,7 @@ func (o *drainCommand) run(cmd *cobra.Command, name string) error {
 	}
 	ctx, cancel := command.WithSignals(cmd.Context())
 	defer cancel()
-	ctx, stop := context.WithTimeout(ctx, o.timeout)
+	ctx, stop := command.WithTimeout(ctx, o.timeout)
 	defer stop()
 	var d console.Drain
 	said := n.name + " is back in service"

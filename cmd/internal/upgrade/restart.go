@@ -71,7 +71,7 @@ type local struct{ cluster *dev.Cluster }
 
 // restart is not interrupted: the node would be left without a process.
 func (l *local) restart(ctx context.Context, n *node) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.cluster.Config.Linger+localTimeout)
+	ctx, cancel := command.WithTimeout(context.WithoutCancel(ctx), l.cluster.Config.Linger+localTimeout)
 	defer cancel()
 	if l.cluster.Parent(n.name) != 0 {
 		if _, err := l.cluster.Kill(ctx, n.name, syscall.SIGTERM); err != nil {

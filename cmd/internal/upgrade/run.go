@@ -30,7 +30,7 @@ func (u *upgrade) run(ctx context.Context, steps []*step) error {
 	left := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return s.Action == "leave" })
 	for len(left) > 0 {
 		began := time.Now()
-		limited, cancel := context.WithTimeout(ctx, u.timeout)
+		limited, cancel := command.WithTimeout(ctx, u.timeout)
 		s, err := u.next(limited, left)
 		cancel()
 		if err != nil {
@@ -39,7 +39,7 @@ func (u *upgrade) run(ctx context.Context, steps []*step) error {
 		s.TookMS = time.Since(began).Milliseconds()
 		left = slices.DeleteFunc(left, func(other *step) bool { return other == s })
 	}
-	limited, cancel := context.WithTimeout(ctx, u.timeout)
+	limited, cancel := command.WithTimeout(ctx, u.timeout)
 	defer cancel()
 	_, err := u.settled(limited)
 	return err
@@ -156,7 +156,7 @@ func (u *upgrade) back(ctx context.Context, n *node) (now *node, err error) {
 
 // undo has a node take part again that was drained and still runs, and returns err.
 func (u *upgrade) undo(n *node, err error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
+	ctx, cancel := command.WithTimeout(context.Background(), undoTimeout)
 	defer cancel()
 	port := u.credentials.Client(n.admin)
 	if d, asked := port.Drained(ctx); asked != nil || d.Since.IsZero() {

@@ -50,6 +50,13 @@ type poller struct {
 // extend starts the time for a phase, of which fixed passes in any case.
 func (p *poller) extend(fixed time.Duration) { p.deadline = time.Now().Add(fixed + p.patience) }
 
+// say reports progress. The time that the report takes, for example on blocked output, does not count for the phase.
+func (p *poller) say(text string) {
+	began := time.Now()
+	p.report(text)
+	p.deadline = p.deadline.Add(time.Since(began))
+}
+
 // run calls step until it returns nil or a final error. Any other error says what the step waits for, and is reported.
 func (p *poller) run(ctx context.Context, step func(context.Context) error) error {
 	p.extend(0)
@@ -68,7 +75,7 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 			return &timeoutError{p.patience, err}
 		case err.Error() != reported && time.Since(reportedAt) >= reportInterval:
 			reported, reportedAt = err.Error(), time.Now()
-			p.report("waiting: " + reported)
+			p.say("waiting: " + reported)
 		}
 		select {
 		case <-ctx.Done():

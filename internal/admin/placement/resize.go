@@ -217,7 +217,7 @@ func (r *resizing) look(ctx context.Context) (*survey, *TopicStatus, error) {
 	r.version, r.published, r.ends = t.Version, time.Time{}, nil
 	r.extend(0)
 	if t.Resize != nil {
-		r.Report(describePhase(t.Resize))
+		r.say(describePhase(t.Resize))
 	}
 	return nil, nil, errAgain
 }

@@ -216,10 +216,10 @@ func (r *retiring) observe(state string) error {
 		return refuse("the retirement was cancelled")
 	case Draining:
 		r.extend(RouteDelay)
-		r.Report("routes no longer offer " + r.Group + " to producers")
+		r.say("routes no longer offer " + r.Group + " to producers")
 	default:
 		r.extend(quietTime)
-		r.Report(r.Group + " refuses sends")
+		r.say(r.Group + " refuses sends")
 	}
 	return nil
 }
@@ -271,7 +271,7 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 			return err
 		}
 		others.status[chosen[0]].Load += int64(t.Write)
-		r.Report(fmt.Sprintf("topic %s could be sent to only in %s, and is now in %s too", t.Name, r.Group, chosen[0]))
+		r.say(fmt.Sprintf("topic %s could be sent to only in %s, and is now in %s too", t.Name, r.Group, chosen[0]))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
 )
 
@@ -33,7 +34,7 @@ func addCluster(ctx context.Context, a *archive, f *console.Nodes) {
 		asked = append(asked, m.Admin)
 		c := f.Client(m.Admin)
 		for _, p := range pages {
-			ctx, cancel := context.WithTimeout(ctx, pageTimeout)
+			ctx, cancel := command.WithTimeout(ctx, pageTimeout)
 			text, err := c.Page(ctx, p.path)
 			cancel()
 			a.add(path.Join("nodes", path.Base(m.Node), p.file), text, err)
