@@ -49,12 +49,13 @@ type TierCheck struct {
 // TierReport is the result of one step of [TierAdmin.Verify].
 type TierReport struct {
 	Intervals      int               `json:"intervals"`
-	Messages       int64             `json:"messages"`         // in the intervals that were read
-	Bytes          int64             `json:"bytes"`            // of the objects that were checked
-	RemainingBytes int64             `json:"remaining_bytes"`  // for further steps
-	Reached        time.Time         `json:"reached,omitzero"` // store time of the newest message that was checked
-	Damaged        map[string]string `json:"damaged"`          // what is wrong, by the name of the object
-	Cursor         string            `json:"cursor,omitempty"` // for the next step; "" after the last
+	Messages       int64             `json:"messages"`            // in the intervals that were read
+	Bytes          int64             `json:"bytes"`               // of the objects that were checked
+	RemainingBytes int64             `json:"remaining_bytes"`     // for further steps
+	Reached        time.Time         `json:"reached,omitzero"`    // store time of the newest message that was checked
+	Damaged        map[string]string `json:"damaged"`             // what is wrong, by the name of the object
+	Cursor         string            `json:"cursor,omitempty"`    // for the next step; "" after the last
+	Repairing      int               `json:"repairing,omitempty"` // how many of Damaged the leader uploads again from its log
 }
 
 // TierLoss says which messages consumers pass over once an object is skipped.
@@ -136,7 +137,7 @@ func newArchiver(m *member) *archive.Archiver {
 	return archive.New(archive.Deps{
 		Store: o.Store, Interval: o.Interval, UploadRate: o.UploadRate, DeleteDelay: o.DeleteDelay,
 		Node: m.node, State: m.State, Settings: m.settings, LeaderTerm: m.self.LeaderTerm, Now: m.wallClock.Now, GroupTime: m.groupClock.Now,
-		DiskFree: m.diskFree, Logger: m.logger,
+		DiskFree: m.diskFree, Backup: m.backup, Logger: m.logger,
 	})
 }
 

@@ -20,6 +20,10 @@ import (
 //	putArchiveStarts ─► putTier ─► archiveInterval ─► dropObjects ─► (the leader deletes the objects) ─► forgetObjects
 //
 // While there is an archive, a retain command beyond its end has no effect, so no message leaves the log before it is archived.
+//
+// An archived interval that loses an object is repaired while the log still has its messages:
+//
+//	markDamaged ─► (the leader uploads the interval under a new name) ─► replaceInterval
 
 const (
 	kindPutTier          Kind = 31
@@ -28,6 +32,8 @@ const (
 	kindForgetObjects    Kind = 34
 	kindSkipObject       Kind = 35
 	kindPutArchiveStarts Kind = 36
+	kindMarkDamaged      Kind = 60
+	kindReplaceInterval  Kind = 61
 
 	tableArchive       uint8 = 21
 	tableArchiveStarts uint8 = 22
@@ -53,6 +59,12 @@ func init() {
 			payload: "u64 snapshot point of the interval, u8 class, u32 number", onlyIf: "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
 		commandSpec{kind: kindPutArchiveStarts, name: "putArchiveStarts", level: LevelArchive, apply: (*machine).applyPutArchiveStarts,
 			payload: "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal", onlyIf: "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
+		commandSpec{kind: kindMarkDamaged, name: "markDamaged", level: LevelSafeguards, apply: (*machine).applyMarkDamaged,
+			payload: "u32 owner, u64 term and u64 snapshot point of an interval",
+			onlyIf:  "that interval has a live class, and is still in the log", otherwise: "3"},
+		commandSpec{kind: kindReplaceInterval, name: "replaceInterval", level: LevelSafeguards, apply: (*machine).applyReplaceInterval,
+			payload: "archived interval", otherwise: "3",
+			onlyIf: "the interval with these bounds has a live class, and is still in the log; the new one is the owner's, from the term of the entry"},
 	)
 }
 
@@ -96,6 +108,7 @@ type ArchivedInterval struct {
 	GroupTime  int64           // of its snapshot point, ms
 	Retentions []time.Duration // by class ID, the longest retention of the class's topics at the upload; 0 is unlimited
 	Dropped    []DroppedClass
+	Damaged    bool // it lost an object while it was in the log, and was neither uploaded again nor skipped since
 }
 
 // DroppedClass is a class that nobody reads any more, and whose objects may still exist.
@@ -459,7 +472,64 @@ func (m *machine) applySkipObject(_ entry, payload []byte, r *raftlog.Result) {
 	}
 	a, iv := m.archive().clone(), *old
 	iv.Skipped = append(slices.Clip(iv.Skipped), o)
+	iv.Damaged = false
 	m.putInterval(a, &iv)
+	m.storeArchive(a)
+}
+
+// IntervalsAfter returns those of Intervals that end after a snapshot point.
+func (a *Archive) IntervalsAfter(boundary offset.Index) []*ArchivedInterval {
+	i, _ := findInterval(a.Intervals, boundary+1)
+	return a.Intervals[i:]
+}
+
+// repairable returns the live interval that ends at a snapshot point if the log has all of it, or else nil.
+func (m *machine) repairable(boundary offset.Index) *ArchivedInterval {
+	if a := m.archive(); a != nil {
+		if iv := a.Record(boundary); iv != nil && len(iv.Classes) > 0 && iv.After >= m.meta.retainedIndex {
+			return iv
+		}
+	}
+	return nil
+}
+
+// AppendMarkDamaged sets [ArchivedInterval.Damaged], so that later leaders know of the damage too.
+func AppendMarkDamaged(dst []byte, u tier.Upload) []byte {
+	payload := appendInt64s(binary.BigEndian.AppendUint32(nil, u.Owner), int64(u.Term), int64(u.Boundary))
+	return commitlog.AppendSubRecord(dst, uint8(kindMarkDamaged), kindVersion, 0, payload)
+}
+
+func (m *machine) applyMarkDamaged(_ entry, payload []byte, r *raftlog.Result) {
+	p := reader{src: payload}
+	u := tier.Upload{Owner: p.uint32(), Term: p.uint64(), Boundary: offset.Index(p.uint64())}
+	old := m.repairable(u.Boundary)
+	if r.Code = resultOf(p.ok(), old != nil && old.Upload == u); r.Code != OK {
+		return
+	}
+	a, iv := m.archive().clone(), *old
+	iv.Damaged = true
+	m.putInterval(a, &iv)
+	m.storeArchive(a)
+}
+
+// AppendReplaceInterval replaces the record of an interval by that of a repeated upload. The result is Stale if the
+// interval has left the log meanwhile, because the upload may then lack messages, and in any other term than that of
+// the upload, because a later leader may have deleted its objects as orphans.
+func AppendReplaceInterval(dst []byte, iv *ArchivedInterval) []byte {
+	return commitlog.AppendSubRecord(dst, uint8(kindReplaceInterval), kindVersion, 0, appendArchivedInterval(nil, iv))
+}
+
+func (m *machine) applyReplaceInterval(e entry, payload []byte, r *raftlog.Result) {
+	p := reader{src: payload}
+	iv := p.archivedInterval()
+	a, old := m.archive(), m.repairable(iv.Upload.Boundary)
+	holds := old != nil && old.Upload != iv.Upload && old.After == iv.After && old.Start == iv.Start && old.End == iv.End &&
+		iv.Upload.LeaderTerm() == e.Term && iv.Upload.Owner == a.Owner && !a.ReadOnly
+	if r.Code = resultOf(p.ok(), holds); r.Code != OK {
+		return
+	}
+	a = a.clone()
+	m.putInterval(a, iv)
 	m.storeArchive(a)
 }
 
@@ -506,6 +576,9 @@ func appendArchivedInterval(dst []byte, iv *ArchivedInterval) []byte {
 	for _, o := range iv.Skipped {
 		dst = appendDataObject(dst, o)
 	}
+	if iv.Damaged { // otherwise the record is that of the levels before LevelSafeguards
+		dst = appendBool(dst, true)
+	}
 	return dst
 }
 
@@ -526,6 +599,9 @@ func (r *reader) archivedInterval() *ArchivedInterval {
 	}
 	for n := r.uint32(); n > 0 && !r.bad; n-- {
 		iv.Skipped = append(iv.Skipped, r.dataObject())
+	}
+	if iv.Damaged = len(r.src) == 1 && r.src[0] == 1; iv.Damaged {
+		r.bool()
 	}
 	return iv
 }

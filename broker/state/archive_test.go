@@ -33,6 +33,7 @@ func fill(v reflect.Value, n *int64) {
 	switch {
 	case v.Type() == reflect.TypeFor[time.Duration]():
 		v.SetInt(*n * int64(time.Millisecond))
+	case v.Kind() == reflect.Bool: // Damaged is optional, so a record with it has a valid prefix
 	case v.CanInt():
 		v.SetInt(*n)
 	case v.CanUint():
@@ -78,6 +79,30 @@ func TestArchiveHasNoGapsAndHoldsTheLog(t *testing.T) {
 	wantCodes(t, m.append(AppendArchiveInterval(nil, 1, first), AppendArchiveInterval(nil, 1, first), AppendArchiveInterval(nil, 1, both),
 		AppendRetain(nil, second.Upload.Boundary), AppendRetain(nil, first.Upload.Boundary)), OK, Stale, Stale, Stale, OK)
 	wantCodes(t, m.append(AppendRemoveTier(nil, "other"), AppendRemoveTier(nil, testTier.Name), AppendRetain(nil, second.Upload.Boundary)), Stale, OK, OK)
+}
+
+func TestIntervalIsRepairedOnlyFromTheLogAndByThePresentLeader(t *testing.T) {
+	m := newMember(t)
+	m.must(AppendPutTier(nil, testTier, 0))
+	old := m.nextInterval(0, 1)
+	m.must(AppendArchiveInterval(nil, 1, old))
+	at, mark := old.Upload.Boundary, AppendMarkDamaged(nil, old.Upload)
+	m.must(mark)
+	m.checkpoint()
+	m.restart()
+	if m.catchUp(); !m.state.Archive().Record(at).Damaged {
+		t.Fatal("a restart has lost the mark")
+	}
+	replace := func(owner uint32, term offset.Term, number uint64) []byte {
+		iv := *old
+		iv.Upload, iv.Classes = tier.RepairUpload(owner, term, at, number), old.Classes[:1]
+		return AppendReplaceInterval(nil, &iv)
+	}
+	wantCodes(t, m.append(replace(2, 1, 1), replace(1, 2, 1), replace(1, 1, 1), replace(1, 1, 1), mark), Stale, Stale, OK, Stale, Stale)
+	if a := m.state.Archive(); a.Record(at).Damaged || a.Bytes != 101 {
+		t.Fatalf("after the repair: %+v", a)
+	}
+	wantCodes(t, m.append(AppendRetain(nil, at), replace(1, 1, 2)), OK, Stale)
 }
 
 func TestArchiveOwnerOnlyRises(t *testing.T) {

@@ -43,6 +43,10 @@ func (a *Archiver) Skip(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if err := a.replacing.enter(ctx); err != nil {
+		return err
+	}
+	defer a.replacing.leave()
 	if !d.isNeeded(a.State.Archive()) { // the check took time
 		return errStale
 	}
@@ -59,6 +63,7 @@ func (a *Archiver) Skip(ctx context.Context, name string) error {
 		return err
 	}
 	a.Logger.Warn("archived object skipped; its messages are lost", "object", name)
+	a.damageNoted.Ring() // the skip has cleared the mark, but the interval may have more damage
 	a.sweepNow.Ring()
 	return nil
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,14 @@ type Deps struct {
 	Now        func() time.Time
 	GroupTime  func() int64 // ms
 	DiskFree   func() int64 // bytes, or -1 if unknown
+	Backup     Backup
 	Logger     hclog.Logger
+}
+
+// Backup is the continuous backup; see continuous.Task.
+type Backup interface {
+	Verify(ctx context.Context, quick bool) (damaged map[string]string, err error)
+	Refresh()
 }
 
 // Archiver maintains the archive of a broker group.
@@ -54,11 +62,18 @@ type Archiver struct {
 	damage    damageList
 	verifying turn
 	sizes     sizeTable
+
+	damageNoted wait.Bell
+	repairNow   wait.Bell
+	replacing   turn // held while a record is replaced, or a skip relies on its class numbers
 }
 
 // New returns an Archiver. It starts nothing.
 func New(d Deps) *Archiver {
-	return &Archiver{Deps: d, sweepNow: wait.NewBell(), problems: problems{logger: d.Logger}, verifying: make(turn, 1), sizes: sizeTable{turn: make(turn, 1)}}
+	return &Archiver{
+		Deps: d, sweepNow: wait.NewBell(), problems: problems{logger: d.Logger}, verifying: make(turn, 1), sizes: sizeTable{turn: make(turn, 1)},
+		damageNoted: wait.NewBell(), repairNow: wait.NewBell(), replacing: make(turn, 1),
+	}
 }
 
 // Appended implements rpc.AppendListener.
@@ -76,8 +91,9 @@ func (a *Archiver) Lead(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { (&uploader{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { (&cleaner{Archiver: a, term: term}).run(ctx) })
+	loops.Go(func() { watchDamage(ctx, a) })
 	loops.Wait()
-	a.problems.forget(uploading, cleaning, sweeping)
+	a.problems.forget(uploading, repairing, cleaning, sweeping)
 }
 
 // checkOwner returns nil if this history of the broker group may write and delete the objects of an archive (invariant 3).
@@ -113,12 +129,15 @@ type task int
 const (
 	reaching task = iota
 	uploading
+	repairing
 	cleaning
 	sweeping
 	tasks
 )
 
-var taskFailures = [tasks]string{"object store not usable", "log not archived", "expired objects not deleted", "archive not in order"}
+var taskFailures = [tasks]string{
+	"object store not usable", "log not archived", "damaged interval not uploaded again", "expired objects not deleted", "archive not in order",
+}
 
 // problems has the last error of each task, and logs when a task starts or stops failing.
 type problems struct {
@@ -269,6 +288,8 @@ func (a *Archiver) nextBoundary(archive *state.Archive) (state.Boundary, bool) {
 func (a *Archiver) ExplainFullDisk() string {
 	s := a.Status()
 	switch {
+	case len(awaitingRepair(a)) > 0:
+		return fmt.Sprintf("old log cannot be removed before lost objects of archive %s are uploaded again: %s", s.Archive, cmp.Or(s.Problem, "that is under way"))
 	case s.Lag == 0:
 		return ""
 	case s.State == StateReadOnly:

@@ -32,6 +32,9 @@ type cleaner struct {
 	witnesses map[state.ClassRef]witness
 	nextSweep time.Time
 	isCurrent bool // checkCurrent has succeeded
+
+	repairs  uint64                    // begun in this term
+	replaced map[tier.Upload]time.Time // see keepsReplaced
 }
 
 // witness is a queue whose messages keep a class live. While it does, the index need not be read again.
@@ -49,15 +52,17 @@ func (c *cleaner) run(ctx context.Context) {
 	defer c.reader.Close()
 	tick := time.NewTicker(c.roundInterval())
 	defer tick.Stop()
-	for sweep := false; ; {
-		c.round(ctx, sweep)
+	c.replaced = map[tier.Upload]time.Time{}
+	for c.round(ctx, false); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			sweep = false
+			c.round(ctx, false)
 		case <-c.sweepNow:
-			sweep = true
+			c.round(ctx, true)
+		case <-c.repairNow:
+			c.repairAll(ctx)
 		}
 	}
 }
@@ -65,7 +70,7 @@ func (c *cleaner) run(ctx context.Context) {
 func (c *cleaner) round(ctx context.Context, sweep bool) {
 	archive := c.State.Archive()
 	if archive == nil || !archive.OwnedBy(c.Node.Lineage()) {
-		c.problems.forget(cleaning, sweeping)
+		c.problems.forget(repairing, cleaning, sweeping)
 		return
 	}
 	if archive.Tier != c.tier {
@@ -85,6 +90,10 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 			return
 		}
 		c.isCurrent = true
+	}
+	c.repairAll(ctx)
+	if archive = c.State.Archive(); archive == nil || archive.Tier != c.tier || ctx.Err() != nil {
+		return
 	}
 	if sweep {
 		err := c.sweep(ctx, archive)

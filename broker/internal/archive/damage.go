@@ -10,6 +10,7 @@ import (
 )
 
 // damagedMax bounds the damaged objects that the status counts. Others take their places when they are found again.
+// Those that can be repaired are always listed.
 const damagedMax = 100
 
 // damageList has the damaged or missing objects that a leader has met in its term. An object stays until nobody needs it any more, or Verify has read it intact.
@@ -44,14 +45,31 @@ func locate(archive *state.Archive, name string) (d damagedObject, ok bool) {
 	return d, ok && d.isNeeded(archive)
 }
 
-// NoteDamage makes the status show a damaged or missing object. It does not block.
+// NoteDamage makes the status show a damaged or missing object, and has it uploaded again if possible. It does not block.
 func (a *Archiver) NoteDamage(name string) {
 	d, ok := locate(a.State.Archive(), name)
+	inLog := d.upload.Boundary > a.State.Retained()
 	a.damage.mu.Lock()
 	defer a.damage.mu.Unlock()
-	if ok && a.damage.objects != nil && len(a.damage.objects) < damagedMax {
+	if ok && a.damage.objects != nil && (len(a.damage.objects) < damagedMax || inLog) {
 		a.damage.objects[name] = d
+		if inLog {
+			a.damageNoted.Ring()
+		}
 	}
+}
+
+// uploads returns the uploads with a damaged object that is still needed.
+func (l *damageList) uploads(archive *state.Archive) map[tier.Upload]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := map[tier.Upload]bool{}
+	for _, d := range l.objects {
+		if d.isNeeded(archive) {
+			all[d.upload] = true
+		}
+	}
+	return all
 }
 
 func (l *damageList) reset(leads bool) {
@@ -81,5 +99,5 @@ func (l *damageList) summary(archive *state.Archive) (count int, first string) {
 	if len(l.objects) == 0 {
 		return 0, ""
 	}
-	return len(l.objects), slices.Min(slices.Collect(maps.Keys(l.objects)))
+	return min(len(l.objects), damagedMax), slices.Min(slices.Collect(maps.Keys(l.objects)))
 }

@@ -17,6 +17,8 @@
 //	admin.go     what an operator can change: skip, take over, discard
 //	verify.go    checks the objects, in steps
 //	damage.go    the damaged objects that the status shows
+//	repair.go    the leader uploads an interval again that has lost an object and is still in the log
+//	hold.go      retention asks before it removes the last local copy of an interval
 //	loss.go      which messages a damaged object takes with it
 //	sizes.go     the archived bytes of each topic
 //
@@ -27,10 +29,13 @@
 //  2. The archive has no gaps: each interval begins where the one before ends, and has all unexpired messages of every queue.
 //  3. Nothing is deleted unless the object store has just confirmed that this history of the broker group owns the archive. A read-only one writes nothing.
 //  4. No name is written with two different contents, because a write that has failed may still take effect later. So an upload never starts over within a term:
-//     it repeats the failed step.
+//     it repeats the failed step. A repair takes a new name for each attempt.
+//  5. An interval that is known to have lost an object stays in the log until it is repaired, or the object is skipped.
+//     Any other leaves the log only after a listing has shown its objects, or if the store is down and the disk short.
 //
 // # Concurrency
 //
-// [Archiver.Run] has one goroutine on each member. [Archiver.Lead] has one for uploads and one for cleanup, and one for each write in flight. All other methods
+// [Archiver.Run] has one goroutine on each member. [Archiver.Lead] has one for uploads, one for cleanup and repairs,
+// one that replicates damage, and one for each write in flight. All other methods
 // may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf locks.
 package archive

@@ -103,5 +103,8 @@ func (a *Archiver) confirmDamage(ctx context.Context, name string) (d damagedObj
 	if _, err = findDamaged(ctx, a.Store, archive.Name, iv, damaged); err == nil && damaged[name] == "" {
 		err = refusef("no damage was found in object %s", name)
 	}
+	for name := range damaged {
+		a.NoteDamage(name)
+	}
 	return d, iv, damaged, err
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 )
@@ -44,7 +43,7 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 	}
 	defer s.turn.leave()
 	archive := a.State.Archive()
-	if archive == nil || archive.Name != s.archive {
+	if archive == nil || archive.Name != s.archive || s.hasReplaced(archive) {
 		s.reset(archive)
 	}
 	if complete = true; archive == nil {
@@ -54,7 +53,7 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 		if _, err := a.open(ctx); err != nil {
 			return nil, false, err
 		}
-		if complete, err = s.count(ctx, a.Store, archive, changes); err != nil {
+		if complete, err = s.count(ctx, a, archive, changes); err != nil {
 			return nil, false, err
 		}
 	}
@@ -72,6 +71,14 @@ func (s *sizeTable) reset(archive *state.Archive) {
 	if archive != nil {
 		s.archive = archive.Name
 	}
+}
+
+// hasReplaced reports whether a repair has replaced an interval that was counted.
+func (s *sizeTable) hasReplaced(archive *state.Archive) bool {
+	return slices.ContainsFunc(archive.Intervals, func(iv *state.ArchivedInterval) bool {
+		old, ok := s.counted[iv.Upload.Boundary]
+		return ok && old.Upload != iv.Upload
+	})
 }
 
 // changes returns the intervals whose classes differ from those that were counted. An interval only ever loses classes.
@@ -96,8 +103,8 @@ func (s *sizeTable) changes(archive *state.Archive) (all []*recount) {
 }
 
 // count applies changes for the duration of a step, and reports whether it has applied them all.
-func (s *sizeTable) count(ctx context.Context, store objectstore.Store, archive *state.Archive, changes []*recount) (complete bool, err error) {
-	reader := tier.NewReader(tier.ReaderOptions{Store: store, CacheBytes: indexCacheBytes})
+func (s *sizeTable) count(ctx context.Context, a *Archiver, archive *state.Archive, changes []*recount) (complete bool, err error) {
+	reader := tier.NewReader(tier.ReaderOptions{Store: a.Store, CacheBytes: indexCacheBytes, OnDamage: func(e *tier.DamagedError) { a.NoteDamage(e.Object) }})
 	defer reader.Close()
 	view, began := reader.View(archive.Name, nil).Waiting(ctx), time.Now()
 	for batch := range slices.Chunk(changes, indexesAtOnce) {

@@ -55,6 +55,9 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 	earlierExpired := c.earlierOwnersExpired(archive)
 	orphans := 0
 	missing, err := c.compare(ctx, archive, func(name string, u tier.Upload) error {
+		if u.IsRepair() && u.Owner == archive.Owner && u.LeaderTerm() > c.term || c.keepsReplaced(archive, u) {
+			return nil // a deposed leader does not know the repairs of its successors
+		}
 		// An upload of this owner can no longer be committed once a later term has begun, or the archive has passed its snapshot point.
 		if u.Owner == archive.Owner && (u.Term < uint64(c.term) || u.Boundary <= archive.Boundary) || u.Owner < archive.Owner && earlierExpired {
 			orphans++

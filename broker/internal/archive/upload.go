@@ -113,7 +113,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 	if iv.GroupTime, err = u.State.GroupTimeAt(to.Position); err != nil {
 		iv.GroupTime = u.GroupTime() // the messages expire later than they could
 	}
-	t := &transfer{uploader: u, tier: archive.Tier, endGroupTime: iv.GroupTime, endWallTime: to.WallTime}
+	t := &transfer{uploader: u, task: uploading, tier: archive.Tier, endGroupTime: iv.GroupTime, endWallTime: to.WallTime}
 	t.pacer.currentRate = func() int64 { return u.rateFor(to) }
 	if iv.Interval, err = t.write(ctx, in, queues); err == nil {
 		err = t.commit(ctx, iv)
@@ -165,6 +165,9 @@ type transfer struct {
 	*uploader
 	tier  state.Tier
 	pacer pacer
+	task  task // whose problem a failure is
+	// isObsolete, if set, reports whether the upload is no longer worth another attempt.
+	isObsolete func() bool
 
 	// The times (ms) of the interval's snapshot point. They replace those of a message that cannot be read.
 	endGroupTime, endWallTime int64
@@ -180,7 +183,10 @@ func (t *transfer) persist(ctx context.Context, try func() error) error {
 		if err == nil {
 			return nil
 		}
-		if t.problems.note(ctx, uploading, err); !wait.Sleep(ctx, retryPause(since)) {
+		if t.isObsolete != nil && t.isObsolete() {
+			return errStale
+		}
+		if t.problems.note(ctx, t.task, err); !wait.Sleep(ctx, retryPause(since)) {
 			return ctx.Err()
 		}
 	}

@@ -43,9 +43,11 @@ type Report struct {
 	Reached        time.Time
 	Damaged        map[string]string
 	Cursor         string
+	Repairing      int
 }
 
-// Verify checks the next intervals for missing objects, and unless c.Quick for damaged ones.
+// Verify checks the next intervals for missing objects, and unless c.Quick for damaged ones. The last step also
+// checks the continuous backup, unless c.Until is set.
 func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 	archive, err := a.openAsLeader(ctx)
 	if err != nil {
@@ -78,6 +80,17 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 			}
 		}
 	}
+	if err := markDamage(ctx, a); err != nil {
+		return Report{}, err
+	}
+	if r.Cursor == "" && c.Until.IsZero() {
+		found, err := a.Backup.Verify(ctx, c.Quick)
+		if err != nil {
+			return Report{}, fmt.Errorf("cannot check the continuous backup: %v", err)
+		}
+		maps.Copy(r.Damaged, found)
+		r.Repairing += len(found)
+	}
 	return r, nil
 }
 
@@ -109,6 +122,9 @@ func (a *Archiver) checkInterval(ctx context.Context, archive tier.Archive, iv *
 	for name := range found {
 		a.NoteDamage(name)
 	}
+	if len(found) > 0 && slices.ContainsFunc(intervalsInLog(&a.Deps, a.State.Archive()), func(in *state.ArchivedInterval) bool { return in.End == iv.End }) {
+		r.Repairing += len(found)
+	}
 	maps.Copy(r.Damaged, found)
 	r.Intervals, r.Bytes, r.Reached = r.Intervals+1, r.Bytes+objectBytes(iv), time.UnixMilli(iv.LastStoreTime)
 	return nil
@@ -116,19 +132,28 @@ func (a *Archiver) checkInterval(ctx context.Context, archive tier.Archive, iv *
 
 // findMissing lists the objects of an interval, and returns the cause for each that is needed but missing.
 func findMissing(ctx context.Context, store objectstore.Store, archive tier.Archive, iv *state.ArchivedInterval) (map[string]string, error) {
+	missing, _, err := listInterval(ctx, store, archive, iv)
+	return missing, err
+}
+
+// listInterval is findMissing, and also reports whether the needed objects add up to the recorded size.
+func listInterval(ctx context.Context, store objectstore.Store, archive tier.Archive, iv *state.ArchivedInterval) (map[string]string, bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	missing := map[string]string{}
+	missing, size := map[string]string{}, int64(0)
 	for _, o := range readableObjects(iv) {
 		missing[objectName(archive, iv.Upload, o)] = objectstore.ErrNotFound.Error()
 	}
 	for object, err := range store.List(ctx, string(archive)+intervalsDir+iv.Upload.String()+"/") {
 		if err != nil {
-			return nil, fmt.Errorf("cannot list the archive: %v", err)
+			return nil, false, fmt.Errorf("cannot list the archive: %v", err)
+		}
+		if missing[object.Name] != "" {
+			size += object.Size
 		}
 		delete(missing, object.Name)
 	}
-	return missing, nil
+	return missing, size == objectBytes(iv), nil
 }
 
 // findDamaged reads an interval, and adds its damaged objects to found. Each is left out of a further pass, so that it hides no other.

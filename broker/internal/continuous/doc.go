@@ -10,6 +10,7 @@
 // A round (round.go) uploads the committed log from where the last chunk ended. If the archive has reached a new snapshot point, it then uploads that
 // snapshot and a manifest. With [Deps.Log], a round is due every 10 s or 64 MiB; otherwise after each archived interval, and every hour. A new leader
 // learns from a listing where to continue. Once an hour, the objects that newer manifests have replaced are deleted (task.go).
+// The listing is repeated now and then, and after a check (verify.go), so that lost objects are uploaded again.
 //
 // # Invariants
 //
@@ -20,5 +21,5 @@
 //
 // # Concurrency
 //
-// [Task.Lead] runs the rounds and the pruning on one goroutine each. They share nothing. [Task.Last] may be called at any time.
+// [Task.Lead] runs the rounds and the pruning on one goroutine each. They share nothing. The other methods may be called at any time.
 package continuous

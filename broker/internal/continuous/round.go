@@ -22,6 +22,7 @@ type writer struct {
 
 	// What the object store has. It is unknown until listed is set.
 	listed      bool
+	listedAt    time.Time
 	hasManifest bool
 	snapshot    offset.Index    // of the newest manifest
 	uploaded    offset.Index    // the next chunk follows this entry
@@ -32,6 +33,9 @@ type writer struct {
 // step runs a round if one is due.
 func (w *writer) step(ctx context.Context, a *state.Archive) {
 	w.point = w.restorePoint(a)
+	if w.refresh.Swap(false) {
+		w.listed = false
+	}
 	if !w.due() {
 		return
 	}
@@ -84,7 +88,7 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 	// a and w.point were read before the commit index, so the state at that entry has archived and compacted at least as much.
 	at, status := w.deps.Now(), w.deps.Node.Status()
 	through := status.CommitIndex
-	if !w.listed {
+	if !w.listed || time.Since(w.listedAt) >= relistInterval {
 		if err := w.list(ctx); err != nil {
 			return err
 		}
@@ -123,7 +127,7 @@ func (w *writer) archiveLags(a *state.Archive) bool {
 	return len(boundaries) > 1 && boundaries[len(boundaries)-2].Index > a.Boundary
 }
 
-// list finds out what earlier leaders have uploaded.
+// list finds out what the store has, so that the round uploads the rest.
 func (w *writer) list(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -137,15 +141,22 @@ func (w *writer) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	damage, err := w.history.Check(ctx, l, true)
+	if err != nil {
+		return err
+	}
+	if len(damage.Objects) > 0 {
+		w.deps.Logger.Warn("backup is damaged; uploading it again", "objects", len(damage.Objects), "first", damage.Objects[0])
+	}
 	w.uploaded = l.ChainAfter(w.point).Last
 	w.starts = w.uploaded == w.point
-	if w.hasManifest = len(l.Snapshots) > 0; w.hasManifest {
+	if w.hasManifest = len(l.Snapshots) > 0 && !damage.Snapshot; w.hasManifest {
 		w.snapshot = l.Snapshots[len(l.Snapshots)-1]
 		if w.starts { // no chunk follows the archive's end, so continue from the manifest
 			w.uploaded, w.starts = l.ChainAfter(w.snapshot).Last, false
 		}
 	}
-	w.listed = true
+	w.listed, w.listedAt = true, time.Now()
 	return nil
 }
 

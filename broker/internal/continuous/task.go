@@ -26,6 +26,8 @@ const (
 	// quietInterval is the longest time between two rounds without Deps.Log. A short Deps.KeepFor lowers it, or the newest backup of a broker
 	// group without new messages could name archived objects that are deleted.
 	quietInterval = time.Hour
+	// relistInterval is for how long a listing counts. The next round after that looks for lost objects.
+	relistInterval = 10 * time.Minute
 	// eventInterval is the time between two backup events, which tell the other members and later leaders of the backup.
 	eventInterval = time.Hour
 
@@ -53,8 +55,9 @@ type Deps struct {
 
 // Task is the leader task that writes and prunes the backup.
 type Task struct {
-	deps Deps
-	last atomic.Int64 // ms since 1970
+	deps    Deps
+	last    atomic.Int64 // ms since 1970
+	refresh atomic.Bool  // see Refresh
 }
 
 // New returns a Task. If there is a store, call its Lead for each term in which this member is the leader.

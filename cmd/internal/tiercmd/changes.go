@@ -128,6 +128,7 @@ func printLoss(out io.Writer, loss broker.TierLoss) {
 	}
 	if loss.InLog {
 		fmt.Fprintln(out, "They are still on the members' disks, until tier.local_retention removes them.")
+		fmt.Fprintln(out, "Unless the object is skipped, the leader keeps them there and uploads them again.")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
@@ -89,7 +90,13 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 	step("skip --yes nonsense", 1, "has no object nonsense")
 
 	must(t, store.Delete(t.Context(), object))
-	step("verify --quick", 3, "DAMAGED "+object, "raftmq tier skip")
+	store.SetFaults(func(r memstore.Request) (f memstore.Fault) { // so that the repair does not end
+		if r.Method == "Put" && strings.Contains(r.Name, "/data-") {
+			f.Delay = time.Hour
+		}
+		return f
+	})
+	step("verify --quick", 3, "DAMAGED "+object, "being uploaded again")
 	step("verify -o json", 3, `"status": "damaged"`, `"`+object+`": `)
 	step("status", 3, "critical: The archive of g has a damaged or missing object", object)
 	step("skip --dry-run -o json "+object, 0, `"skipped": false`, `"topic": "orders"`)

@@ -22,8 +22,9 @@ type verifyResult struct {
 	Intervals int               `json:"intervals"`
 	Messages  int64             `json:"messages"`
 	Bytes     int64             `json:"bytes"`
-	Damaged   map[string]string `json:"damaged"`         // what is wrong, by the name of the object
-	Error     string            `json:"error,omitempty"` // why the check is incomplete
+	Damaged   map[string]string `json:"damaged"`             // what is wrong, by the name of the object
+	Error     string            `json:"error,omitempty"`     // why the check is incomplete
+	Repairing int               `json:"repairing,omitempty"` // how many of Damaged the leader uploads again
 }
 
 type verifier struct {
@@ -38,7 +39,8 @@ func newVerify(env command.Environment) *cobra.Command {
 		Use:   "verify",
 		Short: "Read the archive, and name every damaged or missing object",
 		Long: `Have each leader download its archive, oldest objects first, and compare it with the replicated checksums. A leader
-makes one request to the store at a time. Nothing is modified, and the command can be interrupted at any time.
+makes one request to the store at a time. Without --until, it also checks the newest continuous backup. It uploads
+damaged and missing objects again if its log still has their content. The command can be interrupted at any time.
 
 The exit code is 0 if the archive is intact, 3 if it is not, and 1 if the check could not be completed.`,
 		Example: "  raftmq tier verify --quick\n  raftmq tier verify --since 24h --group RaftNode00",
@@ -91,8 +93,10 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	switch {
-	case slices.ContainsFunc(results, func(r verifyResult) bool { return len(r.Damaged) > 0 }):
+	case slices.ContainsFunc(results, func(r verifyResult) bool { return len(r.Damaged) > r.Repairing }):
 		return errors.Join(append(failures, command.Unhealthyf("objects are damaged or missing; put them back, or give each up with: raftmq tier skip OBJECT"))...)
+	case slices.ContainsFunc(results, func(r verifyResult) bool { return r.Repairing > 0 }):
+		return errors.Join(append(failures, command.Unhealthyf("objects are damaged or missing, and are being uploaded again; repeat the check later"))...)
 	case !slices.ContainsFunc(results, func(r verifyResult) bool { return r.Status != stateOff }):
 		return errors.New("there is no archive to check; see: raftmq tier status")
 	}
@@ -126,6 +130,9 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 		for _, object := range slices.Sorted(maps.Keys(step.Damaged)) {
 			r.Damaged[object] = step.Damaged[object]
 			fmt.Fprintln(cmd.OutOrStdout(), command.Plain("DAMAGED "+object+": "+step.Damaged[object]))
+		}
+		if r.Repairing += step.Repairing; step.Repairing > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s: the leader uploads %s again from its log\n", r.Group, count(int64(step.Repairing), "object"))
 		}
 		if check.Cursor = step.Cursor; step.Cursor == "" {
 			return nil

@@ -10,6 +10,7 @@
 // A [History] is the backup of one owner of an archive. A leader adds log chunks, snapshots and manifests to it (write.go). A restore lists it, selects
 // the newest manifest and the chunks that follow its snapshot (chain.go), and reads them (read.go). prune.go deletes what newer manifests have replaced.
 // A pointer leads from the name of a broker group to its archive (pointer.go). object.go has the envelope of all these objects, and names.go their names.
+// check.go finds the objects that the newest restore point has lost.
 //
 // # Invariants
 //
