@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // answerBytesMax bounds what a Client reads of one answer.
@@ -199,7 +201,10 @@ func sendRequest(ctx context.Context, c Client, method, path string, body any) (
 }
 
 // transport is one connection for one request: commands make few, to many processes. Proxies of the environment are not asked.
-func transport() *http.Transport { return &http.Transport{DisableKeepAlives: true} }
+func transport() *http.Transport {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) { return machine.Dial(ctx, address) }
+	return &http.Transport{DisableKeepAlives: true, DialContext: dial}
+}
 
 func decodeResponse(c Client, resp *http.Response, out any) error {
 	b, err := io.ReadAll(io.LimitReader(resp.Body, answerBytesMax))

@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"sync"
 	"syscall"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/errno"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 const (
@@ -55,18 +55,18 @@ func (h *memberHandler) getReach(w http.ResponseWriter, r *http.Request) {
 	h.reachCache.Lock()
 	defer h.reachCache.Unlock()
 	if time.Since(h.reachCache.at[st.Name]) > reachTTL {
-		h.reachCache.answers[st.Name], h.reachCache.at[st.Name] = h.reach(st), time.Now()
+		h.reachCache.answers[st.Name], h.reachCache.at[st.Name] = h.reach(context.WithoutCancel(r.Context()), st), time.Now()
 	}
 	reply(w, http.StatusOK, h.reachCache.answers[st.Name])
 }
 
 // reach dials all other members in parallel. The addresses never come from the request.
-func (h *memberHandler) reach(st broker.Status) []Reach {
+func (h *memberHandler) reach(ctx context.Context, st broker.Status) []Reach {
 	all := h.topology.reachTargets(st)
 	var wg sync.WaitGroup
 	for i := range all {
 		for _, d := range []*Dialed{&all[i].Raft, &all[i].Client} {
-			wg.Go(d.dial)
+			wg.Go(func() { d.dial(ctx) })
 		}
 	}
 	wg.Wait()
@@ -106,11 +106,13 @@ func (t *topology) reachTargets(st broker.Status) []Reach {
 	return all
 }
 
-func (d *Dialed) dial() {
+func (d *Dialed) dial(ctx context.Context) {
 	if d.Address == "" {
 		return
 	}
-	conn, err := net.DialTimeout("tcp", d.Address, dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := machine.Dial(ctx, d.Address)
 	if err != nil {
 		d.Error, d.Refused = err.Error(), errno.Is(err, syscall.ECONNREFUSED)
 		return

@@ -21,13 +21,13 @@ var arrows = map[string][]string{
 	"cmd/internal/debug":         {"cmd/internal/command", "cmd/internal/debug/bundle", "broker/state", "internal/offset", "internal/vfs", "raftlog/commitlog"},
 	"cmd/internal/devcmd":        {"cmd/internal/command", "cmd/internal/dev", "cmd/internal/devctl", "cmd/internal/osproc"},
 	"cmd/internal/devctl":        {"cmd/internal/command", "cmd/internal/dev", "internal/wait", "cmd/internal/osproc"},
-	"cmd/internal/raft":          {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs", "internal/wait", "raftlog", "internal/errno"},
+	"cmd/internal/raft":          {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs", "internal/wait", "raftlog", "internal/errno"},
 	"cmd/internal/topic":         {"internal/admin/lightadmin", "remoting/protocol", "internal/litetopic", "internal/priority", "cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "broker/state/compacted"},
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
-	"cmd/internal/process":       {"cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
+	"cmd/internal/process":       {"internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
 	"cmd/internal/command":       {"cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
-	"cmd/internal/backup":        {"cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore"},
+	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},
 	"cmd/internal/commandtest":   {"cmd/internal/command", "cmd/internal/dev", "config", "internal/vfs", "internal/wait"},
@@ -54,7 +54,7 @@ var arrows = map[string][]string{
 	"internal/litegroup":         {},
 	"cmd/internal/migrate":       {"internal/priority", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "internal/topicretention", "broker/state/compacted"},
 	"cmd/internal/mqadmin":       {"internal/loss", "internal/statictopic", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
-	"console":                    {"internal/loss", "internal/admin/lightadmin", "internal/litetopic", "internal/statictopic", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "internal/topicretention", "broker/state/compacted"},
+	"console":                    {"internal/machine", "internal/loss", "internal/admin/lightadmin", "internal/litetopic", "internal/statictopic", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "internal/topicretention", "broker/state/compacted"},
 	"console/web":                {},
 	"broker":                     {"internal/loss", "internal/deadletter", "remoting/protocol/fastjson", "internal/statictopic", "internal/namesrvkv", "internal/priority", "broker/state/light", "broker/state", "broker/filter", "broker/access", "raftlog", "raftlog/commitlog", "consumequeue", "client", "remoting", "remoting/protocol", "remoting/message", "internal/admin", "internal/offset", "internal/vfs", "internal/awake", "internal/metric", "internal/release", "internal/wait", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "internal/objectstore", "internal/tier*", "internal/nodes/layout", "internal/litegroup", "internal/litetopic", "broker/state/litesub", "internal/admin/lightadmin", "broker/state/compacted"},
 	"console/internal/history":   {"broker", "internal/vfs"},
@@ -118,6 +118,8 @@ var arrows = map[string][]string{
 	"test/pages":                 {"client", "internal/offset", "remoting/protocol", "remoting/message"},
 	"test/robustness":            {"*"},
 
+	"internal/machine":             {"internal/objectstore"},
+	"cmd/internal/histories":       {},
 	"internal/simcluster":          {"*"},
 	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},
 
@@ -140,7 +142,7 @@ var arrows = map[string][]string{
 	"internal/objectstore/s3store":   {"internal/objectstore"},
 	"internal/objectstore/storetest": {"internal/objectstore"},
 	"test/s3":                        {"config", "internal/objectstore/s3store", "internal/wait"},
-	"cmd/internal/tierstore":         {"config", "internal/objectstore*", "internal/vfs"},
+	"cmd/internal/tierstore":         {"internal/machine", "config", "internal/objectstore*", "internal/vfs"},
 
 	"internal/tier": {"internal/objectstore", "internal/offset", "consumequeue"},
 
@@ -245,7 +247,7 @@ var homes = []struct {
 	{"github.com/anishathalye/porcupine", []string{"test/linear"}},
 	{"net/http", []string{"console", "cmd", "bench", "test/pages", "internal/objectstore/s3store"}},
 	{"github.com/minio/minio-go", []string{"internal/objectstore/s3store", "test/s3"}},
-	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/simcluster", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
+	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/machine", "internal/simcluster", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
 	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
 	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3"}},

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/errno"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // checkIsolated returns nil if the cluster file of a rehearsal names no node and no NameServer of a running cluster. A NameServer would prefer the restored
@@ -54,9 +55,7 @@ func (o *restoreCommand) registeredAt(ctx context.Context, address string) (regi
 		return nil, false, err
 	}
 	if dial == nil {
-		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
-		}
+		dial = machine.Dial
 	}
 	var refused atomic.Bool
 	c, err := client.New(client.Options{NameServers: []string{address}, Dial: func(ctx context.Context, address string) (net.Conn, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/tierstore"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/admin/restore"
+	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/tier"
 	bucket "github.com/raftmq/raftmq/internal/tier/backup"
@@ -77,7 +78,7 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	store, err := o.openBucket(c)
+	store, err := o.openBucket(cmd.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (o *restoreCommand) bucketGroups(c *config.Config) ([]*config.Broker, error
 	return groups, nil
 }
 
-func (o *restoreCommand) openBucket(c *config.Config) (objectstore.Store, error) {
+func (o *restoreCommand) openBucket(ctx context.Context, c *config.Config) (objectstore.Store, error) {
 	switch {
 	case !c.Tier.Enabled():
 		return nil, command.Usagef("--from-bucket: %v", tierstore.ErrNoTier)
@@ -148,7 +149,7 @@ func (o *restoreCommand) openBucket(c *config.Config) (objectstore.Store, error)
 	case !o.bucket.readOnly && c.Tier.Rehearsal:
 		return nil, command.Usagef("the cluster file has tier rehearsal = true; add --read-only, or use the cluster file for production")
 	}
-	return tierstore.Open(c)
+	return tierstore.OpenOn(machine.Of(ctx), c)
 }
 
 // prepare finds what to restore into g, or what an earlier run has restored.

@@ -48,6 +48,9 @@ func (a *Admin) Login() (Login, error) {
 
 // Dialer returns how the command connects to the client ports of brokers; nil means in plain text.
 func (a *Admin) Dialer() (func(ctx context.Context, address string) (net.Conn, error), error) {
+	if dial := a.Settings.Env.Dial; dial != nil {
+		return dial, nil
+	}
 	c, err := a.Context()
 	if err != nil {
 		return nil, err

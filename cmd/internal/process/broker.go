@@ -22,7 +22,7 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	osproc.AnnouncePIDFile(o.PidFile)
 	asked, atOnce, cancel := withStop(ctx)
 	defer cancel()
-	p, err := newProcess(o.Env, o.Config)
+	p, err := newProcess(ctx, o.Env, o.Config)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (m *members) of(group string) *member {
 
 // brokers makes a member of every group of which node is a peer, on open ports. Nothing runs yet.
 func (p *process) brokers(node string) (*members, error) {
-	store, err := openTier(&p.config.Config)
+	store, err := openTier(p.machine, &p.config.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -70,6 +70,9 @@ func (p *process) handshakeFailed() func(net.Addr, error) {
 
 // listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it is for this machine, or has a token.
 func (p *process) listen(name, address string, protocols ...string) (net.Listener, error) {
+	if p.machine.Listen != nil {
+		return p.machine.Listen(address)
+	}
 	ln, err := p.ports.listen(name, address)
 	if err == nil && name != "admin" && !strings.HasPrefix(name, "raft.") { // a member that cannot tell how it is may be restarted
 		ln = spare(ln, p.logger)
@@ -99,10 +102,10 @@ func (p *process) dialForClients() dialer {
 	return dial
 }
 
-// dial returns how this node reaches others by TLS, nil if it does not.
+// dial returns how this node reaches others, nil for plain TCP.
 func (p *process) dial() func(ctx context.Context, address string) (net.Conn, error) {
 	if p.certificates == nil || !p.config.TLS.BetweenNodes {
-		return nil
+		return p.machine.Dial
 	}
 	return p.certificates.Dial
 }

@@ -83,7 +83,7 @@ func (p *process) proxyOptions(ln net.Listener) proxy.Options {
 // RunProxy serves the clients of RocketMQ 5 without a member of its own until ctx ends or a signal asks for it.
 func RunProxy(ctx context.Context, o Options) error {
 	c := o.Config
-	p, err := newProcess(o.Env, c)
+	p, err := newProcess(ctx, o.Env, c)
 	if err != nil {
 		return err
 	}

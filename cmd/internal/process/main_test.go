@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		appendLine(os.Getenv(startsVariable))
 		panic("of a goroutine that nobody recovers")
 	case "fails while it serves":
-		p, err := newProcess(command.ThisProcess(), &config.Loaded{Config: config.Default()})
+		p, err := newProcess(context.Background(), command.ThisProcess(), &config.Loaded{Config: config.Default()})
 		if err != nil {
 			panic(err)
 		}

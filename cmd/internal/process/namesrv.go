@@ -17,7 +17,7 @@ import (
 func RunNameServer(ctx context.Context, o Options) error {
 	osproc.AnnouncePIDFile(o.PidFile)
 	c := o.Config
-	p, err := newProcess(o.Env, c)
+	p, err := newProcess(ctx, o.Env, c)
 	if err != nil {
 		return err
 	}

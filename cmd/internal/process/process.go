@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -31,6 +32,7 @@ type process struct {
 	metrics  *prometheus.Registry
 	ports    *listeners
 	notifier notifier
+	machine  machine.Simulated
 	// certificates are this node's; nil if it has none.
 	certificates *tlsport.Certificates
 	// nameServerReady says what the NameServer of this process waits for; nil if there is none.
@@ -44,7 +46,7 @@ type process struct {
 }
 
 // newProcess makes the logger and the registry, bounds memory by the cgroup and logs the effective configuration once.
-func newProcess(env command.Environment, c *config.Loaded) (*process, error) {
+func newProcess(ctx context.Context, env command.Environment, c *config.Loaded) (*process, error) {
 	ports, err := inheritedListeners(env.Environ)
 	if err != nil {
 		return nil, err
@@ -55,6 +57,7 @@ func newProcess(env command.Environment, c *config.Loaded) (*process, error) {
 		metrics:  prometheus.NewRegistry(),
 		ports:    ports,
 		notifier: notifierOf(env.Environ),
+		machine:  machine.Of(ctx),
 	}
 	p.notifier.supervised = ports.supervised
 	p.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())

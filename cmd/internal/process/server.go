@@ -27,7 +27,7 @@ type ServerOptions struct {
 
 // RunServer serves with NameServer, broker and admin port until ctx ends or a signal asks for it.
 func RunServer(ctx context.Context, o ServerOptions) error {
-	p, err := newProcess(o.Env, o.Config)
+	p, err := newProcess(ctx, o.Env, o.Config)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/tierstore"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/objectstore"
 )
 
@@ -33,11 +34,11 @@ func rehearsalSecret(secret []byte) []byte {
 }
 
 // openTier opens the object store, if there is one.
-func openTier(c *config.Config) (objectstore.Store, error) {
+func openTier(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	if !c.Tier.Enabled() {
 		return nil, nil
 	}
-	return tierstore.Open(c)
+	return tierstore.OpenOn(m, c)
 }
 
 const probeInterval = time.Minute

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/errno"
+	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -155,7 +155,9 @@ func (r *localMember) silent(ctx context.Context, voters []string) []string {
 
 // silence is what is known of a peer that may live, "" if it does not.
 func silence(ctx context.Context, p config.Peer) string {
-	conn, err := (&net.Dialer{Timeout: command.LookTimeout}).DialContext(ctx, "tcp", p.Raft)
+	ctx, cancel := command.WithTimeout(ctx, command.LookTimeout)
+	defer cancel()
+	conn, err := machine.Dial(ctx, p.Raft)
 	switch {
 	case err == nil:
 		conn.Close()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/objectstore/dirstore"
 	"github.com/raftmq/raftmq/internal/objectstore/s3store"
@@ -24,18 +25,24 @@ import (
 var ErrNoTier = errors.New("the cluster file has no tier block with a bucket or a directory")
 
 // Open returns the store of a cluster. It reads the credentials and the CA file, but does not contact the store.
-func Open(c *config.Config) (objectstore.Store, error) {
-	store, err := open(c)
+func Open(c *config.Config) (objectstore.Store, error) { return OpenOn(machine.Simulated{}, c) }
+
+// OpenOn is Open on a machine that may be simulated.
+func OpenOn(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
+	store, err := open(m, c)
 	if err == nil && c.Tier.Rehearsal {
 		store = readOnly{store}
 	}
 	return store, err
 }
 
-func open(c *config.Config) (objectstore.Store, error) {
+func open(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	t := c.Tier
 	if !t.Enabled() {
 		return nil, ErrNoTier
+	}
+	if m.Bucket != nil {
+		return m.Bucket, nil
 	}
 	if t.Directory != "" {
 		return dirstore.New(vfs.OS(), filepath.ToSlash(Location(c))), nil

@@ -1,0 +1,34 @@
+package machine
+
+import (
+	"context"
+	"net"
+
+	"github.com/raftmq/raftmq/internal/objectstore"
+)
+
+// Simulated replaces a machine's network and object store. Nil fields stand for the real ones.
+type Simulated struct {
+	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	Listen func(address string) (net.Listener, error)
+	Bucket objectstore.Store
+}
+
+type key struct{}
+
+// With returns a context for what runs on m.
+func With(ctx context.Context, m Simulated) context.Context { return context.WithValue(ctx, key{}, m) }
+
+// Of returns the machine of a context, or the zero value.
+func Of(ctx context.Context) Simulated {
+	m, _ := ctx.Value(key{}).(Simulated)
+	return m
+}
+
+// Dial opens a TCP connection from the machine of ctx.
+func Dial(ctx context.Context, address string) (net.Conn, error) {
+	if dial := Of(ctx).Dial; dial != nil {
+		return dial(ctx, address)
+	}
+	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+}
