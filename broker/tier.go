@@ -6,7 +6,9 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/archive"
 	"github.com/raftmq/raftmq/broker/internal/stats"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 // TierStatus is a member's view of the second tier. Only the leader knows why uploads or deletions fail.
@@ -84,12 +86,15 @@ type TierLostRange struct {
 var ErrTierRefused = archive.ErrRefused
 
 // TierAdmin operates the second tier. Its methods wait for the object store. All but BytesByTopic return raftlog.ErrNotLeader on a follower.
-type TierAdmin struct{ archiver *archive.Archiver }
+type TierAdmin struct {
+	archiver *archive.Archiver
+	member   *member
+}
 
 // NewTierAdmin returns nil until the member has recovered.
 func NewTierAdmin(b *Broker) *TierAdmin {
 	if m := b.member.Load(); m != nil {
-		return &TierAdmin{m.archiver}
+		return &TierAdmin{m.archiver, m}
 	}
 	return nil
 }
@@ -148,4 +153,17 @@ func (m *member) objectDamaged(e *tier.DamagedError) {
 
 func tierMetrics(s archive.Status) stats.Tier {
 	return stats.Tier{InUse: s.State != archive.StateOff, HasProblem: s.Problem != "", Lag: s.Lag, LagBytes: s.LagBytes, Bytes: s.Bytes, State: s.State, Damaged: s.Damaged}
+}
+
+// LossReport counts the unread, pending and consumed messages that a change would destroy.
+type LossReport = loss.Report
+
+// DiscardLoss says what Discard would give up. It does not need the store.
+func (a *TierAdmin) DiscardLoss(ctx context.Context) (LossReport, error) {
+	m := a.member
+	if !m.self.HasLease() {
+		return LossReport{}, raftlog.ErrNotLeader
+	}
+	report, err := m.backlog.Check(ctx, m.State.NonBlocking(), loss.Query{Scope: loss.Archive})
+	return report.Truncated(), err
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -34,6 +35,8 @@ type TopicChanged struct {
 	Addr string
 	Was  *protocol.TopicConfig // nil: it was made
 	Is   protocol.TopicConfig
+	// Warning says which stored messages the change hides or expires, and how to undo that. It may have several lines.
+	Warning string
 
 	unmetRetention string // protocol.UnmetRetentionField of the topic that this one is a copy of
 }
@@ -52,6 +55,7 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 	if err != nil {
 		return nil, err
 	}
+	warnOfExpiry(ctx, a.client, all, c.Attributes)
 	var done []TopicChanged
 	var failures []error
 	for _, t := range all {
@@ -217,18 +221,24 @@ func (a *Admin) hides(ctx context.Context, t *TopicChanged, allowed bool) error 
 	from, to := readable(&t.Is), readable(t.Was)
 	written := t.Is.WriteQueueNums > t.Is.ReadQueueNums && (t.Was == nil || t.Was.WriteQueueNums <= t.Was.ReadQueueNums)
 	switch {
-	case allowed:
-		return nil
-	case written:
+	case written && !allowed:
 		return fmt.Errorf("%w: %d write queues and %d read queues", ErrUnread, t.Is.WriteQueueNums, t.Is.ReadQueueNums)
 	case from >= to:
 		return nil
 	}
-	held, err := a.held(ctx, t.Addr, t.Is.TopicName, from)
-	if err != nil || held == 0 {
-		return err
+	report, err := lossAt(ctx, a.client, t.Addr, loss.Query{Scope: loss.All, Topic: t.Is.TopicName, FromQueue: from})
+	held, lag := report.Messages(), whoHasNotRead(report)
+	if held > 0 {
+		t.warn(fmt.Sprintf("hiding the queues %d to %d hides %s\nthey return if the queues are made readable within the retention", from, to-1, report))
 	}
-	lag, err := a.unread(ctx, t.Addr, t.Is.TopicName, from)
+	if allowed {
+		return nil
+	}
+	if IsCode(err, protocol.RequestCodeNotSupported) { // RocketMQ, or raftmq before 0.8
+		if held, err = a.held(ctx, t.Addr, t.Is.TopicName, from); err == nil && held > 0 {
+			lag, err = a.unread(ctx, t.Addr, t.Is.TopicName, from)
+		}
+	}
 	if err != nil || lag == "" {
 		return err
 	}

@@ -52,6 +52,7 @@ func DefaultBroker() Broker {
 			CommitlogFileSize: GiB,
 			TailCache:         32 * MiB,
 			Retention:         3 * Day,
+			RetentionUndo:     time.Hour,
 			DeleteAt:          []string{},
 			DiskFreeMin:       GiB,
 			DiskReserve:       256 * MiB,

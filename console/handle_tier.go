@@ -200,3 +200,13 @@ func (c TierClient) TakeOverArchive(ctx context.Context, group string) error {
 func (c TierClient) DiscardArchive(ctx context.Context, group, archive string) error {
 	return Client(c).change(ctx, http.MethodPost, groupPath(group, "tier", "discard"), tierArchive{archive}, nil)
 }
+
+func findDiscardLoss(r tierRequest, _ struct{}) (broker.LossReport, error) {
+	return r.admin.DiscardLoss(r.Context())
+}
+
+// DiscardLoss returns the messages that DiscardArchive would give up.
+func (c TierClient) DiscardLoss(ctx context.Context, group string) (report broker.LossReport, err error) {
+	err = Client(c).change(ctx, http.MethodPost, groupPath(group, "tier", "discard", "loss"), struct{}{}, &report)
+	return report, err
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/statictopic"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -126,9 +127,9 @@ func putTopic(r *http.Request, t TopicChange) (groupChange, error) {
 	if t.Queues < 1 {
 		return nil, badParameter{"queues", say("no_queues", "a topic needs at least one queue")}
 	}
-	retention, err := topicretention.Parse(t.Retention)
-	if err != nil && t.Retention != "" && t.Retention != defaultRetention {
-		return nil, badParameter{"retention", say("bad_retention", "write the retention with a unit, from 1m to 36500d, such as 90m, 12h or 30d")}
+	retention, err := parseRetention(t.Retention)
+	if err != nil && t.Retention != "" {
+		return nil, err
 	}
 	expiration, err := lightadmin.ParseExpiration(t.LiteExpiration)
 	if err != nil && t.LiteExpiration != "" {
@@ -215,3 +216,30 @@ func deleteTopic(r *http.Request, _ struct{}) (groupChange, error) {
 
 // appliedEvery is the interval at which a handler polls the local member for a change.
 const appliedEvery = 20 * time.Millisecond
+
+// newRetention is the body of POST /v1/groups/{group}/topics/{topic}/loss.
+type newRetention struct {
+	Retention string `json:"retention"` // as in TopicChange
+}
+
+// parseRetention returns 0 for the retention of the broker group.
+func parseRetention(text string) (time.Duration, error) {
+	retention, err := topicretention.Parse(text)
+	if err != nil && text != defaultRetention {
+		return 0, badParameter{"retention", say("bad_retention", "write the retention with a unit, from 1m to 36500d, such as 90m, 12h or 30d")}
+	}
+	return retention, nil
+}
+
+func findExpiryLoss(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body newRetention) (broker.LossReport, error) {
+	retention, err := parseRetention(body.Retention)
+	if err != nil {
+		return broker.LossReport{}, err
+	}
+	to := o.target(i)
+	report, err := admin.CheckLoss(ctx, admin.LeaderAt(to.client, to.address), loss.Query{Scope: loss.Age, Topic: r.PathValue("topic"), Retention: retention})
+	if !callerOf(r).seesCluster() { // the items name other users' consumer groups
+		report.Items, report.More = nil, 0
+	}
+	return report, err
+}

@@ -122,6 +122,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		group("GET /consumers/{consumer}/dead-letters", "/consumers/hr/dead-letters", "", denied, bodyOfB),
 		group("GET /consumers/{consumer}/dead-letters/export", "/consumers/hr/dead-letters/export?format=csv", "", denied, bodyOfB),
 
+		group("POST /topics/{topic}/loss", "/topics/payroll/loss", `{"retention":"1m"}`, denied, `"unread":`),
 		group("PUT /topics/{topic}", "/topics/payroll", `{"queues":2}`, denied, `"write_queues":2`),
 		group("POST /topics/{topic}/messages", "/topics/payroll/messages", `{"body":"x"}`, denied, `"id"`),
 		group("POST /consumers/{consumer}/reset", "/consumers/hr/reset", `{"to":"last","dry_run":true}`, denied, "payroll"),
@@ -150,6 +151,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		{"DELETE /v1/drain", "/v1/drain", "", denied, `"safe":false`},
 		group("POST /raft/boundary", "/raft/boundary", "", denied, `"index"`),
 		group("POST /tier/verify", "/tier/verify", `{}`, denied, noArchive),
+		group("POST /tier/discard/loss", "/tier/discard/loss", `{}`, denied, `"unread":0`),
 		group("POST /tier/loss", "/tier/loss", `{"object":"x"}`, denied, noArchive),
 		group("POST /tier/skip", "/tier/skip", `{"object":"x"}`, denied, noArchive),
 		group("POST /tier/take-over", "/tier/take-over", `{}`, denied, noArchive),

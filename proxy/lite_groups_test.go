@@ -201,7 +201,7 @@ func TestLiteTopicsKeepTheirOrderThroughAResizeAndARetirement(t *testing.T) {
 			t.Fatal(err)
 		}
 		sendLite(t, app, moving, "2", "3")
-		retirer := placement.Retirer{Cluster: operator, Group: secondGroup, Patience: time.Minute, Report: func(string) {}}
+		retirer := placement.Retirer{Cluster: operator, Group: secondGroup, DiscardHistory: true, Patience: time.Minute, Report: func(string) {}}
 		if err := retirer.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}

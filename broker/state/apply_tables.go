@@ -20,9 +20,12 @@ func (m *machine) applyPutTopic(e entry, payload []byte, r *raftlog.Result) {
 			return
 		}
 	}
-	m.mu.Lock()
 	if old == nil {
 		t.ID = m.meta.nextTopic
+	}
+	m.noteTopicRetention(old, t) // first, so that whoever sees the new retention sees the former one too
+	m.mu.Lock()
+	if old == nil {
 		m.meta.nextTopic++
 	}
 	m.meta.topicVersion = m.meta.topicVersion.next(e.wallTime)
@@ -79,6 +82,9 @@ func (m *machine) applyDeleteTopic(e entry, payload []byte, r *raftlog.Result) {
 	}
 	m.mu.Unlock()
 	m.removeRecord(tableTopics, topicKey(t.ID))
+	if retentionsOf(m).Remove(t.ID) {
+		m.removeRecord(tableRetentions, topicKey(t.ID))
+	}
 	e.out.dropAdvances(t.ID)
 	e.out.topics = append(e.out.topics, name)
 }

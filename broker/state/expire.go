@@ -1,13 +1,19 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/raftmq/raftmq/broker/state/undo"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -64,8 +70,9 @@ func (t *firstOrdinalTable) set(k consumequeue.Key, first offset.Queue) {
 }
 
 // firstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. It does not need m.mu.
-func (m *machine) firstOrdinal(k consumequeue.Key) offset.Queue {
-	t := firstOrdinalsOf(m)
+func (m *machine) firstOrdinal(k consumequeue.Key) offset.Queue { return firstOrdinalsOf(m).get(k) }
+
+func (t *firstOrdinalTable) get(k consumequeue.Key) offset.Queue {
 	if !t.used.Load() {
 		return 0
 	}
@@ -74,16 +81,20 @@ func (m *machine) firstOrdinal(k consumequeue.Key) offset.Queue {
 	return t.queues[k]
 }
 
-// removeFirstOrdinal forgets a queue of a topic that is deleted.
-func (m *machine) removeFirstOrdinal(k consumequeue.Key) {
-	if m.firstOrdinal(k) == 0 {
-		return
-	}
-	t := firstOrdinalsOf(m)
+func (t *firstOrdinalTable) remove(k consumequeue.Key) (found bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	_, found = t.queues[k]
 	delete(t.queues, k)
-	m.removeRecord(tableFirstOrdinals, queueKey(k))
+	return found
+}
+
+// removeFirstOrdinal forgets a queue of a topic that is deleted.
+func (m *machine) removeFirstOrdinal(k consumequeue.Key) {
+	m.hideBelow(k, 0)
+	if firstOrdinalsOf(m).remove(k) {
+		m.removeRecord(tableFirstOrdinals, queueKey(k))
+	}
 }
 
 // FirstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. The queue may begin later, because old log was
@@ -99,7 +110,11 @@ type Expiry struct {
 // AppendExpireQueues appends the command that expires messages. decidedAt is [State.TopicsVersion] from before the caller read the retentions. The result is
 // Stale if a topic or a setting has changed since, so no message expires by a retention that has been raised meanwhile.
 func AppendExpireQueues(dst []byte, decidedAt DataVersion, all []Expiry) []byte {
-	dst, start := commitlog.BeginSubRecord(dst, uint8(KindExpireQueues), kindVersion, 0)
+	return appendExpiries(dst, KindExpireQueues, decidedAt, all)
+}
+
+func appendExpiries(dst []byte, kind Kind, decidedAt DataVersion, all []Expiry) []byte {
+	dst, start := commitlog.BeginSubRecord(dst, uint8(kind), kindVersion, 0)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(decidedAt.Counter))
 	for _, e := range all {
 		dst = binary.BigEndian.AppendUint32(dst, e.Queue.Topic)
@@ -119,19 +134,23 @@ func decodeExpireQueues(b []byte) (topicCounter int64, all []Expiry, ok bool) {
 	return topicCounter, all, r.ok()
 }
 
-func (m *machine) applyExpireQueues(_ entry, payload []byte, r *raftlog.Result) {
-	topicCounter, all, ok := decodeExpireQueues(payload)
-	switch {
+// admitExpiries sets the result of a command that expires or hides messages, and returns what is to be applied.
+func (m *machine) admitExpiries(payload []byte, r *raftlog.Result) []Expiry {
+	switch topicCounter, all, ok := decodeExpireQueues(payload); {
 	case !ok:
 		r.Code = Invalid
-		return
 	case topicCounter != m.meta.topicVersion.Counter:
 		r.Code = Stale
-		return
+	default:
+		r.Code = OK
+		return all
 	}
-	r.Code = OK
+	return nil
+}
+
+func (m *machine) applyExpireQueues(_ entry, payload []byte, r *raftlog.Result) {
 	leased := m.firstLeasedOrdinals()
-	for _, e := range all {
+	for _, e := range m.admitExpiries(payload, r) {
 		t, present := m.ids.get(e.Queue.Topic), m.firstOrdinal(e.Queue)
 		if t == nil || e.First > m.queues.Next(e.Queue) {
 			continue
@@ -145,6 +164,7 @@ func (m *machine) applyExpireQueues(_ entry, payload []byte, r *raftlog.Result) 
 		if first > present {
 			firstOrdinalsOf(m).set(e.Queue, first)
 			m.putRecord(tableFirstOrdinals, queueKey(e.Queue), offsetBytes(first))
+			m.hideBelow(e.Queue, hiddenOf(m).get(e.Queue))
 		}
 	}
 }
@@ -189,7 +209,7 @@ func (m *machine) stopAtPending(t *Topic, queue int32, from, to offset.Queue) of
 
 // leasesExpired reports whether p asks to lease a message of queue k that has expired since the pop read it.
 func (m *machine) leasesExpired(k consumequeue.Key, p *leasePayload) bool {
-	first := m.firstOrdinal(k)
+	first := m.firstVisible(k)
 	if first == 0 {
 		return false
 	}
@@ -247,4 +267,150 @@ func (rd MessageReader) PendingGroupTime(p offset.Physical) (int64, error) {
 	}
 	m, err := rd.archivedAt(p, false, err)
 	return m.GroupTime, err
+}
+
+// While a change of retention can be undone (design D46), messages are hidden instead. Queries and pops treat them as
+// expired, but they are archived and kept, and the ordinal below which they are hidden can fall again.
+
+const (
+	KindHideQueues    Kind = 58 // sets the ordinals below which queues are hidden
+	KindNoteRetention Kind = 59 // records the retention of the broker group
+
+	tableHidden     uint8 = 35
+	tableRetentions uint8 = 36
+)
+
+func init() {
+	registerCommands(
+		commandSpec{kind: KindHideQueues, name: "hideQueues", level: LevelSafeguards, apply: (*machine).applyHideQueues,
+			payload:   "as expireQueues; an ordinal that is not above the first ordinal reveals the queue",
+			onlyIf:    "the counter is the present one; each: the ordinal is not beyond the queue's end. It stops at a leased or pending message",
+			otherwise: "3; 0, that queue skipped"},
+		commandSpec{kind: KindNoteRetention, name: "noteRetention", level: LevelSafeguards, apply: (*machine).applyNoteRetention,
+			payload: "i64 retention of the broker group, the largest value for unlimited; i64 undo period; both in ns",
+			onlyIf:  "the retention is positive and the period is not negative", otherwise: "4"})
+}
+
+var hiddenOf = registerTable(
+	tableSpec{table: tableHidden, name: "hidden", key: "u32 topic id, i32 queue id", value: "i64 ordinal of the first message that is not hidden"},
+	func() *firstOrdinalTable { return &firstOrdinalTable{queues: map[consumequeue.Key]offset.Queue{}} })
+
+type retentionTable struct{ undo.Table }
+
+var retentionsOf = registerTable(
+	tableSpec{table: tableRetentions, name: "retentions", key: "u32 topic id, all ones for the broker group",
+		value: "i64 noted retention and i64 undo period of the broker group, in ns; i64 group time at which a topic was created with a retention, " +
+			"or 0; up to 8 times i64 former retention in ns and i64 group time of its replacement"},
+	func() *retentionTable { return &retentionTable{} })
+
+func (t *retentionTable) restore(k, v reader) bool {
+	h, ok := undo.Decode(v.src)
+	t.Put(k.uint32(), h)
+	return ok && k.ok()
+}
+
+func (t *retentionTable) records(add func(key string, value []byte)) {
+	for id, h := range t.All() {
+		add(topicKey(id), h.Encode())
+	}
+}
+
+// RetentionHistory returns the former retentions of a topic, or of the broker group for undo.BrokerGroup.
+func (s *State) RetentionHistory(topic uint32) undo.History {
+	return retentionsOf(s.live.Load()).Of(topic)
+}
+
+func (m *machine) putRetentionHistory(id uint32, h undo.History) {
+	retentionsOf(m).Put(id, h)
+	m.putRecord(tableRetentions, topicKey(id), h.Encode())
+}
+
+// noteTopicRetention records the retention that t replaces. old is nil for a new topic.
+func (m *machine) noteTopicRetention(old, t *Topic) {
+	own, now := topicretention.Of(t.Attributes), m.meta.groupTime
+	switch {
+	case m.meta.featureLevel < LevelSafeguards:
+	case old == nil && own > 0:
+		m.putRetentionHistory(t.ID, undo.History{Created: max(now, 1)})
+	case old != nil && topicretention.Of(old.Attributes) != own:
+		group := retentionsOf(m).Of(undo.BrokerGroup)
+		former := cmp.Or(topicretention.Of(old.Attributes), group.Longest(now, group.Period), undo.Unlimited)
+		m.putRetentionHistory(t.ID, retentionsOf(m).Of(t.ID).Replaced(former, now, group.Period))
+	}
+}
+
+// AppendNoteRetention appends the command that records the retention of the broker group, and the undo period.
+func AppendNoteRetention(dst []byte, retention, period time.Duration) []byte {
+	dst, start := commitlog.BeginSubRecord(dst, uint8(KindNoteRetention), kindVersion, 0)
+	dst = binary.BigEndian.AppendUint64(dst, uint64(retention))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(period))
+	commitlog.FinishSubRecord(dst, start)
+	return dst
+}
+
+func (m *machine) applyNoteRetention(_ entry, payload []byte, r *raftlog.Result) {
+	from := reader{src: payload}
+	retention, period := time.Duration(from.int64()), time.Duration(from.int64())
+	if !from.ok() || retention <= 0 || period < 0 {
+		r.Code = Invalid
+		return
+	}
+	h := retentionsOf(m).Of(undo.BrokerGroup)
+	if retention < h.Present {
+		h = h.Replaced(h.Present, m.meta.groupTime, period)
+	}
+	h.Present, h.Period, r.Code = retention, period, OK
+	m.putRetentionHistory(undo.BrokerGroup, h)
+}
+
+// AppendHideQueues appends the command that hides the messages below the given ordinals, and reveals those from there
+// on. decidedAt is as for [AppendExpireQueues].
+func AppendHideQueues(dst []byte, decidedAt DataVersion, all []Expiry) []byte {
+	return appendExpiries(dst, KindHideQueues, decidedAt, all)
+}
+
+func (m *machine) applyHideQueues(_ entry, payload []byte, r *raftlog.Result) {
+	leased := m.firstLeasedOrdinals()
+	for _, e := range m.admitExpiries(payload, r) {
+		if t := m.ids.get(e.Queue.Topic); t != nil && e.First <= m.queues.Next(e.Queue) {
+			if at, ok := leased[e.Queue]; ok {
+				e.First = min(e.First, at)
+			}
+			m.hideBelow(e.Queue, m.stopAtPending(t, e.Queue.Queue, m.firstOrdinal(e.Queue), e.First))
+		}
+	}
+}
+
+// hideBelow keeps a record only while it hides something that has not expired.
+func (m *machine) hideBelow(k consumequeue.Key, first offset.Queue) {
+	if first > m.firstOrdinal(k) {
+		hiddenOf(m).set(k, first)
+		m.putRecord(tableHidden, queueKey(k), offsetBytes(first))
+	} else if hiddenOf(m).remove(k) {
+		m.removeRecord(tableHidden, queueKey(k))
+	}
+}
+
+// firstVisible reads the hidden ordinal first, because Apply removes that after it has raised the first ordinal.
+func (m *machine) firstVisible(k consumequeue.Key) offset.Queue {
+	return max(hiddenOf(m).get(k), m.firstOrdinal(k))
+}
+
+// FirstVisible returns the ordinal below which the messages of queue k have expired or are hidden.
+func (s *State) FirstVisible(k consumequeue.Key) offset.Queue { return s.live.Load().firstVisible(k) }
+
+// KeptFrom is [State.DenseFrom] with the hidden messages.
+func (s *State) KeptFrom(k consumequeue.Key) offset.Queue {
+	if !s.ready.Load() {
+		return 0
+	}
+	return s.firstKept(k, s.store.Range(k)) + s.Origin(k)
+}
+
+// HiddenQueues returns the queues that have hidden messages, in no order.
+func (s *State) HiddenQueues() []consumequeue.Key {
+	t := hiddenOf(s.live.Load())
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return slices.Collect(maps.Keys(t.queues))
 }

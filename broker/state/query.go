@@ -208,7 +208,7 @@ func (rd MessageReader) denseUnits(dst []consumequeue.Unit, k consumequeue.Key, 
 
 // localUnits reads units of the log from an ordinal on.
 func (s *State) localUnits(dst []consumequeue.Unit, k consumequeue.Key, from offset.Queue, max int) ([]consumequeue.Unit, error) {
-	if !s.ready.Load() || from < s.FirstOrdinal(k) {
+	if !s.ready.Load() || from < s.FirstVisible(k) {
 		return dst, consumequeue.ErrOutOfRange
 	}
 	dst, err := s.store.Read(dst, k, from, max)

@@ -115,6 +115,11 @@ func (rd MessageReader) view(c *coldArchive) tier.View {
 
 // firstReadable returns the first ordinal of queue k, given the ordinals that the log has.
 func (s *State) firstReadable(k consumequeue.Key, local offset.Range) offset.Queue {
+	return max(min(hiddenOf(s.live.Load()).get(k), local.Max), s.firstKept(k, local))
+}
+
+// firstKept is firstReadable with the hidden messages.
+func (s *State) firstKept(k consumequeue.Key, local offset.Range) offset.Queue {
 	first := local.Min
 	if s.Archive() != nil {
 		first = min(first, s.FirstArchived(k))
@@ -206,7 +211,7 @@ func (rd MessageReader) archivedAt(p offset.Physical, withBytes bool, notLocal e
 	default:
 		m, err = rd.view(c).UnitAt(p)
 	}
-	if errors.Is(err, tier.ErrNotArchived) || err == nil && (s.TopicByID(m.Queue.Topic) == nil || m.Ordinal < s.FirstOrdinal(m.Queue)) {
+	if errors.Is(err, tier.ErrNotArchived) || err == nil && (s.TopicByID(m.Queue.Topic) == nil || m.Ordinal < s.FirstVisible(m.Queue)) {
 		return tier.Message{}, fmt.Errorf("message at %d: %w", p, commitlog.ErrNotFound)
 	}
 	return m, err

@@ -294,7 +294,7 @@ func newResizer(op placement.Cluster) *placement.Resizer {
 }
 
 func newRetirer(op placement.Cluster, group string) *placement.Retirer {
-	return &placement.Retirer{Cluster: op, Group: group, Patience: 3 * time.Minute, Report: func(string) {}}
+	return &placement.Retirer{Cluster: op, Group: group, DiscardHistory: true, Patience: 3 * time.Minute, Report: func(string) {}}
 }
 
 // resize does what raftmq topic resize does.

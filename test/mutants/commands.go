@@ -44,7 +44,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "queues-taken-unread", what: "queues are taken from consumers that have not read them",
-		file: "client/change.go", is: "\tif err != nil || held == 0 {\n", becomes: "\tif err != nil || held >= 0 {\n",
+		file: "client/change.go", is: "err == nil && held > 0 {", becomes: "err == nil && held < 0 {",
 		pkg: "client", test: "TestChangeTopic",
 	},
 	{

@@ -26,7 +26,7 @@ func FindOld(ctx context.Context, s *state.State, messages state.MessageReader, 
 		first, found, err := s.FirstYoung(k, ages.isOld)
 		if found {
 			due = append(due, state.Expiry{Queue: k, First: first})
-		} else if s.IsOnlyArchived(k, s.DenseFrom(k)) {
+		} else if s.IsOnlyArchived(k, s.KeptFrom(k)) {
 			archived = append(archived, k)
 		}
 		firstErr = cmp.Or(firstErr, err)
@@ -56,7 +56,7 @@ func findArchived(s *state.State, messages state.MessageReader, due []state.Expi
 		if err != nil {
 			return due, err
 		}
-		if first+s.Origin(k) > s.DenseFrom(k) {
+		if first+s.Origin(k) > s.KeptFrom(k) {
 			due = append(due, state.Expiry{Queue: k, First: first})
 		}
 	}

@@ -32,6 +32,9 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 	if err != nil {
 		return report, err
 	}
+	if q.Scope == loss.Age {
+		report.Undo = v.settings.Undo(v.groupTime()).Period
+	}
 	readers := v.readers()
 	for _, t := range all {
 		if t.Compacted() && q.Scope != loss.All {
@@ -128,10 +131,10 @@ func (v *View) beyondRetention(ctx context.Context, messages state.MessageReader
 	if retention <= 0 {
 		return nil, nil
 	}
+	former := v.settings.Undo(v.groupTime())
 	ownPrevails := q.Topic == "" && (v.settings.Config().HasTier || v.state.Archive() != nil)
 	shortened := slices.DeleteFunc(slices.Clone(all), func(t *state.Topic) bool {
-		present := v.settings.TopicRetention(t)
-		return present > 0 && present <= retention || ownPrevails && topicretention.Of(t.Attributes) > 0
+		return former.Topic(t) <= retention || ownPrevails && topicretention.Of(t.Attributes) > 0
 	})
 	return FindOld(ctx, v.state, messages, v.removableQueues(shortened), v.groupTime()-retention.Milliseconds())
 }

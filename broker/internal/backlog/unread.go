@@ -118,3 +118,17 @@ func (v *View) Lag(t *state.Topic, groups []string, ends []int64) map[string]int
 	}
 	return lag
 }
+
+// FirstUnconsumed returns, for the queues of the topics, the first queue offset that a consumer group has yet to read.
+// It leaves out the queues that have none.
+func (v *View) FirstUnconsumed(topics []*state.Topic) map[consumequeue.Key]offset.Queue {
+	first, readers := map[consumequeue.Key]offset.Queue{}, v.readers()
+	for _, t := range topics {
+		v.eachUnread(t, readers[t.Name], windowOf(t, v.state.Range), func(s span) {
+			if other, ok := first[keyOf(t, s.queue)]; s.group != "" && (!ok || s.first < other) {
+				first[keyOf(t, s.queue)] = s.first
+			}
+		})
+	}
+	return first
+}

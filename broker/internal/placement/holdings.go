@@ -3,7 +3,9 @@ package placement
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -11,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -24,7 +27,8 @@ func (h *handler) ends(t *state.Topic) []int64 {
 }
 
 func (h *handler) holdings(r *rpc.Request) error {
-	if err := cmp.Or(r.RequireSuperUser("retire a broker group"), h.decode(r, &struct{}{})); err != nil {
+	var req placement.HoldingsRequest
+	if err := cmp.Or(r.RequireSuperUser("retire a broker group"), h.decode(r, &req)); err != nil {
 		return err
 	}
 	var result placement.Holdings
@@ -49,8 +53,28 @@ func (h *handler) holdings(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	report.Items = slices.DeleteFunc(report.Items, func(item loss.Item) bool { return !item.Kind.IsUndelivered() })
+	report.Items = slices.DeleteFunc(report.Items, func(item loss.Item) bool {
+		return !item.Kind.IsUndelivered() && (req.DiscardHistory || !h.isKeptForReplay(item))
+	})
+	if len(report.Items) > 0 && report.Items[0].Kind == loss.History { // which is sorted last
+		for _, item := range report.Items {
+			result.KeptFor = max(result.KeptFor, cmp.Or(item.Retention, math.MaxInt64))
+		}
+	}
 	result.Remaining = report.Truncated().Lines()
 	slices.Sort(result.Remaining[:min(len(result.Remaining), loss.ItemsMax)])
 	return reply(r, result)
+}
+
+// defaultRetention is the default of store.retention.
+const defaultRetention = 72 * time.Hour
+
+// isKeptForReplay reports whether an operator has asked for consumed messages to be kept. Every broker group has some
+// under the default retention, and scripts rely on those not stopping a retirement.
+func (h *handler) isKeptForReplay(item loss.Item) bool {
+	t := h.State.Topic(item.Topic)
+	if t == nil || item.Kind != loss.History {
+		return false
+	}
+	return item.Retention == 0 || item.Retention > defaultRetention || topicretention.Of(t.Attributes) > 0 || h.State.Archive() != nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/events"
@@ -70,6 +71,7 @@ type Deps struct {
 	Node       *raftlog.Node
 	State      *state.State
 	Settings   *settings.Settings
+	Backlog    *backlog.View
 	Consumers  clients.Consumers
 	Events     *events.Recorder
 	Headroom   *ingest.Headroom
@@ -91,7 +93,8 @@ func New(d Deps) *Cleaner {
 		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
 		headroom: d.Headroom, proposer: d.Node,
 		losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
-		expirer: &expirer{state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, compactor: d.Compactor, logger: d.Logger},
+		expirer: &expirer{backlog: d.Backlog,
+			state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, compactor: d.Compactor, logger: d.Logger},
 	}
 }
 
@@ -150,6 +153,7 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 			t.logger.Warn("snapshot point not created", "error", err)
 		}
 	}
+	limits.age = t.expirer.keptAge(limits, &v)
 	t.warnIfUnreachable(limits, &v)
 	for removed < roundBytes && t.removeOldest(ctx, limits, v) {
 		end, _ := v.OldestInterval()

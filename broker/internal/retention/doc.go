@@ -13,6 +13,7 @@
 //
 // The expirer (expirer.go) groups the topics by retention. For each group it runs rounds, in which it finds the first message of each queue that is young
 // enough, and proposes that as the queue's first ordinal. An empty queue costs a look-up in memory, and one without old messages a read of one unit.
+// While a shortened retention can be undone, it only hides messages (undo.go).
 //
 // # Invariants
 //

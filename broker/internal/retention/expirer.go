@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -43,26 +44,36 @@ type expirer struct {
 	wall      func() time.Time
 	holds     holds
 	compactor Compactor
+	backlog   *backlog.View
 	logger    hclog.Logger
 
-	expired atomic.Bool // messages have expired since the Cleaner last looked for losses
+	expired   atomic.Bool   // messages have expired since the Cleaner last looked for losses
+	diskShort atomic.Bool   // as of the Cleaner's last round
+	finalAge  time.Duration // the age limit of the log while the disk was short; see keptAge
 }
 
 // class is the topics that have the same retention. They expire in the same round.
 type class struct {
 	retention time.Duration
 	own       bool // the topics have their own retention, and not that of the broker group
+
+	undoable   bool          // retention is not the present one, because that can still be undone
+	hideAfter  time.Duration // the present retention, if it hides messages meanwhile
+	showUnread bool          // it hides nothing that a consumer group has yet to read, which the group would skip for good
 }
 
 // classPlan lists the topics of each class. It is built again when its basis changes.
 type classPlan struct {
-	basis  planBasis
-	topics map[class][]*state.Topic
+	basis     planBasis
+	topics    map[class][]*state.Topic
+	temporary bool // it has an undoable class, and so changes with time
 }
 
 type planBasis struct {
-	topics    state.DataVersion
-	byDefault time.Duration // see expirer.defaultRetention
+	topics     state.DataVersion
+	byDefault  time.Duration // see expirer.defaultRetention
+	ofGroup    time.Duration
+	undoPeriod time.Duration
 }
 
 // run ends with ctx.
@@ -71,6 +82,7 @@ func (e *expirer) run(ctx context.Context) {
 	defer tick.Stop()
 	var plan classPlan
 	nextRound := map[class]int64{} // group time
+	var nextSettle int64
 	for {
 		select {
 		case <-ctx.Done():
@@ -80,27 +92,46 @@ func (e *expirer) run(ctx context.Context) {
 		if e.state.FeatureLevel() < state.LevelExpire {
 			continue
 		}
+		if now := e.groupTime(); now >= nextSettle {
+			if err := errors.Join(e.noteRetention(ctx), e.settleHidden(ctx)); err != nil && !rpc.IsTransient(err) {
+				e.logger.Warn("change of retention not completed; retrying", "error", err)
+				nextSettle = now + failurePause.Milliseconds()
+			}
+		}
+		before := plan.basis
 		e.refresh(&plan)
 		for c := range nextRound {
-			if plan.topics[c] == nil {
+			if plan.topics[c] == nil || c.hideAfter > 0 && plan.basis != before { // messages return without delay
 				delete(nextRound, c)
 			}
 		}
 		for c, topics := range plan.topics {
-			now := e.groupTime()
-			if now < nextRound[c] || !c.own && !limitsOf(e.settings).open(e.wall()) {
-				continue
+			now, open := e.groupTime(), c.own || limitsOf(e.settings).open(e.wall())
+			if now >= nextRound[c] && (open || c.hideAfter > 0) {
+				nextRound[c] = now + e.serve(ctx, c, topics, now, open).Milliseconds()
 			}
-			pause := min(c.retention/roundsPerRetention, roundIntervalMax-ExpiryCheckInterval)
-			if err := e.round(ctx, c, topics, now-c.retention.Milliseconds()); err != nil {
-				if !rpc.IsTransient(err) {
-					e.logger.Warn("old messages not expired; retrying", "retention", c.retention, "error", err)
-				}
-				pause = min(pause, failurePause)
-			}
-			nextRound[c] = now + pause.Milliseconds()
 		}
 	}
+}
+
+// serve expires and hides the old messages of a class, and returns the pause before its next round. open says whether
+// store.delete_at lets messages go now.
+func (e *expirer) serve(ctx context.Context, c class, topics []*state.Topic, now int64, open bool) (pause time.Duration) {
+	var err error
+	if open {
+		err = e.round(ctx, c, topics, now-c.retention.Milliseconds())
+	}
+	if c.hideAfter > 0 {
+		err = errors.Join(err, e.hide(ctx, c, topics, now, open))
+	}
+	pause = min(cmp.Or(c.hideAfter, c.retention)/roundsPerRetention, roundIntervalMax-ExpiryCheckInterval)
+	if err == nil {
+		return pause
+	}
+	if !rpc.IsTransient(err) {
+		e.logger.Warn("old messages not expired; retrying", "retention", c.retention, "error", err)
+	}
+	return min(pause, failurePause)
 }
 
 // defaultRetention returns the retention that the expirer applies to topics without their own, or 0 if it applies none. Without an archive, their messages
@@ -114,22 +145,21 @@ func (e *expirer) defaultRetention() time.Duration {
 }
 
 func (e *expirer) classOf(t *state.Topic, byDefault time.Duration) class {
-	if own := topicretention.Of(t.Attributes); own > 0 {
-		return class{retention: own, own: true}
-	}
-	return class{retention: byDefault}
+	own := topicretention.Of(t.Attributes)
+	return e.withUndo(class{retention: cmp.Or(own, byDefault), own: own > 0}, t)
 }
 
 func (e *expirer) refresh(plan *classPlan) {
-	basis := planBasis{e.state.TopicsVersion(), e.defaultRetention()}
-	if basis == plan.basis {
+	ofGroup, _ := e.settings.RetentionTime()
+	basis := planBasis{e.state.TopicsVersion(), e.defaultRetention(), ofGroup, e.settings.Config().RetentionUndo}
+	if basis == plan.basis && !plan.temporary {
 		return
 	}
 	*plan = classPlan{basis: basis, topics: map[class][]*state.Topic{}}
 	all, _ := e.state.Topics()
 	for _, t := range all {
 		if c := e.classOf(t, basis.byDefault); c.retention > 0 {
-			plan.topics[c] = append(plan.topics[c], t)
+			plan.topics[c], plan.temporary = append(plan.topics[c], t), plan.temporary || c.undoable
 		}
 	}
 }
@@ -139,31 +169,16 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 	if cutoff < 0 {
 		return nil
 	}
-	inClass := make(map[uint32]bool, len(topics))
-	for _, t := range topics {
-		inClass[t.ID] = true
-	}
-	var queues []consumequeue.Key
-	for _, k := range e.state.Queues() { // with those beyond a queue count that was lowered, which would otherwise keep their objects for ever
-		if !inClass[k.Topic] {
-			continue
-		}
-		if r := e.state.Range(k); r.Min < r.Max {
-			queues = append(queues, k)
-		}
-	}
-	due, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), queues, cutoff)
+	due, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), e.queuesOf(topics), cutoff)
 	findErr = errors.Join(findErr, e.compactExpiring(ctx, due)) // after a failure, Apply stops those queues at their horizons
+	proposed, err := e.propose(ctx, state.AppendExpireQueues, c, due)
+	if err != nil {
+		return err
+	}
 	var held []consumequeue.Key
-	for chunk := range slices.Chunk(due, queuesPerCommand) {
-		proposed, err := e.propose(ctx, c, chunk)
-		if err != nil {
-			return err
-		}
-		for _, one := range proposed {
-			if e.state.FirstOrdinal(one.Queue) < one.First {
-				held = append(held, one.Queue)
-			}
+	for _, one := range proposed {
+		if e.state.FirstOrdinal(one.Queue) < one.First {
+			held = append(held, one.Queue)
 		}
 	}
 	overdue, err := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), held, cutoff-LeaseHoldMax.Milliseconds())
@@ -177,8 +192,40 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 	return errors.Join(findErr, err)
 }
 
-// propose expires those of the queues whose topics are still in class c, and returns them. It tries again while topics change faster than it proposes.
-func (e *expirer) propose(ctx context.Context, c class, due []state.Expiry) ([]state.Expiry, error) {
+// queuesOf returns the queues of the topics that have messages, hidden or not.
+func (e *expirer) queuesOf(topics []*state.Topic) []consumequeue.Key {
+	inClass := make(map[uint32]bool, len(topics))
+	for _, t := range topics {
+		inClass[t.ID] = true
+	}
+	var queues []consumequeue.Key
+	for _, k := range e.state.Queues() { // with those beyond a queue count that was lowered, which would otherwise keep their objects for ever
+		if !inClass[k.Topic] {
+			continue
+		}
+		if r := e.state.Range(k); r.Min < r.Max || e.state.KeptFrom(k) < r.Max {
+			queues = append(queues, k)
+		}
+	}
+	return queues
+}
+
+// encoder is state.AppendExpireQueues or state.AppendHideQueues.
+type encoder func(dst []byte, decidedAt state.DataVersion, all []state.Expiry) []byte
+
+// propose changes those of the queues whose topics are still in class c, and returns them.
+func (e *expirer) propose(ctx context.Context, encode encoder, c class, due []state.Expiry) (proposed []state.Expiry, err error) {
+	for chunk := range slices.Chunk(due, queuesPerCommand) {
+		if chunk, err = e.proposeChunk(ctx, encode, c, chunk); err != nil {
+			return nil, err
+		}
+		proposed = append(proposed, chunk...)
+	}
+	return proposed, nil
+}
+
+// proposeChunk tries again while topics change faster than it proposes.
+func (e *expirer) proposeChunk(ctx context.Context, encode encoder, c class, due []state.Expiry) ([]state.Expiry, error) {
 	for {
 		version, byDefault := e.state.TopicsVersion(), e.defaultRetention()
 		due = slices.DeleteFunc(due, func(one state.Expiry) bool {
@@ -188,7 +235,7 @@ func (e *expirer) propose(ctx context.Context, c class, due []state.Expiry) ([]s
 		if len(due) == 0 {
 			return nil, nil
 		}
-		results, err := rpc.ProposeAndWait(ctx, e.proposer.ProposeReserved, state.AppendExpireQueues(nil, version, due), 1)
+		results, err := rpc.ProposeAndWait(ctx, e.proposer.ProposeReserved, encode(nil, version, due), 1)
 		if err != nil {
 			return nil, err
 		}

@@ -33,6 +33,7 @@ type Config struct {
 
 	BoundaryBytes  int64
 	Retention      time.Duration
+	RetentionUndo  time.Duration
 	DeleteAt       []time.Duration
 	RetentionBytes int64
 	DiskFreeMin    int64

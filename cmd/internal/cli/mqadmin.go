@@ -21,7 +21,7 @@ func newMQAdmin(env command.Environment) *cobra.Command {
 		DisableFlagParsing: true,
 		ValidArgsFunction:  completeMQAdmin(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := mqadmin.Run(cmd.Context(), args, cmd.OutOrStdout(), func(namesrv string, do func(*client.Client) error) error {
+			err := mqadmin.Run(cmd.Context(), args, cmd.OutOrStdout(), cmd.ErrOrStderr(), func(namesrv string, do func(*client.Client) error) error {
 				f := command.Client{Env: env, Namesrv: namesrv, Timeout: command.ClientTimeout, SkipContextUser: mqadmin.NamesBroker(args)}
 				return f.Connect(do)
 			})

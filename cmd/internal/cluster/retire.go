@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -8,7 +10,9 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/loss"
 )
 
 type retireCommand struct {
@@ -32,6 +36,9 @@ func newClusterRetireGroup(env command.Environment) *cobra.Command {
 Topics that are only there get queues in another broker group. Ordered topics must leave it first, with topic resize.
 It needs a super user. A retired broker group cannot return, and its name cannot be used again.
 
+Consumed messages are lost too. If they are kept for replays, by a topic's own retention, a tier or a store.retention
+above 3d, the retirement ends only after they have expired, or with --discard-history.
+
 If the command gives up or is interrupted, the broker group gets no new messages but still delivers the old
 ones: run the command again to continue, or with --cancel.`,
 		Example: "  raftmq cluster retire-group RaftNode02\n  raftmq cluster retire-group RaftNode02 --cancel",
@@ -39,6 +46,9 @@ ones: run the command again to continue, or with --cancel.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.cancel && o.retirer.Force {
 				return command.Usagef("give either --cancel or --force")
+			}
+			if o.cancel && o.retirer.DiscardHistory {
+				return command.Usagef("give either --cancel or --discard-history")
 			}
 			if o.retirer.Patience <= 0 {
 				return command.Usagef("--wait %v: give a positive duration", o.retirer.Patience)
@@ -57,6 +67,7 @@ ones: run the command again to continue, or with --cancel.`,
 	flags := cmd.Flags()
 	flags.DurationVar(&o.retirer.Patience, "wait", 10*time.Minute, "maximum time that each step waits for consumers and broker groups")
 	flags.BoolVar(&o.retirer.Force, "force", false, "give up the messages that the broker group has not delivered, and retire it even if it is down")
+	flags.BoolVar(&o.retirer.DiscardHistory, "discard-history", false, "give up consumed messages that are within their retention; --force implies it")
 	flags.BoolVar(&o.cancel, "cancel", false, "cancel the retirement that is in progress")
 	flags.BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	flags.StringVar(&o.retirer.Name, "cluster", "", "`CLUSTER` name, if the NameServers know several")
@@ -78,6 +89,7 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 	if err := r.Check(checking); err != nil {
 		return err
 	}
+	o.warnOfLoss(checking, cmd)
 	question := "Retire broker group " + r.Group + " for good?"
 	if r.Force {
 		question += " The messages that it has not delivered will be lost."
@@ -92,4 +104,15 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "broker group %s is retired; remove it from the cluster file, and restart or stop its nodes\n", r.Group)
 	return nil
+}
+
+// warnOfLoss prints what the broker group holds now. It prints nothing for one that is down or already retired.
+func (o *retireCommand) warnOfLoss(ctx context.Context, cmd *cobra.Command) {
+	r := &o.retirer
+	switch report, err := admin.CheckLoss(ctx, admin.RegisteredLeader(r.Client, r.Name, r.Group), loss.Query{Scope: loss.All}); {
+	case errors.Is(err, admin.ErrNoLossCheck):
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the consumed messages of %s will be lost whatever their retention, because %v\n", r.Group, err)
+	case report.Messages() > 0:
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: a retired broker group cannot be read, and %s holds %s\n", r.Group, report)
+	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -183,10 +184,12 @@ func updateBrokerConfig(ctx context.Context, c *call) error {
 		return err
 	}
 	return c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
+		warning := expiryWarning(ctx, admin.LeaderAt(c.client, leader.Name), c.text('k', ""), c.text('v', ""))
 		if _, err := leader.Invoke(ctx, protocol.CodeUpdateBrokerConfig, nil, []byte(c.text('k', "")+"="+c.text('v', ""))); err != nil {
 			return err
 		}
 		c.printf("update broker config success, %s\n", c.client.LeaderNow(leader.Name))
+		c.warn(c.client.LeaderNow(leader.Name), warning)
 		return nil
 	})
 }
@@ -210,4 +213,19 @@ func setWritePerm(ctx context.Context, c *call, code int32, done, count string) 
 		c.printf(done, c.text('b', ""), addr, topics)
 	}
 	return nil
+}
+
+// expiryWarning says which messages a setting of the broker group would expire.
+func expiryWarning(ctx context.Context, leader admin.Leader, key, value string) string {
+	hours, _ := strconv.Atoi(value)
+	if key != "fileReservedTime" || hours <= 0 && value != "" { // 0 keeps everything, and "" returns to store.retention
+		return ""
+	}
+	ctx, cancel := loss.WithWarningTimeout(ctx)
+	defer cancel()
+	report, err := admin.CheckLoss(ctx, leader, loss.Query{Scope: loss.Age, Retention: time.Duration(hours) * time.Hour})
+	if errors.Is(err, admin.ErrNoLossCheck) {
+		return ""
+	}
+	return loss.ExpiryWarning(report, err)
 }

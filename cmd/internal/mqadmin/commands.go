@@ -105,6 +105,7 @@ type call struct {
 	client *client.Client
 	admin  *client.Admin
 	out    io.Writer
+	stderr io.Writer        // for warnings, because scripts parse out
 	silent map[string]error // members that did not say what they have counted
 }
 
@@ -125,7 +126,7 @@ func (c *call) shown(text string) string {
 type Connect func(namesrv string, do func(*client.Client) error) error
 
 // Run executes a command line without the program's name. An error that is ErrUsage says what to write instead.
-func Run(ctx context.Context, args []string, out io.Writer, connect Connect) error {
+func Run(ctx context.Context, args []string, out, stderr io.Writer, connect Connect) error {
 	if len(args) > 0 && args[0] == "help" {
 		args = append(args[1:], "-h")
 	}
@@ -150,7 +151,7 @@ func Run(ctx context.Context, args []string, out io.Writer, connect Connect) err
 		return err
 	}
 	return connect(given.text('n', ""), func(client *client.Client) error {
-		return c.run(ctx, &call{values: given, client: client, admin: client.Admin(), out: out, silent: map[string]error{}})
+		return c.run(ctx, &call{values: given, client: client, admin: client.Admin(), out: out, stderr: stderr, silent: map[string]error{}})
 	})
 }
 
@@ -189,4 +190,11 @@ func overview() string {
 	}
 	b.WriteString("\nSee 'mqadmin help <command>' for its options.\n")
 	return b.String()
+}
+
+// warn prints a warning about the broker at addr, unless text is empty.
+func (c *call) warn(addr, text string) {
+	if text != "" {
+		fmt.Fprintf(c.stderr, "warning: %s: %s\n", addr, text)
+	}
 }

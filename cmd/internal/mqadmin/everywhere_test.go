@@ -160,7 +160,7 @@ func runAgainst(t *testing.T, line string, out io.Writer, brokers []string, abse
 			remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) { answer(host, r) })}).Serve(ctx, ln)
 		})
 	}
-	return Run(t.Context(), strings.Fields(line), out, func(_ string, do func(*client.Client) error) error {
+	return Run(t.Context(), strings.Fields(line), out, out, func(_ string, do func(*client.Client) error) error {
 		c, err := client.New(client.Options{NameServers: []string{"ns:9876"}, Dial: net.Host("tool").Dial})
 		if err != nil {
 			return err

@@ -40,14 +40,14 @@ func TestOptions(t *testing.T) {
 func TestEveryCommandIsFoundAndExplained(t *testing.T) {
 	for _, c := range commands {
 		var out bytes.Buffer
-		if err := Run(t.Context(), []string{"help", strings.ToUpper(c.name)}, &out, nil); err != nil || !strings.Contains(out.String(), "usage: mqadmin "+c.name+" ") {
+		if err := Run(t.Context(), []string{"help", strings.ToUpper(c.name)}, &out, nil, nil); err != nil || !strings.Contains(out.String(), "usage: mqadmin "+c.name+" ") {
 			t.Errorf("%s: %v %s", c.name, err, out.String())
 		}
 		if kinds, _ := c.options(); len(kinds) != 1+strings.Count(strings.ReplaceAll(c.synopsis, "--", "-"), "-") {
 			t.Errorf("%s: %v of %s", c.name, kinds, c.synopsis)
 		}
 	}
-	if err := Run(t.Context(), []string{"electMaster"}, nil, nil); !errors.Is(err, ErrUsage) {
+	if err := Run(t.Context(), []string{"electMaster"}, nil, nil, nil); !errors.Is(err, ErrUsage) {
 		t.Errorf("a command that is not here: %v", err)
 	}
 }

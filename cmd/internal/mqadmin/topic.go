@@ -185,6 +185,7 @@ func updateTopic(ctx context.Context, c *call) error {
 	for i := range changed {
 		t := &changed[i].Is
 		c.printf("create topic to %s success.\n", changed[i].Addr)
+		c.warn(changed[i].Addr, changed[i].Warning)
 		if i+1 < len(changed) && changed[i+1].String() == changed[i].String() {
 			continue
 		}
@@ -210,6 +211,7 @@ func updateTopicPerm(ctx context.Context, c *call) error {
 	changed, err := c.admin.ChangeTopic(ctx, addrs, client.TopicChange{Name: topic, Perm: perm})
 	for i := range changed {
 		c.printf("update topic perm from %d to %d in %s success.\n", changed[i].Was.Perm, changed[i].Is.Perm, changed[i].Addr)
+		c.warn(changed[i].Addr, changed[i].Warning)
 	}
 	return err
 }

@@ -191,6 +191,7 @@ archive begins as soon as all members reach the store.`,
 				fmt.Fprintf(out, " of messages since %s", when.Zoned(g.Oldest.Local()))
 			}
 			fmt.Fprintln(out, ". Those that are no longer on the members' disks will be lost.")
+			c.printDiscardLoss(cmd, g.Group)
 			if err := c.confirmed(cmd, g.Group, "Discard it?", func(ctx context.Context, leader console.Client) error {
 				return console.TierClient(leader).DiscardArchive(ctx, g.Group, g.Archive)
 			}); err != nil {
@@ -205,4 +206,20 @@ archive begins as soon as all members reach the store.`,
 	}
 	cmd.Flags().BoolVar(&discard, "discard", false, "give up the archived messages; required")
 	return c.add(cmd, env)
+}
+
+// printDiscardLoss prints what only the archive has. A failure does not stop the command, since a leader before 0.8
+// cannot count.
+func (c *change) printDiscardLoss(cmd *cobra.Command, group string) {
+	var report broker.LossReport
+	c.admin.Group = group
+	err := c.admin.OnLeader(cmd, func(ctx context.Context, leader console.Client, _ string) (err error) {
+		report, err = console.TierClient(leader).DiscardLoss(ctx, group)
+		return err
+	})
+	if err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the leader could not count them, which needs release 0.8: %v\n", err)
+		return
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "Only the archive has %s\n", report)
 }

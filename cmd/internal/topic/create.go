@@ -251,6 +251,9 @@ func printChanges(cmd *cobra.Command, topic string, changed []client.TopicChange
 	same := err == nil && everywhere
 	for i := range changed {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", changed[i].Addr, &changed[i])
+		if warning := changed[i].Warning; warning != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", changed[i].Addr, warning)
+		}
 		same = same && changed[i].Is.WriteQueueNums == changed[0].Is.WriteQueueNums
 	}
 	if same {

@@ -3,6 +3,7 @@ package placement
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/queuelayout"
 )
@@ -125,11 +126,18 @@ func (c *Change) Names() []string {
 	return slices.Compact(names)
 }
 
+// HoldingsRequest is the body of CodeHoldings.
+type HoldingsRequest struct {
+	DiscardHistory bool `json:"discard_history,omitempty"` // consumed messages do not count as remaining
+}
+
 // Holdings is what a broker group has that its retirement must take care of.
 type Holdings struct {
 	Topics    []HeldTopic `json:"topics"`    // those with write queues, without system, retry and dead-letter topics
-	Remaining []string    `json:"remaining"` // describes the messages that it has yet to deliver
+	Remaining []string    `json:"remaining"` // describes the messages that it has yet to deliver, or to keep
 	Stored    int64       `json:"stored"`    // changes whenever it stores a message
+	// KeptFor is the longest retention of the remaining messages if they are all consumed, and otherwise 0.
+	KeptFor time.Duration `json:"kept_for_ns,omitempty"`
 }
 
 // HeldTopic is a topic in Holdings.

@@ -27,6 +27,8 @@ type Retirer struct {
 	Force    bool          // give up the messages that the broker group still holds, and retire it even if it is down
 	Patience time.Duration // for each phase, beyond RouteDelay
 	Report   func(string)  // is told of the progress
+
+	DiscardHistory bool // give up the consumed messages that are within their retention
 }
 
 // retiring is one call of Run.
@@ -179,7 +181,7 @@ func (r *retiring) advance(ctx context.Context) error {
 		}
 		next = Closed
 	default:
-		if err = r.call(ctx, s.leaders[r.Group], CodeHoldings, "", struct{}{}, &h); err == nil && !r.Force {
+		if err = r.call(ctx, s.leaders[r.Group], CodeHoldings, "", HoldingsRequest{r.DiscardHistory}, &h); err == nil && !r.Force {
 			err = r.awaitEmpty(&h) // invariant 6
 		}
 		next = Retired
@@ -226,6 +228,9 @@ func (r *retiring) observe(state string) error {
 
 // awaitEmpty returns an error until the broker group has held and stored nothing for quietTime.
 func (r *retiring) awaitEmpty(h *Holdings) error {
+	if h.KeptFor > r.Patience {
+		return refuse("%s\nthey stay readable while %s runs; wait until they have expired, or add --discard-history", strings.Join(h.Remaining, "\n"), r.Group)
+	}
 	if len(h.Remaining) > 0 {
 		r.emptySince = time.Time{}
 		return errors.New(strings.Join(h.Remaining, "; "))

@@ -1,9 +1,9 @@
 // The dialogs that create, edit and delete a topic, and send a message to it.
-import { useContext, useState } from "preact/hooks";
-import { type GroupFailure, path, request } from "../api";
+import { useContext, useEffect, useState } from "preact/hooks";
+import { type GroupFailure, path, request, toFailure } from "../api";
 import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
-import { type TextKey, useText } from "../text";
+import { type TextKey, useFormat, useText } from "../text";
 import type { Topic, TopicDetail } from "../types";
 import { Command, csvQuote } from "../ui/command";
 import { Checkbox, DeleteDialog, DialogButton, Field, FormDialog } from "../ui/forms";
@@ -113,10 +113,51 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
       <Field label={t("retention")} hint={t("retentionHint")}>
         <input value={newRetention ?? old?.attributes?.retention ?? ""} onInput={(e) => setRetention(e.currentTarget.value)} />
       </Field>
+      {old && retention && <ExpiryNotice groups={groups} topic={name} retention={retention} />}
       {!old && <Checkbox label={t("compactedChoice")} checked={compacted} set={setCompacted} />}
       {compacted && <Notice tone="warning">{t("compactedHint")}</Notice>}
       {shown.length < all.length && <Checkbox label={t("applyEverywhere")} checked={everywhere} set={setEverywhere} />}
     </FormDialog>
+  );
+}
+
+interface LossReport {
+  unread: number;
+  history: number;
+  undo_ns?: number;
+}
+
+const typingPause = 300; // ms
+
+/** ExpiryNotice says which messages a new retention would expire, and for how long that can be undone. */
+function ExpiryNotice(props: { groups: string[]; topic: string; retention: string }) {
+  const t = useText();
+  const f = useFormat();
+  const { groups, topic, retention } = props;
+  const [reports, setReports] = useState<LossReport[] | "unknown">([]);
+  useEffect(() => {
+    let current = true;
+    setReports([]);
+    const timer = setTimeout(() => {
+      Promise.all(groups.map((g) => request<LossReport>("POST", path("groups", g, "topics", topic, "loss"), { retention }))).then(
+        (all) => current && setReports(all),
+        (e) => current && toFailure(e).status !== 400 && setReports("unknown"), // saving reports an invalid retention
+      );
+    }, typingPause);
+    return () => {
+      current = false;
+      clearTimeout(timer);
+    };
+  }, [groups.join(), topic, retention]);
+  if (reports === "unknown") return <Notice tone="warning">{t("expiryUnknown")}</Notice>;
+  const unread = reports.reduce((sum, r) => sum + r.unread, 0);
+  const total = reports.reduce((sum, r) => sum + r.history, unread);
+  if (total === 0) return null;
+  const undo = Math.min(...reports.map((r) => r.undo_ns ?? 0)) / 1e9;
+  return (
+    <Notice tone="warning">
+      {t("expiryLoss", { total, unread })} {undo > 0 ? t("expiryUndo", { time: f.duration(undo) }) : t("expiryFinal")}
+    </Notice>
   );
 }
 

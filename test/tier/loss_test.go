@@ -1,0 +1,77 @@
+package tier
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/loss"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+func TestWhatAChangeWouldDestroy(t *testing.T) {
+	withUndo(t, 1, func(g *group, tiered bool) {
+		first, second, leader := queue("orders", 0), queue("orders", 1), admin.LeaderAt(g.client, g.leader().address())
+		schedule := func() {
+			m := g.newMessage(first, 10)
+			m.Properties = map[string]string{"TIMER_DELAY_SEC": "3600"}
+			g.must(g.trySend(first, m))
+		}
+		g.putTopic("orders", 2, "+retention=20h")
+		g.send(first, 5, 100)
+		if schedule(); tiered {
+			g.evictAll()
+		}
+		g.run(2 * time.Minute)
+		g.must(g.client.Admin().CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("billing")))
+		g.must(g.client.Admin().MoveGroupTo(g.ctx, "billing", first, 2)) // it has no offset in the second queue
+		g.send(second, 4, 100)
+		schedule()
+
+		type totals [3]int64 // unread, pending, history
+		want := map[loss.Query]totals{
+			{Scope: loss.All}: {7, 2, 2},
+			{Scope: loss.All, Topic: "orders", FromQueue: 1}:           {4, 0, 0},
+			{Scope: loss.All, Topic: "missing"}:                        {},
+			{Scope: loss.Age, Topic: "orders", Retention: time.Minute}: {3, 0, 2},
+			{Scope: loss.Age, Topic: "orders", Retention: time.Hour}:   {},
+			{Scope: loss.Age, Topic: "orders"}:                         {},
+			{Scope: loss.Age, Retention: time.Minute}:                  map[bool]totals{false: {3, 0, 2}}[tiered],
+			{Scope: loss.Log}:     map[bool]totals{false: {7, 0, 2}}[tiered],
+			{Scope: loss.Archive}: map[bool]totals{true: {3, 1, 2}}[tiered],
+		}
+		for q, want := range want {
+			if r, err := admin.CheckLoss(g.ctx, leader, q); err != nil || (totals{r.Unread, r.Pending, r.History}) != want {
+				g.t.Errorf("%+v: %v, %v; want %v", q, r, err, want)
+			}
+		}
+		for _, q := range []loss.Query{{}, {Scope: loss.Age, Retention: -1}} {
+			if _, err := admin.CheckLoss(g.ctx, leader, q); !client.IsCode(err, protocol.InvalidParameter) {
+				g.t.Errorf("%+v: %v", q, err)
+			}
+		}
+
+		fewer := client.TopicChange{Name: "orders", ReadQueues: new(int32(1)), WriteQueues: new(int32(1))}
+		if _, err := g.client.Admin().ChangeTopic(g.ctx, []string{leader.Name}, fewer); !errors.Is(err, client.ErrUnread) {
+			g.t.Errorf("hiding a queue that its subscriber has not begun: %v", err)
+		}
+
+		for _, c := range []struct {
+			attributes, request string
+			stops               bool
+		}{{"", `{}`, true}, {"", `{"discard_history":true}`, false}, {"-retention", `{}`, tiered}} {
+			g.putTopic("orders", 2, c.attributes)
+			resp, err := leader.Invoke(g.ctx, placement.CodeHoldings, nil, []byte(c.request))
+			g.must(err)
+			var h placement.Holdings
+			if g.must(json.Unmarshal(resp.Body, &h)); strings.Contains(strings.Join(h.Remaining, ";"), "2 consumed messages") != c.stops {
+				g.t.Errorf("%+v: a retirement waits for %q", c, h.Remaining)
+			}
+		}
+	})
+}

@@ -1,0 +1,142 @@
+package tier
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+const undoPeriod = 4 * time.Minute
+
+// withUndo runs a test with and without a tier, on a broker group that keeps messages for a day.
+func withUndo(t *testing.T, members int, test func(g *group, tiered bool)) {
+	for name, tiered := range map[string]bool{"log": false, "tier": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, members, func(g *group) {
+				g.configure = func(o *broker.Options) {
+					if o.Retention, o.RetentionUndo, o.Tier.DeleteDelay = 24*time.Hour, undoPeriod, 10*time.Second; !tiered {
+						withoutTier(o)
+					}
+				}
+				g.start()
+				if g.awaitLevel(); tiered {
+					g.awaitTier()
+				}
+				test(g, tiered)
+			})
+		})
+	}
+}
+
+// restartWithRetention restarts all members with another store.retention.
+func (g *group) restartWithRetention(retention time.Duration) {
+	before := g.configure
+	g.configure = func(o *broker.Options) {
+		before(o)
+		o.Retention = retention
+	}
+	g.crash()
+	g.start()
+}
+
+func TestShortenedRetentionCanBeUndoneForAWhile(t *testing.T) {
+	skipLong(t)
+	ofTopic := func(attributes string) func(*group) { return func(g *group) { g.putTopic("orders", 2, attributes) } }
+	ofGroup := func(d time.Duration) func(*group) { return func(g *group) { g.restartWithRetention(d) } }
+	for name, c := range map[string]struct {
+		initial        string
+		shorten, raise func(*group)
+	}{
+		"own retention, raised in part": {"+retention=20h", ofTopic("+retention=1m"), ofTopic("+retention=10h")},
+		"default retention":             {"", ofTopic("+retention=1m"), ofTopic("-retention")},
+		"store.retention":               {"", ofGroup(time.Minute), ofGroup(24 * time.Hour)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUndo(t, 3, func(g *group, tiered bool) {
+				read, lagging := queue("orders", 0), queue("orders", 1)
+				g.putTopic("orders", 2, c.initial)
+				g.send(read, 5, 100)
+				g.send(lagging, 5, 100)
+				g.must(g.client.Admin().CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("billing")))
+				g.must(g.client.Admin().MoveGroupTo(g.ctx, "billing", read, 5))
+				g.must(g.client.Admin().MoveGroupTo(g.ctx, "billing", lagging, 2))
+				if tiered {
+					g.evictAll()
+				}
+				g.run(undoPeriod) // an idle time before the change does not count
+
+				c.shorten(g)
+				g.awaitKept(read, 0)
+				g.checkMessages(lagging, g.sent[lagging][2:])
+				g.failOver()
+				g.run(undoPeriod / 2)
+				g.follower().replace()
+				g.awaitKept(lagging, 3)
+				c.raise(g)
+				g.awaitKept(read, 5)
+				g.run(undoPeriod)
+				g.checkAll()
+
+				c.shorten(g)
+				g.run(undoPeriod + time.Minute)
+				c.raise(g)
+				g.run(20 * time.Second)
+				g.awaitKept(read, 0)
+				g.awaitKept(lagging, 0)
+				if hidden := g.state().HiddenQueues(); len(hidden) > 0 {
+					g.t.Errorf("still hidden: %v", hidden)
+				}
+			})
+		})
+	}
+}
+
+func TestRetentionThatWasMistypedAtCreationCanBeRaised(t *testing.T) {
+	withUndo(t, 1, func(g *group, tiered bool) {
+		q := queue("orders", 0)
+		g.putTopic("orders", 1, "+retention=1m")
+		g.send(q, 3, 100)
+		g.awaitKept(q, 0)
+		if popped := g.pop("popper", "orders", 3); len(popped) > 0 {
+			g.t.Errorf("popped %d hidden messages", len(popped))
+		}
+		if _, err := g.client.Admin().ViewMessage(g.ctx, g.sent[q][0].OffsetID, g.leader().address()); err == nil {
+			g.t.Error("a hidden message is found by its id")
+		}
+		if tiered {
+			g.evictAll()
+		}
+		g.putTopic("orders", 1, "+retention=1h")
+		g.awaitKept(q, 3)
+		g.checkAll()
+
+		changed, err := g.client.Admin().ChangeTopic(g.ctx, []string{g.leader().address()}, client.TopicChange{Name: "orders", Attributes: "+retention=1m"})
+		g.must(err)
+		if w := changed[0].Warning; !tiered && (!strings.Contains(w, "expires 3 messages") || !strings.Contains(w, "within 4m")) {
+			g.t.Errorf("warning: %q", w)
+		}
+	})
+}
+
+func TestShortenedRetentionFreesAFullDiskAtOnce(t *testing.T) {
+	skipLong(t)
+	simulate(t, 1, func(g *group) {
+		g.startWithoutTier(func(o *broker.Options) {
+			o.Retention, o.RetentionUndo, o.BoundaryBytes, o.Raft.ReserveBytes = 24*time.Hour, 24*time.Hour, smallInterval, 1<<20
+		})
+		g.members[0].disk.SetCapacity(smallDisk)
+		q := queue("orders", 0)
+		for g.trySend(q, g.newMessage(q, fillerBytes)) == nil {
+			g.run(50 * time.Millisecond)
+		}
+		g.run(61 * time.Minute)
+		_, err := g.client.Invoke(g.ctx, g.leader().address(), protocol.CodeUpdateBrokerConfig, nil, []byte("fileReservedTime=1"))
+		g.must(err)
+		g.run(20 * time.Second)
+		g.send(q, smallDisk/2/fillerBytes, fillerBytes)
+	})
+}
