@@ -35,6 +35,9 @@ type Timers struct {
 	timeline  *clock.Timeline
 	isAlone   func() bool
 	wake      wait.Bell // messages were added to the timer topic
+	// copying keeps Lead and Move from copying the same message. The second copy would have no effect, but would take the
+	// disk space that was set aside for the next messages.
+	copying wait.Lock
 
 	byWall      timerHeap
 	byTimeline  timerHeap    // messages whose wall-clock time is wrong, by the time of timeline
@@ -47,7 +50,10 @@ type Timers struct {
 
 // NewTimers returns the leader task that releases scheduled messages.
 func NewTimers(d *Deps) *Timers {
-	return &Timers{Pending: d.Scheduled, host: d.Host, wall: d.Now, groupTime: d.GroupClock.Now, timeline: d.Timeline, isAlone: d.Self.IsAlone, wake: wait.NewBell()}
+	return &Timers{
+		Pending: d.Scheduled, host: d.Host, wall: d.Now, groupTime: d.GroupClock.Now, timeline: d.Timeline, isAlone: d.Self.IsAlone,
+		wake: wait.NewBell(), copying: wait.NewLock(),
+	}
 }
 
 // One batch is read and proposed at once, in several entries, because many messages may be due together and each entry waits for the disks of a majority. The
@@ -170,7 +176,9 @@ func (t *Timers) deliver(ctx context.Context) (pause time.Duration, err error) {
 		}
 		return min(next, nextByWall), nil
 	}
+	t.copying.Lock()
 	r, err := t.release(ctx, &t.Pending, k, batch)
+	t.copying.Unlock()
 	t.byWall.pushAll(batch[r.done:])
 	t.byTimeline.pushAll(r.early)
 	if late := append(r.unread, r.damaged...); len(late) > 0 {
@@ -315,34 +323,42 @@ func (t *Timers) Move(ctx context.Context, before offset.Physical) error {
 		if err != nil || len(batch) == 0 {
 			return err
 		}
-		var replacements []ingest.Replacement
-		for _, s := range batch {
-			m, err := t.Read(k, s.at)
-			if errors.Is(err, commitlog.ErrCorrupt) {
-				replacements = append(replacements, t.replaceCorrupt(s.at, err)...)
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			if s.due <= t.wall().UnixMilli() && t.timeline.Remaining(m.StoreTimestamp, s.due) <= 0 {
-				replacements = append(replacements, t.delivery(&m))
-				continue
-			}
-			next := ingest.NewRecord(t.State.TopicByID(k.Topic), m)
-			next.TagsCode = s.due
-			if remaining := t.timeline.Remaining(m.StoreTimestamp, s.due); remaining > s.due-t.wall().UnixMilli()+clock.TimelineSlack.Milliseconds() {
-				next.Delay = remaining // the wall clock is ahead, so the copy's due time is computed again from it
-			}
-			replacements = append(replacements, ingest.Replacement{Offset: s.at, Record: next})
-		}
-		if len(replacements) > 0 {
-			if _, err := t.EndAndWait(ctx, replacements); err != nil {
-				return err
-			}
+		if err := t.moveBatch(ctx, k, batch); err != nil {
+			return err
 		}
 		from = next
 	}
+}
+
+func (t *Timers) moveBatch(ctx context.Context, k consumequeue.Key, batch []timer) error {
+	t.copying.Lock()
+	defer t.copying.Unlock()
+	var replacements []ingest.Replacement
+	for _, s := range batch {
+		if !t.isOpen(s.at) {
+			continue
+		}
+		m, err := t.Read(k, s.at)
+		if errors.Is(err, commitlog.ErrCorrupt) {
+			replacements = append(replacements, t.replaceCorrupt(s.at, err)...)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if s.due <= t.wall().UnixMilli() && t.timeline.Remaining(m.StoreTimestamp, s.due) <= 0 {
+			replacements = append(replacements, t.delivery(&m))
+			continue
+		}
+		next := ingest.NewRecord(t.State.TopicByID(k.Topic), m)
+		next.TagsCode = s.due
+		if remaining := t.timeline.Remaining(m.StoreTimestamp, s.due); remaining > s.due-t.wall().UnixMilli()+clock.TimelineSlack.Milliseconds() {
+			next.Delay = remaining // the wall clock is ahead, so the copy's due time is computed again from it
+		}
+		replacements = append(replacements, ingest.Replacement{Offset: s.at, Record: next})
+	}
+	_, err := t.EndAndWait(ctx, replacements)
+	return err
 }
 
 // Appended wakes Lead if the timer topic grew. It is called on the Apply goroutine.
