@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -70,9 +71,15 @@ func (p *hclParser) block(t *tree, b *hclsyntax.Block) {
 		t.members = append(t.members, member{name: b.Type, at: at, tree: &tree{kind: list, at: at, items: []*tree{inner}}})
 	case known.tree.kind == list: // without a label it is told to take one
 		known.tree.items = append(known.tree.items, inner)
+	case known.tree.kind == object && inner.label == nil && !sharesKey(known.tree, inner): // as when a script adds to a generated file
+		known.tree.members = append(known.tree.members, inner.members...)
 	default:
 		p.problem(at, "second block \""+b.Type+"\"; one is enough")
 	}
+}
+
+func sharesKey(a, b *tree) bool {
+	return slices.ContainsFunc(b.members, func(m member) bool { return a.find(m.name) != nil })
 }
 
 // expression evaluates a literal. Anything that needs a variable or function is diagnosed by HCL itself.
