@@ -80,6 +80,7 @@ type Options struct {
 	DeleteAt        []time.Duration  // times of day when what is older than Retention goes, each for an hour; none: at once
 	RetentionBytes  int64            // 0: no limit
 	DiskFreeMin     int64            // below this much free space the oldest boundary intervals go, bytes
+	KeepUnread      bool             // DiskFreeMin removes no unread message; sends are refused instead
 	WallClock       func() time.Time // default time.Now
 
 	LightQueuesMax int           // most light queues and lite topics in the broker group, default 4 million
@@ -206,7 +207,7 @@ func (o *Options) config() *settings.Config {
 		DelayLevels: o.DelayLevels, MessageBytesMax: o.MessageBytesMax,
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
-		DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
+		KeepUnread: o.KeepUnread, DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
 		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
 		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo,
 	}
@@ -227,7 +228,7 @@ type TransactionTiming struct {
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
-// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, DeleteAt and, for the same Catalog.Group, Catalog.Addresses. It also learns the members that are new in Advertised.
+// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt and, for the same Catalog.Group, Catalog.Addresses. It also learns the members that are new in Advertised.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	next := b.options
@@ -235,6 +236,7 @@ func (b *Broker) Reload(o Options) error {
 	next.MessageBytesMax, next.AdminAllow, next.DedupWindow = o.MessageBytesMax, o.AdminAllow, o.DedupWindow
 	next.RetentionUndo = o.RetentionUndo
 	next.Retention, next.RetentionBytes, next.DiskFreeMin, next.DeleteAt = o.Retention, o.RetentionBytes, o.DiskFreeMin, o.DeleteAt
+	next.KeepUnread = o.KeepUnread
 	if o.Catalog.Group == next.Catalog.Group {
 		next.Catalog.Addresses = o.Catalog.Addresses
 	}

@@ -55,6 +55,7 @@ func DefaultBroker() Broker {
 			RetentionUndo:     time.Hour,
 			DeleteAt:          []string{},
 			DiskFreeMin:       GiB,
+			WhenFull:          "delete",
 			DiskReserve:       256 * MiB,
 			ScrubRate:         8 * MiB,
 			BoundarySize:      GiB,

@@ -16,7 +16,7 @@ func everything() Config {
 	b.Peers = []Peer{{ID: "a", Raft: "127.0.0.1:1", Client: "127.0.0.1:2", Admin: "127.0.0.1:3", Listen: "127.0.0.1:5",
 		Views: TableOf(map[string]string{"10.0.0.0/8": "10.0.0.1:2", "fd00::/8": "[fd00::1]:2"})}}
 	b.Raft = Raft{time.Second, 2 * time.Second, 300 * time.Millisecond, "a", "", "a secret with ${x} and %{y} \"quoted\"", true, 2 * MiB, 4, 65 * MiB}
-	b.Store = Store{"async", 7 * time.Millisecond, 65 * MiB, 33 * MiB, 49 * time.Hour, 2 * time.Hour, true, []string{"04:30", "16:00"}, 2 * TiB, 3 * GiB, 257 * MiB, 9 * MiB, 66 * MiB}
+	b.Store = Store{"async", 7 * time.Millisecond, 65 * MiB, 33 * MiB, 49 * time.Hour, 2 * time.Hour, true, []string{"04:30", "16:00"}, 2 * TiB, 3 * GiB, "refuse", 257 * MiB, 9 * MiB, 66 * MiB}
 	b.Topic = Topic{true, 9, 90 * time.Second, time.Hour}
 	b.Group = Group{false, time.Millisecond}
 	b.Limits = Limits{5 * MiB, 1, 7, 2, 3 * MiB, 4 * time.Second, 5, 2000, 70, 6 * time.Second}

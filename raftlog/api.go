@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 	"github.com/raftmq/raftmq/raftlog/internal/wire"
 )
 
@@ -25,6 +26,7 @@ func (n *Node) Propose(subs []byte, count int, done Completion) error {
 }
 
 // ProposeReserved is Propose for what must go on when the disk is nearly full (offsets, LeaderStart, Boundary).
+// SpaceOptions.Priority decides how much of the reserve it may use.
 func (n *Node) ProposeReserved(subs []byte, count int, done Completion) error {
 	return n.proposer.propose(subs, count, done, true)
 }
@@ -32,7 +34,7 @@ func (n *Node) ProposeReserved(subs []byte, count int, done Completion) error {
 // ProposeFunc is Propose for sub-records that are encoded where they stay: encode appends count of them, at most size bytes. It is called before
 // ProposeFunc returns, or not at all, while other proposals wait.
 func (n *Node) ProposeFunc(size, count int, encode func(dst []byte) []byte, done Completion) error {
-	return n.proposer.proposeFunc(size, count, encode, done, false)
+	return n.proposer.proposeFunc(size, count, encode, done, diskspace.Ordinary)
 }
 
 // HasAbandonedEntries reports whether an entry is still in flight whose proposals got ErrUnknown because storage stalled. It is true from before their

@@ -24,6 +24,8 @@
 // has shown that it can go on then. recover.go goes on without a majority. backup.go copies what a member holds while it runs, backupread.go reads
 // that, and restore.go makes the first member of another group from it.
 //
+// space.go measures the disk, and admission.go turns the disks of a majority into the limits of the proposer.
+//
 // The watchers run beside all that. watchdog.go cuts off a member whose storage hangs, deathwatch.go elects at once when the leader's process died, and
 // laggards.go finds members that do not advance. scrub.go looks for damage, damage.go leaves the group when some is found, quarantine.go keeps the member away
 // then, and imagerepair.go replaces images that have rotted. retention.go cuts the log. lease.go and confirm.go say whether a leader still leads.

@@ -32,6 +32,7 @@ type engine struct {
 	self  ServerID
 	net   *wire.Network
 	store *storage
+	space *spaceWatch
 
 	applied    *appliedWatch   // is woken after each batch
 	failed     context.Context // ends with the first fatal error
@@ -150,6 +151,7 @@ func (e *engine) newInstance() (*instance, error) {
 	f.applied.Store(uint64(s.applier.Applied()))
 	logs := &logStore{
 		log: s.log, fatal: e.fail, overruled: e.fail, stuck: e.stuck,
+		space: e.space, follows: func() bool { r := current.Load(); return r != nil && r.State() != raft.Leader },
 		applied: func() offset.Index { return offset.Index(f.applied.Load()) },
 		committed: func() offset.Index {
 			committed := s.applier.Applied()

@@ -108,6 +108,9 @@ func (n *Node) leadershipChanged(old, now Leadership) {
 	}
 	n.successions.changed(now) // before anything can be proposed
 	n.lease.lead(now.Self, uint64(now.Term))
+	if !n.admission.update() {
+		n.lease.confirm(func(bool) {}) // the heartbeats that this sends bring the disk reports
+	}
 	n.proposer.lead(now.Self)
 	switch {
 	case now.Self && !(old.Self && old.Term == now.Term):

@@ -31,6 +31,9 @@ type logStore struct {
 	overruled func(error)
 	// stuck is called when an entry that is not applied yet cannot be read, instead of the panic that raft has for it.
 	stuck func(error)
+	// space may refuse entries while follows reports true. Without it, none are refused.
+	space   *spaceWatch
+	follows func() bool
 	// grown is called after entries were stored.
 	grown func()
 	// truncated: entries were deleted and none stored since. Only raft's main loop stores and deletes.
@@ -102,7 +105,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 		}
 		entries[i] = commitlog.Entry{Index: offset.Index(l.Index), Term: offset.Term(l.Term), Type: uint8(l.Type), AppendedAt: l.AppendedAt, Data: l.Data}
 	}
-	err := s.append(entries)
+	err := s.appendIfRoom(entries)
 	switch {
 	case err == nil:
 		s.truncated = false
@@ -112,6 +115,21 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	case s.truncated: // raft still takes what was deleted for its last entries, until it starts again
 		s.fatal(fmt.Errorf("FATAL append of entry %d in place of entries that were deleted: %w", entries[0].Index, err))
 	}
+	return err
+}
+
+// appendIfRoom appends entries unless this member is a follower that keeps the rest of its disk.
+func (s *logStore) appendIfRoom(entries []commitlog.Entry) (err error) {
+	if s.space == nil {
+		return s.append(entries)
+	}
+	if s.follows() && !s.truncated {
+		err = s.space.admitReplicated(entries)
+	}
+	if err == nil {
+		err = s.append(entries)
+	}
+	s.space.starved.Store(errors.Is(err, commitlog.ErrFull))
 	return err
 }
 

@@ -47,6 +47,7 @@ type Options struct {
 	FlushInterval  time.Duration
 	TailCacheBytes int64
 	ReserveBytes   int64
+	Space          SpaceOptions
 	// ScrubRate is how many bytes a second of the sealed segments, and of the images, are read and verified in the background; 0: none.
 	ScrubRate int64
 
@@ -80,6 +81,7 @@ type Options struct {
 
 // EnsureDefaults fills zero values in place.
 func (o *Options) EnsureDefaults() {
+	o.Space.ensureDefaults()
 	if o.RealDir == "" {
 		o.RealDir = o.Dir
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // fakeFuture is what raft would return of Apply; the test answers it. The proposer knows nothing else of raft.
@@ -271,7 +272,7 @@ func TestAProposalIsEncodedInItsEntry(t *testing.T) {
 			return func(dst []byte) []byte { return append(dst, textRecord(text)...) }
 		}
 		for i, text := range []string{"alone", "a", "b"} {
-			if err := p.proposeFunc(200, 1, encode(text), done, false); err != nil {
+			if err := p.proposeFunc(200, 1, encode(text), done, diskspace.Ordinary); err != nil {
 				t.Fatal(err)
 			}
 			if i == 0 {
@@ -280,9 +281,9 @@ func TestAProposalIsEncodedInItsEntry(t *testing.T) {
 		}
 		func() {
 			defer func() { _ = recover() }() // as a handler's panic is
-			_ = p.proposeFunc(200, 1, func(dst []byte) []byte { _ = append(dst, "half a record"...); panic("BUG") }, done, false)
+			_ = p.proposeFunc(200, 1, func(dst []byte) []byte { _ = append(dst, "half a record"...); panic("BUG") }, done, diskspace.Ordinary)
 		}()
-		if err := p.proposeFunc(200, 1, encode("c"), done, false); err != nil {
+		if err := p.proposeFunc(200, 1, encode("c"), done, diskspace.Ordinary); err != nil {
 			t.Fatal(err)
 		}
 		(<-entries).answer(nil)

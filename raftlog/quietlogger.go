@@ -11,7 +11,8 @@ import (
 // times a second; the Node says once that the member is unreachable, so these become debug lines.
 type quietLogger struct{ hclog.Logger }
 
-var repeated = [...]string{"failed to heartbeat to", "failed to appendEntries to", "failed to make requestVote RPC", "failed to pipeline appendEntries", "failed to start pipeline"}
+var repeated = [...]string{"failed to heartbeat to", "failed to appendEntries to", "failed to make requestVote RPC", "failed to pipeline appendEntries", "failed to start pipeline",
+	"failed to append to logs"} // the disk is full, or the member stops: the Node reports both
 
 func (l quietLogger) Error(msg string, args ...any) {
 	for _, r := range repeated {

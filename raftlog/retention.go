@@ -18,6 +18,7 @@ const retainRetry = time.Second // while something that was asked for is still p
 // retention removes log and images below what the state machine asked for, off its goroutine (design D5, D13).
 type retention struct {
 	store   *storage
+	space   *spaceWatch
 	pins    pins
 	matchOf func(ServerID) offset.Index // how far a member's log is known to reach
 	fail    func(error)
@@ -30,8 +31,8 @@ type retention struct {
 	lacking offset.Index // the log would begin here, and waits for the image; of the loop alone
 }
 
-func newRetention(store *storage, matchOf func(ServerID) offset.Index, fail func(error), logger hclog.Logger) *retention {
-	return &retention{store: store, matchOf: matchOf, fail: fail, logger: logger, wake: wait.NewBell()}
+func newRetention(store *storage, space *spaceWatch, matchOf func(ServerID) offset.Index, fail func(error), logger hclog.Logger) *retention {
+	return &retention{store: store, space: space, matchOf: matchOf, fail: fail, logger: logger, wake: wait.NewBell()}
 }
 
 // ask asks for the removal of everything below from.
@@ -68,13 +69,18 @@ func (r *retention) run(ctx context.Context) {
 
 func (r *retention) retain() error {
 	log, images, wanted := r.store.log, r.store.images, r.want()
-	if wanted <= log.FirstIndex() || !r.store.installing.TryLock() {
+	urgent := r.space.urgentCut()
+	if max(wanted, urgent) <= log.FirstIndex() || !r.store.installing.TryLock() {
 		return nil
 	}
 	defer r.store.installing.Unlock()
 	from := wanted
 	if ok, _ := log.HasSpace(); ok { // a member that catches up must not fill the disk
 		from = r.pins.floor(wanted, r.matchOf)
+	}
+	if urgent > log.FirstIndex() { // it may lack the room to store or checkpoint the entry that removed this log
+		r.space.opts.Space.Trim(urgent)
+		from = urgent
 	}
 	if from <= log.FirstIndex() {
 		return nil

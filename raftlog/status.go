@@ -48,7 +48,8 @@ type Status struct {
 	Flush              string   // "sync" or "async (relaxed)"
 	Images             []offset.Index
 	Stalled            time.Duration // age of the oldest storage call under way
-	DiskFull           string        // directory and numbers, if proposals are refused for lack of space
+	DiskFull           string        // directory and numbers, if this member's disk has no room for sends
+	SendsRefused       string        // on the leader: why, if a member that a commit needs has no room for sends
 	Damage             string        // file, position and reason of a bad record that was found while serving
 	Scrub              ScrubStatus
 }
@@ -69,7 +70,7 @@ func (n *Node) Status() Status {
 	if n.store.isOpen() {
 		n.store.status(&s)
 		s.AppliedIndex = n.engine.appliedIndex()
-		s.DiskFull = n.proposer.fullRemark()
+		s.DiskFull, s.SendsRefused = n.space.last.Load().remark, n.proposer.fullRemark()
 		s.Scrub = n.scrubber.look()
 		if d := n.damage.found.Load(); d != nil {
 			s.Damage = d.Error()

@@ -75,7 +75,7 @@ func (w *watchdog) look() (soon bool) {
 		w.comeBack()
 	}
 	alone := w.resume == nil && w.lease.extend()
-	return stalled > 0 || w.resume != nil || alone || w.proposer.fullRemark() != ""
+	return stalled > 0 || w.resume != nil || alone || w.space.last.Load().Full
 }
 
 // leave cuts this member off from its group.
@@ -95,42 +95,4 @@ func (w *watchdog) comeBack() {
 	w.resume()
 	w.resume = nil
 	w.notify(Notice{Kind: NoticeDiskAnswers, Took: time.Since(w.since)})
-}
-
-// spaceWatch has proposals refused while the disk is full. It has a goroutine of its own, since the question for free space may hang with the disk.
-type spaceWatch struct {
-	due      wait.Bell
-	has      func() (ok bool, remark string)
-	proposer *proposer
-	notify   func(Notice)
-	logger   hclog.Logger
-}
-
-// run looks when it is due, until ctx ends.
-func (w *spaceWatch) run(ctx context.Context) {
-	for {
-		select {
-		case <-w.due:
-			w.look()
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// look says so when the disk begins and ceases to be full.
-func (w *spaceWatch) look() {
-	ok, remark := w.has()
-	if ok {
-		remark = ""
-	}
-	switch had := w.proposer.fullRemark() == ""; {
-	case had && !ok:
-		w.logger.Error("disk full: refusing sends, still serving reads", "reason", remark)
-		w.notify(Notice{Kind: NoticeDiskFull, Text: remark})
-	case !had && ok:
-		w.logger.Info("disk space available again: accepting sends")
-		w.notify(Notice{Kind: NoticeDiskFree})
-	}
-	w.proposer.setFull(remark)
 }

@@ -120,6 +120,43 @@ func (s *State) hasSpace(letsGo bool) bool {
 	return !full
 }
 
+// checkpointSpaceKept is what releaseSpace leaves of the room for checkpoints.
+const checkpointSpaceKept = 2 << 20
+
+// releaseSpace gives most of the room for checkpoints to a log that has used up its disk. Its broker group must store the
+// entries that were in flight, and a new leader's, before it can remove any log.
+func (s *State) releaseSpace() {
+	if space := s.host.Log().Space(); space.Free >= checkpointSpaceMin || space.Preallocated >= checkpointSpaceMin {
+		return
+	}
+	if err := s.db.shrinkReservation(checkpointSpaceKept); err != nil {
+		s.opts.Logger.Warn("disk full, and the unused space of state.db not released", "error", err)
+	}
+}
+
+// LogStart returns the snapshot point at which the broker group's log begins, or zeros if no log was removed.
+func (s *State) LogStart() (offset.Index, offset.Physical) {
+	m := s.live.Load()
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if len(m.boundaries) == 0 || m.boundaries[0].Index != m.meta.retainedIndex {
+		return 0, 0
+	}
+	return m.meta.retainedIndex, m.boundaries[0].Position
+}
+
+// TrimBefore makes the messages up to a snapshot point unreadable on this member, ahead of the committed Retain entry that
+// removes them. The member is then like one that has installed that snapshot.
+func (s *State) TrimBefore(index offset.Index) {
+	s.apply.Lock()
+	defer s.apply.Unlock()
+	for _, b := range s.Boundaries() {
+		if b.Index == index {
+			s.store.Trim(b.End)
+		}
+	}
+}
+
 // hasNews reports whether something was applied that no checkpoint has, and whether log may go once one has it.
 func (s *State) hasNews() (news, letsGo bool) {
 	s.apply.Lock()

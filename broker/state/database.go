@@ -197,6 +197,16 @@ func (d *database) load() (*machine, []consumequeue.Tail, error) {
 
 // reserve has the disk set so many bytes aside for the next commits. bbolt's file has holes, and a hole needs space when it is written.
 func (d *database) reserve(bytes int64) error {
+	return d.resize(bytes, vfs.File.Preallocate)
+}
+
+// shrinkReservation frees what is set aside beyond so many bytes.
+func (d *database) shrinkReservation(bytes int64) error {
+	return d.resize(bytes, vfs.File.Truncate)
+}
+
+// resize calls to with the file, and with the size of its content plus bytes.
+func (d *database) resize(bytes int64, to func(vfs.File, int64) error) error {
 	var used int64
 	if err := d.db.View(func(tx *bolt.Tx) error { used = tx.Size(); return nil }); err != nil {
 		return err
@@ -206,7 +216,7 @@ func (d *database) reserve(bytes int64) error {
 		return err
 	}
 	defer file.Close()
-	return file.Preallocate(used + bytes)
+	return to(file, used+bytes)
 }
 
 // commit makes one checkpoint durable. It empties f.records.

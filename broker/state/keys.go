@@ -430,3 +430,6 @@ func (x *keyIndexer) reset() error {
 	x.resets.Add(1)
 	return errors.Join(x.closeNewest(), x.store.Reset())
 }
+
+// KeyIndexBytesBefore returns at least the disk space of the key index for the log before end, as far as that is indexed.
+func (s *State) KeyIndexBytesBefore(end offset.Physical) int64 { return s.keys.store.BytesBefore(end) }

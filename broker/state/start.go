@@ -24,6 +24,8 @@ func (s *State) Start(h raftlog.Host) error {
 	if err := s.open(); err != nil {
 		return closeAll(err, s.store, s.db)
 	}
+	s.TrimBefore(h.Log().FirstIndex())
+	s.releaseSpace()
 	s.keys.open()
 	s.ready.Store(true)
 	s.catchUpLocked()

@@ -201,6 +201,19 @@ func (s *Store) inRun(h *header, hashes []uint32) ([]Entry, error) {
 	return entries, nil
 }
 
+// BytesBefore returns at least the size of the entries whose messages lie below end.
+func (s *Store) BytesBefore(end offset.Physical) int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	entries := int64(len(s.recent)) // they are written with the next run, wherever their messages lie
+	for _, run := range s.runs {
+		if run.low < end {
+			entries += int64(run.count)
+		}
+	}
+	return entries * entrySize
+}
+
 // Trim removes the runs all of whose messages lie below first.
 func (s *Store) Trim(first offset.Physical) error {
 	for {

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/netsim"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // Process is one run of a node. After a crash, its Net is dead and its Storage is no longer the node's.
@@ -26,6 +27,8 @@ type Process struct {
 	Ctx     context.Context // ends when the node stops or crashes
 	Net     *netsim.Host
 	Storage
+
+	disks diskspace.Accounts
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -115,7 +118,7 @@ func (p *Process) open(o broker.Options) (_ *broker.Broker, err error) {
 	if err := prepareRealDir(o.Raft); err != nil {
 		return nil, err
 	}
-	o.Dial, o.Raft.Dial = p.Net.Dial, p.Net.Dial
+	o.Dial, o.Raft.Dial, o.Raft.Space.Accounts = p.Net.Dial, p.Net.Dial, &p.disks
 	if o.Listener, err = p.Net.Listen(o.Advertise); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"syscall"
 )
 
 // OpenFile is os.OpenFile. On Windows it also gives the file the Unix properties that the stores rely on.
@@ -28,3 +29,13 @@ func syncDir(dir string) error {
 
 // prepareLockedRename keeps the lock, which moves with its directory.
 func prepareLockedRename(io.Closer) {}
+
+// Device identifies the file system that holds dir. It returns 0 if that is unknown.
+func Device(fsys FS, dir string) uint64 {
+	if info, err := fsys.Stat(dir); err == nil {
+		if st, ok := info.Sys().(*syscall.Stat_t); ok {
+			return uint64(st.Dev)
+		}
+	}
+	return 0
+}

@@ -99,3 +99,6 @@ func prepareLockedRename(lock io.Closer) {
 		f.Close()
 	}
 }
+
+// Device returns 0: all directories count as being on one file system.
+func Device(FS, string) uint64 { return 0 }

@@ -32,7 +32,7 @@
 //  7. A write or fsync that failed latches the log; nothing is retried. No space before the first byte of an append
 //     is no failure.
 //  8. No bytes from disk are returned unverified.
-//  9. A new segment has the smallest size or is no larger than the retained log. Below SegmentBytes, only a segment of the smallest size takes space from
+//  9. A new segment has at most the smallest size or is no larger than the retained log. Only a segment of at most the smallest size takes space from
 //     the reserve. What is preallocated can be appended to on a full disk.
 //
 // # Concurrency

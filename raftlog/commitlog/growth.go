@@ -11,6 +11,9 @@ import (
 // filled the disk: elections, offsets, and the entries with which retention frees space.
 const defaultSegmentBytesMin = 16 << 20
 
+// lastSegmentBytes is the size of a segment on a disk that has almost no space left.
+const lastSegmentBytes = 16 << 10
+
 // smallestSegment returns the size of the first segments of a log.
 func (o *Options) smallestSegment() int64 {
 	return min(cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), defaultSegmentBytesMin), o.SegmentBytes)
@@ -18,11 +21,12 @@ func (o *Options) smallestSegment() int64 {
 
 // segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant 9).
 //
-// A log of at least SegmentBytes gets segments of that size. A shorter log gets the smallest size, doubled as often as the result exceeds neither the log nor
+// A log of at least SegmentBytes gets segments of that size while they leave the reserve.
+// Otherwise it gets the smallest size, doubled as often as the result exceeds neither the log nor
 // half of the free space above the reserve. The first bound keeps preallocated space in proportion to the log, and gives retention sealed segments to remove.
 // The second leaves the reserve, and room to grow, to the other logs on the disk. Doubling makes the sizes repeat, so that removed segments can be reused.
 func (o *Options) segmentSize(logBytes, freeBytes int64) int64 {
-	if logBytes >= o.SegmentBytes {
+	if logBytes >= o.SegmentBytes && freeBytes-o.ReserveBytes >= o.SegmentBytes {
 		return o.SegmentBytes
 	}
 	size := o.smallestSegment()
@@ -60,17 +64,28 @@ func (l *Log) retainedBytes() int64 {
 	return int64(l.next.position - l.first.position)
 }
 
-// nextSegmentSize returns the size that a spare would get now.
-func (l *Log) nextSegmentSize() int64 {
-	return l.opts.segmentSize(l.retainedBytes(), l.opts.freeBytes())
+// nextSegmentSize returns the size that a spare would get now, in place of a file of heldBytes. A segment that comes out
+// of the reserve takes at most a quarter of the free space, so that snapshots and other logs still find room, and so that
+// the last bytes of the disk can be used.
+func (l *Log) nextSegmentSize(heldBytes int64) int64 {
+	free := min(l.opts.freeBytes(), math.MaxInt64-heldBytes) + heldBytes
+	size := l.opts.segmentSize(l.retainedBytes(), free-l.space.promised.Load())
+	if size > heldBytes && size > free-l.opts.ReserveBytes {
+		return min(size, max(free/4, heldBytes, lastSegmentBytes))
+	}
+	return size
 }
 
 // shrinkSpare frees the part of the spare that the log no longer needs after retention.
 func (l *Log) shrinkSpare() {
 	l.preparing.Lock()
 	defer l.preparing.Unlock()
-	s, limit := l.spare.Load(), l.nextSegmentSize()
-	if s == nil || s.limit <= limit || !l.spare.CompareAndSwap(s, nil) {
+	s := l.spare.Load()
+	if s == nil {
+		return
+	}
+	limit := l.nextSegmentSize(s.limit)
+	if s.limit <= limit || !l.spare.CompareAndSwap(s, nil) {
 		return
 	}
 	if s = s.shrink(l.fs, limit); s == nil {

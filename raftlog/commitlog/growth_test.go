@@ -106,7 +106,8 @@ func TestSegmentSize(t *testing.T) {
 		{"a short log takes half of the space above the reserve", 1024 * mib, 600 * mib, 512 * mib, 128 * mib},
 		{"and no more", 1024 * mib, 600 * mib, 512*mib - 1, 64 * mib},
 		{"on a full disk it asks for the smallest size", 1024 * mib, 600 * mib, 0, 16 * mib},
-		{"a long log keeps its size on a full disk", 1024 * mib, 1024 * mib, 0, 1024 * mib},
+		{"a long log keeps its size while that leaves the reserve", 1024 * mib, 1024 * mib, 1280 * mib, 1024 * mib},
+		{"and no longer", 1024 * mib, 1024 * mib, 1280*mib - 1, 256 * mib},
 	} {
 		o := Options{SegmentBytes: tt.full, ReserveBytes: 256 * mib}
 		if got := o.segmentSize(tt.log, tt.free); got != tt.want {

@@ -128,7 +128,7 @@ func (l *Log) refillSpare() bool {
 	if l.spare.Load() != nil {
 		return true
 	}
-	s, err := l.makeSpare(l.nextSegmentSize())
+	s, err := l.makeSpare(l.nextSegmentSize(0))
 	if err != nil {
 		l.opts.Logger.Debug("next segment not preallocated", "dir", l.opts.Dir, "error", err)
 		return false

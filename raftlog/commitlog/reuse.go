@@ -22,7 +22,7 @@ func (l *Log) reuse(seg *segment) error {
 	}
 	size, err := s.file.Size()
 	s.limit = min(size-SegmentHeaderSize, l.opts.SegmentBytes)
-	if err != nil || !s.file.Alone() || s.limit < l.nextSegmentSize() || s.reserve(SegmentHeaderSize+s.limit) != nil {
+	if err != nil || !s.file.Alone() || s.limit < l.nextSegmentSize(0) || s.reserve(SegmentHeaderSize+s.limit) != nil {
 		seg.release()
 		return l.discard(s.name)
 	}

@@ -74,7 +74,7 @@ func (l *Log) takeSpare() (*spare, error) {
 	if s := l.spare.Swap(nil); s != nil {
 		return s, nil
 	}
-	size := l.nextSegmentSize()
+	size := l.nextSegmentSize(0)
 	s, err := l.makeSpare(size)
 	if smallest := l.opts.smallestSegment(); errors.Is(err, ErrFull) && size > smallest {
 		return l.makeSpare(smallest)

@@ -2,7 +2,9 @@ package commitlog
 
 import (
 	"fmt"
+	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -16,6 +18,8 @@ type spaceCheck struct {
 	checked time.Time
 	ok      bool
 	remark  string
+
+	promised atomic.Int64 // see SetPromised
 }
 
 // HasSpace reports whether proposals may be accepted: the next segment is preallocated or can be, and free space
@@ -35,9 +39,9 @@ func (l *Log) checkSpace() (ok bool, remark string) {
 	if err != nil {
 		return false, fmt.Sprintf("free space of %s is unknown: %v", l.opts.Dir, err)
 	}
-	need := l.opts.ReserveBytes
+	need := l.opts.ReserveBytes + l.space.promised.Load()
 	if l.spare.Load() == nil {
-		need += l.opts.segmentSize(l.retainedBytes(), available)
+		need += l.opts.smallestSegment()
 	}
 	if available < need {
 		return false, fmt.Sprintf("%s has %d MiB free, %d MiB are needed", l.opts.Dir, available>>20, need>>20)
@@ -54,29 +58,56 @@ type Space struct {
 	ReserveBytes int64
 }
 
-// Room is how much may be appended without needing any of the last keep bytes of the disk. The log takes disk space in whole segments, of the smallest size if
-// no other fits.
-func (s Space) Room(keep int64) int64 {
-	step := min(s.SegmentBytes, defaultSegmentBytesMin)
-	if step == 0 {
-		return s.Preallocated
-	}
-	return s.Preallocated + max(s.Free-keep, 0)/step*step
-}
+// Room is how much may be appended without needing any of the last keep bytes of the disk.
+func (s Space) Room(keep int64) int64 { return s.Preallocated + max(s.Free-keep, 0) }
 
 // Space asks the file system on each call.
 func (l *Log) Space() Space {
 	s := Space{SegmentBytes: l.opts.SegmentBytes, ReserveBytes: l.opts.ReserveBytes}
-	l.mu.RLock()
-	active := l.activeLocked()
-	s.Oldest = l.segments[0].first.position
-	s.Preallocated = max(active.limit-active.size, 0)
-	l.mu.RUnlock()
-	if spare := l.spare.Load(); spare != nil {
-		s.Preallocated += spare.limit
-	}
-	if _, available, err := l.fs.Usage(l.opts.Dir); err == nil {
-		s.Free = available
-	}
+	_, _, s.Preallocated = l.Extent()
+	s.Free, _ = l.FreeBytes()
+	s.Oldest, _, _ = l.Extent() // last, so that Free includes no segment from Oldest on
 	return s
+}
+
+// FreeBytes asks the file system for its free space.
+func (l *Log) FreeBytes() (int64, error) {
+	_, available, err := l.fs.Usage(l.opts.Dir)
+	if err != nil {
+		return 0, err
+	}
+	return available, nil
+}
+
+// ReserveBytes returns Options.ReserveBytes, or its default.
+func (l *Log) ReserveBytes() int64 { return l.opts.ReserveBytes }
+
+// SetPromised says how much of the free space other logs on the disk rely on. It counts like the reserve.
+func (l *Log) SetPromised(size int64) { l.space.promised.Store(size) }
+
+// Extent returns where the oldest segment begins, where the log ends, and how much is preallocated after that. It does no
+// I/O.
+func (l *Log) Extent() (oldest, end offset.Physical, preallocated int64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if len(l.segments) == 0 { // closed
+		return l.next.position, l.next.position, 0
+	}
+	active := l.activeLocked()
+	preallocated = max(active.limit-active.size, 0)
+	if spare := l.spare.Load(); spare != nil {
+		preallocated += spare.limit
+	}
+	return l.segments[0].first.position, l.next.position, preallocated
+}
+
+// SegmentStart returns where the oldest segment would begin after Retain(index). It does no I/O.
+func (l *Log) SegmentStart(index offset.Index) offset.Physical {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if len(l.segments) == 0 { // closed
+		return l.next.position
+	}
+	after := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].first.index > index })
+	return l.segments[max(after-1, 0)].first.position
 }

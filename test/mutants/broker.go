@@ -96,7 +96,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "minimum-out-of-reach", what: "a `disk_free_min` above the size of the disk removes all messages",
-		file: "broker/internal/retention/limits.go", is: "\treturn min(l.free, 2*l.reserve)\n", becomes: "\treturn l.free\n",
+		file: "broker/internal/retention/disks.go", is: "\treturn min(l.free, 2*d.reserve)\n", becomes: "\treturn l.free\n",
 		pkg: "broker", test: "TestAMinimumOutOfReachTakesNoMessages",
 	},
 	{

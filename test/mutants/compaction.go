@@ -19,12 +19,12 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
-		file: "broker/internal/retention/front.go", is: "FreeKnown: free >= 0", becomes: "FreeKnown: false",
+		file: "broker/internal/retention/front.go", is: "FreeKnown: known", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{
 		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of survivors whose size has not been counted",
-		file: "broker/internal/retention/front.go", is: "uncounted = max(int64(end-oldest), 0)", becomes: "uncounted = 0",
+		file: "broker/internal/retention/front.go", is: "uncounted = max(uncounted, int64(s.end-oldest)-s.freedBytes)", becomes: "uncounted = 0",
 		pkg: "test/tier", test: "TestBurstLeavesRoomForTheCopiesOfSurvivors",
 	},
 	{

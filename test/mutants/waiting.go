@@ -54,7 +54,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "removal-frees-nothing", what: "retention removes more of a full disk than is missing",
-		file: "broker/internal/retention/cleaner.go", is: "v.free += size", becomes: "v.free += 0",
+		file: "broker/internal/retention/cleaner.go", is: "v.disks[i].free += size", becomes: "v.disks[i].free += 0",
 		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
 	},
 	{
@@ -68,8 +68,8 @@ var waitingMutants = []mutant{
 		pkg: "broker/internal/ingest", test: "TestBurstOfCopiesBetweenTwoChecksDoesNotFillTheDisk",
 	},
 	{
-		name: "shortage-removed-again", what: "each copy on a full disk makes retention remove the whole shortage again",
-		file: "broker/internal/retention/cleaner.go", is: "v.stillFreeing && !owes", becomes: "false && !owes",
+		name: "shortage-removed-again", what: "retention removes the shortage again before the disk shows the first removal",
+		file: "raftlog/diskspace/account.go", is: "r.Freeing += l.Removable", becomes: "r.Freeing += 0",
 		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
 	},
 	{

@@ -68,9 +68,9 @@ func checks(campaign bool) []phase {
 		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane to itself.
 		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
-			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
+			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
-		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./cmd/internal/agent"}},
+		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.

@@ -88,7 +88,7 @@ func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	case c.position().Epoch == "":
 		return change.Standalone()
 	default:
-		if full := c.deps.Node.Status().DiskFull; full != "" && !change.Reserved {
+		if full := c.deps.Node.Status().SendsRefused; full != "" && !change.Reserved {
 			return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, full)
 		}
 		c.goLocked(r, func(ctx context.Context, s *session) { s.submit(ctx, r, &change) })

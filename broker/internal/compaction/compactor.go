@@ -149,8 +149,11 @@ func (c *Compactor) BytesBefore(end offset.Physical) (total int64, err error) {
 			return 0, c.explain(k, err)
 		}
 	}
-	return total, nil
+	return total + min(c.State.KeyIndexBytesBefore(end), total*indexBytesPerByte), nil
 }
+
+// indexBytesPerByte bounds the key index of copies: a key takes at least 6 bytes of its message, and 20 of the index.
+const indexBytesPerByte = 4
 
 // copyOverhead is by how many bytes a copy is at most larger than its original.
 const copyOverhead = 36

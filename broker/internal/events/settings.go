@@ -34,6 +34,7 @@ var reloadable = []struct {
 	{"store.retention_undo", func(o *settings.Config) any { return o.RetentionUndo }},
 	{"store.retention_size", func(o *settings.Config) any { return o.RetentionBytes }},
 	{"store.disk_free_min", func(o *settings.Config) any { return o.DiskFreeMin }},
+	{"store.when_full", func(o *settings.Config) any { return map[bool]string{true: "refuse", false: "delete"}[o.KeepUnread] }},
 	{"store.delete_at", func(o *settings.Config) any { return o.DeleteAt }},
 }
 

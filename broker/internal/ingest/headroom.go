@@ -17,7 +17,7 @@ import (
 //  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the front. The disk is checked once a
 //     second, and in between new messages take no more than was spare at the last check.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
-//  3. Retention frees the space that copies took without its usual pause, and moves scheduled messages out of the front while a copy is being refused.
+//  3. Retention moves scheduled messages out of the front while a copy is being refused.
 //
 // So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs no more room than was freed, because
 // of intervalLimiter (see frontEnd in package retention). If something else fills the disk, copies stop short of the last bytes, which retention and
@@ -27,10 +27,9 @@ import (
 type Headroom struct {
 	space func() commitlog.Space
 
-	mu        sync.Mutex
-	check     DiskCheck // the last one, which admit keeps up to date
-	owedBytes int64     // bytes of copies stored on a low disk that retention has not yet freed again
-	refused   bool      // a copy was refused since the last call of Pressure
+	mu      sync.Mutex
+	check   DiskCheck // the last one, which admit keeps up to date
+	refused bool      // a copy was refused since the last call of HasRefused
 }
 
 // MessageOverhead is the disk space that is set aside for a message or its copy beyond its stored size: for the commands around it, its consume queue unit
@@ -47,11 +46,13 @@ type LogFront struct {
 type DiskCheck struct {
 	Front      LogFront
 	Low        bool   // free space is below the limit of rule 1
-	FullRemark string // raftlog.Status.DiskFull
+	FullRemark string // raftlog.Status.SendsRefused
 	// With FreeKnown and HasPending, new messages may take only SpareBytes until the next check. Copies beyond that are checked one by one.
 	FreeKnown  bool
 	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
 	SpareBytes int64
+	// PromisedBytes is what the other broker groups on the disk have set aside for their own fronts.
+	PromisedBytes int64
 }
 
 // refusal says why new messages are refused.
@@ -118,40 +119,22 @@ func (h *Headroom) fits(newest offset.Physical, size int) bool {
 	case newest < h.check.Front.End:
 		room = leaving(space.ReserveBytes / 4)
 	case space.Oldest == h.check.Front.Begin: // otherwise the front has moved, and its pending messages are not counted yet
-		room = leaving(space.ReserveBytes/4*3) - h.check.Front.PendingBytes
+		room = leaving(space.ReserveBytes/4*3) - h.check.Front.PendingBytes - h.check.PromisedBytes
 	}
 	h.refused = h.refused || int64(size) > room
 	return int64(size) <= room
 }
 
 // Allows reports whether [Writer.PutCopies] would find room for copies of size bytes, whose newest original is at the given position. Callers use it to choose
-// what to copy. It reserves nothing, but a refusal shows in [Headroom.Pressure].
+// what to copy. It reserves nothing, but a refusal shows in [Headroom.HasRefused].
 func (h *Headroom) Allows(newest offset.Physical, size int) bool {
 	return !h.isTight(size) || h.fits(newest, size)
 }
 
-// recordCopies records that size bytes of copies were stored on a tight disk.
-func (h *Headroom) recordCopies(size int64) {
+// HasRefused reports whether a copy was refused since the last call.
+func (h *Headroom) HasRefused() (refused bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.owedBytes += size
-}
-
-// Freed records that retention has removed size bytes of log, and reports whether it still has to free space that copies took.
-func (h *Headroom) Freed(size int64) (owes bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.owedBytes = max(h.owedBytes-size, 0)
-	return h.owedBytes > 0
-}
-
-// Pressure reports whether retention still has to free space that copies took on a low disk, and whether a copy was refused since the last call.
-func (h *Headroom) Pressure() (owes, refused bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !h.check.Low {
-		h.owedBytes = 0
-	}
 	refused, h.refused = h.refused, false
-	return h.owedBytes > 0, refused
+	return refused
 }

@@ -299,7 +299,7 @@ func (p *Pending) BytesBefore(end offset.Physical) (total int64, err error) {
 	if !ok {
 		return 0, nil
 	}
-	bounds := p.State.Range(k)
+	bounds := p.State.LocalRange(k)
 	_, err = p.ForEach(k, bounds.Min, bounds.Max, func(_ offset.Queue, u consumequeue.Unit) bool {
 		if u.Position < end {
 			total += int64(u.Size) + MessageOverhead

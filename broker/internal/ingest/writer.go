@@ -179,11 +179,7 @@ func (w *Writer) proposeCopies(size, count int, done raftlog.Completion) error {
 	if newest > 0 && !w.Headroom.fits(newest, size) { // 0 means that nothing is copied, or that the room was already granted
 		return errNoRoom
 	}
-	err := w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
-	if err == nil {
-		w.Headroom.recordCopies(int64(size))
-	}
-	return err
+	return w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
 }
 
 // stamp sets the timestamps of records and hands them to encode. It returns an upper bound on their encoded size, the number of their commands, and

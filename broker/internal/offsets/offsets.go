@@ -167,7 +167,7 @@ func removeIfCurrent(from map[offsetKey]state.OffsetCommit, c state.OffsetCommit
 func (cm *Committer) DeleteGroup(group string, subs []byte, done raftlog.Completion) error {
 	cm.mu.Lock()
 	defer cm.mu.Unlock()
-	if err := cm.proposer.Propose(subs, 1, &groupDeleted{cm, group, done}); err != nil {
+	if err := cm.proposer.ProposeReserved(subs, 1, &groupDeleted{cm, group, done}); err != nil {
 		return err
 	}
 	cm.deleting[group]++

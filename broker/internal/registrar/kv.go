@@ -122,7 +122,7 @@ func (kv *KV) plan(r *remoting.Request) (texts map[string]string, _ error) {
 			after.Put(namespace, key, value)
 		}
 	}
-	if full := kv.registrar.status().DiskFull; full != "" {
+	if full := kv.registrar.status().SendsRefused; full != "" {
 		return nil, fmt.Errorf("the disk of broker group %s is full: %s", kv.registrar.options.Name, full)
 	}
 	return texts, after.CheckSize()

@@ -38,7 +38,7 @@ func (m *Member) Term() offset.Term { return m.roles.Load().Term }
 func (m *Member) IsAlone() bool { return len(m.node.Status().Members) == 1 }
 
 // DiskFull reports whether the log refuses sends for lack of space.
-func (m *Member) DiskFull() bool { return m.node.Status().DiskFull != "" }
+func (m *Member) DiskFull() bool { return m.node.Status().SendsRefused != "" }
 
 // servingLag is how many committed entries a follower may lack and still count as serving.
 const servingLag = 1024

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,6 +23,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -30,11 +32,6 @@ const (
 	// roundBytes is the size of removed log from which on further removals wait for the next check. With a small store.boundary_size, many intervals
 	// can be written from one check to the next.
 	roundBytes = 1 << 30
-	// freeingTime is how long the removal of old segments may take to show in the free space of the disk. deferredFreeingTime applies instead while this
-	// member still keeps log that the broker group has removed, either for a joining member or because the snapshot at the new start of the log is
-	// missing.
-	freeingTime         = 15 * time.Second
-	deferredFreeingTime = 10 * time.Minute
 )
 
 // Cleaner proposes boundaries and the removal of old log while this member leads.
@@ -42,7 +39,8 @@ type Cleaner struct {
 	limits       func() Limits
 	node         *raftlog.Node
 	state        *state.State
-	free         func() int64
+	settings     *settings.Settings
+	backlog      *backlog.View
 	holds        holds
 	pending      []Pending
 	move         func(ctx context.Context, before offset.Physical) error // see Movable.Move
@@ -56,7 +54,7 @@ type Cleaner struct {
 	expirer      *expirer
 	logger       hclog.Logger
 
-	cut             time.Time              // when the log was cut last
+	shortSince      time.Time              // since when a disk has been short of space that this broker group could free
 	warnedFreeMin   int64                  // the minimum of free space that was last logged as unreachable
 	boundaryTimes   map[offset.Index]int64 // group time of each boundary, or unknownTime
 	warnedSurvivors bool                   // it was logged that compacted topics fill the disk
@@ -64,6 +62,9 @@ type Cleaner struct {
 
 	front       ingest.LogFront // the result of the last measurement
 	nextRecount time.Time       // the earliest time at which the front may be counted again
+
+	holder   atomic.Pointer[Holder]
+	holderAt time.Time // when holder was determined
 }
 
 // Deps is what retention needs from the member.
@@ -77,7 +78,6 @@ type Deps struct {
 	Headroom   *ingest.Headroom
 	Now        func() time.Time
 	GroupClock *clock.Group
-	DiskFree   func() int64 // bytes, or -1 if unknown
 	Holds      []Hold
 	Pending    []Pending // all sets of messages that are delivered by appending a copy
 	Movable    Movable   // the set among them that can be moved to the end of the log
@@ -89,7 +89,7 @@ type Deps struct {
 func New(d Deps) *Cleaner {
 	all := holds(d.Holds)
 	return &Cleaner{
-		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, free: d.DiskFree, holds: all, pending: d.Pending,
+		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, settings: d.Settings, backlog: d.Backlog, holds: all, pending: d.Pending,
 		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
 		headroom: d.Headroom, proposer: d.Node,
 		losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
@@ -108,6 +108,7 @@ type taken struct {
 // would otherwise take the room that ingest.Headroom is to keep.
 func (t *Cleaner) Prepare() {
 	t.took, t.boundaryTimes, t.nextRecount = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, time.Time{}
+	t.shortSince, t.holderAt = time.Time{}, time.Time{}
 	_, _ = t.view() // the first round of Run logs an error
 }
 
@@ -117,6 +118,7 @@ func (t *Cleaner) Run(ctx context.Context) {
 	tick := wait.NewTicker(CheckInterval)
 	defer tick.Stop()
 	defer t.headroom.Update(ingest.DiskCheck{})
+	defer t.holder.Store(nil)
 	var expiry sync.WaitGroup
 	defer expiry.Wait()
 	expiry.Go(func() { t.expirer.run(ctx) })
@@ -155,17 +157,19 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	}
 	limits.age = t.expirer.keptAge(limits, &v)
 	t.warnIfUnreachable(limits, &v)
-	for removed < roundBytes && t.removeOldest(ctx, limits, v) {
+	for removed < roundBytes {
+		if t.judgeDisks(limits, &v); !t.removeOldest(ctx, limits, v) {
+			break
+		}
 		end, _ := v.OldestInterval()
 		size := int64(end.Position - v.first)
-		if owes := t.headroom.Freed(size); v.stillFreeing && !owes {
-			v.free = -1
-		} else if v.free >= 0 {
-			v.free += size // it shows on the disk later
+		for i := range v.disks {
+			v.disks[i].free += size
 		}
 		removed, v.first = removed+size, end.Position
 		v.oldest = t.oldestAge(&v)
 	}
+	t.refreshHolder(limits, &v)
 	return removed
 }
 
@@ -183,8 +187,7 @@ func (t *Cleaner) removeOldest(ctx context.Context, limits Limits, v LogView) bo
 	if err != nil || results[0].Code != state.OK {
 		return false
 	}
-	t.cut = time.Now()
-	t.logger.Info("old log removed", "index", from, "firstPosition", int64(v.first), "nextPosition", int64(v.next), "diskFree", v.free)
+	t.logger.Info("old log removed", "index", from, "firstPosition", int64(v.first), "nextPosition", int64(v.next), "diskShort", v.diskShort)
 	return true
 }
 
@@ -209,12 +212,13 @@ func (t *Cleaner) moveScheduled(ctx context.Context, limits Limits, v LogView) {
 
 // warnIfUnreachable logs a warning if the minimum of free space cannot be reached, once for each configured value.
 func (t *Cleaner) warnIfUnreachable(l Limits, v *LogView) {
-	if v.free < 0 || l.free == t.warnedFreeMin || l.freeMinReachable(v) {
+	size := int64(v.next - v.first)
+	if len(v.disks) == 0 || l.free == t.warnedFreeMin || v.disks[0].capacity(size) >= l.free {
 		return
 	}
 	t.warnedFreeMin = l.free
-	t.logger.Warn("store.disk_free_min is out of reach, even without any message; messages are removed only when free space falls below keepFree", "diskFreeMin", l.free, "diskFree", v.free,
-		"log", int64(v.next-v.first), "keepFree", l.freeMin(v))
+	t.logger.Warn("store.disk_free_min is out of reach, even without any message; messages are removed only when free space falls below keepFree",
+		"diskFreeMin", l.free, "diskFree", v.disks[0].free, "log", size, "keepFree", l.freeMin(v.disks[0], size))
 }
 
 // taking returns the members without those that have taken none of what they lack for voterSilence. One whose disk is full answers all the same, and a log
@@ -230,9 +234,20 @@ func (t *Cleaner) taking(s raftlog.Status, now time.Time) []raftlog.Member {
 	})
 }
 
+// withRoom returns the members without the followers whose disks cannot take the log that they lack. Only the removal of
+// log lets those continue.
+func withRoom(members []raftlog.Member, g diskspace.Group) []raftlog.Member {
+	return slices.DeleteFunc(members, func(m raftlog.Member) bool {
+		return slices.ContainsFunc(g.Followers, func(v diskspace.Voter) bool {
+			return v.ID == string(m.ID) && v.Room(diskspace.Unblocking, v.Promised) < 0
+		})
+	})
+}
+
 func (t *Cleaner) view() (LogView, error) {
+	disks, disksKnown := t.node.Disks()
 	s := t.node.Status()
-	s.Members = t.taking(s, time.Now())
+	s.Members = withRoom(t.taking(s, time.Now()), disks)
 	var waiting offset.Physical
 	var err error
 	archive := t.state.Archive()
@@ -243,15 +258,6 @@ func (t *Cleaner) view() (LogView, error) {
 	if len(boundaries) > 0 && boundaries[0].Index == t.state.Retained() {
 		first = max(first, boundaries[0].Position)
 	}
-	free, freeing := int64(-1), freeingTime
-	if first > s.FirstPosition && s.DiskFull == "" { // a member with a full disk keeps no extra log
-		freeing = deferredFreeingTime
-	}
-	owesSpace, copyRefused := t.headroom.Pressure()
-	stillFreeing := time.Since(t.cut) <= freeing
-	if owesSpace || !stillFreeing {
-		free = t.free()
-	}
 	v := LogView{
 		now:          t.wall(),
 		Boundaries:   boundaries,
@@ -260,13 +266,15 @@ func (t *Cleaner) view() (LogView, error) {
 		since:        t.state.BytesSinceBoundary(),
 		needed:       neededIndex(s, time.Now()),
 		waiting:      waiting,
-		free:         free,
-		stillFreeing: stillFreeing,
-		copyRefused:  copyRefused,
+		sendsRefused: s.SendsRefused != "",
+		copyRefused:  t.headroom.HasRefused(),
 		archive:      archive,
 	}
+	if disksKnown {
+		v.disks = disksOf(disks)
+	}
 	if err == nil {
-		v.headroomBytes, err = t.measureFront(t.limits(), &v, s.DiskFull)
+		v.headroomBytes, err = t.measureFront(t.limits(), &v, disks, s.SendsRefused)
 	}
 	v.oldest = t.oldestAge(&v)
 	if len(v.Boundaries) > 0 {

@@ -82,7 +82,7 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 func (t *Cleaner) warnOfSurvivors(v *LogView, kept int64) {
 	if !t.warnedSurvivors {
 		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; add space or delete a topic",
-			"keptBytes", kept, "log", int64(v.next-v.first), "diskFree", v.free)
+			"keptBytes", kept, "log", int64(v.next-v.first))
 	}
 	t.warnedSurvivors = true
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // recountPauseFactor limits the cost of counting the pending messages in the front of the log: the pause after a count is at least this many times as
@@ -28,48 +29,105 @@ func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes 
 	return end
 }
 
-// measureFront updates the headroom with the current front and whether disk space is low. It returns how many bytes of the free space are set aside for
-// copies of the pending messages in the front. fullRemark is raftlog.Status.DiskFull.
-func (t *Cleaner) measureFront(l Limits, v *LogView, fullRemark string) (headroomBytes int64, err error) {
-	space, free, diskFull := t.node.Space(), t.free(), fullRemark != ""
-	end := frontEnd(space, v.Boundaries, l.between)
-	oldest, compacts := v.waiting, t.state.Survivors().Needs(end)
-	if compacts {
-		oldest = max(v.first, 1)
+// stretch is a part of the log, from its start up to end, whose messages must all have been copied before more than
+// freedBytes of it can be freed.
+type stretch struct {
+	end        offset.Physical
+	freedBytes int64
+}
+
+// stretches returns the front, followed by one stretch for each later interval that is too long for the argument of
+// frontEnd. Such an interval was written in a burst, with a larger store.boundary_size, or with a tier.
+func stretches(space commitlog.Space, v *LogView, intervalBytes int64) []stretch {
+	all := []stretch{{end: frontEnd(space, v.Boundaries, intervalBytes)}}
+	begin := v.first
+	for _, b := range append(slices.Clip(v.Boundaries), state.Boundary{End: v.next}) {
+		if b.End > all[0].end && int64(b.End-begin) > intervalBytes+space.ReserveBytes/4 {
+			all = append(all, stretch{b.End, max(int64(begin-space.Oldest)-space.SegmentBytes, 0)})
+		}
+		begin = b.End
 	}
+	return all
+}
+
+// measureFront updates the headroom with the current front and whether disk space is low. It returns how many bytes of
+// the free space are set aside for copies of pending messages. fullRemark is raftlog.Status.SendsRefused.
+func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, fullRemark string) (headroomBytes int64, err error) {
+	aboveReserve := func(r diskspace.Report) int64 { return r.Free - r.Promised - r.Reserve }
+	tightest := disks.Tightest(aboveReserve)
+	space, room, known, diskFull := t.node.CommitSpace(), aboveReserve(tightest.Report), len(v.disks) > 0, fullRemark != ""
+	all := stretches(space, v, l.between)
+	front := ingest.LogFront{Begin: space.Oldest, End: all[0].end}
 	var uncounted int64 // the room that sends must leave for the copies while their size is not counted
-	if oldest > 0 {
-		uncounted = max(int64(end-oldest), 0)
+	for _, s := range all {
+		if oldest := t.oldestToCopy(v, s.end); oldest > 0 {
+			uncounted = max(uncounted, int64(s.end-oldest)-s.freedBytes)
+		}
 	}
-	switch {
+	switch worst := uncounted * tightest.Logs(); {
 	case uncounted == 0:
-		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
-	case !diskFull && (free < 0 || free-uncounted >= max(l.free, l.reserve+uncounted)): // there is room even if every message is pending
-		t.front = ingest.LogFront{Begin: space.Oldest, End: end}
+		t.front = front
+	case !diskFull && (!known || room-worst >= max(l.free-tightest.Reserve, worst)): // there is room even if every message is pending
+		t.front = front
 	case !time.Now().Before(t.nextRecount):
 		began := time.Now()
-		pendingBytes, err := t.bytesToCopy(v, end, compacts)
-		if err != nil {
+		if front.PendingBytes, err = t.bytesToSetAside(l, v, all); err != nil {
 			return 0, err
 		}
-		t.front, t.nextRecount = ingest.LogFront{Begin: space.Oldest, End: end, PendingBytes: pendingBytes}, time.Now().Add(recountPauseFactor*time.Since(began))
+		t.front, t.nextRecount = front, time.Now().Add(recountPauseFactor*time.Since(began))
 		uncounted = 0
 	case t.front.PendingBytes > 0: // the previous count applies
 		uncounted = 0
 	}
-	low := diskFull || free >= 0 && free < l.reserve+t.front.PendingBytes
+	low := diskFull || known && room < t.front.PendingBytes
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
-		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics", "diskFree", free, "waitingBytes", t.front.PendingBytes)
+		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics",
+			"node", tightest.Node, "diskFree", tightest.Free, "waitingBytes", t.front.PendingBytes)
 	}
 	hasPending, err := t.hasPending(v)
 	if err != nil {
 		return 0, err
 	}
+	hasPending = hasPending || v.archive != nil && t.front.PendingBytes+uncounted > 0
+	t.node.SetAside(t.front.PendingBytes)
 	t.headroom.Update(ingest.DiskCheck{
-		Front: t.front, Low: low, FullRemark: fullRemark, FreeKnown: free >= 0, HasPending: hasPending,
-		SpareBytes: spareBytes(free-l.reserve-t.front.PendingBytes-uncounted, max(int64(end-v.next), 0)),
+		Front: t.front, Low: low, FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
+		SpareBytes:    spareBytes((room-t.front.PendingBytes)/tightest.Logs()-uncounted, max(int64(front.End-v.next), 0)),
+		PromisedBytes: tightest.Promised,
 	})
 	return t.front.PendingBytes, nil
+}
+
+// oldestPending returns a position before which no pending message holds the log, or 0 if none does. Log that is not
+// archived yet counts as if there were no tier, because the operator may have to turn that off.
+func (v *LogView) oldestPending() offset.Physical {
+	if end, ok := v.OldestInterval(); ok && v.isUnarchived(end) {
+		return max(v.first, 1)
+	}
+	return v.waiting
+}
+
+// oldestToCopy is oldestPending for all messages that have to be copied before the log up to end can be removed.
+func (t *Cleaner) oldestToCopy(v *LogView, end offset.Physical) offset.Physical {
+	if t.state.Survivors().Needs(end) {
+		return max(v.first, 1)
+	}
+	return v.oldestPending()
+}
+
+// bytesToSetAside returns the free space with which all stretches can be emptied, one after the other.
+func (t *Cleaner) bytesToSetAside(l Limits, v *LogView, all []stretch) (needed int64, err error) {
+	total, err := t.bytesToCopy(l, v, all[len(all)-1].end)
+	needed = max(total-all[len(all)-1].freedBytes, 0)
+	for _, s := range all[:len(all)-1] {
+		if err != nil || total-s.freedBytes <= needed {
+			break
+		}
+		var size int64
+		size, err = t.bytesToCopy(l, v, s.end)
+		needed = max(needed, size-s.freedBytes)
+	}
+	return needed, err
 }
 
 // spareBytes returns how much of room new messages may take. The log still lacks unwritten bytes to the end of the front. Messages that land there count
@@ -95,14 +153,17 @@ func (t *Cleaner) hasPending(v *LogView) (bool, error) {
 	return oldest > 0, err
 }
 
-// bytesToCopy returns the size of the copies that must be appended before the log up to end can be removed.
-func (t *Cleaner) bytesToCopy(v *LogView, end offset.Physical, compacts bool) (total int64, err error) {
-	if v.waiting > 0 && v.waiting < end {
+// bytesToCopy returns the disk space that copies take before the log up to end can be removed. That includes the
+// snapshots that follow them.
+func (t *Cleaner) bytesToCopy(l Limits, v *LogView, end offset.Physical) (total int64, err error) {
+	if oldest := v.oldestPending(); oldest > 0 && oldest < end {
 		total, err = pendingBytesBefore(t.pending, end)
 	}
-	if err != nil || !compacts {
-		return total, err
+	if err == nil && t.state.Survivors().Needs(end) {
+		var survivors int64
+		survivors, err = t.compactor.BytesBefore(end)
+		total += survivors
 	}
-	survivors, err := t.compactor.BytesBefore(end)
-	return total + survivors, err
+	interval := l.interval(v)
+	return total + (total+interval-1)/interval*t.node.SnapshotBytes(), err
 }

@@ -17,7 +17,7 @@ type Hold interface {
 // Pending is a set of delayed, scheduled or half messages, each of which is delivered by appending a copy to the log.
 type Pending interface {
 	Hold
-	// BytesBefore returns the disk space that copies of the pending messages before end take.
+	// BytesBefore returns the disk space that copies of the pending messages in the local log before end take.
 	BytesBefore(end offset.Physical) (int64, error)
 }
 
@@ -78,7 +78,7 @@ func (hs holds) PermitRemoval(ctx context.Context, limits Limits, v LogView, due
 func (l Limits) IgnoringHolds(v LogView) (due, diskShort bool) {
 	v.waiting = 0
 	_, due = l.retainFrom(v)
-	_, diskShort = Limits{free: l.free, reserve: l.reserve}.retainFrom(v)
+	_, diskShort = Limits{free: l.free}.retainFrom(v)
 	return due, diskShort
 }
 

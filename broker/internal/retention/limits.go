@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicretention"
 	"github.com/raftmq/raftmq/raftlog"
-	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
 // The log is cut only at boundary entries, and only through a replicated Retain entry (design D13), so all members keep the same
@@ -22,6 +20,9 @@ const (
 	BoundariesPerRetention = 8
 	// voterSilence is how long a voter may be out of reach, or take none of the entries that it lacks, before the log is no longer kept for it.
 	voterSilence = 10 * time.Minute
+	// On a small disk, intervals are shortened so that intervalsPerDisk of them fit, but not below intervalBytesMin.
+	intervalsPerDisk = 8
+	intervalBytesMin = 4 << 20
 )
 
 // Limits say how much of the log is kept. Zero fields do not limit.
@@ -29,15 +30,16 @@ type Limits struct {
 	age     time.Duration
 	bytes   int64           // of the newest messages are kept, and less than an interval more
 	free    int64           // of the disk, bytes
-	reserve int64           // free bytes of the disk below which sends are refused
 	between int64           // bytes from one boundary to the next
 	at      []time.Duration // times of day when what is too old goes, each for an hour; none: at once
+
+	keepUnread bool // lack of disk space removes no unread message
 }
 
 // limitsOf returns the limits that apply now.
 func limitsOf(s *settings.Settings) Limits {
 	c := s.Config()
-	l := Limits{bytes: c.RetentionBytes, between: c.BoundaryBytes, free: c.DiskFreeMin, reserve: cmp.Or(c.DiskReserve, commitlog.DefaultReserveBytes)}
+	l := Limits{bytes: c.RetentionBytes, between: c.BoundaryBytes, free: c.DiskFreeMin, keepUnread: c.KeepUnread}
 	l.age, l.at = s.RetentionTime()
 	return l
 }
@@ -80,8 +82,9 @@ type LogView struct {
 	since         int64            // bytes after the newest boundary
 	needed        offset.Index     // the lowest index that a healthy voter still needs
 	waiting       offset.Physical  // of the oldest message that a Hold needs; 0 if there is none
-	free          int64            // of the disk, bytes; negative if unknown, or if stillFreeing and no space is owed for copies
-	stillFreeing  bool             // what was cut last may not have been freed yet
+	disks         []disk           // none if the free space is unknown
+	diskShort     bool             // the oldest interval is to be removed for lack of disk space, see Cleaner.judgeDisks
+	sendsRefused  bool             // for lack of disk space
 	headroomBytes int64            // bytes of the free space set aside for copies of pending messages, see ingest.Headroom
 	copyRefused   bool             // such a copy was refused since the previous round
 	archive       *state.Archive   // nil without a tier
@@ -92,9 +95,18 @@ func (v *LogView) isUnarchived(b state.Boundary) bool {
 	return v.archive != nil && b.Index > v.archive.Boundary
 }
 
+// interval returns the size at which an interval ends.
+func (l Limits) interval(v *LogView) int64 {
+	if len(v.disks) == 0 {
+		return l.between
+	}
+	share := v.disks[0].capacity(int64(v.next-v.first)) / int64(1+len(v.disks[0].otherLogs))
+	return min(l.between, max(share/intervalsPerDisk, intervalBytesMin))
+}
+
 // boundaryDue reports whether a boundary is to be proposed.
 func (l Limits) boundaryDue(v LogView) bool {
-	if v.since >= l.between {
+	if v.since >= l.interval(&v) {
 		return true
 	}
 	if l.age <= 0 || v.since == 0 {
@@ -131,27 +143,11 @@ func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 	}
 	tooOld := l.age > 0 && l.open(v.now) && v.oldest > l.age
 	tooLarge := l.bytes > 0 && int64(v.next-end.End) >= l.bytes // the limit is reached even without this interval
-	tooFull := l.free > 0 && v.free >= 0 && v.free-v.headroomBytes < l.freeMin(&v)
+	tooFull := l.free > 0 && v.diskShort
 	if !tooOld && !tooLarge && !tooFull {
 		return 0, false
 	}
 	return end.Index, true
-}
-
-// freeMinReachable reports whether removing the whole log would achieve the configured minimum of free space.
-func (l Limits) freeMinReachable(v *LogView) bool { return v.free+int64(v.next-v.first) >= l.free }
-
-// freeMin returns the free space below which messages are removed. An unreachable minimum, such as one larger than the disk, would remove all messages
-// one interval after another and still not be met. In that case messages are removed only to keep sends from being refused, and not at all if other
-// files have filled the disk so far that even this cannot succeed.
-func (l Limits) freeMin(v *LogView) int64 {
-	switch {
-	case l.freeMinReachable(v):
-		return l.free
-	case v.free+int64(v.next-v.first) < l.reserve:
-		return 0
-	}
-	return min(l.free, 2*l.reserve)
 }
 
 // open reports whether what is too old may go now: within the hour after one of the times of day, or always if there are none.

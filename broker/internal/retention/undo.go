@@ -139,8 +139,9 @@ func (e *expirer) settle(ctx context.Context, c class, queues []consumequeue.Key
 // the disk is short of space, l.age applies until it changes, so that all of the old log goes. Only the Cleaner's
 // goroutine may call it.
 func (e *expirer) keptAge(l Limits, v *LogView) time.Duration {
-	if v.free >= 0 {
-		e.diskShort.Store(v.free-v.headroomBytes < max(l.freeMin(v), 2*l.reserve))
+	if len(v.disks) > 0 {
+		d := v.disks[0]
+		e.diskShort.Store(d.free-v.headroomBytes < max(l.freeMin(d, int64(v.next-v.first)), 2*d.reserve))
 	}
 	if e.diskShort.Load() {
 		e.finalAge = l.age

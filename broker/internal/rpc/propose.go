@@ -9,8 +9,8 @@ import (
 )
 
 // Proposer is the part of a raftlog.Node with which handlers and leader tasks change the state. commands holds count encoded commands, which go into one Raft
-// entry; done gets one result for each. Propose and ProposeFunc are refused while the disk is full. ProposeReserved is not, because it may use the disk
-// reserve.
+// entry; done gets one result for each. Propose and ProposeFunc are refused while the disk is full. ProposeReserved may use as much of the disk
+// reserve as state.DiskPriority grants its commands.
 type Proposer interface {
 	Propose(commands []byte, count int, done raftlog.Completion) error
 	ProposeFunc(size, count int, encode func(dst []byte) []byte, done raftlog.Completion) error

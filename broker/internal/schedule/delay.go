@@ -243,7 +243,7 @@ func (d *Delays) BytesBefore(end offset.Physical) (total int64, err error) {
 	var units []consumequeue.Unit
 	for level := int32(1); level <= topic.Queues(); level++ {
 		k := consumequeue.Key{Topic: topic.ID, Queue: level - 1}
-		bounds := d.state.Range(k)
+		bounds := d.state.LocalRange(k)
 		for at := max(d.state.DelayCursor(level), bounds.Min); at < bounds.Max; at += offset.Queue(len(units)) {
 			if units, err = d.state.Units(units[:0], k, at, ingest.UnitsPerRead); err != nil {
 				return 0, fmt.Errorf("delay level %d at %d: %w", level, at, err)

@@ -37,6 +37,7 @@ type Config struct {
 	DeleteAt       []time.Duration
 	RetentionBytes int64
 	DiskFreeMin    int64
+	KeepUnread     bool
 	LocalRetention time.Duration // Options.Tier.LocalRetention
 	DiskReserve    int64         // Options.Raft.ReserveBytes
 	HasTier        bool          // Options.Tier.Store is set

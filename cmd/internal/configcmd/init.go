@@ -124,7 +124,7 @@ func (o *configInitCommand) cluster() config.Config {
 	c.Namesrv.Addrs = nil
 	for i := range o.groups {
 		b := config.DefaultBroker()
-		b.Name = groupName(o.name, i)
+		b.Name, b.Store.WhenFull = groupName(o.name, i), "refuse"
 		c.Brokers = append(c.Brokers, b)
 	}
 	if o.groups > 1 {

@@ -110,7 +110,7 @@ func (m *member) open() (err error) {
 		listeners[at.name], in.listeners = ln, append(in.listeners, ln)
 	}
 	o.Listener, o.VIPListener, o.Raft.Listener = listeners["client."+g.Name], listeners["vip."+g.Name], listeners["raft."+g.Name]
-	o.Tier.Store = p.tierStore
+	o.Tier.Store, o.Raft.Space.Accounts = p.tierStore, &p.disks
 	o.Dial, o.Raft.Dial, o.Raft.ElectionOffset = p.dial(), p.dial(), m.placement().electionOffset
 	o.Raft.Resolve = func(node string) (string, bool) {
 		if peer := m.currentGroup().Peer(node); peer != nil {

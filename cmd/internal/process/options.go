@@ -82,6 +82,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		RetentionUndo:     g.Store.RetentionUndo,
 		RetentionBytes:    int64(g.Store.KeepBytes()),
 		DiskFreeMin:       int64(g.Store.DiskFreeMin),
+		KeepUnread:        g.Store.WhenFull == "refuse",
 	}, nil
 }
 

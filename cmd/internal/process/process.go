@@ -23,6 +23,7 @@ import (
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // process is what the parts of one serving process share.
@@ -41,6 +42,8 @@ type process struct {
 	reloader *reloader
 	// tierStore is the object store of all members; nil if there is no tier.
 	tierStore objectstore.Store
+	// disks has the accounts of the file systems that the members share.
+	disks diskspace.Accounts
 	// moved is config with the newest layout; nil until that differs from the one of the start.
 	moved atomic.Pointer[config.Loaded]
 }

@@ -252,11 +252,13 @@ func decodeAppendAnswer(body []byte, r *raft.AppendEntriesResponse) error {
 //
 //	u64 term, u64 leader's commit index, u64 leader's next position, u8 count of other members
 //	count × (u8+id, u64 process, u64 held, u64 term)
+//	the disk note, if the receiver understands it; the answer is then followed by its disk report
 type heartbeat struct {
 	term   uint64
 	commit offset.Index
 	next   offset.Physical
 	others []hearsay
+	note   []byte
 }
 
 func appendHeartbeat(b []byte, h heartbeat) []byte {
@@ -271,7 +273,7 @@ func appendHeartbeat(b []byte, h heartbeat) []byte {
 			b = binary.BigEndian.AppendUint64(b, v)
 		}
 	}
-	return endFrame(b, 0)
+	return endFrame(append(b, h.note...), 0)
 }
 
 func decodeHeartbeat(body []byte) (heartbeat, error) {
@@ -279,6 +281,9 @@ func decodeHeartbeat(body []byte) (heartbeat, error) {
 	h := heartbeat{term: s.uint64(), commit: offset.Index(s.uint64()), next: offset.Physical(s.uint64())}
 	for range s.uint8() {
 		h.others = append(h.others, hearsay{id: raft.ServerID(s.string()), process: s.uint64(), held: offset.Index(s.uint64()), term: s.uint64()})
+	}
+	if len(s.src) > 0 {
+		h.note = s.bytes(len(s.src))
 	}
 	return h, s.end()
 }

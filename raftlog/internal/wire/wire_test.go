@@ -285,7 +285,7 @@ func (s *scripted) Write(b []byte) (int, error) { return len(b), nil }
 
 func FuzzDecodeSmallFrames(f *testing.F) {
 	f.Add(appendVote(nil, frameVote, Vote{1, 2, 3, true})[frameHeaderBytes:])
-	f.Add(appendHeartbeat(nil, heartbeat{1, 2, 3, []hearsay{{"n1@1", 1, 2, 3}}})[frameHeaderBytes:])
+	f.Add(appendHeartbeat(nil, heartbeat{1, 2, 3, []hearsay{{"n1@1", 1, 2, 3}}, []byte("note")})[frameHeaderBytes:])
 	f.Add(appendProbeAnswer(nil, Probe{})[frameHeaderBytes:])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		decodeVote(b)

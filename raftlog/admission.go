@@ -1,0 +1,292 @@
+package raftlog
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
+)
+
+const (
+	// reportsWait is the longest time that a new leader waits for the disk reports of its followers.
+	reportsWait = 250 * time.Millisecond
+	// commitStall is how long an entry may stay uncommitted before no voter counts as dispensable.
+	commitStall = 500 * time.Millisecond
+	// intrusionsMax is how many calls of SetAside may find that space in use before consumers are refused. While essential
+	// entries fill it, the last count is too high.
+	intrusionsMax = 2
+	// handOverAfter is how long a leader tries to free its own full disk before it hands over to a majority with room.
+	handOverAfter = 15 * time.Second
+)
+
+// admission turns the disk reports of the voters into the limits of the leader's proposer (design D45).
+type admission struct {
+	opts     *Options
+	running  func() *instance
+	own      *spaceWatch
+	proposer *proposer
+	transfer func(ctx context.Context, member string) error
+	logger   hclog.Logger
+	updated  wait.Bell
+	handOver chan string // the member that is to lead instead
+
+	mu          sync.Mutex
+	term        uint64 // of the leadership to which the fields below belong
+	reports     map[ServerID][]byte
+	setAside    int64
+	intrusions  [diskspace.Essential]int // calls of SetAside in a row at which a priority had no room outside that space
+	group       diskspace.Group
+	dispensable []diskspace.Voter
+	awaited     offset.Index // an entry that was appended before awaitedAt
+	awaitedAt   time.Time
+	ownRoomAt   time.Time // when the leader's own disk was last not full
+}
+
+// Disks measures this member's disk, and returns what it knows as the leader about the disks of the voters. ok is false
+// if the free space is unknown. It may wait for the disk.
+func (n *Node) Disks() (g diskspace.Group, ok bool) {
+	n.space.measure()
+	n.admission.mu.Lock()
+	defer n.admission.mu.Unlock()
+	return n.admission.group, n.admission.group.Leader.ID != "" && n.space.last.Load().encoded != nil
+}
+
+// CommitSpace is Space for the voter with the least room among those that a commit needs, once it has stored all that was
+// proposed. Oldest is that of the voter which has deleted the most.
+func (n *Node) CommitSpace() commitlog.Space {
+	n.admission.mu.Lock()
+	g := n.admission.group
+	n.admission.mu.Unlock()
+	_, underWay := n.proposer.progress()
+	end, s := n.store.log.NextPosition(), n.Space()
+	g.Leader.Report = diskspace.Report{End: end, Preallocated: s.Preallocated, Free: s.Free, Reserve: s.ReserveBytes}
+	tightest := g.Tightest(func(r diskspace.Report) int64 { return int64(r.End) + r.Preallocated + r.Free })
+	after := tightest.Project(0, end+offset.Physical(underWay))
+	s.Preallocated, s.Free, s.ReserveBytes = after.Preallocated, max(after.Free, 0), after.Reserve
+	for _, v := range g.Followers {
+		s.Oldest = max(s.Oldest, v.Oldest)
+	}
+	return s
+}
+
+// SnapshotBytes returns the size of this member's newest snapshot, or 0 if it has none that can be read.
+func (n *Node) SnapshotBytes() int64 {
+	image, ok, _ := n.store.images.newest()
+	if !ok {
+		return 0
+	}
+	defer image.Close()
+	return image.meta.stateBytes
+}
+
+// SetAside tells the leader how many bytes of essential entries it must append before it can remove old log. Consumers,
+// and the other groups on the members' disks, leave that much room. The caller repeats it about once a second.
+func (n *Node) SetAside(size int64) {
+	a := n.admission
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.setAside = size
+	for p := diskspace.Consuming; p < diskspace.Administrative; p++ {
+		room := func(r diskspace.Report) int64 { return r.Room(p, size+r.Promised) }
+		if tightest := a.group.Tightest(room); size+tightest.Promised > 0 && room(tightest.Report) <= 0 {
+			a.intrusions[p]++
+		} else {
+			a.intrusions[p] = 0
+		}
+	}
+}
+
+// AwaitDiskReports returns when this new leader knows whether a majority has room, after at most reportsWait, or when ctx
+// ends. The requests that have waited for a leader would otherwise be admitted without regard to the followers.
+func (n *Node) AwaitDiskReports(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, reportsWait)
+	defer cancel()
+	for !n.admission.update() {
+		select {
+		case <-n.admission.updated:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// note returns what a heartbeat tells a member whose program knows the given feature level.
+func (a *admission) note(to raft.ServerID, level uint32) []byte {
+	if !a.opts.reportsDisk(level) {
+		return nil
+	}
+	note, _ := a.own.leaderNote()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	note.SetAside = a.setAside
+	note.Dispensable = slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
+	return note.Encode()
+}
+
+// reported takes the report from the response to a heartbeat of the given term.
+func (a *admission) reported(from raft.ServerID, term uint64, report []byte) {
+	a.mu.Lock()
+	a.beginLocked(term)
+	old, known := a.reports[ServerID(from)]
+	changed := term == a.term && (!known || !bytes.Equal(old, report))
+	if changed {
+		a.reports[ServerID(from)] = report
+	}
+	a.mu.Unlock()
+	if changed {
+		a.update()
+		a.updated.Ring()
+	}
+}
+
+// beginLocked forgets what was learned before term.
+func (a *admission) beginLocked(term uint64) {
+	if term > a.term {
+		inherited, _ := a.own.leaderNote()
+		a.term, a.reports, a.setAside, a.awaited, a.ownRoomAt = term, map[ServerID][]byte{}, inherited.SetAside, 0, time.Now()
+		clear(a.intrusions[:])
+	}
+}
+
+// update sets the limits of the proposer if this member leads, and reports whether it has the reports that it needs.
+func (a *admission) update() (informed bool) {
+	in := a.running()
+	if in == nil || !in.leads() {
+		return true
+	}
+	note, _ := a.own.leaderNote()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.beginLocked(in.raft.CurrentTerm())
+	appended, _ := a.proposer.progress() // before the end of the log, so that no entry is overlooked
+	own, end := a.own.last.Load(), in.log.NextPosition()
+	silent := a.gatherLocked(in, own.Report, note.First, end)
+
+	var limits diskLimits
+	for p := range diskspace.Essential {
+		room := func(r diskspace.Report) int64 { return r.Room(p, 0) }
+		tightest := a.group.Tightest(room)
+		limits[p] = diskLimit{bytes: appended + room(tightest.Report), node: tightest.Node, free: tightest.Free}
+		if a.intrusions[p] > intrusionsMax {
+			limits[p].bytes = 0
+		}
+	}
+	limits[diskspace.Ordinary].remark = own.remark
+	a.proposer.setLimits(limits)
+	a.own.setNote(diskspace.Note{SetAside: a.setAside}, true)
+
+	a.dispensable = nil
+	if a.commitsLocked(in) {
+		_, a.dispensable = a.group.Split(diskspace.Outlook)
+	}
+	a.considerHandOverLocked(in)
+	return silent == 0 || len(a.group.Followers) >= a.group.FollowersNeeded && limits[diskspace.Ordinary].bytes > appended
+}
+
+// gatherLocked sets a.group. It returns the number of voters that may be reachable but have not answered in this term.
+func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end offset.Physical) (silent int) {
+	voter := func(id ServerID, r diskspace.Report) diskspace.Voter {
+		return diskspace.Voter{Report: r.Project(first, end), ID: string(id), Node: id.Name()}
+	}
+	voters := in.voters()
+	a.group = diskspace.Group{Leader: voter(in.id, own), FollowersNeeded: len(voters) / 2}
+	for _, id := range voters {
+		if id == in.id || !in.peer(id).Reachable() {
+			continue
+		}
+		encoded, answered := a.reports[id]
+		switch r, ok := diskspace.DecodeReport(encoded); {
+		case ok:
+			a.group.Followers = append(a.group.Followers, voter(id, r))
+		case answered:
+			a.group.FollowersNeeded = max(a.group.FollowersNeeded-1, 0)
+		default:
+			silent++
+		}
+	}
+	return silent
+}
+
+// commitsLocked reports whether the entries that were appended commitStall ago are committed.
+func (a *admission) commitsLocked(in *instance) bool {
+	if offset.Index(in.raft.CommitIndex()) >= a.awaited {
+		a.awaited, a.awaitedAt = in.log.LastIndex(), time.Now()
+	}
+	return time.Since(a.awaitedAt) < commitStall
+}
+
+// considerHandOverLocked asks for a leadership transfer if only the leader's own disk keeps the group from accepting
+// sends. The followers must have a second reserve to spare, so that equal disks do not pass the leadership around.
+func (a *admission) considerHandOverLocked(in *instance) {
+	if !a.group.Leader.Full {
+		a.ownRoomAt = time.Now()
+	}
+	if time.Since(a.ownRoomAt) < handOverAfter {
+		return
+	}
+	able := slices.DeleteFunc(slices.Clone(a.group.Followers), func(v diskspace.Voter) bool {
+		leaving, _ := in.peer(ServerID(v.ID)).Leaving()
+		return leaving || v.Full || diskspace.Outlook(v.Report) < v.Reserve
+	})
+	if len(able) <= len(in.voters())/2 {
+		return
+	}
+	a.ownRoomAt = time.Now()
+	select {
+	case a.handOver <- able[a.opts.ElectionOffset%len(able)].ID:
+	default:
+	}
+}
+
+// run carries out leadership transfers until ctx ends.
+func (a *admission) run(ctx context.Context) {
+	for {
+		select {
+		case to := <-a.handOver:
+			a.logger.Warn("transferring leadership: this member's disk is full, and a majority has room", "to", to)
+			attempt, cancel := context.WithTimeout(ctx, handOverAfter)
+			if err := a.transfer(attempt, to); err != nil {
+				a.logger.Warn("leadership not transferred", "to", to, "error", err)
+			}
+			cancel()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// diskLimits has a limit for each priority but the highest.
+type diskLimits [diskspace.Essential]diskLimit
+
+type diskLimit struct {
+	bytes  int64  // of proposer.admitted
+	node   string // whose disk sets the limit
+	free   int64  // of that disk
+	remark string // replaces node and free in the refusal
+}
+
+// refusal returns why a proposal of size bytes is refused after admitted bytes, or "" if it is not. A proposal may cross
+// the limit of its priority, so that its size does not decide, but never into the room for essential entries.
+func (ls *diskLimits) refusal(p diskspace.Priority, admitted, size int64) string {
+	if ls == nil || p == diskspace.Essential || admitted < ls[p].bytes && admitted+size <= ls[diskspace.Administrative].bytes {
+		return ""
+	}
+	switch l := ls[p]; {
+	case l.remark != "":
+		return l.remark
+	case p == diskspace.Ordinary:
+		return fmt.Sprintf("node %s, which a commit needs, has only %d MiB free", l.node, max(l.free, 0)>>20)
+	default:
+		return fmt.Sprintf("the rest of the disk reserve of node %s is kept for freeing space", l.node)
+	}
+}

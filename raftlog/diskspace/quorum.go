@@ -1,0 +1,40 @@
+package diskspace
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Voter is the report of a voter, projected to the log of its leader.
+type Voter struct {
+	Report
+	ID, Node string
+}
+
+// Group is what a leader knows about the disks of its group.
+type Group struct {
+	Leader    Voter
+	Followers []Voter // the other voters that answer heartbeats and report their disks
+	// FollowersNeeded is how many of Followers a commit needs. A voter of an earlier release counts as having room.
+	FollowersNeeded int
+}
+
+// Split ranks the followers by measure. It returns the voters that a commit needs, which are the leader and the best
+// followers, with the worst of them first; and the other followers.
+func (g Group) Split(measure func(Report) int64) (needed, others []Voter) {
+	ascending := func(a, b Voter) int { return cmp.Compare(measure(a.Report), measure(b.Report)) }
+	ranked := slices.SortedStableFunc(slices.Values(g.Followers), ascending)
+	spare := len(ranked) - min(g.FollowersNeeded, len(ranked))
+	needed = append([]Voter{g.Leader}, ranked[spare:]...)
+	slices.SortStableFunc(needed, ascending)
+	return needed, ranked[:spare]
+}
+
+// Tightest returns the voter with the lowest measure among those that a commit needs.
+func (g Group) Tightest(measure func(Report) int64) Voter {
+	needed, _ := g.Split(measure)
+	return needed[0]
+}
+
+// Outlook is the measure of how far above its reserve a disk will be once the removed log has been freed.
+func Outlook(r Report) int64 { return r.Free + r.Freeing - r.Promised - r.Reserve }
