@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
@@ -108,6 +109,60 @@ func TestQuotasWhileTheLeaderDies(t *testing.T) {
 			t.Errorf("%s is stored %d times, and its send returned %v", body, n, err)
 		}
 	}
+}
+
+// The Go client would drop a message if it got the refusal of its send-back. It has to keep them all, also through a
+// fail-over, until the quota allows them.
+func TestSendBacksOverQuotaAreDelayedAndNotLost(t *testing.T) {
+	t.Parallel()
+	c := newOwnCluster(t, clusterOptions{raftTimeout: failOverTimeout, credentials: true})
+	topic, group, want := c.newTopic(t, 1), unique(t, "g"), bodies("poison", 6)
+	limit := func(rate string) {
+		eventually(t, settle, func() error {
+			_, err := c.run(t.Context(), "quota", "set", "User:"+c.subscriber.user, "--send-bytes", rate)
+			return err
+		})
+	}
+	limit("1") // one copy, and then none for minutes
+	send(t, c.newProducer(t), topic, want...)
+	failing := &sink{answer: func(ctx context.Context, _ delivery) consumer.ConsumeResult {
+		concurrently, _ := primitive.GetConcurrentlyCtx(ctx)
+		concurrently.DelayLevelWhenNextConsume = -1 // to the dead-letter queue
+		return consumer.ConsumeRetryLater
+	}}
+	c.startConsumer(t, group, topic, "*", failing, fromFirst())
+	eventually(t, catchUp, func() error {
+		if n := failing.count(); n < 2*len(want)-1 {
+			return fmt.Errorf("%d deliveries: the client has not retried the refused messages", n)
+		}
+		return nil
+	})
+	var dead sink
+	c.waitRoute(t, "%DLQ%"+group, 1)
+	c.startConsumer(t, unique(t, "dead"), "%DLQ%"+group, "*", &dead, fromFirst())
+	awaitDeadLetters := func(count int) {
+		t.Helper()
+		eventually(t, catchUp, func() error {
+			different := map[string]bool{}
+			for _, d := range dead.deliveries() {
+				different[d.body] = true
+			}
+			if len(different) < count {
+				return fmt.Errorf("%d dead letters, want %d", len(different), count)
+			}
+			return nil
+		})
+	}
+	awaitDeadLetters(1)
+	if n := len(dead.stored()); n >= len(want) {
+		t.Errorf("%d dead letters have passed the quota", n)
+	}
+
+	leader := c.node(0)
+	c.kill(leader)
+	c.start(leader)
+	limit("1KiB")
+	awaitDeadLetters(len(want))
 }
 
 // byOffset returns one delivery for each offset of a topic with one queue.

@@ -16,7 +16,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "commit-not-replicated", what: "an offset commit is answered by the leader alone",
-		file: "broker/internal/offsets/handle_offset.go", is: "\treturn h.committer.propose(c, &rpc.Responder{Request: r, Gate: h.gate})\n", becomes: "\th.committer.Add(c, r)\n\tr.Succeed(nil, nil)\n\treturn nil\n",
+		file: "broker/internal/offsets/handle_offset.go", is: "\treturn h.committer.propose(h.committer.log.ChargedTo(r), c, &rpc.Responder{Request: r, Gate: h.gate})\n", becomes: "\th.committer.Add(c, r)\n\tr.Succeed(nil, nil)\n\treturn nil\n",
 		pkg: simTests, test: "TestInterleaving07",
 	},
 	{
@@ -136,7 +136,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "locks-need-space", what: "locks are not renewed while the disk is full",
-		file: "broker/internal/rebalance/handle_lock.go", is: "h.Proposer.ProposeReserved(subs, 1, &lockAnswer{", becomes: "h.Proposer.Propose(subs, 1, &lockAnswer{",
+		file: "broker/internal/rebalance/handle_lock.go", is: "h.ChargedTo(r).ProposeReserved(subs, 1, &lockAnswer{", becomes: "h.ChargedTo(r).Propose(subs, 1, &lockAnswer{",
 		pkg: "broker", test: "TestAFullDiskIsReadInOrder",
 	},
 	{

@@ -57,4 +57,9 @@ var quotaMutants = []mutant{
 		file: "broker/internal/produce/handle_reply.go", is: "h.quotas.charge(d); done || err != nil {", becomes: "false, error(nil); done || err != nil {",
 		pkg: "broker", test: "TestRepliesAreCharged",
 	},
+	{
+		name: "quota-copy-is-free", what: "send-backs and dead letters are stored without regard to quotas",
+		file: "broker/internal/quota/storage.go", is: "m.charge(now, c.Messages, c.Bytes)", becomes: "m.charge(now, 0, 0)",
+		pkg: "broker", test: "TestTheLogGrowsAtTheRateOfTheQuota",
+	},
 }

@@ -86,14 +86,34 @@ func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	case overwritesPlacement(c.deps.State, change.Topics):
 		c.deps.Gate.Park(r, errPlacementChanged)
 	case c.position().Epoch == "":
-		return change.Standalone()
+		return payerOf(&c.deps.Replicated, r).Pay(costOf(r), change.Standalone)
 	default:
 		if full := c.deps.Node.Status().SendsRefused; full != "" && !change.Reserved {
 			return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, full)
 		}
+		if err := payerOf(&c.deps.Replicated, r).Charge(costOf(r)); err != nil {
+			return err
+		}
 		c.goLocked(r, func(ctx context.Context, s *session) { s.submit(ctx, r, &change) })
 	}
 	return nil
+}
+
+// payerOf returns who pays for the change that r asks for. A super user must always be able to lift a quota.
+func payerOf(log *rpc.Replicated, r *rpc.Request) rpc.Payer {
+	if r.Account != nil && r.Account.Super {
+		return log.ChargedTo(r).Unavoidable()
+	}
+	return log.ChargedTo(r)
+}
+
+// costOf estimates a change by the size of its request, because its commands are encoded later, by each broker group.
+func costOf(r *rpc.Request) rpc.Cost {
+	c := rpc.Cost{Bytes: len(r.Body)}
+	for _, f := range r.Ext {
+		c.Bytes += len(f.Key) + len(f.Value)
+	}
+	return c
 }
 
 // PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or Texts.Store. An empty text deletes its name. The

@@ -36,7 +36,7 @@ func (h *popHandler) moveToDeadLetters(messages state.MessageReader, p *pop, lea
 		return err
 	}
 	if len(batch.Messages) == 0 || batch.Messages[0].Offset != lease.Offset {
-		_, err := rpc.ProposeAndWait(p.term, h.Proposer.ProposeReserved, settle(false), 1)
+		_, err := rpc.ProposeAndWait(p.term, h.ChargedTo(p.r).ProposeReserved, settle(false), 1)
 		return err
 	}
 	m, _, err := message.DecodeStored(batch.Messages[0].Stored)
@@ -54,7 +54,7 @@ func (h *popHandler) moveToDeadLetters(messages state.MessageReader, p *pop, lea
 	letter := ingest.NewRecord(target, m)
 	letter.Command = settle(true)
 	done := make(rpc.OutcomeChan, 1)
-	if err := h.Writer.PutCopies([]ingest.Record{letter}, done); err != nil {
+	if err := h.Writer.PutCopyFor(h.ChargedTo(p.r), letter, done); err != nil {
 		return err
 	}
 	return (<-done).Err

@@ -3,6 +3,7 @@ package lightqueue
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/fnv"
 	"strconv"
 	"strings"
@@ -190,6 +191,8 @@ func (h *popHandler) poll(ctx context.Context, p *pop, w *watch) error {
 		switch {
 		case tier.IsReadFailure(err) && !tier.IsDamage(err): // the message keeps its place until the object store is back
 			pause = tier.RetryPause
+		case errors.Is(err, rpc.ErrOverQuota):
+			pause = quota.SendWaitMax
 		case err != nil || pause == answered:
 			return err
 		case pause == atOnce:
@@ -272,7 +275,7 @@ func (h *popHandler) setInitialOffset(p *pop) error {
 	if err != nil {
 		return err
 	}
-	results, err := rpc.ProposeAndWait(p.term, h.Proposer.ProposeReserved, command, 1)
+	results, err := rpc.ProposeAndWait(p.term, h.ChargedTo(p.r).ProposeReserved, command, 1)
 	if err != nil {
 		return err
 	}
@@ -306,7 +309,7 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 		return untilChange, err
 	}
 	take.Fence, take.Lease = max(take.Fence, h.Now().UnixMilli()), leaseDuration(p.header.InvisibleTime)
-	results, err := rpc.ProposeAndWait(p.term, h.Proposer.ProposeReserved, light.AppendTake(nil, &take), 1)
+	results, err := rpc.ProposeAndWait(p.term, h.ChargedTo(p.r).ProposeReserved, light.AppendTake(nil, &take), 1)
 	switch {
 	case err != nil:
 		return 0, err
@@ -349,7 +352,8 @@ func (h *popHandler) deliver(p *pop, take *light.Take, batch *state.LightBatch, 
 	for _, l := range leases {
 		undo.Messages = append(undo.Messages, light.Delivery{Offset: l.Offset, Fence: l.Fence})
 	}
-	_ = h.Proposer.ProposeReserved(light.AppendRenewal(nil, &undo), 1, rpc.OutcomeFunc(func(raftlog.Outcome) {})) // if this fails, they expire
+	payer := h.ChargedTo(p.r).Unavoidable()
+	_ = payer.ProposeReserved(light.AppendRenewal(nil, &undo), 1, rpc.OutcomeFunc(func(raftlog.Outcome) {})) // if this fails, they expire
 	if err == nil {
 		p.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 	}

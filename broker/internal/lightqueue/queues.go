@@ -106,7 +106,7 @@ func (s *Queues) Commit(r *rpc.Request, q *Queue, group string, at offset.Queue)
 		return
 	}
 	if command, err := s.commitCommand(q, group, light.Advance, at); err == nil {
-		_ = s.Proposer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(raftlog.Outcome) {}))
+		_ = s.ChargedTo(r).Deferrable().ProposeReserved(command, 1, rpc.OutcomeFunc(func(raftlog.Outcome) {}))
 	}
 }
 
@@ -154,7 +154,7 @@ func (s *Queues) proposeFor(r *rpc.Request, command []byte, answer func(raftlog.
 	if err := s.requireEnabled(); err != nil {
 		return err
 	}
-	return s.Proposer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return s.ChargedTo(r).ProposeReserved(command, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		if o.Err != nil {
 			s.Gate.RetryOrFail(r, o.Err)

@@ -77,7 +77,7 @@ func (b *batch) limitRetries(name string, expired []light.Lease, wanted int) int
 	case expired[0].Deliveries <= max(bound.group.RetryMaxTimes, 0):
 		return 1
 	case expired[0].End <= b.GroupClock.Now(): // otherwise its holder has just renewed it
-		b.poll.startJob(name, exhaustedJob(bound.queue(name), bound.group.Name, expired[0]))
+		b.poll.startJob(name, exhaustedJob(b.ChargedTo(b.poll.rpc).Deferrable(), bound.queue(name), bound.group.Name, expired[0]))
 	}
 	return 0
 }
@@ -124,7 +124,7 @@ func (b *batch) propose() {
 			commands, count = light.AppendRenewal(commands, &light.Renewal{Queue: take.Queue, Group: take.Group, Fence: b.fence, Messages: one.behind}), count+1
 		}
 	}
-	if err := b.Proposer.ProposeReserved(commands, count, b); err != nil {
+	if err := b.ChargedTo(b.poll.rpc).ProposeReserved(commands, count, b); err != nil {
 		b.poll.leave()
 		b.Gate.RetryOrFail(b.poll.rpc, err)
 	}
@@ -195,7 +195,7 @@ func (b *batch) giveBack(parts []part) {
 		commands = light.AppendRenewal(commands, &end)
 	}
 	if len(parts) > 0 {
-		_ = b.Proposer.ProposeReserved(commands, len(parts), rpc.OutcomeFunc(func(raftlog.Outcome) {}))
+		_ = b.ChargedTo(b.poll.rpc).Unavoidable().ProposeReserved(commands, len(parts), rpc.OutcomeFunc(func(raftlog.Outcome) {}))
 	}
 }
 

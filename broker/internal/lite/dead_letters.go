@@ -21,7 +21,7 @@ func createDeadLetterTopic(s *state.State, group string) []byte {
 
 // moveToDeadLetters acknowledges a message and stores a copy in the dead-letter topic, in one entry and only if its lease still has the given fence. The copy
 // keeps the property that names its lite topic. A message that retention has removed is only acknowledged.
-func moveToDeadLetters(d *Deps, messages state.MessageReader, queue, group string, lease light.Lease, done raftlog.Completion) error {
+func moveToDeadLetters(d *Deps, payer rpc.Payer, messages state.MessageReader, queue, group string, lease light.Lease, done raftlog.Completion) error {
 	settle := func(followed bool) []byte {
 		return light.AppendSettle(nil, queue, group, []light.Delivery{{Offset: lease.Offset, Fence: lease.Fence}}, followed)
 	}
@@ -30,7 +30,7 @@ func moveToDeadLetters(d *Deps, messages state.MessageReader, queue, group strin
 		return err
 	}
 	if len(found.Messages) == 0 || found.Messages[0].Offset != lease.Offset {
-		return d.Proposer.ProposeReserved(settle(false), 1, done)
+		return payer.ProposeReserved(settle(false), 1, done)
 	}
 	m, _, err := message.DecodeStored(found.Messages[0].Stored)
 	if err != nil {
@@ -44,5 +44,5 @@ func moveToDeadLetters(d *Deps, messages state.MessageReader, queue, group strin
 	ingest.ToDeadLetter(&m, target, d.Host(), int(lease.Deliveries))
 	letter := ingest.NewRecord(target, m)
 	letter.Command = settle(true)
-	return d.Writer.PutCopies([]ingest.Record{letter}, done)
+	return d.Writer.PutCopyFor(payer, letter, done)
 }

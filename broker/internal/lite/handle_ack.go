@@ -81,13 +81,13 @@ func (h *handler) ack(r *rpc.Request) error {
 	if header.DeadLetter {
 		if lease, _ := d.lookup(h.State); lease != nil {
 			if create := createDeadLetterTopic(h.State, d.group); create != nil {
-				return h.Proposer.ProposeReserved(create, 1, &rpc.Responder{Request: r, Gate: h.Gate, ServeAgain: true})
+				return h.ChargedTo(r).ProposeReserved(create, 1, &rpc.Responder{Request: r, Gate: h.Gate, ServeAgain: true})
 			}
 			lease.Fence = d.Fence
-			return moveToDeadLetters(h.Deps, r.Messages(h.State), d.queue, d.group, *lease, respond)
+			return moveToDeadLetters(h.Deps, h.ChargedTo(r), r.Messages(h.State), d.queue, d.group, *lease, respond)
 		}
 	}
-	return h.Proposer.ProposeReserved(light.AppendSettle(nil, d.queue, d.group, []light.Delivery{d.Delivery}, false), 1, respond)
+	return h.ChargedTo(r).ProposeReserved(light.AppendSettle(nil, d.queue, d.group, []light.Delivery{d.Delivery}, false), 1, respond)
 }
 
 // changeInvisibleTime gives the lease a new fence, which invalidates the old receipt, unless the request only renews it.
@@ -118,7 +118,7 @@ func (h *handler) changeInvisibleTime(r *rpc.Request) error {
 		commands, count = light.AppendRenewal(nil, &repeated), 2
 	}
 	next := protocol.ChangeInvisibleTimeResponseHeader{PopTime: max(change.Fence, d.Fence), InvisibleTime: header.InvisibleTime, ReviveQueue: protocol.OrderedReviveQueue}
-	return h.Proposer.ProposeReserved(light.AppendRenewal(commands, &change), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return h.ChargedTo(r).ProposeReserved(light.AppendRenewal(commands, &change), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		switch {
 		case o.Err != nil:

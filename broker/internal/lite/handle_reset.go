@@ -77,8 +77,12 @@ func (h *handler) reset(r *rpc.Request) error {
 		r.Succeed(nil, done)
 		return nil
 	}
+	payer, err := h.ChargedTo(r).AdmitSeries()
+	if err != nil {
+		return err
+	}
 	h.Workers.Go(r, time.Now().Add(resetTimeMax), func(ctx context.Context) {
-		if err := resetLiteTopics(ctx, h.Deps, &b, selected, to); err != nil {
+		if err := resetLiteTopics(ctx, h.Deps, payer, &b, selected, to); err != nil {
 			h.Gate.RetryOrFail(r, err)
 			return
 		}
@@ -89,13 +93,13 @@ func (h *handler) reset(r *rpc.Request) error {
 	return nil
 }
 
-func resetLiteTopics(ctx context.Context, d *Deps, b *binding, selected iter.Seq[light.Progress], to *protocol.LiteOffsetOption) error {
+func resetLiteTopics(ctx context.Context, d *Deps, payer rpc.Payer, b *binding, selected iter.Seq[light.Progress], to *protocol.LiteOffsetOption) error {
 	var commits []light.Commit
 	flush := func() error {
 		if len(commits) == 0 {
 			return nil
 		}
-		results, err := rpc.ProposeAndWait(ctx, d.Proposer.ProposeReserved, light.AppendCommits(nil, commits...), 1)
+		results, err := rpc.ProposeAndWait(ctx, payer.ProposeReserved, light.AppendCommits(nil, commits...), 1)
 		if commits = commits[:0]; err != nil {
 			return err
 		}

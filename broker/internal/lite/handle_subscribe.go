@@ -57,7 +57,7 @@ func (h *handler) subscribe(r *rpc.Request) error {
 	h.Workers.Go(r, r.WaitUntil(rpc.ArchiveWaitMax), func(ctx context.Context) {
 		var resp protocol.LiteSubscriptionResponse
 		for i := range body.Subscriptions {
-			s := &subscription{handler: h, LiteSubscription: &body.Subscriptions[i]}
+			s := &subscription{handler: h, payer: h.ChargedTo(r), LiteSubscription: &body.Subscriptions[i]}
 			if err := s.serve(ctx, r); err != nil {
 				h.Gate.RetryOrFail(r, err)
 				return
@@ -73,6 +73,7 @@ func (h *handler) subscribe(r *rpc.Request) error {
 type subscription struct {
 	*protocol.LiteSubscription
 	handler *handler
+	payer   rpc.Payer
 	binding binding // zero for a removal whose consumer group or topic is gone
 }
 
@@ -131,7 +132,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 // propose updates the index when the change is applied, even if the request no longer waits. It looks the index up then, because this member may have been
 // elected again since the request arrived.
 func (s *subscription) propose(commands []byte, count int, done raftlog.Completion) error {
-	return s.handler.Proposer.ProposeReserved(commands, count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return s.payer.ProposeReserved(commands, count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		if ix := s.handler.index.Load(); ix != nil && o.Err == nil {
 			if outcome, ok := o.Results[0].Detail.(litesub.Outcome); ok {
 				ix.subscriptionsChanged(s.client(), &outcome)

@@ -2,6 +2,7 @@ package lite
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -63,7 +64,7 @@ func (j *job) run(work func(ctx context.Context, j *job) error) {
 	}
 	warn := false
 	ix.locked(func() {
-		if warn = err != nil && !rpc.IsTransient(err) && time.Since(ix.lastWarned) >= warnInterval; warn {
+		if warn = err != nil && !rpc.IsTransient(err) && !errors.Is(err, rpc.ErrOverQuota) && time.Since(ix.lastWarned) >= warnInterval; warn {
 			ix.lastWarned = time.Now()
 		}
 		j.inbox.jobs--
@@ -107,15 +108,15 @@ func (j *job) offerFetched(ctx context.Context) {
 }
 
 // exhaustedJob moves a message that has had its last retry to the dead-letter queue.
-func exhaustedJob(queue, group string, lease light.Lease) func(context.Context, *job) error {
+func exhaustedJob(payer rpc.Payer, queue, group string, lease light.Lease) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
 		if create := createDeadLetterTopic(j.State, group); create != nil {
-			if _, err := rpc.ProposeAndWait(ctx, j.Proposer.ProposeReserved, create, 1); err != nil {
+			if _, err := rpc.ProposeAndWait(ctx, payer.Unavoidable().ProposeReserved, create, 1); err != nil {
 				return err
 			}
 		}
 		done := make(rpc.OutcomeChan, 1)
-		if err := moveToDeadLetters(j.Deps, j.State.Blocking(ctx), queue, group, lease, done); err != nil {
+		if err := moveToDeadLetters(j.Deps, payer, j.State.Blocking(ctx), queue, group, lease, done); err != nil {
 			return err
 		}
 		select {

@@ -57,10 +57,14 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
+	payer, err := h.committer.log.ChargedTo(r).AdmitSeries()
+	if err != nil {
+		return err
+	}
 	done := &cloneCompletion{Responder: rpc.Responder{Request: r, Gate: h.gate}, remaining: len(copies)}
 	for _, c := range copies {
 		c.Group = q.To
-		if err := h.committer.propose(c, done); err != nil {
+		if err := h.committer.propose(payer, c, done); err != nil {
 			done.Done(raftlog.Outcome{Err: err})
 		}
 	}

@@ -106,7 +106,7 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
-	return h.committer.propose(c, &rpc.Responder{Request: r, Gate: h.gate})
+	return h.committer.propose(h.committer.log.ChargedTo(r), c, &rpc.Responder{Request: r, Gate: h.gate})
 }
 
 // errorDelayForOldJava returns how long to delay an error response to QUERY_CONSUMER_OFFSET. Java clients before 5.0 wait 5 s for the offset and treat every

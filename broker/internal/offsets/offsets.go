@@ -38,7 +38,7 @@ const (
 // A one-way commit for a queue that the consumer group pops is treated as late, too (see isPopped). A Committer is safe for concurrent use.
 type Committer struct {
 	state      *state.State
-	proposer   rpc.Proposer
+	log        rpc.Replicated
 	interval   time.Duration
 	leaderTerm func() offset.Term // the term in which this member leads; 0 if it does not
 	// relay sends commits to the leader, which treats them as late. It returns false if that is not possible now.
@@ -69,8 +69,8 @@ type commitRoute struct {
 
 // NewCommitter returns a Committer whose Run flushes one-way commits after at most interval. leaderTerm returns the term in which this member leads, or 0.
 // relay sends buffered commits to the leader when this member no longer leads, and returns false if it cannot do so now.
-func NewCommitter(s *state.State, p rpc.Proposer, interval time.Duration, leaderTerm func() offset.Term, relay func([]state.OffsetCommit) bool) *Committer {
-	return &Committer{state: s, proposer: p, interval: interval, leaderTerm: leaderTerm, relay: relay, pending: map[offsetKey]pendingCommit{},
+func NewCommitter(log rpc.Replicated, interval time.Duration, leaderTerm func() offset.Term, relay func([]state.OffsetCommit) bool) *Committer {
+	return &Committer{state: log.State, log: log, interval: interval, leaderTerm: leaderTerm, relay: relay, pending: map[offsetKey]pendingCommit{},
 		proposed: map[offsetKey]state.OffsetCommit{}, awaited: map[offsetKey]state.OffsetCommit{}, deleting: map[string]int{}, routes: map[offsetKey]commitRoute{}, added: wait.NewBell(), full: wait.NewBell()}
 }
 
@@ -107,8 +107,10 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	route := commitRoute{r.Conn.ID(), r.Client, term}
 	late := r.Forwarded && (!r.Client.IsValid() || cm.routes[k] != route) || cm.isPopped(c)
 	if cm.prepareLocked(&c) && !(late && cm.lowersLocked(c)) {
-		cm.pending[k] = pendingCommit{c, term}
-		cm.added.Ring()
+		if cm.chargeLocked(cm.log.ChargedTo(r).Deferrable(), c) {
+			cm.pending[k] = pendingCommit{c, term}
+			cm.added.Ring()
+		}
 		if r.Forwarded {
 			cm.routes[k] = route
 		} else {
@@ -122,9 +124,27 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	}
 }
 
+// commitBytes is about the encoded size of a commit without its names.
+const commitBytes = 24
+
+// chargeLocked charges a one-way commit and reports whether to buffer it. Clients repeat all their offsets every 5 s.
+// That makes up for a commit over quota, provided that the unchanged offsets do not use up the quota again.
+func (cm *Committer) chargeLocked(payer rpc.Payer, c state.OffsetCommit) bool {
+	k := keyOf(c)
+	if _, replaces := cm.pending[k]; replaces || !payer.IsLimited() {
+		return true
+	}
+	_, proposed := cm.proposed[k]
+	_, awaited := cm.awaited[k]
+	if stored, _, ok := cm.state.ConsumerOffset(c.Group, c.Topic, c.Queue); ok && stored == c.Offset && !proposed && !awaited {
+		return false
+	}
+	return payer.Charge(rpc.Cost{Bytes: commitBytes + len(c.Group) + len(c.Topic)}) == nil
+}
+
 // propose proposes a two-way commit at once. A commit that may not take effect (see prepareLocked) succeeds without one, since RocketMQ also ignores it
 // silently.
-func (cm *Committer) propose(c state.OffsetCommit, done raftlog.Completion) error {
+func (cm *Committer) propose(payer rpc.Payer, c state.OffsetCommit, done raftlog.Completion) error {
 	cm.mu.Lock()
 	if !cm.prepareLocked(&c) {
 		cm.mu.Unlock()
@@ -132,7 +152,7 @@ func (cm *Committer) propose(c state.OffsetCommit, done raftlog.Completion) erro
 		return nil
 	}
 	defer cm.mu.Unlock()
-	if err := cm.proposer.ProposeReserved(state.AppendCommitOffsets(nil, []state.OffsetCommit{c}), 1, &awaitedCommit{cm, c, done}); err != nil {
+	if err := payer.ProposeReserved(state.AppendCommitOffsets(nil, []state.OffsetCommit{c}), 1, &awaitedCommit{cm, c, done}); err != nil {
 		return err
 	}
 	delete(cm.pending, keyOf(c))
@@ -167,7 +187,7 @@ func removeIfCurrent(from map[offsetKey]state.OffsetCommit, c state.OffsetCommit
 func (cm *Committer) DeleteGroup(group string, subs []byte, done raftlog.Completion) error {
 	cm.mu.Lock()
 	defer cm.mu.Unlock()
-	if err := cm.proposer.ProposeReserved(subs, 1, &groupDeleted{cm, group, done}); err != nil {
+	if err := cm.log.Proposer.ProposeReserved(subs, 1, &groupDeleted{cm, group, done}); err != nil {
 		return err
 	}
 	cm.deleting[group]++
@@ -271,7 +291,7 @@ func (cm *Committer) flushLocked(commits []state.OffsetCommit) {
 	for len(commits) > 0 {
 		n := min(len(commits), commitsPerRecord)
 		b := &offsetBatch{committer: cm, commits: commits[:n:n]}
-		if err := cm.proposer.ProposeReserved(state.AppendCommitOffsets(nil, b.commits), 1, b); err != nil {
+		if err := cm.log.Proposer.ProposeReserved(state.AppendCommitOffsets(nil, b.commits), 1, b); err != nil {
 			cm.requeueLocked(commits)
 			return
 		}

@@ -110,7 +110,7 @@ func (a *ackHandler) ack(r *rpc.Request) error {
 	if header.DeadLetter {
 		return a.ackAsDeadLetter(r, header.ConsumerGroup, target, done)
 	}
-	return a.Proposer.ProposeReserved(state.AppendSettleMessages(nil, target.queue.GroupQueue, target.deliveries, false), 1, done)
+	return a.ChargedTo(r).ProposeReserved(state.AppendSettleMessages(nil, target.queue.GroupQueue, target.deliveries, false), 1, done)
 }
 
 // errLeaseLost is the response to an acknowledgement that arrives after the message has been popped again.
@@ -133,7 +133,7 @@ func (a *ackHandler) ackAsDeadLetter(r *rpc.Request, group string, target ackTar
 		return a.topics.CreateFor(r, []state.Topic{topics.DeadLetter(group)}, nil)
 	}
 	lease.Message, lease.Fence = target.deliveries[0].Message, target.deliveries[0].Fence
-	return a.deadLetters.move(a.State.NonBlocking(), dlq, leasedMessage{target.queue.GroupQueue, target.queue.key, lease}, done)
+	return a.deadLetters.move(a.ChargedTo(r), a.State.NonBlocking(), dlq, leasedMessage{target.queue.GroupQueue, target.queue.key, lease}, done)
 }
 
 // onSettled removes settled messages from the queue's lane index and wakes its long polls, because the next messages of those lanes can now be popped.
@@ -204,7 +204,7 @@ func (a *ackHandler) batchAck(r *rpc.Request) error {
 	for _, target := range targets {
 		commands = state.AppendSettleMessages(commands, target.queue.GroupQueue, target.deliveries, false)
 	}
-	return a.Proposer.ProposeReserved(commands, len(targets), rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return a.ChargedTo(r).ProposeReserved(commands, len(targets), rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		if o.Err != nil {
 			a.Gate.RetryOrFail(r, o.Err)
@@ -266,7 +266,7 @@ func (a *ackHandler) changeInvisibleTime(r *rpc.Request) error {
 		repeated := state.LeaseChange{GroupQueue: change.GroupQueue, Lease: change.Lease, Messages: []state.Delivery{{Message: offset.Queue(header.Offset), Fence: change.Fence}}}
 		commands, count = state.AppendChangeLeases(nil, &repeated), 2
 	}
-	return a.Proposer.ProposeReserved(state.AppendChangeLeases(commands, &change), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return a.ChargedTo(r).ProposeReserved(state.AppendChangeLeases(commands, &change), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		switch {
 		case o.Err != nil:

@@ -68,18 +68,27 @@ func (dl *deadLetterWriter) moveExhausted(ctx context.Context) time.Duration {
 		for next, _, _ := dl.State.ConsumerOffset(q.Group, q.Topic, q.Queue); next >= 0 && ctx.Err() == nil; {
 			var leases []state.Lease
 			leases, next = dl.State.WornLeases(q.GroupQueue, dl.groupTime(), retryLimit(q.group), next)
-			dl.moveAll(ctx, dl.State.Blocking(reading), q, leases)
+			dl.moveFor(ctx, dl.payerOf(q), dl.State.Blocking(reading), q, leases)
 		}
 	}
 	return wait.UntilTick(time.Now(), exhaustedCheckInterval)
 }
 
-// moveAll moves the given messages of q to the dead-letter queue, waits for the outcome and returns how many were moved. One failure does not hold up
-// the other messages.
+func (dl *deadLetterWriter) payerOf(q leasedQueue) rpc.Payer {
+	return dl.ChargedToUser(dl.polls.queueTable.consumerOf(q.GroupQueue))
+}
+
+// moveAll is moveFor for messages that retention is about to remove, which cannot wait for a quota.
 func (dl *deadLetterWriter) moveAll(ctx context.Context, messages state.MessageReader, q leasedQueue, leases []state.Lease) int {
+	return dl.moveFor(ctx, dl.payerOf(q).Unavoidable(), messages, q, leases)
+}
+
+// moveFor moves the given messages of q to the dead-letter queue, waits for the outcome and returns how many were moved. One failure does not hold up
+// the other messages, unless the payer is over quota.
+func (dl *deadLetterWriter) moveFor(ctx context.Context, payer rpc.Payer, messages state.MessageReader, q leasedQueue, leases []state.Lease) int {
 	var moved atomic.Int64
 	for chunk := range slices.Chunk(leases, deadLettersInFlightMax) {
-		target := dl.ensureTopic(q.group)
+		target := dl.ensureTopic(payer, q.group)
 		if target == nil || ctx.Err() != nil {
 			break
 		}
@@ -93,8 +102,13 @@ func (dl *deadLetterWriter) moveAll(ctx context.Context, messages state.MessageR
 					dl.polls.onSettled(q.GroupQueue, []candidate{{offset: lease.Message, lane: lease.Lane}})
 				}
 			})
-			if dl.move(messages, target, leasedMessage{q.GroupQueue, q.key, lease}, done) != nil {
+			err := dl.move(payer, messages, target, leasedMessage{q.GroupQueue, q.key, lease}, done)
+			if err != nil {
 				inFlight.Done()
+			}
+			if errors.Is(err, rpc.ErrOverQuota) {
+				inFlight.Wait()
+				return int(moved.Load())
 			}
 		}
 		inFlight.Wait()
@@ -104,14 +118,14 @@ func (dl *deadLetterWriter) moveAll(ctx context.Context, messages state.MessageR
 
 // ensureTopic returns the dead-letter topic of a consumer group and creates it if necessary. It returns nil if the creation fails. Neither the limit on
 // the number of topics nor a full disk prevents the creation.
-func (dl *deadLetterWriter) ensureTopic(g *state.Group) *state.Topic {
+func (dl *deadLetterWriter) ensureTopic(payer rpc.Payer, g *state.Group) *state.Topic {
 	name := message.DLQTopic(g.Name)
 	if t := dl.State.Topic(name); t != nil {
 		return t
 	}
 	wanted := topics.DeadLetter(g.Name)
 	created := make(chan struct{})
-	if dl.Proposer.ProposeReserved(state.AppendPutTopic(nil, wanted, true), 1, rpc.OutcomeFunc(func(raftlog.Outcome) { close(created) })) != nil {
+	if payer.Unavoidable().ProposeReserved(state.AppendPutTopic(nil, wanted, true), 1, rpc.OutcomeFunc(func(raftlog.Outcome) { close(created) })) != nil {
 		return nil
 	}
 	<-created
@@ -120,7 +134,7 @@ func (dl *deadLetterWriter) ensureTopic(g *state.Group) *state.Topic {
 
 // move settles a message and stores a copy in the dead-letter topic. Both happen in one log entry, and at most once. A message that no member can read
 // any more is only settled. On a full disk the copy uses the disk reserve, because the message blocks its message group and retention.
-func (dl *deadLetterWriter) move(messages state.MessageReader, target *state.Topic, leased leasedMessage, done raftlog.Completion) error {
+func (dl *deadLetterWriter) move(payer rpc.Payer, messages state.MessageReader, target *state.Topic, leased leasedMessage, done raftlog.Completion) error {
 	settle := func(followed bool) []byte {
 		return state.AppendSettleMessages(nil, leased.GroupQueue, []state.Delivery{{Message: leased.Message, Fence: leased.Fence}}, followed)
 	}
@@ -131,7 +145,7 @@ func (dl *deadLetterWriter) move(messages state.MessageReader, target *state.Top
 			"group", leased.Group, "topic", leased.Topic, "queueId", leased.Queue, "queueOffset", int64(leased.Message), "error", err)
 	}
 	if lost || errors.Is(err, consumequeue.ErrOutOfRange) || errors.Is(err, commitlog.ErrNotFound) {
-		return dl.Proposer.ProposeReserved(settle(false), 1, done)
+		return payer.ProposeReserved(settle(false), 1, done)
 	}
 	if err != nil {
 		return err
@@ -139,7 +153,7 @@ func (dl *deadLetterWriter) move(messages state.MessageReader, target *state.Top
 	ingest.ToDeadLetter(m, target, dl.host(), leased.Deliveries)
 	letter := ingest.NewRecord(target, *m)
 	letter.Command = settle(true)
-	return dl.writer.PutCopies([]ingest.Record{letter}, done)
+	return dl.writer.PutCopyFor(payer, letter, done)
 }
 
 // readMessage reads one message of a queue.

@@ -17,11 +17,11 @@ func (h *handler) ensureOffsets(req *request, queues []*queue) (handled bool, er
 	}
 	again := &rpc.Responder{Request: req.rpc, Gate: h.Gate, ServeAgain: true, AlsoOK: state.Stale}
 	if !req.waitQueue.initializing.CompareAndSwap(false, true) {
-		return true, h.Proposer.ProposeReserved(state.AppendCommitOffsets(nil, nil), 1, again) // an empty command, applied after the other request's offsets
+		return true, h.ChargedTo(req.rpc).ProposeReserved(state.AppendCommitOffsets(nil, nil), 1, again) // an empty command, applied after the other request's offsets
 	}
 	commands, count, err := h.offsetCommands(req, queues)
 	if count > 0 {
-		err = h.Proposer.ProposeReserved(commands, count, initCompletion{again, req.waitQueue})
+		err = h.ChargedTo(req.rpc).ProposeReserved(commands, count, initCompletion{again, req.waitQueue})
 	}
 	if count == 0 || err != nil {
 		req.waitQueue.initializing.Store(false)

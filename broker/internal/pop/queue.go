@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -25,6 +26,8 @@ type queue struct {
 	state.GroupQueue
 	key         consumequeue.Key
 	receiptMark string // marks the topic as the original or the retry topic in receipts
+
+	consumer atomic.Pointer[users.Account] // who last popped from the queue, and pays for its dead letters
 
 	lookAheadLock wait.Lock // serializes scanner.lookAhead; acquired before mu
 
@@ -81,6 +84,16 @@ func (h *handler) queuesToScan(req *request) []*queue {
 
 // undoRotation takes back the step of a queuesToScan whose queues are not scanned. If every pop took two steps, half of an even number of queues would never come first.
 func (wq *waitQueue) undoRotation() { wq.nextQueue.Add(^uint32(0)) }
+
+// consumerOf returns the user who last popped from a queue in this term, or "".
+func (qt *queueTable) consumerOf(name state.GroupQueue) string {
+	qt.mu.Lock()
+	defer qt.mu.Unlock()
+	if q := qt.queues[name]; q != nil {
+		return q.consumer.Load().UserName()
+	}
+	return ""
+}
 
 func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, mark string) *queue {
 	name := state.GroupQueue{Group: group, Topic: t.Name, Queue: queueID}

@@ -24,11 +24,12 @@ func (h *handler) proposeLeases(b *batch) error {
 		}
 	}
 	for _, part := range b.parts {
+		part.queue.consumer.Store(b.rpc.Account)
 		part.Fence = fence
 		part.Lease = leaseDuration(b.header.InvisibleTime)
 		commands = state.AppendTakeMessages(commands, &part.Take)
 	}
-	err := h.Proposer.ProposeReserved(commands, len(b.parts), &leaseCompletion{h, b, fence})
+	err := h.ChargedTo(b.rpc).ProposeReserved(commands, len(b.parts), &leaseCompletion{h, b, fence})
 	if err != nil {
 		h.releaseParts(b.parts)
 	}
@@ -75,12 +76,12 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		return
 	}
 	if b.rpc.Conn.Closed() {
-		h.cancelLeases(taken)
+		h.cancelLeases(b.rpc, taken)
 		b.rpc.Discard()
 		return
 	}
 	if err := h.auth.Reauthorize(b.rpc); err != nil { // check again: the messages may be newer than the last authorization
-		h.cancelLeases(taken)
+		h.cancelLeases(b.rpc, taken)
 		b.rpc.Fail(err)
 		return
 	}
@@ -180,7 +181,8 @@ func (h *handler) restoreTopic(b *batch, part *batchPart, stored []byte, header 
 }
 
 // cancelLeases ends leases whose messages cannot be sent to the client. The delivery is not counted.
-func (h *handler) cancelLeases(taken []*batchPart) {
+func (h *handler) cancelLeases(r *rpc.Request, taken []*batchPart) {
+	payer := h.ChargedTo(r).Unavoidable()
 	var commands []byte
 	for _, part := range taken {
 		change := state.LeaseChange{GroupQueue: part.GroupQueue, Uncounted: true}
@@ -189,7 +191,7 @@ func (h *handler) cancelLeases(taken []*batchPart) {
 		}
 		commands = state.AppendChangeLeases(commands, &change)
 	}
-	_ = h.Proposer.ProposeReserved(commands, len(taken), rpc.OutcomeFunc(func(raftlog.Outcome) { // if this fails, the leases simply expire
+	_ = payer.ProposeReserved(commands, len(taken), rpc.OutcomeFunc(func(raftlog.Outcome) { // if this fails, the leases simply expire
 		for _, part := range taken {
 			h.polls.wakeQueue(part.GroupQueue)
 		}
@@ -197,7 +199,7 @@ func (h *handler) cancelLeases(taken []*batchPart) {
 }
 
 // proposeSkips proposes a batch that only skips messages. Unless it returns an error, it calls then when the proposal has ended, whatever the outcome.
-func (h *handler) proposeSkips(b *batch, then func()) error {
+func (h *handler) proposeSkips(payer rpc.Payer, b *batch, then func()) error {
 	var commands []byte
 	for _, part := range b.parts {
 		part.Fence = h.now().UnixMilli()
@@ -206,7 +208,7 @@ func (h *handler) proposeSkips(b *batch, then func()) error {
 		}
 		commands = state.AppendTakeMessages(commands, &part.Take)
 	}
-	err := h.Proposer.ProposeReserved(commands, len(b.parts), rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	err := payer.ProposeReserved(commands, len(b.parts), rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer then()
 		if o.Err != nil {
 			h.releaseParts(b.parts)

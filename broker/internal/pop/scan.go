@@ -149,10 +149,17 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	}
 	again := err == nil && req.mayRescan()
 	if again && slices.ContainsFunc(b.parts, (*batchPart).unblocksLane) {
-		return true, h.proposeSkips(b, func() { h.Gate.Retry(req.rpc) })
+		return true, h.proposeSkips(h.ChargedTo(req.rpc), b, func() { h.Gate.Retry(req.rpc) })
 	}
 	if len(b.parts) > 0 {
-		_ = h.proposeSkips(b, func() {}) // if this fails, the next scan skips the same messages
+		payer := h.ChargedTo(req.rpc)
+		if !b.incomplete { // no message waits behind the skipped ones
+			payer = payer.Deferrable()
+		}
+		// If this fails, the next scan skips the same messages.
+		if refused := h.proposeSkips(payer, b, func() {}); b.incomplete && errors.Is(refused, rpc.ErrOverQuota) {
+			return true, refused
+		}
 	}
 	if err == nil && b.blockedByRetention && time.Now().Before(req.deadline) {
 		h.Gate.Park(req.rpc, errRemoving)

@@ -56,5 +56,5 @@ func (s *sender) cancel(d *draft) error {
 		return rpc.Refuse(rpc.ErrSystem, "%s cancels nothing: no message %s of topic %s waits for that time on broker %s", message.PropertyTimerDeleteKey, rpc.Truncate(unique), topic, s.brokerName)
 	}
 	answer := sendCompletion{sender: s, r: r, host: d.Msg.StoreHost, queue: d.header.QueueID, uniqueKey: d.props.UniqueKey}
-	return s.scheduled.End(ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: s.Gate}, Succeed: func() { answer.reply([]raftlog.Result{{Queue: first.Offset, Position: first.Position}}) }})
+	return s.scheduled.EndFor(s.ChargedTo(r), ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: s.Gate}, Succeed: func() { answer.reply([]raftlog.Result{{Queue: first.Offset, Position: first.Position}}) }})
 }

@@ -153,7 +153,7 @@ func (s *redelivery) propose(r *rpc.Request, next ingest.Record, back *stats.Cou
 		return err
 	}
 	done := &sentBack{Responder: rpc.Responder{Request: r, Gate: s.Gate}, counters: [2]*stats.Counter{back, s.traffic.In.For(next.Topic.ID)}, bytes: len(next.Msg.Body)}
-	return s.writer.Put([]ingest.Record{next}, done)
+	return s.writer.PutSentBack(s.ChargedTo(r), next, done)
 }
 
 // sentBack is the completion of a send-back's proposal.

@@ -40,7 +40,7 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	}
 	completion := &resetCompletion{puller: p, r: r, q: q, to: current, generation: generation, served: served, atTarget: q.from == current}
 	subs := state.AppendResetTold(nil, state.OffsetCommit{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue, Generation: generation})
-	if err := p.Proposer.ProposeReserved(subs, 1, completion); err != nil && !completion.served {
+	if err := p.ChargedTo(r).Unavoidable().ProposeReserved(subs, 1, completion); err != nil && !completion.served {
 		p.Gate.RetryOrFail(r, err)
 	}
 	return !completion.served

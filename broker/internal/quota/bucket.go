@@ -11,12 +11,13 @@ const debtWaitMax = time.Hour
 // bucket is a token bucket that may go into debt. The zero value has no limit.
 type bucket struct {
 	rate    float64 // tokens per second; 0 means no limit
+	burst   float64 // the least capacity
 	balance float64 // tokens at the time updated; negative while the bucket is in debt
 	updated time.Time
 }
 
-// capacity is one second of the rate, and at least one token.
-func (b *bucket) capacity() float64 { return max(b.rate, 1) }
+// capacity is one second of the rate, and at least burst and one token.
+func (b *bucket) capacity() float64 { return max(b.rate, b.burst, 1) }
 
 func (b *bucket) refill(now time.Time) {
 	b.balance = min(b.balance+b.rate*now.Sub(b.updated).Seconds(), b.capacity())

@@ -44,12 +44,15 @@ type Limiter struct {
 	closed  bool
 }
 
-// direction is sending or consuming, as the metrics spell it.
+// direction is what a meter counts, as the metrics spell it.
 type direction string
 
 const (
 	sending   direction = "send"
 	consuming direction = "consume"
+	// A user's send limits also apply to each of these, so that its producers and consumers cannot starve each other.
+	copying       direction = "copy"  // send-backs and dead letters
+	changingState direction = "state" // all commands that hold no message
 )
 
 type meterKey struct {
@@ -62,6 +65,9 @@ type meter struct {
 	meterKey
 	messages, bytes bucket
 
+	credit int    // of a state meter: bytes that consumed messages have paid for
+	pauses bucket // see pausesPerSecond
+
 	waitingBytes int64          // of the sends that wait because of this meter
 	readers      []*waitingRead // in arrival order
 	serving      bool           // a goroutine serves readers
@@ -73,6 +79,11 @@ func (m *meter) wait(now time.Time) time.Duration {
 	return max(m.messages.wait(now), m.bytes.wait(now))
 }
 
+func (m *meter) charge(now time.Time, messages, bytes int) {
+	m.messages.take(now, messages)
+	m.bytes.take(now, bytes)
+}
+
 // Subjects names what a request is charged to. User is empty for a client that did not authenticate, and Group is empty for a send.
 type Subjects struct{ User, Topic, Group string }
 
@@ -82,8 +93,7 @@ type meterSet [3]*meter
 func (s *meterSet) charge(now time.Time, messages, bytes int) {
 	for _, m := range s {
 		if m != nil {
-			m.messages.take(now, messages)
-			m.bytes.take(now, bytes)
+			m.charge(now, messages, bytes)
 		}
 	}
 }
@@ -120,6 +130,10 @@ func (l *Limiter) Reload() {
 	for subject, limits := range DecodeAll(records) {
 		keep(meterKey{subject, sending}, limits[admin.LimitSendMessages], limits[admin.LimitSendBytes])
 		keep(meterKey{subject, consuming}, limits[admin.LimitConsumeMessages], limits[admin.LimitConsumeBytes])
+		if subject.Kind == admin.QuotaUser {
+			keep(meterKey{subject, copying}, limits[admin.LimitSendMessages], limits[admin.LimitSendBytes])
+			keep(meterKey{subject, changingState}, 0, limits[admin.LimitSendBytes])
+		}
 	}
 	for key, m := range before {
 		if l.meters[key] == nil {
@@ -131,6 +145,10 @@ func (l *Limiter) Reload() {
 }
 
 func (m *meter) setRates(now time.Time, messages, bytes float64) {
+	if m.direction == changingState {
+		bytes, m.bytes.burst = max(bytes, StateRateMin), StateBurstMin
+	}
+	m.pauses.setRate(now, pausesPerSecond)
 	m.messages.setRate(now, messages)
 	m.bytes.setRate(now, bytes)
 	m.changed.Ring()
@@ -149,6 +167,9 @@ func (m *meter) errOverQuota() error { return rpc.Refuse(rpc.ErrOverQuota, "%s",
 
 // remark tells a client that m has throttled its request. Package client recognizes the prefix.
 func (m *meter) remark() string {
+	if m.direction == copying || m.direction == changingState {
+		return fmt.Sprintf("[QUOTA]the %s budget of the send quota of %s is exceeded, try again later", m.direction, m.subject)
+	}
 	return fmt.Sprintf("[QUOTA]the %s quota of %s is exceeded, try again later", m.direction, m.subject)
 }
 

@@ -175,13 +175,15 @@ type Grant struct {
 	meters          meterSet
 	messages, bytes int
 	taken           bool
+	credited        *meter // the user's state meter, or nil
 }
 
 func (l *Limiter) grantLocked(now time.Time, meters meterSet, read *Read) *Grant {
-	if meters == (meterSet{}) {
+	credited := l.userMeterLocked(read.User, changingState)
+	if meters == (meterSet{}) && credited == nil {
 		return nil
 	}
-	g := &Grant{limiter: l, meters: meters, messages: read.Messages, bytes: read.Bytes, taken: !read.Idle}
+	g := &Grant{limiter: l, meters: meters, messages: read.Messages, bytes: read.Bytes, taken: !read.Idle, credited: credited}
 	for _, m := range meters {
 		if m != nil {
 			readers := 1 + len(m.readers)
@@ -215,11 +217,14 @@ func (g *Grant) Settle(messages, bytes int) {
 	if g == nil {
 		return
 	}
+	g.limiter.mu.Lock()
+	defer g.limiter.mu.Unlock()
+	if m := g.credited; m != nil {
+		m.credit = min(m.credit+messages*deliveryCredit, creditMax)
+	}
 	if g.taken {
 		messages, bytes = messages-g.messages, bytes-g.bytes
 	}
-	g.limiter.mu.Lock()
-	defer g.limiter.mu.Unlock()
 	g.meters.charge(time.Now(), messages, bytes)
 	for _, m := range g.meters {
 		if m != nil {

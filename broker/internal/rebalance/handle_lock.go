@@ -84,7 +84,7 @@ func (h *Locks) lock(r *rpc.Request) error {
 		return nil
 	}
 	subs := state.AppendLockQueues(nil, q.ConsumerGroup, q.ClientID, LockLease, asked)
-	err = h.Proposer.ProposeReserved(subs, 1, &lockAnswer{locks: h, r: r, who: who, queues: q.MQSet})
+	err = h.ChargedTo(r).ProposeReserved(subs, 1, &lockAnswer{locks: h, r: r, who: who, queues: q.MQSet})
 	if err != nil {
 		h.endRequest(who)
 	}
@@ -100,7 +100,7 @@ func (h *Locks) unlock(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
-	return h.Proposer.ProposeReserved(state.AppendUnlockQueues(nil, q.ConsumerGroup, q.ClientID, asked), 1, &rpc.Responder{Request: r, Gate: h.Gate})
+	return h.ChargedTo(r).ProposeReserved(state.AppendUnlockQueues(nil, q.ConsumerGroup, q.ClientID, asked), 1, &rpc.Responder{Request: r, Gate: h.Gate})
 }
 
 // decode parses and validates the request body. Queues of other broker groups and invalid topics are left out of both q.MQSet and asked.

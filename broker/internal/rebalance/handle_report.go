@@ -52,6 +52,10 @@ func (h *heartbeats) reportToLeader(r *rpc.Request, data *protocol.HeartbeatData
 	conn := r.Conn.ID()
 	h.peers.CallLeader(leader.Leader, func() *remoting.Command { return h.clients.Report(conn) }, func(resp *remoting.Command) {
 		defer r.Recover()
+		if resp != nil && resp.Code == protocol.FlowControl { // its consumer groups or initial offsets are still missing
+			r.Fail(rpc.Refuse(rpc.ErrOverQuota, "%s", resp.Remark))
+			return
+		}
 		if resp != nil && resp.Code != protocol.Success {
 			h.logger.Debug("the leader rejected the report of a heartbeat", "code", resp.Code, "remark", rpc.Truncate(resp.Remark))
 		}

@@ -22,6 +22,8 @@
 //  2. [Gate.RetryOrFail] retries a request only if the failed attempt certainly had no effect.
 //  3. A closed Gate has failed every request that waited in it, and fails all later ones.
 //  4. A client cannot pass the extFields that the leader trusts through a forwarding member.
+//  5. A proposal that a client causes goes through a [Payer] (payer.go), unless a send has paid for it. Package
+//     internal/lint lists the code that proposes without one.
 //
 // # Concurrency
 //

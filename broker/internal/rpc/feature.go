@@ -152,6 +152,7 @@ func (t RuleTable) Unbind() {
 // Replicated holds the dependencies of a handler that changes the replicated state.
 type Replicated struct {
 	State    *state.State
-	Proposer Proposer
+	Proposer Proposer // for the broker's own proposals; those for a client go through ChargedTo
+	Meter    Meter
 	Gate     *Gate // where requests wait until they can be proposed
 }

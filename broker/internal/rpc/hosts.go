@@ -23,6 +23,10 @@ func (r *Request) Reply(resp *remoting.Command) {
 			resp = rewrite(r.Hosts, resp)
 		}
 	}
+	if r.replyAfter > 0 {
+		r.replyLater(*resp)
+		return
+	}
 	r.Request.Reply(resp)
 }
 

@@ -71,6 +71,8 @@ type Request struct {
 	QuotaCharged          bool                              // the send has been charged to its quotas on this member
 	ArchiveWait           context.Context                   // set while the handler may wait for the object store; good for one attempt
 	QuotaTurns            uint8                             // the quotas for which a pull or pop has already waited, as bits that package quota defines
+
+	replyAfter time.Duration // if positive, the response is not sent before this long after the request arrived
 }
 
 // Succeed replies with code 0.

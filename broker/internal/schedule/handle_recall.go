@@ -60,7 +60,7 @@ func (h *recaller) recall(r *rpc.Request) error {
 	if len(ends) == 0 {
 		return rpc.Refuse(rpc.ErrIllegal, "recall failed, message %s is not scheduled: it was delivered, recalled, or is not known yet", rpc.Truncate(unique))
 	}
-	return h.End(ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: h.Gate}, Succeed: func() { r.Succeed(protocol.Fields{{Key: "msgId", Value: unique}}, nil) }})
+	return h.EndFor(h.ChargedTo(r), ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: h.Gate}, Succeed: func() { r.Succeed(protocol.Fields{{Key: "msgId", Value: unique}}, nil) }})
 }
 
 // find returns the arguments for End that cancel the pending messages that a handle names: all with its topic, message id and delivery time. The time is the

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -40,6 +41,7 @@ type transactions struct {
 	timing     Timing
 	archived   bool // this is the copy that checks the half messages that are only in the archive
 
+	ending     *sync.Map // the offsets of the half messages whose end is proposed and has no outcome yet
 	unanswered *unansweredChecks
 	window     *checkWindow
 	attempts   *checkAttempts // replaced at the start of each term as leader
@@ -49,7 +51,7 @@ func newTransactions(d *Deps) *transactions {
 	return &transactions{
 		Pending: d.HalfMessages, topics: d.Topics, host: d.Host, wallClock: d.Now, groupTime: d.GroupClock.Now, router: d.Router,
 		producers: d.Producers, isAlone: d.Self.IsAlone, auth: d.Auth, brokerName: d.Config.Name, timing: d.Timing, unanswered: newUnansweredChecks(),
-		window: newCheckWindow(d.Limits),
+		window: newCheckWindow(d.Limits), ending: &sync.Map{},
 	}
 }
 
@@ -111,7 +113,29 @@ func (t *transactions) end(r *rpc.Request) error {
 			return err
 		}
 	}
-	return t.End([]ingest.Replacement{next}, &ingest.EndResponder{Request: r, Gate: t.Gate})
+	return t.proposeEnd(r, next)
+}
+
+// proposeEnd proposes one end of a transaction at a time. The half message has paid for one copy, and a repeated commit
+// would write another to the log, although without effect.
+func (t *transactions) proposeEnd(r *rpc.Request, next ingest.Replacement) error {
+	at := next.Offset
+	if _, inFlight := t.ending.LoadOrStore(at, true); inFlight {
+		return raftlog.ErrBusy // r waits in the gate
+	}
+	if _, open := t.State.Waits(state.HalfMessages, at); !open {
+		t.ending.Delete(at)
+		r.Succeed(nil, nil)
+		return nil
+	}
+	err := t.End([]ingest.Replacement{next}, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+		t.ending.Delete(at)
+		(&ingest.EndResponder{Request: r, Gate: t.Gate}).Done(o)
+	}))
+	if err != nil {
+		t.ending.Delete(at)
+	}
+	return err
 }
 
 // commitReplacement returns the message that a commit stores: in its real topic, or in a staging topic if it asks for a delay. If the real topic no longer
