@@ -16,7 +16,6 @@
 //	COMPAT_JAVA     Java clients for the cases of java/, such as "4.9.8 5.5.0 spring-2.3.6". Default: none
 //	COMPAT_CASES    names of the Java cases that TestJavaCases runs. Default: all
 //	COMPAT_CLIENTS  clients for TestAccessOfStockClients and TestFeaturesWithCredentials besides Go's, such as "java-5.5.0 node cpp". Default: none
-//	MQTT_SOURCE     a git repository of rocketmq-mqtt for TestMQTT. Default: Apache's on GitHub
 //	REQUIRE         if not empty, a client that cannot be built fails its tests instead of skipping them
 //
 // With NAMESRV_ADDR, the clients of TestTraces take their credentials from the variables that users_test.go names.

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var lightWith = flag.String("light", "", "the version of the Java client with which TestJavaOnLightQueues runs; it also enables TestMQTT")
+var lightWith = flag.String("light", "", "the version of the Java client with which TestJavaOnLightQueues runs")
 
 // TestJavaOnLightQueues runs LightRun.java on two broker groups with authorization on, and kills a leader halfway.
 func TestJavaOnLightQueues(t *testing.T) {

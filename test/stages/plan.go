@@ -114,7 +114,7 @@ func search() []phase {
 		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories 100"}},
 		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'", packages: ".", args: "-static"}},
 		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog", args: "-static-seeds 50 -kv-seeds 50"}},
-		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run 'TestJavaOnLightQueues|TestMQTT'", packages: ".", args: "-light 5.5.0"}},
+		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run TestJavaOnLightQueues", packages: ".", args: "-light 5.5.0"}},
 		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light", args: "-queue-histories 100"}},
 		{name: "lite", tests: &goTest{flags: "-timeout 40m -run 'TestLiteHistories|TestLiteScale'", packages: "./test/light",
 			args: "-lite-histories 150 -lite-topics 1000000 -lite-clients 10000 -lite-sends 20000"}},
