@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"runtime"
@@ -15,20 +16,25 @@ func main() {
 	list := flag.Bool("list", false, "only list the mutants")
 	verbose := flag.Bool("v", false, "show the output of each test")
 	parallel := flag.Int("parallel", runtime.NumCPU(), "how many packages to test at a time")
+	sample := flag.Int("sample", 0, "run only this many of the mutants, chosen at random; 0 runs all")
 	flag.Usage = func() {
-		fmt.Fprintf(flag.CommandLine.Output(), "usage: go run ./test/mutants [-list] [-v] [-parallel N] [NAME ...]\n\nRun it in the project's root. Without names it runs all mutants.\n\n")
+		fmt.Fprintf(flag.CommandLine.Output(), "usage: go run ./test/mutants [-list] [-v] [-parallel N] [-sample N] [NAME ...]\n\n"+
+			"Run it in the project's root. Without names it runs all mutants.\n\n")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
-	if err := run(*list, *verbose, *parallel, flag.Args()); err != nil {
+	if err := run(*list, *verbose, *parallel, *sample, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(list, verbose bool, parallel int, names []string) error {
+func run(list, verbose bool, parallel, sample int, names []string) error {
 	if parallel < 1 {
 		return errors.New("-parallel must be at least 1")
+	}
+	if sample < 0 {
+		return errors.New("-sample must not be negative")
 	}
 	chosen := mutants
 	if len(names) > 0 {
@@ -40,6 +46,11 @@ func run(list, verbose bool, parallel int, names []string) error {
 			}
 			chosen = append(chosen, mutants[at])
 		}
+	}
+	if 0 < sample && sample < len(chosen) {
+		chosen = slices.Clone(chosen)
+		rand.Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
+		chosen = chosen[:sample]
 	}
 	fmt.Println("| Mutant | What is wrong | Found by | Time |")
 	fmt.Println("|---|---|---|---|")

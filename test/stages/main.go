@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -18,6 +19,7 @@ import (
 const usage = `usage: go run ./test/stages [-list] [-logs DIR] TARGET [STAGE ...]
 
 TARGET is test, checks, ci (test, then checks) or campaign. With names of stages, only those run. Start it in the project's root.
+An interrupted campaign resumes when it is started again. FULL=1 gives it all mutants and seeds.
 
 `
 
@@ -42,13 +44,21 @@ func main() {
 		printPlan(os.Stdout, phases)
 		return
 	}
-	if err := run(phases, *logs); err != nil {
+	if err := run(phases, *logs, flag.Arg(0) == "campaign" && flag.NArg() == 1); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(phases []phase, logs string) error {
+func run(phases []phase, logs string, resumable bool) error {
+	var j *journal
+	if resumable {
+		source, err := sourceOf(".")
+		if err = errors.Join(err, os.MkdirAll(journalDir, 0o755)); err != nil {
+			return err
+		}
+		j, logs = &journal{journalDir, source}, cmp.Or(logs, journalDir)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	work, err := os.MkdirTemp("", "raftmq-stages-")
@@ -63,7 +73,7 @@ func run(phases []phase, logs string) error {
 		return err
 	}
 
-	r := runner{out: os.Stdout, logs: logs, began: time.Now()}
+	r := runner{out: os.Stdout, logs: logs, began: time.Now(), journal: j}
 	results := r.runPhases(ctx, phases)
 	killProcessesOf(program)
 	if !report(os.Stdout, results, time.Since(r.began)) {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 )
@@ -17,7 +19,7 @@ func plan(target string, names []string) ([]phase, error) {
 	case "ci":
 		phases = slices.Concat(quick(), checks(false))
 	case "campaign":
-		phases = slices.Concat(quick(), checks(true), search())
+		phases = slices.Concat(quick(), checks(true), search(os.Getenv("FULL") == "1"))
 	default:
 		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci or campaign", target)
 	}
@@ -99,7 +101,13 @@ func checks(campaign bool) []phase {
 
 // search is the rest of the campaign. It measures latency while nothing else runs, runs the stock clients in further set-ups, looks for rare faults
 // with fresh seeds, and shows that the tests find the known ones.
-func search() []phase {
+// Unless full is set, it takes a sample of the seeds and the mutants.
+func search(full bool) []phase {
+	divisor, hours, mutants := 5, "0", " -sample 40"
+	if full {
+		divisor, hours, mutants = 1, "1", ""
+	}
+	seeds := func(all int) string { return fmt.Sprint(max(all/divisor, 1)) }
 	return []phase{{lanes: 1, stages: []stage{
 		{name: "latency", script: "scripts/availability.sh 5"},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
@@ -109,26 +117,29 @@ func search() []phase {
 			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
 		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize", packages: ".", args: "-groups 2 -resize go"}},
-		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes 10"}},
+		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},
 		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'", packages: ".", args: "-groups 2 -priorities"}},
-		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories 100"}},
+		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories " + seeds(100)}},
 		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'", packages: ".", args: "-static"}},
-		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog", args: "-static-seeds 50 -kv-seeds 50"}},
+		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog",
+			args: "-static-seeds " + seeds(50) + " -kv-seeds " + seeds(50)}},
 		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run TestJavaOnLightQueues", packages: ".", args: "-light 5.5.0"}},
-		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light", args: "-queue-histories 100"}},
+		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light",
+			args: "-queue-histories " + seeds(100)}},
 		{name: "lite", tests: &goTest{flags: "-timeout 40m -run 'TestLiteHistories|TestLiteScale'", packages: "./test/light",
-			args: "-lite-histories 150 -lite-topics 1000000 -lite-clients 10000 -lite-sends 20000"}},
+			args: "-lite-histories " + seeds(150) + " -lite-topics 1000000 -lite-clients 10000 -lite-sends 20000"}},
 		{name: "compaction", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestCompactedTopic", packages: ".", args: "-compaction"}},
-		{name: "compaction-histories", tests: &goTest{flags: "-timeout 30m -run 'TestCompactionHistories|TestManyCompactedKeys'", packages: "./test/tier", args: "-histories 20 -compacted-keys 1000000"}},
+		{name: "compaction-histories", tests: &goTest{flags: "-timeout 30m -run 'TestCompactionHistories|TestManyCompactedKeys'", packages: "./test/tier",
+			args: "-histories " + seeds(20) + " -compacted-keys 1000000"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
-		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories 50"}},
+		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories " + seeds(50)}},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
-		{name: "light-state", tests: &goTest{flags: "-timeout 20m -run TestTableAgainstModel", packages: "./broker/state/light", args: "-seeds 200"}},
+		{name: "light-state", tests: &goTest{flags: "-timeout 20m -run TestTableAgainstModel", packages: "./broker/state/light", args: "-seeds " + seeds(200)}},
 		{name: "fuzz", script: "scripts/fuzz.sh 20"},
 		{name: "bucket-size", tests: &goTest{flags: "-timeout 20m -run TestBucketHoldsLittleMore", packages: "./test/tier", args: "-time-scale 60"}},
-		{name: "rounds", script: `scripts/campaign.sh "${HOURS:-1}"`},
-		{name: "mutants", script: "scripts/mutants.sh"},
+		{name: "rounds", script: "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
+		{name: "mutants", script: "scripts/mutants.sh" + mutants},
 	}}}
 }

@@ -78,7 +78,7 @@ func printStages(out io.Writer, results []result, wall time.Duration) {
 		if r.err != nil {
 			verdict = "FAILED"
 		}
-		if n := r.counts(); r.stage.tests != nil {
+		if n := r.counts(); r.stage.tests != nil && !r.recalled {
 			tests, skipped = fmt.Sprint(n["pass"]+n["fail"]), fmt.Sprint(n["skip"])
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", r.stage.name, verdict, tests, skipped, clock(r.wall), clock(r.cpu))

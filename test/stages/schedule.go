@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -21,6 +22,8 @@ type runner struct {
 	out   io.Writer
 	logs  string // directory
 	began time.Time
+
+	journal *journal // nil if the run cannot be resumed
 }
 
 // runPhases returns a result for every stage, in the order of the plan. Once ctx has ended, the remaining stages fail without starting.
@@ -37,6 +40,11 @@ func (r runner) runPhases(ctx context.Context, phases []phase) []result {
 		r.runLane(ctx, background)
 		backgroundLane.Wait()
 		results = slices.Concat(results, foreground.results, background.results)
+	}
+	if ctx.Err() == nil {
+		if err := r.journal.finish(); err != nil {
+			fmt.Fprintln(r.out, "the next campaign would resume this one:", err)
+		}
 	}
 	return results
 }
@@ -60,6 +68,21 @@ func (r runner) runLane(ctx context.Context, q *queue) {
 		if i >= len(q.stages) {
 			return
 		}
-		q.results[i] = r.runStage(ctx, q.stages[i], q.nice)
+		q.results[i] = r.runOrRecall(ctx, q.stages[i], q.nice)
 	}
+}
+
+// runOrRecall runs a stage, unless the journal has its result.
+func (r runner) runOrRecall(ctx context.Context, s stage, nice int) result {
+	if res, found := r.journal.recall(s); found {
+		r.announce(s, "ended before the interruption")
+		return res
+	}
+	res := r.runStage(ctx, s, nice)
+	if ctx.Err() == nil {
+		if err := r.journal.record(res); err != nil {
+			r.announce(s, "is not recorded: "+err.Error())
+		}
+	}
+	return res
 }

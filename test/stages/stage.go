@@ -46,6 +46,7 @@ type result struct {
 	wall, cpu time.Duration // cpu leaves out daemons, such as the nodes of "raftmq dev up"
 	tests     []testResult
 	repeat    []string // after a failure: the commands that repeat it
+	recalled  bool     // from the journal, which does not keep tests
 }
 
 func (r runner) runStage(ctx context.Context, s stage, nice int) result {

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// interrupter is an output that ends a run when a text is printed.
+type interrupter struct {
+	at     string
+	cancel func()
+}
+
+func (i interrupter) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte(i.at)) {
+		i.cancel()
+	}
+	return len(p), nil
+}
+
+func TestACampaignResumesAfterAnInterruption(t *testing.T) {
+	dir := t.TempDir()
+	ran, p := filepath.Join(dir, "ran"), phase{lanes: 1}
+	for _, name := range []string{"build", "good", "bad", "last"} {
+		p.stages = append(p.stages, stage{name: name, script: "echo " + name + " >>" + ran + "; [ " + name + " != bad ]"})
+	}
+	for _, step := range []struct{ what, source, interruptAt, want string }{
+		{"the first run", "a", "last begins", "build good bad"},
+		{"a run of another source", "b", "bad begins", "build good"},
+		{"the resumed run", "a", "never", "build last"},
+		{"the run after a finished one", "a", "never", "build good bad last"},
+	} {
+		os.Remove(ran)
+		ctx, cancel := context.WithCancel(t.Context())
+		r := runner{out: interrupter{step.interruptAt, cancel}, logs: dir, journal: &journal{dir, step.source}}
+		passed := report(io.Discard, r.runPhases(ctx, []phase{p}), 0)
+		cancel()
+		text, _ := os.ReadFile(ran)
+		if got := strings.Join(strings.Fields(string(text)), " "); got != step.want || passed {
+			t.Errorf("%s ran %q, want %q; passed: %t", step.what, got, step.want, passed)
+		}
+	}
+}
+
+func TestTheCampaignSamplesUnlessItIsFull(t *testing.T) {
+	t.Setenv("HOURS", "")
+	for full, want := range map[string][]string{
+		"":  {"mutants.sh -sample 40\n", "-lite-histories 30 ", "campaign.sh 0\n"},
+		"1": {"mutants.sh\n", "-lite-histories 150 ", "campaign.sh 1\n"},
+	} {
+		t.Setenv("FULL", full)
+		phases, err := plan("campaign", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		printPlan(&out, phases)
+		wantAll(t, out.String(), want...)
+	}
+}
