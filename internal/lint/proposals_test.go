@@ -20,7 +20,7 @@ var uncharged = map[string]string{
 	"retention":               "leader task",
 	"lightqueue.Lead":         "leader task",
 	"lite.endSubscriptions":   "leader task",
-	"schedule.Move":           "leader task",
+	"schedule.moveBatch":      "leader task",
 	"txn.prepareCheck":        "leader task",
 	"txn.sendChecks":          "leader task",
 	"offsets.RecordConnected": "once in a term",
