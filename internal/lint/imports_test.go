@@ -128,6 +128,7 @@ var arrows = map[string][]string{
 	"internal/priority": {},
 	"test/priority":     {},
 
+	"test/fulldisk":     {},
 	"test/tier":         {},
 	"test/tier/latency": {},
 

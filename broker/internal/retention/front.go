@@ -98,10 +98,10 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	return t.front.PendingBytes, nil
 }
 
-// oldestPending returns a position before which no pending message holds the log, or 0 if none does. Log that is not
-// archived yet counts as if there were no tier, because the operator may have to turn that off.
+// oldestPending returns a position before which no pending message holds the log, or 0 if none does. They count with a
+// tier too, because the operator may have to turn that off on a full disk.
 func (v *LogView) oldestPending() offset.Physical {
-	if end, ok := v.OldestInterval(); ok && v.isUnarchived(end) {
+	if v.archive != nil {
 		return max(v.first, 1)
 	}
 	return v.waiting
