@@ -73,6 +73,9 @@ func TestTheLogGrowsAtTheRateOfTheQuota(t *testing.T) {
 }
 
 func TestChangesOfStateAreRefusedUntilTheDebtIsPaid(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	aloneAndThroughAFollower(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
 		shop, large := g.tenant("shop"), lockOfSize(4096)
 		shop.store(at, "orders", "x")
@@ -143,6 +146,9 @@ func TestExhaustedMessagesBecomeDeadLettersAtTheRateOfTheQuota(t *testing.T) {
 
 // The stock Go client takes any response within 3 s for a success.
 func TestNoRefusalOfASendBackReachesAGoClientInTime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, cause := range map[string]func(g *testGroup, root *tenant, leader, at int){
 		"quota": func(_ *testGroup, root *tenant, leader, _ int) {
 			root.setQuota(leader, "User:shop", "sendMessages", 0.01)
@@ -186,6 +192,9 @@ func TestNoRefusalOfASendBackReachesAGoClientInTime(t *testing.T) {
 
 // A consumer must get past a failing message for the oldest log to count as read, but must not use up the reserve.
 func TestSendBacksTakeAPartOfTheReserve(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	one(t, func(o *Options) {
 		o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes = 32<<20, 1<<20, 16<<20, 1<<20
 	}, func(t *testing.T, g *testGroup) {
@@ -209,5 +218,33 @@ func TestSendBacksTakeAPartOfTheReserve(t *testing.T) {
 		if n := len(g.drain(0, "T", 1)); n != 1 {
 			t.Errorf("%d delayed messages came", n)
 		}
+	})
+}
+
+// The consumer behaves like a stock one: it commits past a failing message only when the send-back has succeeded.
+func TestFailingMessagesDoNotKeepADiskFull(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	one(t, func(o *Options) {
+		o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes, o.KeepUnread = 24<<20, 1<<20, 16<<20, 1<<20, true
+	}, func(t *testing.T, g *testGroup) {
+		accepts := func() bool {
+			return g.call(0, protocol.CodeSendMessageV2, sendFields("T", 0, ""), make([]byte, 256<<10)).Code == protocol.Success
+		}
+		accepts()
+		g.subscribe("c", "g", "T", "CONSUME_FROM_FIRST_OFFSET")
+		g.members[0].fs.SetCapacity(32 << 20)
+		for accepts() {
+			g.pass(500 * time.Millisecond)
+		}
+		for n, m := range g.drain(0, "T", 0) {
+			if n%5 == 0 {
+				back := fields("offset", int64(m.PhysicalOffset), "group", "g", "delayLevel", 1)
+				g.eventually("the send-back", func() bool { return g.call(0, protocol.CodeConsumerSendMsgBack, back, nil).Code == protocol.Success })
+			}
+			g.commit(0, int64(n+1), protocol.Success)
+		}
+		g.eventually("sends to resume", accepts)
 	})
 }
