@@ -14,34 +14,29 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/race"
-	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // secondBrokerGroup is a broker group of one member that follows the catalog of the first, and keeps its data when it is stopped.
 type secondBrokerGroup struct {
 	c    *cluster
-	fs   *vfs.Mem
-	dir  string
+	node *simcluster.Node
 	stop context.CancelFunc
 }
 
 // twoGroups runs a test with two broker groups that have the parent topic T.
 func twoGroups(t *testing.T, test func(*testing.T, *cluster, *secondBrokerGroup)) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
-		second := &secondBrokerGroup{c: c, fs: vfs.NewMem(), dir: t.TempDir()}
+		second := &secondBrokerGroup{c: c, node: c.sim.AddNode("n0", "10.0.1.1")}
+		c.sim.AddGroup(secondGroup, second.node)
 		second.start()
-		defer func() { second.stop() }()
 		c.createParent()
 		test(t, c, second)
 	})
 }
 
-func (g *secondBrokerGroup) start() {
-	var ctx context.Context
-	ctx, g.stop = context.WithCancel(g.c.t.Context())
-	g.c.otherGroup(ctx, secondGroup, "10.0.1.1", func(o *broker.Options) { o.FS, o.RealDir, o.Catalog = g.fs, g.dir, g.c.catalog() })
-}
+func (g *secondBrokerGroup) start() { g.stop = g.c.bootOther(g.node, func(*broker.Options) {}) }
 
 // route waits until the route of topic T has so many broker groups.
 func (c *cluster) route(brokerGroups int) (route *client.Route) {

@@ -13,30 +13,27 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/vfs"
-	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// otherGroup starts a broker group of one member on a host, and returns its address.
-func (c *cluster) otherGroup(ctx context.Context, name, ip string, change ...func(*broker.Options)) string {
-	host, addr := c.net.Host(ip), ip+":10911"
-	o := broker.Options{
-		Cluster: "c", Name: name, Node: "n0", Advertise: addr, Listener: c.listen(host, 10911), NameServers: []string{"ns:9876"}, Dial: host.Dial,
-		FS: vfs.NewMem(), Dir: "/data", RealDir: c.t.TempDir(), AdminAllow: []string{"0.0.0.0/0"},
-		Raft: raftlog.Options{Listener: c.listen(host, 10912), Dial: host.Dial, Secret: []byte("a secret of the tests"), SegmentBytes: 4 << 20,
-			Peers: []raftlog.Peer{{Name: "n0", Address: ip + ":10912"}}},
+// otherGroup runs a broker group of one member on a host until ctx ends, and returns its address. It follows no catalog.
+func (c *cluster) otherGroup(ctx context.Context, name, ip string) string {
+	m := c.sim.AddGroup(name, c.sim.AddNode("n0", ip)).Members[0]
+	context.AfterFunc(ctx, c.bootOther(m.Node, func(o *broker.Options) { o.Catalog = broker.CatalogOptions{} }))
+	return m.Address
+}
+
+// bootOther starts the node of another broker group, which creates nothing on first use. stop does not wait.
+func (c *cluster) bootOther(n *simcluster.Node, change func(*broker.Options)) (stop func()) {
+	c.sim.Configure = func(o *broker.Options) {
+		configure(o)
+		o.AutoCreateTopic, o.AutoCreateGroup = false, false
+		change(o)
 	}
-	for _, apply := range change {
-		apply(&o)
-	}
-	b, err := broker.New(o)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.running.Go(func() { _ = b.Run(ctx) })
+	n.Restart()
 	pass(10 * time.Second)
-	return addr
+	return n.Process().Cancel
 }
 
 func (c *cluster) dialFrom(from, to string) pb.MessagingServiceClient {
@@ -55,7 +52,7 @@ func (c *cluster) ownProxy(ctx context.Context) pb.MessagingServiceClient {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.running.Go(func() { _ = p.Run(ctx) })
+	c.sim.Go(func() { _ = p.Run(ctx) })
 	return c.dialFrom(appHost, "10.0.2.1:8081")
 }
 

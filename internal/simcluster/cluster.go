@@ -42,11 +42,13 @@ type Options struct {
 	NameServers int    // default 3; negative: none
 	// NameServer replaces the options of the NameServers. By default they are ready at once, and have follower aliases
 	// only if there is one broker group.
-	NameServer    *namesrv.Options
-	Tier          bool            // the members archive their log in the bucket
-	Bucket        *memstore.Store // default: an empty one
-	Seed          uint64          // of Cluster.Rand
-	ClientTimeout time.Duration   // default 5 s
+	NameServer *namesrv.Options
+	Tier       bool            // the members archive their log in the bucket
+	Bucket     *memstore.Store // default: an empty one
+	Seed       uint64          // of Cluster.Rand
+	// RealFiles says that the nodes keep all their files in RealDir, which is then in memory only if there is much room.
+	RealFiles     bool
+	ClientTimeout time.Duration // default 5 s
 }
 
 // Layout adds the nodes and broker groups to an empty cluster.

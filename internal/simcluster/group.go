@@ -25,18 +25,26 @@ type Member struct {
 	Group                *Group
 	Node                 *Node
 	Address, RaftAddress string
+
+	level uint32 // the feature level of the binary with which it was started
 }
 
-// AddGroup adds a broker group. Its members start with the next boot of their nodes.
+// AddGroup adds a broker group with a member on each of the nodes.
 func (c *Cluster) AddGroup(name string, nodes ...*Node) *Group {
 	g := &Group{Name: name, cluster: c}
 	for _, n := range nodes {
-		port := 10911 + 10*len(n.Members)
-		m := &Member{Group: g, Node: n, Address: fmt.Sprint(n.Host, ":", port), RaftAddress: fmt.Sprint(n.Host, ":", port+1)}
-		g.Members, n.Members = append(g.Members, m), append(n.Members, m)
+		g.AddMember(n)
 	}
 	c.Groups = append(c.Groups, g)
 	return g
+}
+
+// AddMember does what a new peer block in the cluster file does. The member starts with the next boot of its node.
+func (g *Group) AddMember(n *Node) *Member {
+	port := 10911 + 10*len(n.Members)
+	m := &Member{Group: g, Node: n, Address: fmt.Sprint(n.Host, ":", port), RaftAddress: fmt.Sprint(n.Host, ":", port+1)}
+	g.Members, n.Members = append(g.Members, m), append(n.Members, m)
+	return m
 }
 
 func (m *Member) String() string { return m.Node.Name + " of " + m.Group.Name }
@@ -116,12 +124,12 @@ func (g *Group) Running() []*Member {
 func (g *Group) NotReady() string {
 	level := state.Level()
 	for _, m := range g.Members {
-		level = min(level, cmp.Or(m.Options().Raft.Level, level))
-	}
-	for _, m := range g.Members {
 		if m.Broker() == nil {
 			return fmt.Sprintf("%s is down", m)
 		}
+		level = min(level, m.level)
+	}
+	for _, m := range g.Members {
 		if s := m.Broker().Status(); !s.Serving || s.NameServers[FirstNameServer] != "ok" || s.Level < level {
 			return fmt.Sprintf("%s is not ready: %s at level %d, NameServers %v, catalog %+v", m, s.Raft.State, s.Level, s.NameServers, s.Catalog)
 		}

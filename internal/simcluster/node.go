@@ -1,11 +1,13 @@
 package simcluster
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"sync/atomic"
 	"testing/synctest"
 
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -62,10 +64,12 @@ func (n *Node) Boot() {
 	}
 	c := n.cluster
 	p := &Process{Cluster: c, Node: n, Net: c.Net.Host(n.Host), Storage: n.Storage, members: map[string]*instance{}}
-	p.Ctx, p.cancel = context.WithCancel(c.Ctx)
+	p.Ctx, p.Cancel = context.WithCancel(c.Ctx)
 	n.process.Store(p)
 	for _, m := range n.Members {
-		c.Must(p.StartMember(m.Options()))
+		o := m.Options()
+		m.level = cmp.Or(o.Raft.Level, state.Level())
+		c.Must(p.StartMember(o))
 	}
 	if c.OnBoot != nil {
 		c.OnBoot(p)
@@ -78,18 +82,35 @@ func (n *Node) Crash() {
 	if p == nil {
 		return
 	}
-	defer p.cancel()
-	c := n.cluster
+	defer p.Cancel()
 	p.Net.Kill()
 	synctest.Wait()
-	n.Storage = Storage{n.Disk.CrashClone(c.Rand), vfs.MemDir(c.T)}
-	c.Must(os.CopyFS(n.RealDir, os.DirFS(p.RealDir)))
+	n.Storage = Storage{n.Disk.CrashClone(n.cluster.Rand), n.copyRealDir()}
+}
+
+// Snapshot returns a copy of the node's files, which can become the Storage of a node that is down.
+func (n *Node) Snapshot() Storage {
+	synctest.Wait()
+	return Storage{n.Disk.KillClone(), n.copyRealDir()}
+}
+
+func (n *Node) newRealDir() string {
+	if n.cluster.options.RealFiles {
+		return vfs.LargeMemDir(n.cluster.T)
+	}
+	return vfs.MemDir(n.cluster.T)
+}
+
+func (n *Node) copyRealDir() string {
+	dir := n.newRealDir()
+	n.cluster.Must(os.CopyFS(dir, os.DirFS(n.RealDir)))
+	return dir
 }
 
 // Stop shuts the node down in order, unless it is down, and waits for that.
 func (n *Node) Stop() {
 	if p := n.process.Swap(nil); p != nil {
-		p.cancel()
+		p.Cancel()
 		p.running.Wait()
 		p.Net.Kill()
 	}
@@ -104,7 +125,7 @@ func (n *Node) Restart() {
 // Wipe crashes the node and gives it an empty disk.
 func (n *Node) Wipe() {
 	n.Crash()
-	n.Storage = Storage{vfs.NewMem(), vfs.MemDir(n.cluster.T)}
+	n.Storage = Storage{vfs.NewMem(), n.newRealDir()}
 	n.Disk.SetCapacity(n.diskBytes)
 }
 

@@ -24,13 +24,13 @@ import (
 type Process struct {
 	Cluster *Cluster
 	Node    *Node
-	Ctx     context.Context // ends when the node stops or crashes
+	Ctx     context.Context    // ends when the node stops or crashes
+	Cancel  context.CancelFunc // begins to stop the process, and does not wait
 	Net     *netsim.Host
 	Storage
 
 	disks diskspace.Accounts
 
-	cancel  context.CancelFunc
 	running sync.WaitGroup
 
 	mu      sync.Mutex

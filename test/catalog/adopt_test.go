@@ -91,12 +91,11 @@ func TestALostCatalogIsNotFollowedUntilItIsAdopted(t *testing.T) {
 				c.start(g0, g1)
 				c.must(errors.Join(g0.at().putUser("revoked", "password"), g1.at().putTopic("orders", 0), g1.at().send("orders")))
 				g0.crash()
-				backup := g0.members[0].disk.KillClone()
-				databases := g0.members[0].copyDatabases()
+				backup := g0.members[0].Node.Snapshot()
 				c.start(g0)
 				c.must(errors.Join(g1.at().deleteUser("revoked"), g1.at().putUser("admin", "password")))
 				g0.crash()
-				g0.members[0].disk, g0.members[0].databases = backup, databases
+				g0.members[0].Node.Storage = backup
 				lose(g0)
 				c.start(g0)
 				for i := range 5 { // if it accepted these, its revision would overtake the one that g1 has

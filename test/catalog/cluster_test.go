@@ -1,59 +1,47 @@
 package catalog
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
-	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/netsim"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
-	clusterName = "Sim"
-	nameServer  = "10.1.0.1:9876"
+	clusterName = simcluster.Name
+	nameServer  = simcluster.FirstNameServer
 	// step is the time of one network hop and of one fsync, so the steps of a protocol are at least this far apart.
-	step = time.Millisecond
+	step = simcluster.Hop
 )
 
 // cluster is a NameServer and broker groups. The first group holds the catalog.
 type cluster struct {
+	*simcluster.Cluster
 	t       *testing.T
 	ctx     context.Context
 	net     *netsim.Network
 	rng     *rand.Rand
 	groups  []*group
-	running sync.WaitGroup
-	clients []*client.Client
 	client  *client.Client // the one that requests use
 	checker checker
-
-	nameServers    []string          // at which members register
-	stopNameServer map[string]func() // by address
 }
 
 type group struct {
+	*simcluster.Group
 	c       *cluster
 	name    string
 	members []*member
@@ -63,249 +51,85 @@ type group struct {
 }
 
 type member struct {
+	*simcluster.Member
 	g          *group
 	name, host string
-	disk       *vfs.Mem
-	databases  string         // the real directory of the bbolt files
 	broker     *broker.Broker // nil while it is down
-	cancel     context.CancelFunc
 }
 
 // simulate runs a test on a cluster of stopped broker groups with the given numbers of members.
 func simulate(t *testing.T, sizes []int, test func(c *cluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(context.Background())
-		c := &cluster{t: t, ctx: ctx, net: netsim.New(), rng: rand.New(rand.NewPCG(1, 1))}
-		c.net.SetDefaultLatency(step)
-		for i, size := range sizes {
-			g := &group{c: c, name: fmt.Sprint("g", i)}
-			for n := range size {
-				g.members = append(g.members, &member{g: g, name: fmt.Sprint("n", n), host: fmt.Sprintf("10.0.%d.%d", i, n+1), disk: newDisk(), databases: vfs.MemDir(t)})
+	o := simcluster.Options{Layout: simcluster.Separate(sizes...), NameServers: 1, NameServer: &namesrv.Options{ReadyAfter: -1}}
+	simcluster.Run(t, o, func(sim *simcluster.Cluster) {
+		c := &cluster{Cluster: sim, t: sim.T, ctx: sim.Ctx, net: sim.Net, rng: sim.Rand, client: sim.Client}
+		c.Patience, c.Configure, c.OnBoot = time.Minute, c.configureMember, slowSyncs
+		for i, simulated := range sim.Groups {
+			c.groups = append(c.groups, &group{Group: simulated, c: c, name: simulated.Name})
+			for _, m := range simulated.Members {
+				c.groups[i].members = append(c.groups[i].members, &member{Member: m, g: c.groups[i], name: m.Node.Name, host: m.Node.Host})
 			}
-			c.groups = append(c.groups, g)
 		}
-		c.nameServers, c.stopNameServer = []string{nameServer}, map[string]func(){}
-		c.startNameServer(nameServer, namesrv.Options{ReadyAfter: -1})
-		defer func() {
-			c.net.HealAll()
-			cancel()
-			c.running.Wait()
-			for _, cl := range c.clients {
-				cl.Close()
-			}
-		}()
-		c.client = c.newClient("", "")
 		test(c)
 	})
 }
 
-// startNameServer starts an empty NameServer, in place of the one that runs at the address.
-func (c *cluster) startNameServer(addr string, o namesrv.Options) {
-	if stop := c.stopNameServer[addr]; stop != nil {
-		stop()
-	}
-	host, _, _ := strings.Cut(addr, ":")
-	ln, err := c.net.Host(host).Listen(addr)
-	c.must(err)
-	o.Listener, o.AdminAllow = ln, []string{"10.0.0.0/8"}
-	server, err := namesrv.New(o)
-	c.must(err)
-	ctx, cancel := context.WithCancel(c.ctx)
-	ended := make(chan struct{})
-	c.running.Go(func() {
-		defer close(ended)
-		_ = server.Run(ctx)
-	})
-	c.stopNameServer[addr] = func() {
-		cancel()
-		<-ended
+func (c *cluster) configureMember(o *broker.Options) {
+	g := c.groups[slices.IndexFunc(c.groups, func(g *group) bool { return g.name == o.Name })]
+	o.Retention, o.Raft.Level, o.Catalog.Secret = 0, g.level, append(o.Catalog.Secret, g.secret...)
+	if g.alone {
+		o.Catalog = broker.CatalogOptions{}
 	}
 }
 
-func newDisk() *vfs.Mem {
-	disk := vfs.NewMem()
-	disk.SetCapacity(1 << 40)
-	return disk
-}
-
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// refused fails the test unless err contains text.
-func (c *cluster) refused(err error, text string) {
-	c.t.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		c.t.Fatalf("got %v, want an error with %q", err, text)
-	}
-}
-
-func (c *cluster) newClient(user, password string) *client.Client {
-	cl, err := client.New(client.Options{NameServers: []string{nameServer}, Dial: c.net.Host("10.2.0.1").Dial, AccessKey: user, SecretKey: password, Timeout: 5 * time.Second})
-	c.must(err)
-	c.clients = append(c.clients, cl)
-	return cl
-}
-
-// run lets virtual time pass.
-func (c *cluster) run(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
-// until lets up to a virtual minute pass until problem returns "".
-func (c *cluster) until(problem func() string) {
-	c.t.Helper()
-	for end := time.Now().Add(time.Minute); ; c.run(50 * time.Millisecond) {
-		why := problem()
-		if why == "" {
-			return
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("after a minute: %s", why)
-		}
-	}
-}
-
-// start starts the members of groups that are down, and waits until they all serve and their leaders are registered.
-func (c *cluster) start(groups ...*group) {
-	c.t.Helper()
-	for _, g := range groups {
-		g.boot()
-	}
-	c.until(func() string {
-		for _, g := range groups {
-			for _, m := range g.members {
-				if s := m.broker.Status(); !s.Serving || s.NameServers[nameServer] != "ok" || s.Level < cmp.Or(g.level, state.Level()) {
-					return fmt.Sprintf("%s of %s does not serve: %s, %+v", m.name, g.name, s.Raft.State, s.Catalog)
-				}
-			}
-		}
-		return ""
-	})
-}
-
-func (g *group) boot() {
-	for _, m := range g.members {
-		m.boot()
-	}
-}
-
-func (g *group) crash() {
-	for _, m := range g.members {
-		m.crash()
-	}
-}
-
-func (g *group) raftAddresses() (addresses []string) {
-	for _, m := range g.members {
-		addresses = append(addresses, m.host+":10912")
-	}
-	return addresses
-}
-
-func (m *member) raftOptions() raftlog.Options {
-	o := raftlog.Options{
-		FS: m.disk, Dir: "/data", RealDir: m.databases, Group: m.g.name, Name: m.name, Secret: []byte("secret of " + m.g.name), Level: m.g.level,
-		SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10, ReserveBytes: 1 << 20, EntryBytesMax: 64 << 10,
-	}
-	for i, address := range m.g.raftAddresses() {
-		o.Peers = append(o.Peers, raftlog.Peer{Name: m.g.members[i].name, Address: address})
-	}
-	return o
-}
-
-func (m *member) boot() {
-	if m.broker != nil {
-		return
-	}
-	c, host := m.g.c, m.g.c.net.Host(m.host)
-	m.disk.AddHook(func(op *vfs.Op) error {
+func slowSyncs(p *simcluster.Process) {
+	p.Disk.AddHook(func(op *vfs.Op) error {
 		if op.Kind == vfs.OpSync && strings.Contains(op.Path, "/commitlog/") {
 			<-time.After(step)
 		}
 		return nil
 	})
-	o := broker.Options{
-		Cluster: clusterName, Name: m.g.name, Node: m.name, Advertise: m.host + ":10911", NameServers: c.nameServers, Dial: host.Dial,
-		FS: m.disk, Dir: "/data", RealDir: m.databases, AutoCreateTopic: true, AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"}, Raft: m.raftOptions(),
-	}
-	if first := c.groups[0]; !m.g.alone {
-		o.Catalog = broker.CatalogOptions{Group: first.name, Addresses: first.raftAddresses(), Secret: []byte("secret of " + first.name + m.g.secret)}
-	}
-	var err error
-	o.Listener, err = host.Listen(o.Advertise)
-	c.must(err)
-	o.Raft.Listener, err = host.Listen(m.host + ":10912")
-	c.must(err)
-	o.Raft.Dial = host.Dial
-	b, err := broker.New(o)
-	c.must(err)
-	ctx, cancel := context.WithCancel(c.ctx)
-	m.broker, m.cancel = b, cancel
-	c.running.Go(func() {
-		if err := b.Run(ctx); err != nil && ctx.Err() == nil && !host.Killed() {
-			c.t.Errorf("%s of %s ended: %v", m.name, m.g.name, err)
-		}
-	})
 }
 
-// crash cuts the member's power. Its goroutines end on a copy of its files.
-func (m *member) crash() {
-	if m.broker == nil {
-		return
-	}
-	c := m.g.c
-	c.net.Host(m.host).Kill()
-	synctest.Wait()
-	m.disk, m.databases, m.broker = m.disk.CrashClone(c.rng), m.copyDatabases(), nil
-	m.cancel()
-}
-
-// copyDatabases copies the bbolt files to a new directory. Their commits count as atomic.
-func (m *member) copyDatabases() string {
-	to := vfs.MemDir(m.g.c.t)
-	for _, name := range []string{"stable.db", "state.db"} {
-		if b, err := os.ReadFile(filepath.Join(m.databases, name)); !errors.Is(err, fs.ErrNotExist) {
-			m.g.c.must(errors.Join(err, os.WriteFile(filepath.Join(to, name), b, 0o600)))
-		}
-	}
-	return to
-}
-
-// wipe crashes a broker group and deletes its data.
-func (g *group) wipe() {
-	g.crash()
+// after calls f, which starts or stops nodes, and then updates the fields of the members.
+func (g *group) after(f func()) {
+	g.c.Rand = g.c.rng
+	f()
 	for _, m := range g.members {
-		m.disk, m.databases = newDisk(), vfs.MemDir(g.c.t)
+		m.broker = m.Broker()
 	}
 }
 
-// recover does what raftmq raft recover does to a stopped broker group of one member.
-func (g *group) recover() {
-	s, err := raftlog.OpenSurvivor(g.members[0].raftOptions())
-	g.c.must(err)
-	g.c.must(errors.Join(s.Recover(), s.Close()))
+func (c *cluster) must(err error)                 { c.t.Helper(); c.Must(err) }
+func (c *cluster) refused(err error, text string) { c.t.Helper(); c.Refused(err, text) }
+func (c *cluster) run(d time.Duration)            { c.Pass(d) }
+func (c *cluster) until(problem func() string)    { c.t.Helper(); c.Until(problem) }
+
+func (c *cluster) newClient(user, secret string) *client.Client { return c.NewClient(user, secret) }
+
+func (g *group) boot()    { g.after(g.Boot) }
+func (g *group) crash()   { g.after(g.Crash) }
+func (g *group) wipe()    { g.after(g.Wipe) }
+func (g *group) recover() { g.Members[0].Recover() }
+func (m *member) boot()   { m.g.after(m.Node.Boot) }
+func (m *member) crash()  { m.g.after(m.Node.Crash) }
+
+// start starts the members of groups that are down, and waits until they all serve and their leaders are registered.
+func (c *cluster) start(groups ...*group) {
+	c.t.Helper()
+	var all []*simcluster.Group
+	for _, g := range groups {
+		g.boot()
+		all = append(all, g.Group)
+	}
+	c.Start(all...)
 }
 
 // restoreAs replaces a running broker group of one member by a stopped one that is restored from its backup.
 func (g *group) restoreAs(name string) {
-	node := g.members[0].broker.Node()
-	backup, err := node.Backup(g.c.ctx, node.Status().CommitIndex, "test")
-	g.c.must(err)
-	var file bytes.Buffer
-	g.c.must(errors.Join(backup.Write(&file), backup.Close()))
+	file := g.Backup()
 	g.wipe()
-	g.name = name
-	reader, err := raftlog.OpenBackup(&file)
-	g.c.must(err)
-	o := g.members[0].raftOptions()
-	o.Level = state.Level()
-	_, err = reader.Restore(o)
-	g.c.must(err)
+	g.name, g.Name = name, name
+	g.Restore(file)
 }
 
 // cutFrom drops the traffic between two broker groups. Both still reach the NameServer and the clients.

@@ -22,11 +22,11 @@ func TestACatalogThatLostChangesDeletesNoTopic(t *testing.T) {
 				c.start(g0, g1)
 				c.must(g0.at().putUser("revoked", "password"))
 				g0.crash()
-				disk, databases := g0.members[0].disk.KillClone(), g0.members[0].copyDatabases()
+				disk := g0.members[0].Node.Snapshot()
 				c.start(g0)
 				c.must(errors.Join(g1.at().deleteUser("revoked"), g1.at().putTopic("orders", 0), g1.at().send("orders")))
 				g0.crash()
-				g0.members[0].disk, g0.members[0].databases = disk, databases
+				g0.members[0].Node.Storage = disk
 				if overtakes {
 					g1.cutFrom(g0)
 				}

@@ -34,12 +34,12 @@ func (c *cluster) restartNameServer(addr string) {
 	for _, g := range c.groups {
 		o.Groups = append(o.Groups, g.name)
 	}
-	c.startNameServer(addr, o)
+	c.StartNameServer(addr, o)
 	c.run(10 * step) // the client notices that its connection has closed
 }
 
 func (c *cluster) addNameServer() {
-	c.nameServers = append(c.nameServers, secondNameServer)
+	c.NameServers = append(c.NameServers, secondNameServer)
 	c.restartNameServer(secondNameServer)
 }
 
@@ -141,7 +141,7 @@ func TestKVWaitsForTheCatalogGroup(t *testing.T) {
 func TestKVPutRightAfterARestartIsReplicated(t *testing.T) {
 	simulate(t, []int{1}, func(c *cluster) {
 		c.start(c.groups...)
-		c.stopNameServer[nameServer]()
+		c.StopNameServer(nameServer)
 		c.run(10 * time.Second)
 		c.restartNameServer(nameServer)
 		c.must(c.putKV(nameServer, "k", "v"))
@@ -232,8 +232,8 @@ func TestKVEntriesAreSentAgainToANameServerThatLacksThem(t *testing.T) {
 		})})
 		ln, err := c.net.Host("10.1.0.2").Listen(secondNameServer)
 		c.must(err)
-		c.running.Go(func() { _ = server.Serve(c.ctx, ln) })
-		c.nameServers = append(c.nameServers, secondNameServer)
+		c.Go(func() { _ = server.Serve(c.ctx, ln) })
+		c.NameServers = append(c.NameServers, secondNameServer)
 		c.start(c.groups...)
 		for range 2 {
 			c.until(func() string {
@@ -288,7 +288,7 @@ func (c *cluster) runKVHistory(rng *rand.Rand) {
 	possible := map[string][]string{"a": {noSuchKey}, "b": {noSuchKey}} // the last acknowledged value, and those of the failed changes
 	acknowledged := 0
 	for i := range 20 {
-		addr, key, value := c.nameServers[rng.IntN(2)], string(rune('a'+rng.IntN(2))), fmt.Sprint(i)
+		addr, key, value := c.NameServers[rng.IntN(2)], string(rune('a'+rng.IntN(2))), fmt.Sprint(i)
 		fault, delay := rng.IntN(4), time.Duration(rng.IntN(12))*step
 		done := make(chan error, 1)
 		if rng.IntN(4) == 0 {
@@ -312,7 +312,7 @@ func (c *cluster) runKVHistory(rng *rand.Rand) {
 			acknowledged++
 		}
 		c.start(g)
-		addr = c.nameServers[rng.IntN(2)]
+		addr = c.NameServers[rng.IntN(2)]
 		c.restartNameServer(addr)
 		for key, values := range possible {
 			c.until(func() string {

@@ -51,13 +51,13 @@ func (c *cluster) startOrderedLoad(lag time.Duration) *orderedLoad {
 	for i := range 3 {
 		cl := c.newClient("", "")
 		l.producers.Add(1)
-		c.running.Go(func() {
+		c.Go(func() {
 			defer l.producers.Done()
 			l.produce(ctx, cl, i)
 		})
 	}
 	cl := c.newClient("", "")
-	c.running.Go(func() { l.consume(c.ctx, cl) })
+	c.Go(func() { l.consume(c.ctx, cl) })
 	return l
 }
 
@@ -118,7 +118,7 @@ func (l *orderedLoad) produce(ctx context.Context, cl *client.Client, number int
 	var mu sync.Mutex
 	var route stockRoute
 	route.fetch(ctx, cl)
-	l.c.running.Go(func() {
+	l.c.Go(func() {
 		for wait := time.Duration(number) * 9 * time.Second; pass(ctx, wait); wait = []time.Duration{2 * routePoll, routePoll}[min(number, 1)] {
 			var fresh stockRoute
 			if fresh.fetch(ctx, cl); fresh.leaders != nil {
@@ -254,7 +254,7 @@ func (c *cluster) operator(user, password string, steps chan struct{}) placement
 			return watchedConn{conn, steps}, nil
 		}})
 	c.must(err)
-	c.clients = append(c.clients, cl)
+	c.t.Cleanup(func() { cl.Close() })
 	return placement.Cluster{Client: cl}
 }
 

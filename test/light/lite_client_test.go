@@ -27,10 +27,10 @@ func simulateLite(t *testing.T, members int, attributes []string, test func(c *c
 }
 
 func (c *cluster) startLite(attributes ...string) {
-	c.t.Helper()
-	c.start()
-	c.must(c.at().putTopic(liteParent, 2, "+message.type=LITE"))
-	c.must(c.at().putLiteGroup(liteGroup, attributes...))
+	c.T.Helper()
+	c.Start()
+	c.Must(c.at().putTopic(liteParent, 2, "+message.type=LITE"))
+	c.Must(c.at().putLiteGroup(liteGroup, attributes...))
 }
 
 func (to target) putLiteGroup(name string, attributes ...string) error {
@@ -49,9 +49,9 @@ var (
 
 // say sends the words of text. A word such as a2 goes to the lite topic a.
 func (c *cluster) say(text string) {
-	c.t.Helper()
+	c.T.Helper()
 	for word := range strings.FieldsSeq(text) {
-		c.must(c.at().send(liteParent, word, message.PropertyLiteTopic, strings.TrimRight(word, "0123456789")))
+		c.Must(c.at().send(liteParent, word, message.PropertyLiteTopic, strings.TrimRight(word, "0123456789")))
 	}
 }
 
@@ -82,14 +82,14 @@ func (lc *liteClient) trySync(action, names string, option *protocol.LiteOffsetO
 }
 
 func (lc *liteClient) sync(action, names string) (lost string) {
-	lc.c.t.Helper()
+	lc.c.T.Helper()
 	lost, err := lc.trySync(action, names, nil)
-	lc.c.must(err)
+	lc.c.Must(err)
 	return lost
 }
 
 func (lc *liteClient) subscribe(names string) *liteClient {
-	lc.c.t.Helper()
+	lc.c.T.Helper()
 	lc.sync(protocol.LitePartialAdd, names)
 	return lc
 }
@@ -145,14 +145,14 @@ func (lc *liteClient) tryPop(wait time.Duration) (b liteBatch) {
 
 // gets pops without waiting and compares the result with want, which is written as liteBatch.String does.
 func (lc *liteClient) gets(want string) []liteMessage {
-	lc.c.t.Helper()
+	lc.c.T.Helper()
 	return lc.c.wantBatch(lc.tryPop(0), want)
 }
 
 func (c *cluster) wantBatch(b liteBatch, want string) []liteMessage {
-	c.t.Helper()
+	c.T.Helper()
 	if b.String() != want {
-		c.t.Fatalf("popped %q, want %q", b, want)
+		c.T.Fatalf("popped %q, want %q", b, want)
 	}
 	return b.messages
 }
@@ -161,14 +161,14 @@ func (c *cluster) wantBatch(b liteBatch, want string) []liteMessage {
 func (lc *liteClient) poll() <-chan liteBatch {
 	result, fixed, to := make(chan liteBatch, 1), *lc, lc.via()
 	fixed.via = func() target { return to }
-	lc.c.running.Go(func() { result <- fixed.tryPop(30 * time.Second) })
-	lc.c.run(20 * time.Millisecond)
+	lc.c.Go(func() { result <- fixed.tryPop(30 * time.Second) })
+	lc.c.Pass(20 * time.Millisecond)
 	return result
 }
 
 // answered returns the results of those polls that have one, or get it in the next 100 ms.
 func (c *cluster) answered(polls ...<-chan liteBatch) (all []liteBatch) {
-	c.run(100 * time.Millisecond)
+	c.Pass(100 * time.Millisecond)
 	synctest.Wait()
 	for _, p := range polls {
 		if len(p) > 0 {
@@ -180,18 +180,18 @@ func (c *cluster) answered(polls ...<-chan liteBatch) (all []liteBatch) {
 
 // oneGets checks that exactly one of the polls is answered, with want.
 func (c *cluster) oneGets(want string, polls ...<-chan liteBatch) []liteMessage {
-	c.t.Helper()
+	c.T.Helper()
 	all := c.answered(polls...)
 	if len(all) != 1 {
-		c.t.Fatalf("the polls got %q, want one to get %q", all, want)
+		c.T.Fatalf("the polls got %q, want one to get %q", all, want)
 	}
 	return c.wantBatch(all[0], want)
 }
 
 func (c *cluster) stillWait(polls ...<-chan liteBatch) {
-	c.t.Helper()
+	c.T.Helper()
 	if all := c.answered(polls...); len(all) > 0 {
-		c.t.Fatalf("the polls got %q, want them to wait", all)
+		c.T.Fatalf("the polls got %q, want them to wait", all)
 	}
 }
 
@@ -201,9 +201,9 @@ func (lc *liteClient) tryAck(m liteMessage, deadLetter bool) error {
 }
 
 func (lc *liteClient) ack(messages ...liteMessage) {
-	lc.c.t.Helper()
+	lc.c.T.Helper()
 	for _, m := range messages {
-		lc.c.must(lc.tryAck(m, false))
+		lc.c.Must(lc.tryAck(m, false))
 	}
 }
 
@@ -222,24 +222,24 @@ func (lc *liteClient) tryChange(m liteMessage, h protocol.ChangeInvisibleTimeHea
 
 // putBack makes messages visible again after d. With suspend their delivery does not count.
 func (lc *liteClient) putBack(d time.Duration, suspend bool, messages ...liteMessage) {
-	lc.c.t.Helper()
+	lc.c.T.Helper()
 	for _, m := range messages {
 		_, err := lc.tryChange(m, protocol.ChangeInvisibleTimeHeader{InvisibleTime: d.Milliseconds(), Suspend: suspend})
-		lc.c.must(err)
+		lc.c.Must(err)
 	}
 }
 
 // liteInfo sends an admin request and decodes the response.
 func (to target) liteInfo(code int32, header protocol.Header, into interface{ Decode([]byte) error }) {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	resp, err := to.invoke(code, header, nil)
-	to.c.must(err)
-	to.c.must(into.Decode(resp.Body))
+	to.c.Must(err)
+	to.c.Must(into.Decode(resp.Body))
 }
 
 // liteLag returns the lag of liteGroup.
 func (c *cluster) liteLag() int64 {
-	c.t.Helper()
+	c.T.Helper()
 	var info protocol.LiteGroupInfo
 	c.at().liteInfo(protocol.CodeGetLiteGroupInfo, &protocol.LiteGroupHeader{Group: liteGroup}, &info)
 	return info.Lag

@@ -73,20 +73,20 @@ func TestSuspendedLiteTopicRestsAndKeepsItsAttempts(t *testing.T) {
 		c.say("b0")
 		x.ack(x.gets("b0")...)
 		waiting := x.poll()
-		c.run(1500 * time.Millisecond)
+		c.Pass(1500 * time.Millisecond)
 		c.stillWait(waiting)
-		c.run(500 * time.Millisecond)
+		c.Pass(500 * time.Millisecond)
 		c.oneGets("a0 a1", waiting)
 	})
 }
 
 func TestFailingLiteMessageComesAloneAndBecomesADeadLetter(t *testing.T) {
 	simulateLite(t, 1, nil, func(c *cluster) {
-		c.must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 2 }))
+		c.Must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 2 }))
 		x, y := c.liteClient("x").subscribe("a"), c.liteClient("y").subscribe("a")
 		c.say("a0 a1 a2")
 		first := x.gets("a0 a1 a2")
-		c.run(11 * time.Second)
+		c.Pass(11 * time.Second)
 		second := y.gets("a0'")
 		for _, m := range first { // none of them may make x a second holder
 			_, err := x.tryChange(m, protocol.ChangeInvisibleTimeHeader{InvisibleTime: 1000, Renew: true})
@@ -97,12 +97,12 @@ func TestFailingLiteMessageComesAloneAndBecomesADeadLetter(t *testing.T) {
 		y.putBack(0, false, y.gets("a0''")...)
 		given := c.oneGets("a1'", y.poll())
 		for range 2 {
-			c.must(y.tryAck(given[0], true))
+			c.Must(y.tryAck(given[0], true))
 		}
 		y.ack(y.gets("a2'")...)
 
 		resp, err := c.at().invoke(protocol.CodePullMessage, liteRawPull("other", message.DLQTopic(liteGroup)), nil)
-		c.must(err)
+		c.Must(err)
 		letters := c.decodeMessages(resp.Body)
 		if name, _ := message.Property(letters[0].Properties, message.PropertyLiteTopic); bodiesOf(letters) != "a0 a1" || name != "a" || c.liteLag() != 0 {
 			t.Errorf("dead letters %q of lite topic %q, lag %d", bodiesOf(letters), name, c.liteLag())
@@ -115,15 +115,15 @@ func TestDeadLettersOfALiteGroupAreResentOnlyToTheTopic(t *testing.T) {
 	simulateLite(t, 1, nil, func(c *cluster) {
 		x := c.liteClient("x").subscribe("a")
 		c.say("a0")
-		c.must(x.tryAck(x.gets("a0")[0], true))
-		c.run(time.Second)
-		resender := deadletter.Resender{Reader: deadletter.Reader{Client: c.client, Group: liteGroup, Timeout: time.Minute}}
-		if err := resender.Check(c.ctx); !errors.Is(err, deadletter.ErrOrderly) || !strings.Contains(err.Error(), "lite topics") {
+		c.Must(x.tryAck(x.gets("a0")[0], true))
+		c.Pass(time.Second)
+		resender := deadletter.Resender{Reader: deadletter.Reader{Client: c.Client, Group: liteGroup, Timeout: time.Minute}}
+		if err := resender.Check(c.Ctx); !errors.Is(err, deadletter.ErrOrderly) || !strings.Contains(err.Error(), "lite topics") {
 			t.Errorf("a resend to the consumer group: %v", err)
 		}
 		resender.ToTopic = true
-		c.must(resender.Check(c.ctx))
-		c.must(resender.Run(c.ctx, func(*deadletter.Letter) error { return nil }))
+		c.Must(resender.Check(c.Ctx))
+		c.Must(resender.Run(c.Ctx, func(*deadletter.Letter) error { return nil }))
 		x.gets("a0")
 	})
 }
@@ -136,12 +136,12 @@ func TestLiteGroupThatIsCreatedAgainStartsAnew(t *testing.T) {
 		c.say("a0 b0")
 		x.ack(x.gets("a0 b0")[0])
 		var attributes []string
-		for name, value := range c.state().Group(liteGroup).Attributes {
+		for name, value := range c.State().Group(liteGroup).Attributes {
 			attributes = append(attributes, name, value)
 		}
 		createAgain := func() {
-			c.must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup, "cleanOffset", true}, nil))
-			c.must(c.at().putLiteGroup(liteGroup, attributes...))
+			c.Must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup, "cleanOffset", true}, nil))
+			c.Must(c.at().putLiteGroup(liteGroup, attributes...))
 		}
 		createAgain()
 		x.gets("a0 b0")
@@ -166,9 +166,9 @@ func TestChangeOfALiteLeaseCanBeRepeated(t *testing.T) {
 		for range 2 {
 			var err error
 			changed, err = x.tryChange(old, protocol.ChangeInvisibleTimeHeader{InvisibleTime: 30_000, NextPopTime: old.receipt.PopTime + 7})
-			c.must(err)
+			c.Must(err)
 		}
-		c.run(20 * time.Second)
+		c.Pass(20 * time.Second)
 		x.gets("")
 		c.refused(x.tryAck(old, false), protocol.NoMessage, "somebody else")
 		x.ack(changed)
@@ -186,7 +186,7 @@ func TestLiteClientHoldsAtMostAHundredMessagesAcrossAFailOver(t *testing.T) {
 			batches = append(batches, x.tryPop(0))
 		}
 		c.wantBatch(batches[3], strings.TrimSpace(strings.Repeat("d0 ", 22)))
-		c.leader().crash()
+		c.Leader().Node.Crash()
 		c.say("e0 e1 e2 e3")
 
 		x.header.AttemptID = "attempt 1"
@@ -220,20 +220,20 @@ func TestLiteNotificationsWakeOneClientAfterAnother(t *testing.T) {
 		for _, id := range []string{"x", "y"} {
 			newClient(id)
 			to := c.at()
-			c.running.Go(func() {
+			c.Go(func() {
 				resp, err := to.invoke(protocol.CodeNotification, &protocol.NotificationHeader{ConsumerGroup: liteGroup, Topic: liteParent, QueueID: -1, PollTime: 30_000, LiteConsumer: true, ClientID: id}, nil)
 				var h protocol.NotificationResponseHeader
 				if err != nil || h.Decode(resp.Ext) != nil || !h.HasMessage {
-					c.t.Errorf("the notification of %s: %+v, %v", id, h, err)
+					c.T.Errorf("the notification of %s: %+v, %v", id, h, err)
 				}
 				notified <- time.Now()
 			})
 		}
-		c.run(time.Second)
+		c.Pass(time.Second)
 		c.say("a0")
 		sent := time.Now()
 		if first, second := <-notified, <-notified; first.Before(sent.Add(-10*time.Millisecond)) || !second.After(first) || second.Sub(sent) > time.Second {
-			c.t.Errorf("notified %v and %v after the message", first.Sub(sent), second.Sub(sent))
+			c.T.Errorf("notified %v and %v after the message", first.Sub(sent), second.Sub(sent))
 		}
 		newClient("x").gets("a0")
 	})
@@ -242,15 +242,15 @@ func TestLiteNotificationsWakeOneClientAfterAnother(t *testing.T) {
 func TestLiteTopicThatExpiredComesAgain(t *testing.T) {
 	race.SkipSlow(t)
 	simulateLite(t, 1, wildcardGroup, func(c *cluster) {
-		c.must(c.at().putTopic(liteParent, 2, "+lite.topic.expiration=1"))
+		c.Must(c.at().putTopic(liteParent, 2, "+lite.topic.expiration=1"))
 		x := c.liteClient("x")
 		c.say("a0 a1")
 		old := x.gets("a0 a1")
 		x.ack(old...)
-		c.until(func() string {
+		c.Until(func() string {
 			x.gets("")
-			c.run(10 * time.Second)
-			return unless(c.state().Light().Usage().Queues == 0, "the lite topic has not expired")
+			c.Pass(10 * time.Second)
+			return unless(c.State().Light().Usage().Queues == 0, "the lite topic has not expired")
 		})
 		waiting := x.poll()
 		c.say("a2")
@@ -265,13 +265,13 @@ func TestLiteTopicThatExpiredComesAgain(t *testing.T) {
 func TestArchivedLiteTopicsDoNotBlockOthers(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		store := &memstore.Store{}
-		c.configure = withTier(store)
+		c.configure(withTier(store))
 		c.startLite(wildcardGroup...)
 		const archived = 100 // more than a pop tries and than there are jobs
 		for i := range archived {
-			c.must(c.at().send(liteParent, "old", message.PropertyLiteTopic, fmt.Sprint("old-", i)))
+			c.Must(c.at().send(liteParent, "old", message.PropertyLiteTopic, fmt.Sprint("old-", i)))
 		}
-		c.evictAll()
+		c.EvictAll()
 		store.SetFaults(func(memstore.Request) memstore.Fault {
 			return memstore.Fault{Err: errors.New("outage"), Delay: time.Second}
 		})
@@ -294,7 +294,7 @@ func TestArchivedLiteTopicsDoNotBlockOthers(t *testing.T) {
 
 func TestLiteConsumersAreBoundByQuotas(t *testing.T) {
 	simulateLite(t, 1, wildcardGroup, func(c *cluster) {
-		c.must(c.at().ask(admin.CodeSetQuota, fields{"subject", "Group:" + liteGroup, "consumeMessages", 5}, nil))
+		c.Must(c.at().ask(admin.CodeSetQuota, fields{"subject", "Group:" + liteGroup, "consumeMessages", 5}, nil))
 		c.say(strings.Repeat("a0 b0 ", 15))
 		x, began := c.liteClient("x"), time.Now()
 		for got := 0; got < 30; {
@@ -317,8 +317,8 @@ func TestLiteConsumersNeedRightsToParentAndGroup(t *testing.T) {
 		c.enableAuthorization()
 		as := func(user string, resources ...string) *liteClient {
 			lc, cl := c.liteClient("x"), c.newUser(user, resources...)
-			lc.via = func() target { return c.follower().at().as(cl) }
-			c.run(time.Second)
+			lc.via = func() target { return c.via(c.Follower()).as(cl) }
+			c.Pass(time.Second)
 			return lc
 		}
 		owner := as("owner", "Topic:"+liteParent, "Group:"+liteGroup).subscribe("a b")
@@ -333,11 +333,11 @@ func TestLiteConsumersNeedRightsToParentAndGroup(t *testing.T) {
 		}
 		c.refused(owner.via().ask(protocol.CodeGetLiteTopicInfo, &protocol.LiteTopicHeader{ParentTopic: liteParent, LiteTopic: "a"}, nil), protocol.NoPermission, "")
 		binder := c.newUser("binder")
-		c.must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:binder"}, []byte(`{"policies":[{"entries":[{"resource":"Group:*","actions":["All"],"decision":"Allow"}]}]}`)))
+		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:binder"}, []byte(`{"policies":[{"entries":[{"resource":"Group:*","actions":["All"],"decision":"Allow"}]}]}`)))
 		c.refused(c.at().as(binder).putLiteGroup("own"), protocol.NoPermission, liteParent)
-		c.must(c.at().as(binder).putLiteGroup(liteGroup))
+		c.Must(c.at().as(binder).putLiteGroup(liteGroup))
 		waiting := owner.poll()
-		c.must(c.at().ask(protocol.CodeAuthDeleteACL, fields{"subject", "User:owner"}, nil))
+		c.Must(c.at().ask(protocol.CodeAuthDeleteACL, fields{"subject", "User:owner"}, nil))
 		c.say("b0")
 		c.refused((<-waiting).err, protocol.NoPermission, "")
 		c.liteClient("x").gets("b0")
@@ -347,9 +347,9 @@ func TestLiteConsumersNeedRightsToParentAndGroup(t *testing.T) {
 func TestLiteRequestsAreRefusedWithTheirCause(t *testing.T) {
 	race.SkipSlow(t)
 	simulateLite(t, 1, nil, func(c *cluster) {
-		c.must(c.at().putTopic("plain", 1, ""))
-		c.must(c.at().putTopic("other", 1, "+message.type=LITE"))
-		c.must(c.at().putGroup("unbound", nil))
+		c.Must(c.at().putTopic("plain", 1, ""))
+		c.Must(c.at().putTopic("other", 1, "+message.type=LITE"))
+		c.Must(c.at().putGroup("unbound", nil))
 		pop := func(change ...any) fields {
 			return append(fields{"clientId", "x", "consumerGroup", liteGroup, "topic", liteParent, "maxMsgNum", 1, "invisibleTime", 1000, "pollTime", 0, "bornTime", 0}, change...)
 		}
@@ -389,7 +389,7 @@ func TestLiteRequestsAreRefusedWithTheirCause(t *testing.T) {
 		}
 		x := c.liteClient("x").subscribe("a")
 		waiting := x.poll()
-		c.must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.ConsumeEnable = false }))
+		c.Must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.ConsumeEnable = false }))
 		c.say("a0")
 		c.refused((<-waiting).err, protocol.NoPermission, liteGroup)
 	})
@@ -404,19 +404,19 @@ func TestLiteRequestsWithoutALeaderAndOnAnOlderLevel(t *testing.T) {
 		}
 	}
 	simulateLite(t, 3, nil, func(c *cluster) {
-		x, last := c.liteClient("x"), c.follower()
-		x.via = last.at
-		for _, m := range c.members {
+		x, last := c.liteClient("x"), c.Follower()
+		x.via = func() target { return c.via(last) }
+		for _, m := range c.Members {
 			if m != last {
-				m.crash()
+				m.Node.Crash()
 			}
 		}
-		c.run(10 * time.Second)
+		c.Pass(10 * time.Second)
 		unavailable(c, x, "no leader")
 	})
 	simulate(t, 1, func(c *cluster) {
-		c.configure = func(o *broker.Options) { o.Raft.Level = 11 }
-		c.start()
+		c.configure(func(o *broker.Options) { o.Raft.Level = 11 })
+		c.Start()
 		c.refused(c.at().putLiteGroup(liteGroup), protocol.SystemError, "release 0.7")
 		unavailable(c, c.liteClient("x"), "release 0.7")
 	})

@@ -55,8 +55,8 @@ func TestLiteHistories(t *testing.T) {
 		seed := *liteSeed + n
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			simulateLite(t, 3, [][]string{nil, exclusiveGroup, wildcardGroup}[seed%3], func(c *cluster) {
-				c.rng = rand.New(rand.NewPCG(seed, 0))
-				c.must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 1000 }))
+				c.Rand = rand.New(rand.NewPCG(seed, 0))
+				c.Must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 1000 }))
 				h := &liteHistory{c: c, sent: map[string]bool{}, messages: map[string][]*liteMessageFate{}, lastSend: map[string]int{}}
 				h.run(seed)
 			})
@@ -76,17 +76,17 @@ func (h *liteHistory) run(seed uint64) {
 		clients.Go(func() { h.consume(fmt.Sprint("client-", i), seed%3 == 2, rand.New(rand.NewPCG(seed, uint64(20+i)))) })
 	}
 	for range 5 {
-		c.run(time.Duration(1000+c.rng.IntN(3000)) * time.Millisecond)
-		switch victim := c.leader(); c.rng.IntN(4) {
+		c.Pass(time.Duration(1000+c.Rand.IntN(3000)) * time.Millisecond)
+		switch victim := c.Leader(); c.Rand.IntN(4) {
 		case 0:
-			_ = victim.broker.Node().TransferLeadership(c.ctx, c.follower().name) // it may fail under load
+			_ = victim.Broker().Node().TransferLeadership(c.Ctx, c.Follower().Node.Name) // it may fail under load
 		case 1:
-			victim = c.follower()
+			victim = c.Follower()
 			fallthrough
 		default:
-			victim.crash()
-			c.run(time.Duration(c.rng.IntN(3000)) * time.Millisecond)
-			c.start()
+			victim.Node.Crash()
+			c.Pass(time.Duration(c.Rand.IntN(3000)) * time.Millisecond)
+			c.Start()
 		}
 	}
 	h.done.Store(true)
@@ -100,7 +100,7 @@ func (h *liteHistory) run(seed uint64) {
 		last.header.AttemptID = fmt.Sprint("last ", round)
 		b := h.pop(last, 10*time.Second)
 		if len(b.messages) == 0 {
-			c.t.Fatalf("%d messages are not delivered: %q", c.liteLag(), b)
+			c.T.Fatalf("%d messages are not delivered: %q", c.liteLag(), b)
 		}
 		for _, m := range b.messages {
 			h.ack(last, m)
@@ -112,12 +112,12 @@ func (h *liteHistory) run(seed uint64) {
 		}
 	}
 	if len(h.sent) > 0 || h.delivered == 0 {
-		c.t.Errorf("%d deliveries; lost: %v", h.delivered, h.sent)
+		c.T.Errorf("%d deliveries; lost: %v", h.delivered, h.sent)
 	}
 }
 
 func (h *liteHistory) anyMember(rng *rand.Rand) func() target {
-	return func() target { return h.c.members[rng.IntN(len(h.c.members))].at() }
+	return func() target { return h.c.via(h.c.Members[rng.IntN(len(h.c.Members))]) }
 }
 
 func (h *liteHistory) produce(name string, rng *rand.Rand) {
@@ -187,19 +187,19 @@ func (h *liteHistory) pop(lc *liteClient, wait time.Duration) liteBatch {
 		if at == len(fates) {
 			var n int
 			if _, err := fmt.Sscanf(m.body, m.liteTopic+" %d", &n); err != nil || h.sent[m.body] && n <= h.lastSend[m.liteTopic] {
-				h.c.t.Errorf("lite topic %s has %q after number %d", m.liteTopic, m.body, h.lastSend[m.liteTopic])
+				h.c.T.Errorf("lite topic %s has %q after number %d", m.liteTopic, m.body, h.lastSend[m.liteTopic])
 			}
 			fates, h.lastSend[m.liteTopic] = append(fates, &liteMessageFate{body: m.body}), n
 			h.messages[m.liteTopic] = fates
 		}
 		switch {
 		case at >= len(fates) || slices.ContainsFunc(fates[:at], func(f *liteMessageFate) bool { return !f.ackSent && f.attempt != attempt }):
-			h.c.t.Errorf("%s gets %q ahead of a message that is not acknowledged", attempt, m.body)
+			h.c.T.Errorf("%s gets %q ahead of a message that is not acknowledged", attempt, m.body)
 			continue
 		case fates[at].body != m.body || !fates[at].ackedAt.IsZero() && fates[at].ackedAt.Before(began):
-			h.c.t.Errorf("%s gets %q at the offset of %+v", attempt, m.body, fates[at])
+			h.c.T.Errorf("%s gets %q at the offset of %+v", attempt, m.body, fates[at])
 		case slices.ContainsFunc(fates, func(f *liteMessageFate) bool { return f.attempt != attempt && time.Now().Before(f.heldUntil) }):
-			h.c.t.Errorf("%s gets %q while another pop holds the lite topic", attempt, m.body)
+			h.c.T.Errorf("%s gets %q while another pop holds the lite topic", attempt, m.body)
 		}
 		fates[at].attempt, fates[at].heldUntil = attempt, began.Add(liteHistoryLease)
 		h.delivered++

@@ -10,15 +10,15 @@ import (
 
 func TestLiteDeadLettersWaitForTheirUsersQuota(t *testing.T) {
 	simulateLite(t, 1, nil, func(c *cluster) {
-		c.must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 0 }))
+		c.Must(c.at().putGroup(liteGroup, func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 0 }))
 		c.enableAuthorization()
 		x, signed := c.liteClient("x"), c.newUser("owner", "Topic:"+liteParent, "Group:"+liteGroup)
 		x.via = func() target { return c.at().as(signed) }
-		c.must(c.at().ask(admin.CodeSetQuota, fields{"subject", "User:owner", "sendMessages", 0.05}, nil))
+		c.Must(c.at().ask(admin.CodeSetQuota, fields{"subject", "User:owner", "sendMessages", 0.05}, nil))
 		x.subscribe("a")
 		c.say("a0 a1")
 		held, began := x.gets("a0 a1"), time.Now()
-		c.must(x.tryAck(held[0], true))
+		c.Must(x.tryAck(held[0], true))
 		c.refused(x.tryAck(held[1], true), protocol.FlowControl, "copy budget")
 
 		c.say("a2") // comes when the lease of a1 has expired and the leader has moved it

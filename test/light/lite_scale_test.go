@@ -66,7 +66,7 @@ func TestLiteScale(t *testing.T) {
 		}
 
 		measure("create lite topics", topics, func() { c.sendToLiteTopics(topics, 250, func(i int) int { return i }) })
-		c.must(to.putLiteGroup("all", wildcardGroup...))
+		c.Must(to.putLiteGroup("all", wildcardGroup...))
 		for _, lc := range clients {
 			lc.group = "all"
 		}
@@ -76,7 +76,7 @@ func TestLiteScale(t *testing.T) {
 			}
 		})
 		for _, group := range []string{"all", liteGroup} {
-			c.must(to.ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", group, "topic", liteParent, "timestamp", -1, "queueId", -1}, nil))
+			c.Must(to.ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", group, "topic", liteParent, "timestamp", -1, "queueId", -1}, nil))
 			if group == liteGroup {
 				measure("subscribe", topics, func() {
 					forAll(func(i int, lc *liteClient) {
@@ -91,7 +91,7 @@ func TestLiteScale(t *testing.T) {
 					})
 				})
 			}
-			measure("restart", 1, func() { c.leader().crash(); c.start() })
+			measure("restart", 1, func() { c.Leader().Node.Crash(); c.Start() })
 			measure(group+": first pops at the new leader", len(clients), func() {
 				forAll(func(_ int, lc *liteClient) {
 					for b := lc.tryPop(0); b.String() != ""; b = lc.tryPop(0) { // the first may meet a closed connection
@@ -114,7 +114,7 @@ func (c *cluster) sendToLiteTopics(count, perBatch int, pick func(i int) int) {
 		for i := first; i < min(first+perBatch, count); i++ {
 			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte("x"), Properties: encodeProperties(message.PropertyLiteTopic, fmt.Sprint("session-", pick(i)))})
 		}
-		c.must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", liteParent, "c", "TBW102", "d", 1, "e", 0, "f", 0, "g", 1, "h", 0, "m", true}, body))
+		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", liteParent, "c", "TBW102", "d", 1, "e", 0, "f", 0, "g", 1, "h", 0, "m", true}, body))
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *cluster) consumeAtScale(clients []*liteClient, measure func(sendAndWait
 	acked, stop, to := make(chan struct{}, *liteSends), make(chan struct{}), c.at()
 	for i, lc := range clients {
 		if i%500 == 0 { // a connection has a limit of parked requests
-			to = to.as(c.newClient("", ""))
+			to = to.as(c.NewClient("", ""))
 		}
 		own, connection := *lc, to
 		own.via = func() target { return connection }
@@ -143,7 +143,7 @@ func (c *cluster) consumeAtScale(clients []*liteClient, measure func(sendAndWait
 					acked <- struct{}{}
 				}
 				if b.err != nil {
-					c.t.Error(b.err)
+					c.T.Error(b.err)
 					return
 				}
 			}
@@ -151,7 +151,7 @@ func (c *cluster) consumeAtScale(clients []*liteClient, measure func(sendAndWait
 	}
 	defer polling.Wait()
 	defer close(stop)
-	c.run(time.Second)
+	c.Pass(time.Second)
 	measure(func() {
 		c.sendToLiteTopics(*liteSends, 10, func(int) int { return rand.IntN(*liteTopicCount) })
 		timeout := time.After(10 * time.Second)
@@ -159,7 +159,7 @@ func (c *cluster) consumeAtScale(clients []*liteClient, measure func(sendAndWait
 			select {
 			case <-acked:
 			case <-timeout:
-				c.t.Fatalf("%d of %d messages have arrived", got, *liteSends)
+				c.T.Fatalf("%d of %d messages have arrived", got, *liteSends)
 			}
 		}
 	})

@@ -19,14 +19,14 @@ import (
 )
 
 func (c *cluster) liteSubscriptions() (count int) {
-	c.state().ReadLiteSubscriptions(func(t *litesub.Table) { count = t.Count() })
+	c.State().ReadLiteSubscriptions(func(t *litesub.Table) { count = t.Count() })
 	return count
 }
 
 func TestEvictedLiteClientGetsTheNoticeAndNothingMore(t *testing.T) {
 	simulateLite(t, 3, exclusiveGroup, func(c *cluster) {
 		old, next := c.liteClient("old"), c.liteClient("next")
-		old.via = func() target { return c.follower().at() }
+		old.via = func() target { return c.via(c.Follower()) }
 		old.subscribe("a b")
 		c.say("a0")
 		held := old.gets("a0")
@@ -42,7 +42,7 @@ func TestEvictedLiteClientGetsTheNoticeAndNothingMore(t *testing.T) {
 		}
 		old.gets("")
 
-		c.leader().crash()
+		c.Leader().Node.Crash()
 		c.say("b0")
 		old.sync(protocol.LiteCompleteAdd, "a b")
 		old.gets("b0 lost:a")
@@ -67,15 +67,15 @@ func TestLiteClientThatIsEvictedDuringItsPopGetsNothing(t *testing.T) {
 		c.say("a0")
 		to := c.at()
 		next.via = func() target { return to }
-		for _, m := range c.members {
-			if m != c.leader() {
-				c.net.SetLatency(c.leader().host, m.host, 20*time.Millisecond)
+		for _, m := range c.Members {
+			if m != c.Leader() {
+				c.Net.SetLatency(c.Leader().Node.Host, m.Node.Host, 20*time.Millisecond)
 			}
 		}
-		end := c.state().LogEnd()
-		c.running.Go(func() { _, _ = next.trySync(protocol.LitePartialAdd, "a", nil) })
-		for c.state().LogEnd() == end {
-			c.run(time.Millisecond)
+		end := c.State().LogEnd()
+		c.Go(func() { _, _ = next.trySync(protocol.LitePartialAdd, "a", nil) })
+		for c.State().LogEnd() == end {
+			c.Pass(time.Millisecond)
 		}
 		old.gets("lost:a")
 		c.wantBatch(next.tryPop(time.Second), "a0")
@@ -87,16 +87,16 @@ func TestLiteSubscriptionsAreWrittenOnChangeAndEndInSilence(t *testing.T) {
 	simulateLite(t, 1, nil, func(c *cluster) {
 		x := c.liteClient("x").subscribe("a b")
 		c.liteClient("silent").subscribe("a c d")
-		end := c.state().LogEnd()
+		end := c.State().LogEnd()
 		x.subscribe("a").sync(protocol.LiteCompleteAdd, "b a b")
 		x.sync(protocol.LitePartialRemove, "z")
-		if c.state().LogEnd() != end || c.state().Light().Usage().Queues != 0 {
+		if c.State().LogEnd() != end || c.State().Light().Usage().Queues != 0 {
 			t.Error("a sync without a change was written to the log, or a subscription has created a lite topic")
 		}
-		c.leader().crash()
-		c.start()
+		c.Leader().Node.Crash()
+		c.Start()
 		for _, want := range []int{5, 5, 5, 5, 5, -1, 2} {
-			c.run(30 * time.Second)
+			c.Pass(30 * time.Second)
 			x.sync(protocol.LiteCompleteAdd, "a b")
 			if got := c.liteSubscriptions(); want >= 0 && got != want {
 				t.Fatalf("%d subscriptions, want %d", got, want)
@@ -106,7 +106,7 @@ func TestLiteSubscriptionsAreWrittenOnChangeAndEndInSilence(t *testing.T) {
 		c.liteClient("silent").gets("")
 		x.sync(protocol.LiteCompleteAdd, "c")
 		x.gets("c0")
-		c.must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup}, nil))
+		c.Must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup}, nil))
 		if x.sync(protocol.LiteCompleteRemove, ""); c.liteSubscriptions() != 0 {
 			t.Error("the subscriptions have not ended with their client")
 		}
@@ -151,14 +151,14 @@ func TestWildcardCanBeSwitchedOnAndOff(t *testing.T) {
 		c.say("b0")
 		waiting := x.poll()
 		c.stillWait(waiting)
-		c.must(c.at().putLiteGroup(liteGroup, wildcardGroup...))
-		c.run(15 * time.Second)
+		c.Must(c.at().putLiteGroup(liteGroup, wildcardGroup...))
+		c.Pass(15 * time.Second)
 		c.oneGets("b0", waiting)
 		_, err := x.trySync(protocol.LitePartialAdd, "a", nil)
 		c.refused(err, protocol.IllegalOperation, "wildcard")
 		x.sync(protocol.LiteCompleteAdd, "")
 		c.refused(c.at().putLiteGroup(liteGroup, exclusiveGroup...), protocol.SystemError, "exclude each other")
-		c.must(c.at().putLiteGroup(liteGroup, litegroup.AttributeWildcard, "false"))
+		c.Must(c.at().putLiteGroup(liteGroup, litegroup.AttributeWildcard, "false"))
 		c.say("c0 a0")
 		x.gets("a0")
 	})
@@ -168,7 +168,7 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 	race.SkipSlow(t)
 	simulateLite(t, 1, nil, func(c *cluster) {
 		c.say("a0 a1 a2")
-		c.run(time.Second)
+		c.Pass(time.Second)
 		between := time.Now().UnixMilli()
 		c.say("a3 a4")
 		x := c.liteClient("x")
@@ -187,19 +187,19 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 			{protocol.LiteOffsetPolicy, protocol.LitePolicyMax, ""},
 		} {
 			_, err := x.trySync(protocol.LitePartialAdd, "a b", &protocol.LiteOffsetOption{Type: tt.kind, Value: tt.value})
-			c.must(err)
+			c.Must(err)
 			x.gets(tt.want)
 		}
 		_, err := x.trySync(protocol.LitePartialAdd, "a", &protocol.LiteOffsetOption{Type: protocol.LiteOffsetPolicy, Value: 3})
 		c.refused(err, protocol.InvalidParameter, "offsetOption")
-		if queues := c.state().Light().Usage().Queues; queues != 1 {
+		if queues := c.State().Light().Usage().Queues; queues != 1 {
 			t.Errorf("%d lite topics, want only the one with messages", queues)
 		}
 		c.say("b0")
 		x.gets("b0")
 
 		reset := func(topic string, timestamp int64) {
-			c.must(c.at().ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", topic, "timestamp", timestamp, "queueId", -1, "isForce", true}, nil))
+			c.Must(c.at().ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", topic, "timestamp", timestamp, "queueId", -1, "isForce", true}, nil))
 		}
 		waiting := x.poll()
 		reset(litetopic.Queue(liteParent, "b"), 0)
@@ -221,7 +221,7 @@ func TestLiteGroupRewindsOnTakeOverAndOnUnsubscribing(t *testing.T) {
 		y.ack(y.subscribe("a").gets("a0 a1")...)
 		y.sync(protocol.LitePartialRemove, "a")
 		y.subscribe("a").gets("")
-		c.must(c.at().putLiteGroup(liteGroup, litegroup.AttributeResetOnUnsubscribe, "true"))
+		c.Must(c.at().putLiteGroup(liteGroup, litegroup.AttributeResetOnUnsubscribe, "true"))
 		x.sync(protocol.LitePartialRemove, "a") // it was evicted
 		y.gets("")
 		y.sync(protocol.LitePartialRemove, "a")
@@ -233,15 +233,15 @@ func TestLiteGroupsSpreadToAllBrokerGroups(t *testing.T) {
 	race.SkipSlow(t)
 	simulateGroups(t, []int{1, 1}, func(c *cluster) {
 		c.startLite(exclusiveGroup...)
-		other := c.groups[1]
-		c.must(other.at().putTopic(liteParent, 1, "+message.type=LITE"))
-		c.until(func() string {
-			return unless(other.state().Group(liteGroup) != nil, "the consumer group has not spread")
+		other := c.Groups[1]
+		c.Must(c.via(other.Leader()).putTopic(liteParent, 1, "+message.type=LITE"))
+		c.Until(func() string {
+			return unless(other.State().Group(liteGroup) != nil, "the consumer group has not spread")
 		})
 		var config protocol.SubscriptionGroupConfig
-		other.at().liteInfo(protocol.CodeGetSubscriptionGroupConfig, fields{"group", liteGroup}, &config)
-		c.must(other.at().ask(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, config.Encode())) // as tools do that change another setting
-		if got := litegroup.Of(c.state().Group(liteGroup).Attributes); got != litegroup.Of(config.Attributes) || !got.Exclusive || got.Parent != liteParent {
+		c.via(other.Leader()).liteInfo(protocol.CodeGetSubscriptionGroupConfig, fields{"group", liteGroup}, &config)
+		c.Must(c.via(other.Leader()).ask(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, config.Encode())) // as tools do that change another setting
+		if got := litegroup.Of(c.State().Group(liteGroup).Attributes); got != litegroup.Of(config.Attributes) || !got.Exclusive || got.Parent != liteParent {
 			t.Errorf("the attributes are %+v here and %v there", got, config.Attributes)
 		}
 	})
@@ -249,12 +249,12 @@ func TestLiteGroupsSpreadToAllBrokerGroups(t *testing.T) {
 
 func TestLiteAdminRequests(t *testing.T) {
 	simulateLite(t, 3, nil, func(c *cluster) {
-		c.must(c.at().putLiteGroup("all", wildcardGroup...))
+		c.Must(c.at().putLiteGroup("all", wildcardGroup...))
 		for _, words := range []string{"a0", "b0 b1 b2", "c0 c1", "a1"} {
 			c.say(words)
-			c.run(time.Second)
+			c.Pass(time.Second)
 		}
-		x, to := c.liteClient("x").subscribe("a q"), c.follower().at()
+		x, to := c.liteClient("x").subscribe("a q"), c.via(c.Follower())
 		x.ack(x.gets("a0 a1")[0])
 
 		var whole protocol.BrokerLiteInfo
@@ -295,7 +295,7 @@ func TestLiteAdminRequests(t *testing.T) {
 		}
 
 		waiting := x.poll()
-		c.must(to.ask(protocol.CodeTriggerLiteDispatch, &protocol.LiteGroupHeader{Group: liteGroup}, nil))
+		c.Must(to.ask(protocol.CodeTriggerLiteDispatch, &protocol.LiteGroupHeader{Group: liteGroup}, nil))
 		c.say("q0")
 		c.oneGets("q0", waiting)
 	})
@@ -305,13 +305,13 @@ func TestLiteLagIsAMetricAndHoldsUpARetirement(t *testing.T) {
 	race.SkipSlow(t)
 	simulate(t, 1, func(c *cluster) {
 		registry := prometheus.NewRegistry()
-		c.configure = func(o *broker.Options) { o.Metrics = registry }
+		c.configure(func(o *broker.Options) { o.Metrics = registry })
 		c.startLite(wildcardGroup...)
 		check := func(want int) {
 			t.Helper()
-			c.until(func() string {
+			c.Until(func() string {
 				families, err := registry.Gather()
-				c.must(err)
+				c.Must(err)
 				var lags []float64
 				for _, f := range families {
 					for _, m := range f.Metric {
@@ -323,7 +323,7 @@ func TestLiteLagIsAMetricAndHoldsUpARetirement(t *testing.T) {
 				return unless(len(lags) == 1 && lags[0] == float64(want), "the metrics have the lags %v, want %d", lags, want)
 			})
 			resp, err := c.at().invoke(placement.CodeHoldings, nil, []byte("{}"))
-			c.must(err)
+			c.Must(err)
 			if held := strings.Contains(string(resp.Body), liteParent+","); held != (want > 0) || held && !strings.Contains(string(resp.Body), fmt.Sprintf("has %d messages", want)) {
 				t.Errorf("with a lag of %d the broker group holds %s", want, resp.Body)
 			}
@@ -348,8 +348,8 @@ func TestLiteConsumersGoOnAfterARestore(t *testing.T) {
 		c.say("a0")
 		x.ack(x.gets("a0")...)
 		c.say("a1")
-		_, err := c.leader().broker.Boundary(c.ctx)
-		c.must(err)
+		_, err := c.Leader().Broker().Boundary(c.Ctx)
+		c.Must(err)
 		c.restore()
 		c.say("a2")
 		old.gets("lost:a")

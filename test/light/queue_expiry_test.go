@@ -17,14 +17,14 @@ func withShortIdleTime(o *broker.Options) { o.LightQueueIdle = time.Minute }
 
 func TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = withShortIdleTime
+		c.configure(withShortIdleTime)
 		c.startWithParent()
 		to := c.at()
 		to.dispatchAll("%LMQ%read,%LMQ%unread,%LMQ%leased,%LMQ%nobody,%LMQ%polled", "m0", "m1")
 		for _, queue := range []string{"%LMQ%read", "%LMQ%unread", "%LMQ%polled"} {
-			c.must(to.commitQueue(queue, deviceGroup, 2))
+			c.Must(to.commitQueue(queue, deviceGroup, 2))
 		}
-		c.must(to.commitQueue("%LMQ%unread", "%LMQ%slow", 1))
+		c.Must(to.commitQueue("%LMQ%unread", "%LMQ%slow", 1))
 		to.wantPopped("%LMQ%leased", deviceGroup, 0, "m0 m1")
 		to.wantPopped("%LMQ%polled", deviceGroup, 45*time.Second, "")
 		to.wantQueues("%LMQ%leased %LMQ%nobody %LMQ%polled %LMQ%read %LMQ%unread")
@@ -39,10 +39,10 @@ func TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages(t *testing.T) {
 		}
 
 		to.dispatchAll("%LMQ%read", "m3")
-		c.must(to.commitQueue("%LMQ%read", "%LMQ%keeper", 0))
-		c.run(3 * time.Minute) // the device comes back when these messages are no longer new
+		c.Must(to.commitQueue("%LMQ%read", "%LMQ%keeper", 0))
+		c.Pass(3 * time.Minute) // the device comes back when these messages are no longer new
 		at, err := to.queueOffset(protocol.CodeQueryConsumerOffset, "%LMQ%read")
-		c.must(err)
+		c.Must(err)
 		for _, from := range []int64{at, 0, 2} {
 			to.wantQueue("%LMQ%read", from, "m2 m3")
 		}
@@ -52,27 +52,27 @@ func TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages(t *testing.T) {
 
 func TestLiteTopicsExpireByTheAttributesOfTheirParent(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = withShortIdleTime
-		c.start()
+		c.configure(withShortIdleTime)
+		c.Start()
 		to := c.at()
 		for parent, attributes := range map[string]string{
 			"never": "", "unbound": ",+lite.topic.expiration=1", "bound": ",+lite.topic.expiration=1", "later": ",+lite.topic.expiration=5",
 			"anyway": ",+lite.topic.expiration=1,+lite.topic.expire.unread=true",
 		} {
-			c.must(to.putTopic(parent, 1, "+message.type=LITE"+attributes))
+			c.Must(to.putTopic(parent, 1, "+message.type=LITE"+attributes))
 			if parent != "unbound" {
-				c.must(to.putGroup(parent, func(g *protocol.SubscriptionGroupConfig) {
+				c.Must(to.putGroup(parent, func(g *protocol.SubscriptionGroupConfig) {
 					g.Attributes = map[string]string{"+lite.bind.topic": parent}
 				}))
 			}
 			for _, name := range []string{"read", "unread"} {
-				c.must(to.send(parent, "m", message.PropertyLiteTopic, name))
+				c.Must(to.send(parent, "m", message.PropertyLiteTopic, name))
 			}
 			if parent != "unbound" {
-				c.must(to.commitQueue(litetopic.Queue(parent, "read"), parent, 1))
+				c.Must(to.commitQueue(litetopic.Queue(parent, "read"), parent, 1))
 			}
 		}
-		c.run(pastExpiry)
+		c.Pass(pastExpiry)
 		to.wantQueues("%LMQ%$bound$unread %LMQ%$later$read %LMQ%$later$unread %LMQ%$never$read %LMQ%$never$unread")
 	})
 }
@@ -80,19 +80,19 @@ func TestLiteTopicsExpireByTheAttributesOfTheirParent(t *testing.T) {
 // Stock pop consumers ask for the end by default, and the broker cannot tell one whose offset has expired from a new one.
 func TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = func(o *broker.Options) { o.LightQueueIdle = 3 * time.Minute }
+		c.configure(func(o *broker.Options) { o.LightQueueIdle = 3 * time.Minute })
 		c.startWithParent()
 		to, fromEnd := c.at(), []any{"initMode", protocol.InitFromLast}
 		to.dispatchAll(queueA+","+queueB, "m0")
 		for _, queue := range []string{queueA, queueB} {
-			c.must(to.ackQueue(queue, deviceGroup, to.wantPopped(queue, deviceGroup, 0, "m0", fromEnd...)[0]))
+			c.Must(to.ackQueue(queue, deviceGroup, to.wantPopped(queue, deviceGroup, 0, "m0", fromEnd...)[0]))
 		}
-		c.must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueB}, nil))
-		c.run(2*time.Minute + pastExpiry)
+		c.Must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueB}, nil))
+		c.Pass(2*time.Minute + pastExpiry)
 		to.wantQueues("")
 
 		to.dispatchAll(queueA+","+queueB, "m1", "m2")
-		c.run(150 * time.Second) // they are no longer new
+		c.Pass(150 * time.Second) // they are no longer new
 		for _, queue := range []string{queueA, queueB} {
 			to.wantPopped(queue, "%LMQ%other", 0, "m1 m2", fromEnd...)
 			to.wantPopped(queue, deviceGroup, 0, "m1 m2", fromEnd...)

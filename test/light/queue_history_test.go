@@ -48,8 +48,8 @@ func TestLightQueueHistories(t *testing.T) {
 			simulate(t, 3, func(c *cluster) {
 				c.startWithParent()
 				h, rng := &queueHistory{c: c, ledgers: map[string]*queueLedger{}}, rand.New(rand.NewPCG(seed, 0))
-				producing, stopProducer := context.WithCancel(c.ctx)
-				consuming, stopConsumers := context.WithCancel(c.ctx)
+				producing, stopProducer := context.WithCancel(c.Ctx)
+				consuming, stopConsumers := context.WithCancel(c.Ctx)
 				var producer, consumers sync.WaitGroup
 				defer consumers.Wait()
 				defer stopConsumers()
@@ -70,7 +70,7 @@ func TestLightQueueHistories(t *testing.T) {
 				}
 				stopProducer()
 				producer.Wait()
-				c.until(h.owed)
+				c.Until(h.owed)
 				for queue, l := range h.ledgers {
 					h.checkOrder(queue, l)
 				}
@@ -80,10 +80,10 @@ func TestLightQueueHistories(t *testing.T) {
 }
 
 func (h *queueHistory) repeat(ctx context.Context, running *sync.WaitGroup, seeds *rand.Rand, step func(target, *rand.Rand)) {
-	rng, cl := rand.New(rand.NewPCG(seeds.Uint64(), 0)), h.c.newClient("", "")
+	rng, cl := rand.New(rand.NewPCG(seeds.Uint64(), 0)), h.c.NewClient("", "")
 	running.Go(func() {
 		for ctx.Err() == nil {
-			step(target{h.c, cl, h.c.members[rng.IntN(len(h.c.members))].address()}, rng)
+			step(target{h.c, cl, h.c.Members[rng.IntN(len(h.c.Members))].Address}, rng)
 			<-time.After(time.Duration(10+rng.IntN(30)) * time.Millisecond)
 		}
 	})
@@ -94,12 +94,12 @@ func (h *queueHistory) disturb(rng *rand.Rand) {
 	case 0:
 		c.transferLeadership()
 	case 1:
-		c.follower().crash()
+		c.Follower().Node.Crash()
 	default:
-		c.leader().crash()
+		c.Leader().Node.Crash()
 	}
 	<-time.After(time.Duration(rng.IntN(500)) * time.Millisecond)
-	h.c.start()
+	h.c.Start()
 }
 
 func (h *queueHistory) produce(to target, rng *rand.Rand) {
@@ -123,7 +123,7 @@ func (h *queueHistory) see(l *queueLedger, got map[string]bool, messages []messa
 	for _, m := range messages {
 		at, body := int64(m.QueueOffset), string(m.Body)
 		if known, seen := l.at[at]; seen && known != body {
-			h.c.t.Errorf("offset %d was %s and is %s", at, known, body)
+			h.c.T.Errorf("offset %d was %s and is %s", at, known, body)
 		}
 		l.at[at], got[body] = body, true
 	}
@@ -149,7 +149,7 @@ func (h *queueHistory) pop(to target, rng *rand.Rand, queue string) {
 	messages, _ := to.popQueue(queue, group, 300*time.Millisecond, "maxMsgNums", 4, "invisibleTime", 700)
 	for _, m := range messages {
 		if settledBefore[int64(m.QueueOffset)] {
-			h.c.t.Errorf("%s was popped from %s after its acknowledgement", m.Body, queue)
+			h.c.T.Errorf("%s was popped from %s after its acknowledgement", m.Body, queue)
 		}
 		if rng.IntN(5) == 0 {
 			continue
@@ -187,6 +187,6 @@ func (h *queueHistory) checkOrder(queue string, l *queueLedger) {
 		}
 	}
 	if len(l.sent) == 0 || !slices.Equal(listed, l.sent) {
-		h.c.t.Errorf("%s lists %v, want %v", queue, listed, l.sent)
+		h.c.T.Errorf("%s lists %v, want %v", queue, listed, l.sent)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -34,15 +35,15 @@ func TestPullsOfLightQueues(t *testing.T) {
 		}
 
 		var waits []func()
-		for _, m := range []*member{c.leader(), c.follower()} {
+		for _, m := range []*simcluster.Member{c.Leader(), c.Follower()} {
 			waits = append(waits, c.inBackground(func() {
-				p, err := m.at().pullQueue(queueA, 0, 20*time.Second, "subscription", "red")
+				p, err := c.via(m).pullQueue(queueA, 0, 20*time.Second, "subscription", "red")
 				want(p, err, protocol.Success, 2, "red")
 			}))
 		}
 		began = time.Now()
-		c.must(to.dispatch(queueA, "blue", message.PropertyTags, "blue", "size", "9"))
-		c.must(to.dispatch(queueA, "red", message.PropertyTags, "red", "size", "1"))
+		c.Must(to.dispatch(queueA, "blue", message.PropertyTags, "blue", "size", "9"))
+		c.Must(to.dispatch(queueA, "red", message.PropertyTags, "red", "size", "1"))
 		for _, wait := range waits {
 			wait()
 		}
@@ -51,17 +52,17 @@ func TestPullsOfLightQueues(t *testing.T) {
 		}
 		to.wantQueue(queueA, 0, "blue", "expressionType", "SQL92", "subscription", "size > 5")
 
-		for _, m := range []*member{c.leader(), c.follower()} {
-			p, err = m.at().pullQueue(queueA, math.MaxInt64, 0)
+		for _, m := range []*simcluster.Member{c.Leader(), c.Follower()} {
+			p, err = c.via(m).pullQueue(queueA, math.MaxInt64, 0)
 			want(p, err, protocol.PullOffsetMoved, 2, "")
-			_, err = m.at().pullQueue(queueA, 0, 0, "queueId", 1)
+			_, err = c.via(m).pullQueue(queueA, 0, 0, "queueId", 1)
 			c.refused(err, protocol.InvalidParameter, "only queue 0")
 		}
 		_, err = to.pullQueue(queueA, 2, 0, "sysFlag", protocol.PullSubscription|protocol.PullCommitOffset, "commitOffset", 1)
-		c.must(err)
-		c.run(time.Second)
+		c.Must(err)
+		c.Pass(time.Second)
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 1)
-		if c.state().Group(deviceGroup) != nil {
+		if c.State().Group(deviceGroup) != nil {
 			t.Error("the device's consumer group was created")
 		}
 	})
@@ -70,13 +71,13 @@ func TestPullsOfLightQueues(t *testing.T) {
 func TestOffsetsOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
-		to := c.follower().at()
+		to := c.via(c.Follower())
 		to.wantOffset(protocol.CodeGetEarliestMsgStoreTime, queueA, -1)
 		var stored []int64
 		for i := range 3 {
 			to.dispatchAll(queueA, "m")
 			p, err := c.at().pullQueue(queueA, int64(i), 0)
-			c.must(err)
+			c.Must(err)
 			stored = append(stored, p.messages[0].StoreTimestamp)
 		}
 		to.wantOffset(protocol.CodeGetMinOffset, queueA, 0)
@@ -91,15 +92,15 @@ func TestOffsetsOfLightQueues(t *testing.T) {
 		c.refused(err, protocol.QueryNotFound, "")
 		c.refused(to.commitQueue(queueA, "unknown", 1), protocol.SubscriptionGroupNotExist, "unknown")
 		c.refused(to.commitQueue(queueA, deviceGroup, -1), protocol.InvalidParameter, "negative")
-		c.must(to.commitQueue(queueA, deviceGroup, math.MaxInt64))
+		c.Must(to.commitQueue(queueA, deviceGroup, math.MaxInt64))
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 3)
-		c.must(to.commitQueue(queueA, deviceGroup, 2))
+		c.Must(to.commitQueue(queueA, deviceGroup, 2))
 
-		c.leader().crash()
+		c.Leader().Node.Crash()
 		to = c.at()
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 2)
-		c.follower().crash()
-		c.run(5 * time.Second)
+		c.Follower().Node.Crash()
+		c.Pass(5 * time.Second)
 		c.refused(to.commitQueue(queueA, deviceGroup, 3), protocol.ServiceNotAvailable, "no leader")
 		_, err = to.popQueue(queueA, deviceGroup, 0)
 		c.refused(err, protocol.ServiceNotAvailable, "no leader")
@@ -109,8 +110,8 @@ func TestOffsetsOfLightQueues(t *testing.T) {
 func TestPopsOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
-		c.must(c.at().putGroup("g", func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 1 }))
-		to := c.follower().at()
+		c.Must(c.at().putGroup("g", func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = 1 }))
+		to := c.via(c.Follower())
 		var first []message.Message
 		wait := c.inBackground(func() { first, _ = to.popQueue(queueA, "g", 20*time.Second, "initMode", protocol.InitFromLast) })
 		to.dispatchAll(queueA, "m0")
@@ -121,19 +122,19 @@ func TestPopsOfLightQueues(t *testing.T) {
 		to.dispatchAll(queueA, "m1", "m2")
 		rest := to.wantPopped(queueA, "g", 0, "m1 m2")
 		for range 2 {
-			c.must(to.ackQueue(queueA, "g", rest[0]))
+			c.Must(to.ackQueue(queueA, "g", rest[0]))
 		}
-		c.must(to.ask(protocol.CodeChangeMessageInvisibleTime, receiptFields(queueA, "g", rest[1], "invisibleTime", 12_000), nil))
+		c.Must(to.ask(protocol.CodeChangeMessageInvisibleTime, receiptFields(queueA, "g", rest[1], "invisibleTime", 12_000), nil))
 		c.refused(to.ackQueue(queueA, "g", rest[1]), protocol.NoMessage, "not leased with this receipt")
 
-		c.leader().crash()
+		c.Leader().Node.Crash()
 		to = c.at()
 		if again := to.wantPopped(queueA, "g", 10*time.Second, "m0"); again[0].ReconsumeTimes != 1 {
 			t.Errorf("the second delivery counts %d earlier ones", again[0].ReconsumeTimes)
 		}
 		c.refused(to.ackQueue(queueA, "g", first[0]), protocol.NoMessage, "not leased with this receipt")
 		last := to.wantPopped(queueA, "g", 20*time.Second, "m2") // meanwhile m0 has used up its retries
-		c.must(to.ackQueue(queueA, "g", last[0]))
+		c.Must(to.ackQueue(queueA, "g", last[0]))
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 3, "consumerGroup", "g")
 		to.wantQueue("%DLQ%g", 0, "m0", "consumerGroup", "g")
 		to.wantQueue(queueA, 0, "m0 m1 m2")
@@ -141,7 +142,7 @@ func TestPopsOfLightQueues(t *testing.T) {
 		ordered := []any{"order", true, "maxMsgNums", 1, "attemptId", "first"}
 		to.wantPopped(queueA, deviceGroup, 0, "m0", ordered...)
 		to.wantPopped(queueA, deviceGroup, 0, "", "order", true)
-		c.must(to.ackQueue(queueA, deviceGroup, to.wantPopped(queueA, deviceGroup, 0, "m0", ordered...)[0]))
+		c.Must(to.ackQueue(queueA, deviceGroup, to.wantPopped(queueA, deviceGroup, 0, "m0", ordered...)[0]))
 		to.wantPopped(queueA, deviceGroup, 0, "", "exp", "red")
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 3)
 
@@ -158,23 +159,23 @@ func TestLocksOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
 		c.at().dispatchAll(queueA, "m0")
-		queues := []protocol.MessageQueue{{Topic: queueA, BrokerName: c.name}, {Topic: queueA, BrokerName: c.name, QueueID: 1}, {Topic: "%LMQ%missing", BrokerName: c.name}}
+		queues := []protocol.MessageQueue{{Topic: queueA, BrokerName: c.Name}, {Topic: queueA, BrokerName: c.Name, QueueID: 1}, {Topic: "%LMQ%missing", BrokerName: c.Name}}
 		request := func(client string) []byte {
 			return protocol.LockBatchRequest{ClientID: client, ConsumerGroup: "g", MQSet: queues}.Encode()
 		}
 		wantLocked := func(client string, want ...protocol.MessageQueue) {
 			t.Helper()
 			resp, err := c.at().invoke(protocol.CodeLockBatchMQ, nil, request(client))
-			c.must(err)
+			c.Must(err)
 			var got protocol.LockBatchResponse
-			if c.must(got.Decode(resp.Body)); !slices.Equal(got.LockOKMQSet, want) {
+			if c.Must(got.Decode(resp.Body)); !slices.Equal(got.LockOKMQSet, want) {
 				t.Fatalf("%s has locked %v, want %v", client, got.LockOKMQSet, want)
 			}
 		}
 		wantLocked("first", queues[0])
 		c.transferLeadership()
 		wantLocked("second")
-		c.must(c.at().ask(protocol.CodeUnlockBatchMQ, nil, request("first")))
+		c.Must(c.at().ask(protocol.CodeUnlockBatchMQ, nil, request("first")))
 		wantLocked("second", queues[0])
 	})
 }
@@ -182,12 +183,12 @@ func TestLocksOfLightQueues(t *testing.T) {
 func TestLightQueuesAreReadFromTheArchiveAndAfterARestore(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		store := &memstore.Store{}
-		c.configure = withTier(store)
+		c.configure(withTier(store))
 		c.startWithParent()
 		c.at().dispatchAll(queueA, "m0", "m1")
 		c.at().dispatchAll(queueB, "b0")
-		c.must(c.at().commitQueue(queueA, deviceGroup, 1))
-		c.evictAll()
+		c.Must(c.at().commitQueue(queueA, deviceGroup, 1))
+		c.EvictAll()
 		c.at().dispatchAll(queueA, "m2")
 
 		store.SetFaults(func(memstore.Request) memstore.Fault { return memstore.Fault{Err: fmt.Errorf("the store is down")} })
@@ -199,7 +200,7 @@ func TestLightQueuesAreReadFromTheArchiveAndAfterARestore(t *testing.T) {
 
 		c.restore()
 		at, err := c.at().queueOffset(protocol.CodeQueryConsumerOffset, queueA)
-		c.must(err)
+		c.Must(err)
 		c.at().dispatchAll(queueA, "m3")
 		c.at().wantQueue(queueA, at, "m1 m2 m3")
 		c.at().wantQueue(queueA, 3, "m0 m1 m2 m3") // an offset from before the restore skips nothing
@@ -214,7 +215,7 @@ func TestReadsOfLightQueuesAreChargedToTheParentTopic(t *testing.T) {
 		for range count {
 			to.dispatchAll(queueA, "m")
 		}
-		c.must(to.ask(admin.CodeSetQuota, &admin.QuotaHeader{Subject: "Topic:" + parentTopic, Limits: admin.QuotaLimits{admin.LimitConsumeMessages: 2}}, nil))
+		c.Must(to.ask(admin.CodeSetQuota, &admin.QuotaHeader{Subject: "Topic:" + parentTopic, Limits: admin.QuotaLimits{admin.LimitConsumeMessages: 2}}, nil))
 		for name, read := range map[string]func(from int) ([]message.Message, error){
 			"pull": func(from int) ([]message.Message, error) {
 				p, err := to.pullQueue(queueA, int64(from), 10*time.Second)
@@ -227,7 +228,7 @@ func TestReadsOfLightQueuesAreChargedToTheParentTopic(t *testing.T) {
 			began := time.Now()
 			for got := 0; got < count; {
 				messages, err := read(got)
-				c.must(err)
+				c.Must(err)
 				got += len(messages)
 			}
 			if took := time.Since(began); took < 3*time.Second {
@@ -240,26 +241,26 @@ func TestReadsOfLightQueuesAreChargedToTheParentTopic(t *testing.T) {
 func TestLightQueuesAreAssignedInEveryBrokerGroupOfTheirParent(t *testing.T) {
 	simulateGroups(t, []int{1, 1}, func(c *cluster) {
 		c.startWithParent()
-		c.must(c.groups[1].at().putTopic(parentTopic, 2, ""))
+		c.Must(c.via(c.Groups[1].Leader()).putTopic(parentTopic, 2, ""))
 		assigned := func() (all []protocol.QueueAssignment) {
 			request := protocol.QueryAssignmentRequest{Topic: queueB, ConsumerGroup: "g", ClientID: "c", MessageModel: "BROADCASTING"}
 			resp, err := c.at().invoke(protocol.CodeQueryAssignment, nil, request.Encode())
-			c.must(err)
+			c.Must(err)
 			var response protocol.QueryAssignmentResponse
-			c.must(response.Decode(resp.Body))
+			c.Must(response.Decode(resp.Body))
 			return response.Assignments
 		}
 		if got := assigned(); len(got) != 1 || got[0].MessageQueue != (protocol.MessageQueue{Topic: queueB, BrokerName: "g0"}) {
 			t.Errorf("without a parent: %+v", got)
 		}
 		c.at().dispatchAll(queueB, "first")
-		c.groups[1].at().dispatchAll(queueB, "second")
-		c.must(c.at().putGroup("g", nil))
-		c.must(c.at().ask(protocol.CodeSetMessageRequestMode, nil, protocol.RequestMode{Topic: queueB, ConsumerGroup: "g", Mode: protocol.ModePop}.Encode()))
+		c.via(c.Groups[1].Leader()).dispatchAll(queueB, "second")
+		c.Must(c.at().putGroup("g", nil))
+		c.Must(c.at().ask(protocol.CodeSetMessageRequestMode, nil, protocol.RequestMode{Topic: queueB, ConsumerGroup: "g", Mode: protocol.ModePop}.Encode()))
 		if got := assigned(); len(got) != 2 || got[1].MessageQueue != (protocol.MessageQueue{Topic: queueB, BrokerName: "g1"}) || got[1].Mode != protocol.ModePop {
 			t.Errorf("with a parent: %+v", got)
 		}
-		c.groups[1].at().wantQueue(queueB, 0, "second")
+		c.via(c.Groups[1].Leader()).wantQueue(queueB, 0, "second")
 	})
 }
 
@@ -268,7 +269,7 @@ func TestAdministrationOfLightQueues(t *testing.T) {
 		c.startWithParent()
 		to, leader := c.at(), c.at().firstLeader()
 		to.dispatchAll("%LMQ%a1,%LMQ%a2,%LMQ%a3,%LMQ%b", "m0", "m1")
-		c.must(to.send("other", "x", message.PropertyMultiDispatch, "%LMQ%a0"))
+		c.Must(to.send("other", "x", message.PropertyMultiDispatch, "%LMQ%a0"))
 		for request, want := range map[lightadmin.Request]string{
 			{Limit: 2}: "%LMQ%a0 %LMQ%a1, more: true, of 5",
 			{Topic: parentTopic, Prefix: "%LMQ%a", Limit: 2}:                   "%LMQ%a1 %LMQ%a2, more: true, of 4",
@@ -282,12 +283,12 @@ func TestAdministrationOfLightQueues(t *testing.T) {
 		_, err := to.listQueues(lightadmin.Request{Limit: lightadmin.LimitMax + 1})
 		c.refused(err, protocol.InvalidParameter, "limit")
 
-		c.must(to.commitQueue("%LMQ%b", "%LMQ%1", 1))
+		c.Must(to.commitQueue("%LMQ%b", "%LMQ%1", 1))
 		to.wantPopped("%LMQ%b", "%LMQ%2", 0, "m0", "maxMsgNums", 1)
 		wantConsumers := func(r lightadmin.Request, more bool, want ...lightadmin.Consumer) {
 			t.Helper()
 			r.Topic = "%LMQ%b"
-			d, err := lightadmin.Describe(c.ctx, leader, r)
+			d, err := lightadmin.Describe(c.Ctx, leader, r)
 			if err != nil || d.Parent != parentTopic || d.MaxOffset != 2 || d.More != more || !reflect.DeepEqual(d.Consumers, want) {
 				t.Errorf("%+v: %+v, %v", r, d, err)
 			}
@@ -295,7 +296,7 @@ func TestAdministrationOfLightQueues(t *testing.T) {
 		second := lightadmin.Consumer{Group: "%LMQ%2", Lag: 2, InFlight: 1}
 		wantConsumers(lightadmin.Request{Limit: 1}, true, lightadmin.Consumer{Group: "%LMQ%1", Offset: 1, Lag: 1})
 		wantConsumers(lightadmin.Request{After: "%LMQ%1"}, false, second)
-		c.must(lightadmin.Delete(c.ctx, leader, lightadmin.Request{Topic: "%LMQ%b", Group: "%LMQ%1"}))
+		c.Must(lightadmin.Delete(c.Ctx, leader, lightadmin.Request{Topic: "%LMQ%b", Group: "%LMQ%1"}))
 		wantConsumers(lightadmin.Request{}, false, second)
 
 		resp, err := to.invoke(placement.CodeHoldings, nil, []byte("{}"))
@@ -305,9 +306,9 @@ func TestAdministrationOfLightQueues(t *testing.T) {
 
 		c.enableAuthorization()
 		c.newUser("stranger")
-		c.must(to.as(c.client).ask(protocol.CodeAuthCreateACL, fields{"subject", "User:stranger"},
+		c.Must(to.as(c.Client).ask(protocol.CodeAuthCreateACL, fields{"subject", "User:stranger"},
 			[]byte(`{"subject":"User:stranger","policies":[{"entries":[{"resource":"Topic:%LMQ%*","actions":["All"],"decision":"Allow"}]}]}`)))
-		stranger := to.as(c.newClient("stranger", "stranger-password"))
+		stranger := to.as(c.NewClient("stranger", "stranger-password"))
 		for code, topics := range map[int32][]string{lightadmin.CodeList: {"", parentTopic}, lightadmin.CodeDescribe: {"%LMQ%b"}, lightadmin.CodeDelete: {"%LMQ%b"}} {
 			for _, topic := range topics {
 				c.refused(stranger.ask(code, &lightadmin.Request{Topic: topic}, nil), protocol.NoPermission, "no permission")
@@ -315,9 +316,9 @@ func TestAdministrationOfLightQueues(t *testing.T) {
 		}
 		leader = c.at().firstLeader()
 		for range 2 {
-			c.must(lightadmin.Delete(c.ctx, leader, lightadmin.Request{Topic: "%LMQ%b"}))
+			c.Must(lightadmin.Delete(c.Ctx, leader, lightadmin.Request{Topic: "%LMQ%b"}))
 		}
-		_, err = lightadmin.Describe(c.ctx, leader, lightadmin.Request{Topic: "%LMQ%b"})
+		_, err = lightadmin.Describe(c.Ctx, leader, lightadmin.Request{Topic: "%LMQ%b"})
 		c.refused(err, protocol.TopicNotExist, "does not exist")
 	})
 }

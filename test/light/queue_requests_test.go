@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -21,9 +22,9 @@ const (
 
 // startWithParent starts the cluster and creates parentTopic in its first broker group.
 func (c *cluster) startWithParent() {
-	c.t.Helper()
-	c.start()
-	c.must(c.at().putTopic(parentTopic, 2, ""))
+	c.T.Helper()
+	c.Start()
+	c.Must(c.at().putTopic(parentTopic, 2, ""))
 }
 
 // dispatch sends a message to parentTopic and lists it in light queues, whose names are separated by commas.
@@ -33,9 +34,9 @@ func (to target) dispatch(queues, body string, properties ...string) error {
 
 // dispatchAll is dispatch for several bodies that must be stored.
 func (to target) dispatchAll(queues string, bodies ...string) {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	for _, body := range bodies {
-		to.c.must(to.dispatch(queues, body))
+		to.c.Must(to.dispatch(queues, body))
 	}
 }
 
@@ -65,18 +66,18 @@ func numberField(resp *remoting.Command, name string) int64 {
 
 // wantQueue fails the test unless a light queue has these bodies from an offset on.
 func (to target) wantQueue(queue string, from int64, want string, more ...any) {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	var all []message.Message
 	for {
 		p, err := to.pullQueue(queue, from, 0, more...)
-		to.c.must(err)
+		to.c.Must(err)
 		if all = append(all, p.messages...); p.next == from {
 			break
 		}
 		from = p.next
 	}
 	if got := bodiesOf(all); got != want {
-		to.c.t.Fatalf("%s has %q, want %q", queue, got, want)
+		to.c.T.Fatalf("%s has %q, want %q", queue, got, want)
 	}
 }
 
@@ -90,9 +91,9 @@ func (to target) queueOffset(code int32, queue string, more ...any) (int64, erro
 }
 
 func (to target) wantOffset(code int32, queue string, want int64, more ...any) {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	if got, err := to.queueOffset(code, queue, more...); err != nil || got != want {
-		to.c.t.Fatalf("request %d for %s with %v: %d, %v; want %d", code, queue, more, got, err, want)
+		to.c.T.Fatalf("request %d for %s with %v: %d, %v; want %d", code, queue, more, got, err, want)
 	}
 }
 
@@ -114,10 +115,10 @@ func (to target) popQueue(queue, group string, wait time.Duration, more ...any) 
 }
 
 func (to target) wantPopped(queue, group string, wait time.Duration, want string, more ...any) []message.Message {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	got, err := to.popQueue(queue, group, wait, more...)
 	if err != nil || bodiesOf(got) != want {
-		to.c.t.Fatalf("%s popped %q from %s, want %q: %v", group, bodiesOf(got), queue, want, err)
+		to.c.T.Fatalf("%s popped %q from %s, want %q: %v", group, bodiesOf(got), queue, want, err)
 	}
 	return got
 }
@@ -134,20 +135,20 @@ func (to target) ackQueue(queue, group string, m message.Message) error {
 
 // firstLeader returns the leader of the first broker group, as the client of to reaches it.
 func (to target) firstLeader() admin.Leader {
-	return admin.RegisteredLeader(to.cl, clusterName, to.c.name)
+	return admin.RegisteredLeader(to.cl, simcluster.Name, to.c.Name)
 }
 
 func (to target) listQueues(r lightadmin.Request) (page lightadmin.Page, err error) {
-	return lightadmin.List(to.c.ctx, to.firstLeader(), r)
+	return lightadmin.List(to.c.Ctx, to.firstLeader(), r)
 }
 
 // wantQueues fails the test unless the broker group has exactly these light queues, separated by blanks.
 func (to target) wantQueues(want string) {
-	to.c.t.Helper()
+	to.c.T.Helper()
 	page, err := to.listQueues(lightadmin.Request{})
-	to.c.must(err)
+	to.c.Must(err)
 	if got := queueNames(page); got != want {
-		to.c.t.Fatalf("the light queues are %q, want %q", got, want)
+		to.c.T.Fatalf("the light queues are %q, want %q", got, want)
 	}
 }
 
@@ -166,6 +167,6 @@ func (c *cluster) inBackground(request func()) (wait func()) {
 		defer close(done)
 		request()
 	}()
-	c.run(50 * time.Millisecond)
+	c.Pass(50 * time.Millisecond)
 	return func() { <-done }
 }

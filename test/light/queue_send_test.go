@@ -18,10 +18,10 @@ func TestAMessageIsStoredOnceAndListedInEachLightQueue(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
 		c.at().dispatchAll(queueB, "b0")
-		c.must(c.follower().at().dispatch(queueA+","+queueB+","+queueA+",", "both", state.PropertyLightOffset, "7,7,7"))
+		c.Must(c.via(c.Follower()).dispatch(queueA+","+queueB+","+queueA+",", "both", state.PropertyLightOffset, "7,7,7"))
 		c.at().wantQueue(queueA, 0, "both")
 		p, err := c.at().pullQueue(queueB, 1, 0)
-		c.must(err)
+		c.Must(err)
 		m, properties := p.messages[0], message.ParseProperties(p.messages[0].Properties)
 		if m.Topic != parentTopic || m.QueueID != 0 || m.QueueOffset != 1 || !strings.HasPrefix(properties[state.PropertyLightOffset], "-1,1,") ||
 			!strings.HasPrefix(properties[message.PropertyMultiDispatch], queueA+","+queueB) {
@@ -30,7 +30,7 @@ func TestAMessageIsStoredOnceAndListedInEachLightQueue(t *testing.T) {
 		var stored []message.Message
 		for queue := range 2 {
 			p, err := c.at().pullQueue(parentTopic, 0, 0, "consumerGroup", "g", "queueId", queue)
-			c.must(err)
+			c.Must(err)
 			stored = append(stored, p.messages...)
 		}
 		if len(stored) != 2 || strings.Contains(stored[0].Properties+stored[1].Properties, state.PropertyLightOffset) {
@@ -49,11 +49,11 @@ func (to target) dispatchBatch(queues ...string) error {
 
 func TestRefusedSendsToLightQueuesStoreNothing(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = func(o *broker.Options) { o.LightQueuesMax = 3 }
+		c.configure(func(o *broker.Options) { o.LightQueuesMax = 3 })
 		c.startWithParent()
 		to := c.at()
-		c.must(to.putTopic("chat", 1, "+message.type=LITE"))
-		c.must(to.send("chat", "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, "%LMQ%chat,"+litetopic.Queue("chat", "s1")))
+		c.Must(to.putTopic("chat", 1, "+message.type=LITE"))
+		c.Must(to.send("chat", "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, "%LMQ%chat,"+litetopic.Queue("chat", "s1")))
 		const illegal, limit = protocol.MessageIllegal, protocol.LightQueueQuotaExceeded
 		for _, name := range []string{"a", "%LMQ%", "%LMQ%a/b", "%LMQ%a\n", "%LMQ%" + strings.Repeat("a", lightstate.NameBytesMax)} {
 			c.refused(to.dispatch(queueA+","+name, "x"), illegal, "the name of a light queue")
@@ -73,16 +73,16 @@ func TestRefusedSendsToLightQueuesStoreNothing(t *testing.T) {
 		c.refused(to.dispatchBatch(queueA, "%LMQ%chat"), illegal, "another topic")
 		c.refused(to.putTopic(queueA, 1, ""), protocol.InvalidParameter, "needs no creation")
 		c.refused(to.send(queueA, "x"), protocol.InvalidParameter, "needs no creation")
-		c.run(2 * time.Second)
+		c.Pass(2 * time.Second)
 		for queue := range 2 {
 			to.wantOffset(protocol.CodeGetMaxOffset, parentTopic, 0, "queueId", queue)
 		}
 
-		c.must(to.dispatchBatch("", queueA, "", queueA))
+		c.Must(to.dispatchBatch("", queueA, "", queueA))
 		to.dispatchAll(queueA, "at-the-limit")
 		to.wantQueue(queueA, 0, "part1 part3 at-the-limit")
 		c.refused(to.commitQueue(queueB, deviceGroup, 0), limit, "limits.light_queues")
-		c.must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueA}, nil))
+		c.Must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueA}, nil))
 		to.dispatchAll(queueB, "room-again")
 	})
 }
@@ -91,21 +91,21 @@ func TestPendingMessagesAreListedWhenTheyAreReleased(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
 		to := c.at()
-		c.must(to.dispatch(queueA, "delayed", message.PropertyDelay, "2"))
-		c.must(to.dispatch(queueA, "scheduled", message.PropertyTimerDelaySec, "8"))
+		c.Must(to.dispatch(queueA, "delayed", message.PropertyDelay, "2"))
+		c.Must(to.dispatch(queueA, "scheduled", message.PropertyTimerDelaySec, "8"))
 		for body, outcome := range map[string]int32{"committed": message.FlagCommit, "rolled-back": message.FlagRollback} {
 			resp, err := to.sendTo(parentTopic, 0, body, message.PropertyMultiDispatch, queueB, message.PropertyTransaction, "true", message.PropertyProducerGroup, "p")
-			c.must(err)
+			c.Must(err)
 			id, _ := resp.Ext.Get("msgId")
 			var position int64
 			_, err = fmt.Sscanf(id[len(id)-16:], "%x", &position)
-			c.must(err)
-			c.must(to.ask(protocol.CodeEndTransaction, fields{"topic", parentTopic, "producerGroup", "p", "tranStateTableOffset", numberField(resp, "queueOffset"),
+			c.Must(err)
+			c.Must(to.ask(protocol.CodeEndTransaction, fields{"topic", parentTopic, "producerGroup", "p", "tranStateTableOffset", numberField(resp, "queueOffset"),
 				"commitLogOffset", position, "commitOrRollback", outcome}, nil))
 		}
 		to.wantQueue(queueA, 0, "")
-		c.leader().crash()
-		c.run(15 * time.Second)
+		c.Leader().Node.Crash()
+		c.Pass(15 * time.Second)
 		c.at().wantQueue(queueA, 0, "delayed scheduled")
 		c.at().wantQueue(queueB, 0, "committed")
 	})
@@ -113,7 +113,7 @@ func TestPendingMessagesAreListedWhenTheyAreReleased(t *testing.T) {
 
 func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = func(o *broker.Options) { o.LightQueuesMax = 24 }
+		c.configure(func(o *broker.Options) { o.LightQueuesMax = 24 })
 		c.startWithParent()
 		to := c.at()
 		names := func(prefix string, count int) (list string) {
@@ -127,28 +127,28 @@ func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
 		for _, kind := range kinds {
 			c.refused(to.dispatch(names("a", 9), "x", kind...), limit, "the limits are 8")
 			c.refused(to.dispatch(names(strings.Repeat("a", 600), 2), "x", kind...), limit, "the limits are 8")
-			c.must(to.dispatch(names(kind[0], 8), "pending", kind...))
+			c.Must(to.dispatch(names(kind[0], 8), "pending", kind...))
 		}
 		to.dispatchAll(names("ordinary", 24), "m")
 		for _, kind := range kinds { // a queue that exists now may be gone at the release
 			c.refused(to.dispatch("%LMQ%ordinary0", "x", kind...), limit, "3 delayed, scheduled or half messages")
 		}
-		c.must(to.send(parentTopic, "unlisted", kinds[0]...))
+		c.Must(to.send(parentTopic, "unlisted", kinds[0]...))
 
-		c.run(10 * time.Second)
+		c.Pass(10 * time.Second)
 		for _, kind := range kinds[:2] {
 			to.wantQueue("%LMQ%"+kind[0]+"7", 0, "pending")
 			c.refused(to.dispatch(queueA, "x", kind...), limit, "limit of 24")
-			c.must(to.dispatch("%LMQ%ordinary0", "room-again", kind...))
+			c.Must(to.dispatch("%LMQ%ordinary0", "room-again", kind...))
 		}
 	})
 }
 
 func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.start()
+		c.Start()
 		to := c.at()
-		c.must(to.putTopic("chat", 1, "+message.type=LITE"))
+		c.Must(to.putTopic("chat", 1, "+message.type=LITE"))
 		for name, value := range map[string]string{message.PropertyMultiDispatch: queueA, message.PropertyLiteTopic: "s1"} {
 			send := func(parts ...string) error {
 				var body []byte
@@ -160,7 +160,7 @@ func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 			for _, parts := range [][]string{{"", ""}, {value, ""}, {value + "x", value}} {
 				c.refused(send(parts...), protocol.MessageIllegal, name+" is refused in the header")
 			}
-			c.must(send(value, value))
+			c.Must(send(value, value))
 		}
 		to.wantOffset(protocol.CodeGetMaxOffset, "chat", 4)
 		to.wantQueue(queueA, 0, "m m")
@@ -173,7 +173,7 @@ func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 		for _, lite := range []string{"s2", "s3"} {
 			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte(lite), Properties: migrated(lite)})
 		}
-		c.must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
+		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
 		to.wantQueue(litetopic.Queue("chat", "s3"), 0, "s3")
 	})
 }
@@ -182,27 +182,27 @@ func TestCopiesAreNotListedAgain(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		c.startWithParent()
 		to := c.at()
-		c.must(to.putTopic("chat", 1, "+message.type=LITE"))
-		c.must(to.putGroup("g", nil))
+		c.Must(to.putTopic("chat", 1, "+message.type=LITE"))
+		c.Must(to.putGroup("g", nil))
 		to.dispatchAll(queueA, "original")
 		p, err := to.pullQueue(queueA, 0, 0)
-		c.must(err)
+		c.Must(err)
 		for _, level := range []int{1, -1} {
-			c.must(to.ask(protocol.CodeConsumerSendMsgBack, fields{"group", "g", "offset", int64(p.messages[0].PhysicalOffset), "delayLevel", level}, nil))
+			c.Must(to.ask(protocol.CodeConsumerSendMsgBack, fields{"group", "g", "offset", int64(p.messages[0].PhysicalOffset), "delayLevel", level}, nil))
 		}
 		for _, delay := range []string{"0", "1"} {
-			c.must(to.send("%RETRY%g", "retry", message.PropertyMultiDispatch, queueB, message.PropertyDelay, delay))
+			c.Must(to.send("%RETRY%g", "retry", message.PropertyMultiDispatch, queueB, message.PropertyDelay, delay))
 			for _, mark := range []string{message.PropertyMirroredFrom, message.PropertyDeadLetter} {
-				c.must(to.dispatch(queueA+","+queueB, "copy", mark, "x", message.PropertyDelay, delay))
+				c.Must(to.dispatch(queueA+","+queueB, "copy", mark, "x", message.PropertyDelay, delay))
 			}
 		}
-		c.must(to.send("chat", "migrated", message.PropertyMirroredFrom, "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, queueB))
+		c.Must(to.send("chat", "migrated", message.PropertyMirroredFrom, "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, queueB))
 		for range 2 {
-			c.must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01"))
-			c.must(to.putTopic("chat", 1, "+dedup.window=1m"))
+			c.Must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01"))
+			c.Must(to.putTopic("chat", 1, "+dedup.window=1m"))
 		}
-		c.must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01")) // a duplicate of the second
-		c.run(2 * time.Second)
+		c.Must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01")) // a duplicate of the second
+		c.Pass(2 * time.Second)
 		to.wantOffset(protocol.CodeGetMaxOffset, "%RETRY%g", 3)
 		to.wantQueues(litetopic.Queue("chat", "s1") + " " + queueA)
 		to.wantQueue(queueA, 0, "original")
@@ -212,7 +212,7 @@ func TestCopiesAreNotListedAgain(t *testing.T) {
 
 func TestLightQueuesWaitForTheUpgrade(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure = func(o *broker.Options) { o.Raft.Level = state.LevelTopicKinds - 1 }
+		c.configure(func(o *broker.Options) { o.Raft.Level = state.LevelTopicKinds - 1 })
 		c.startWithParent()
 		to := c.at()
 		const text = "release 0.7"
@@ -224,14 +224,14 @@ func TestLightQueuesWaitForTheUpgrade(t *testing.T) {
 		c.refused(err, protocol.ServiceNotAvailable, text)
 		_, err = to.pullQueue(queueA, 0, 0)
 		c.refused(err, protocol.ServiceNotAvailable, text)
-		c.must(to.send("%LMQ%old", "ordinary"))
+		c.Must(to.send("%LMQ%old", "ordinary"))
 
-		c.leader().crash()
-		c.configure = nil
-		c.start()
-		c.until(func() string { return unless(c.at().dispatch(queueA, "new") == nil, "light queues are refused") })
+		c.Leader().Node.Crash()
+		c.configure(nil)
+		c.Start()
+		c.Until(func() string { return unless(c.at().dispatch(queueA, "new") == nil, "light queues are refused") })
 		to.wantQueue(queueA, 0, "new")
-		c.must(to.putTopic("%LMQ%old", 2, ""))
+		c.Must(to.putTopic("%LMQ%old", 2, ""))
 		to.wantQueue("%LMQ%old", 0, "ordinary", "consumerGroup", "g")
 		to.wantOffset(protocol.CodeGetMaxOffset, "%LMQ%old", 1)
 		c.refused(to.dispatch("%LMQ%old", "x"), protocol.MessageIllegal, "is an ordinary topic")
@@ -241,14 +241,14 @@ func TestLightQueuesWaitForTheUpgrade(t *testing.T) {
 func TestTenantsOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
-		c.must(c.at().putTopic("chat", 1, "+message.type=LITE"))
-		c.must(c.at().putTopic("other", 1, ""))
+		c.Must(c.at().putTopic("chat", 1, "+message.type=LITE"))
+		c.Must(c.at().putTopic("other", 1, ""))
 		c.enableAuthorization()
 		owner := c.newUser("owner", "Topic:"+parentTopic, "Topic:chat", "Topic:%LMQ%a*", "Group:%LMQ%*")
 		onlyName := c.newUser("name", "Topic:other", "Topic:%LMQ%*", "Group:%LMQ%*")
 		onlyParent := c.newUser("parent", "Topic:"+parentTopic, "Group:%LMQ%*")
-		c.run(time.Second)
-		lite, to := litetopic.Queue("chat", "s1"), c.follower().at()
+		c.Pass(time.Second)
+		lite, to := litetopic.Queue("chat", "s1"), c.via(c.Follower())
 
 		var early [2]error // wait while the queue has no parent yet
 		endPull := c.inBackground(func() { _, early[0] = c.at().as(onlyName).pullQueue(queueA, 0, 10*time.Second) })
@@ -260,7 +260,7 @@ func TestTenantsOfLightQueues(t *testing.T) {
 			c.refused(err, protocol.NoPermission, "Topic:"+parentTopic)
 		}
 
-		c.must(to.as(owner).send("chat", "lite", message.PropertyLiteTopic, "s1"))
+		c.Must(to.as(owner).send("chat", "lite", message.PropertyLiteTopic, "s1"))
 		c.refused(to.as(onlyParent).dispatch(queueA, "x"), protocol.NoPermission, "Topic:"+queueA)
 		c.refused(to.as(onlyParent).dispatch(queueA, "x", message.PropertyDelay, "1"), protocol.NoPermission, "Topic:"+queueA)
 		c.refused(to.as(onlyName).send("other", "x", message.PropertyMultiDispatch, queueA), protocol.MessageIllegal, "another topic")
@@ -277,9 +277,9 @@ func TestTenantsOfLightQueues(t *testing.T) {
 				} {
 					c.refused(stranger.ask(code, header, nil), protocol.NoPermission, "no permission")
 				}
-				c.run(time.Second) // for so long after a failed query of its offset, a client is not told the end of a queue
+				c.Pass(time.Second) // for so long after a failed query of its offset, a client is not told the end of a queue
 			}
 		}
-		c.must(to.as(owner).ackQueue(queueA, deviceGroup, popped[0]))
+		c.Must(to.as(owner).ackQueue(queueA, deviceGroup, popped[0]))
 	})
 }

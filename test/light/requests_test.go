@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -19,8 +20,8 @@ type target struct {
 	addr string
 }
 
-func (m *member) at() target { return target{m.g.c, m.g.c.client, m.address()} }
-func (g *group) at() target  { return g.leader().at() }
+func (c *cluster) via(m *simcluster.Member) target { return target{c, c.Client, m.Address} }
+func (c *cluster) at() target                      { return c.via(c.Leader()) }
 
 // as returns a target that sends through another client.
 func (to target) as(cl *client.Client) target { return target{to.c, cl, to.addr} }
@@ -37,7 +38,7 @@ func (f fields) AppendFields(dst protocol.Fields) protocol.Fields {
 
 // invoke sends a request. The response codes in ok are no error.
 func (to target) invoke(code int32, header protocol.Header, body []byte, ok ...int32) (*remoting.Command, error) {
-	return to.cl.Invoke(to.c.ctx, to.addr, code, header, body, ok...)
+	return to.cl.Invoke(to.c.Ctx, to.addr, code, header, body, ok...)
 }
 
 func (to target) ask(code int32, header protocol.Header, body []byte) error {
@@ -47,9 +48,9 @@ func (to target) ask(code int32, header protocol.Header, body []byte) error {
 
 // refused fails the test unless err is a response with the given code whose remark contains text.
 func (c *cluster) refused(err error, code int32, text string) {
-	c.t.Helper()
+	c.T.Helper()
 	if resp, ok := errors.AsType[*client.ResponseError](err); !ok || resp.Code != code || !strings.Contains(resp.Remark, text) {
-		c.t.Fatalf("got %v, want code %d with %q", err, code, text)
+		c.T.Fatalf("got %v, want code %d with %q", err, code, text)
 	}
 }
 
@@ -91,10 +92,10 @@ func (to target) sendTo(topic string, queue int32, body string, properties ...st
 
 // decodeMessages decodes the body of the response to a pull or pop.
 func (c *cluster) decodeMessages(body []byte) (all []message.Message) {
-	c.t.Helper()
+	c.T.Helper()
 	for len(body) > 0 {
 		m, size, err := message.DecodeStored(body)
-		c.must(err)
+		c.Must(err)
 		all, body = append(all, m), body[size:]
 	}
 	return all
@@ -109,22 +110,22 @@ func bodiesOf(messages []message.Message) string {
 	return strings.Join(all, " ")
 }
 
-// enableAuthorization creates a super user, turns authorization on, and makes c.client sign as that user.
+// enableAuthorization creates a super user, turns authorization on, and makes c.Client sign as that user.
 func (c *cluster) enableAuthorization() {
-	c.t.Helper()
-	c.must(c.at().ask(protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: "operator", SecretKey: "operator-password", Admin: true}, nil))
-	c.client = c.newClient("operator", "operator-password")
-	c.must(c.at().ask(protocol.CodeUpdateBrokerConfig, nil, []byte("authorizationEnabled=true")))
+	c.T.Helper()
+	c.Must(c.at().ask(protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: "operator", SecretKey: "operator-password", Admin: true}, nil))
+	c.Client = c.NewClient("operator", "operator-password")
+	c.Must(c.at().ask(protocol.CodeUpdateBrokerConfig, nil, []byte("authorizationEnabled=true")))
 }
 
 // newUser creates a user who may publish to and consume from resources such as "Topic:a*" and "Group:g", and returns a client that signs as that user.
 func (c *cluster) newUser(name string, resources ...string) *client.Client {
-	c.t.Helper()
+	c.T.Helper()
 	password := name + "-password"
-	c.must(c.at().ask(protocol.CodeAuthCreateUser, fields{"username", name}, fmt.Appendf(nil, `{"username":%q,"password":%q,"userType":"Normal"}`, name, password)))
+	c.Must(c.at().ask(protocol.CodeAuthCreateUser, fields{"username", name}, fmt.Appendf(nil, `{"username":%q,"password":%q,"userType":"Normal"}`, name, password)))
 	for _, resource := range resources {
-		c.must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:" + name}, fmt.Appendf(nil,
+		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:" + name}, fmt.Appendf(nil,
 			`{"subject":"User:%s","policies":[{"policyType":"Custom","entries":[{"resource":%q,"actions":["Pub","Sub"],"decision":"Allow"}]}]}`, name, resource)))
 	}
-	return c.newClient(name, password)
+	return c.NewClient(name, password)
 }

@@ -29,16 +29,16 @@ func TestHistories(t *testing.T) {
 			simulate(t, 3, func(g *group) {
 				rng, l := rand.New(rand.NewPCG(seed, 0)), &ledger{owed: map[string]int32{}}
 				for round := range uint64(4) {
-					working, stop := context.WithCancel(g.ctx)
+					working, stop := context.WithCancel(g.Ctx)
 					var clients sync.WaitGroup
 					clients.Go(func() { l.produce(working, g, rand.New(rand.NewPCG(seed, 1+2*round))) })
 					clients.Go(func() { l.consume(working, g, rand.New(rand.NewPCG(seed, 2+2*round))) })
-					pass(time.Duration(100+rng.IntN(200)) * time.Millisecond)
+					g.Pass(time.Duration(100+rng.IntN(200)) * time.Millisecond)
 					g.disturb(rng)
-					pass(200 * time.Millisecond)
+					g.Pass(200 * time.Millisecond)
 					stop()
 					clients.Wait()
-					pass(2 * invisible)
+					g.Pass(2 * invisible)
 					for range 3 {
 						l.popInOrder(g, 1+rng.Int32N(8))
 					}
@@ -46,7 +46,7 @@ func TestHistories(t *testing.T) {
 				for l.popInOrder(g, 32) {
 				}
 				if len(l.owed) > 0 || l.sent == 0 {
-					g.t.Errorf("of %d messages, these were lost: %v", l.sent, l.owed)
+					g.T.Errorf("of %d messages, these were lost: %v", l.sent, l.owed)
 				}
 			})
 		})
@@ -55,14 +55,14 @@ func TestHistories(t *testing.T) {
 
 // disturb crashes the leader or has it hand over, and returns when all members serve again.
 func (g *group) disturb(rng *rand.Rand) {
-	if leader := g.leader(); leader == g.entry || rng.IntN(3) == 0 {
-		_ = leader.broker.Node().TransferLeadership(g.ctx, "") // a failed transfer is a disturbance too
+	if leader := g.Leader(); leader == g.entry || rng.IntN(3) == 0 {
+		_ = leader.Broker().Node().TransferLeadership(g.Ctx, "") // a failed transfer is a disturbance too
 	} else {
-		g.crash(leader, rng)
-		pass(time.Duration(rng.IntN(1000)) * time.Millisecond)
-		g.boot(leader)
+		g.Rand = rng
+		leader.Node.Crash()
+		g.Pass(time.Duration(rng.IntN(1000)) * time.Millisecond)
 	}
-	g.awaitServing()
+	g.Start()
 }
 
 func (l *ledger) produce(ctx context.Context, g *group, rng *rand.Rand) {
@@ -99,15 +99,15 @@ func (l *ledger) consume(ctx context.Context, g *group, rng *rand.Rand) {
 // popInOrder pops and acknowledges messages, and reports whether there were any. No other client may be working.
 func (l *ledger) popInOrder(g *group, most int32) bool {
 	all, err := g.tryPop(protocol.AnyQueue, most)
-	g.must(err)
+	g.Must(err)
 	for i := range all {
 		delete(l.owed, string(all[i].Body))
 		for body, level := range l.owed {
 			if level > all[i].QueueID {
-				g.t.Fatalf("message %s of priority %d came before message %s of priority %d", all[i].Body, all[i].QueueID, body, level)
+				g.T.Fatalf("message %s of priority %d came before message %s of priority %d", all[i].Body, all[i].QueueID, body, level)
 			}
 		}
-		g.must(g.ack(&all[i]))
+		g.Must(g.ack(&all[i]))
 	}
 	return len(all) > 0
 }

@@ -18,21 +18,21 @@ import (
 const refused = -1
 
 func (g *group) expectQueue(what string, h *protocol.SendMessageHeader, body []byte, want int32) {
-	g.t.Helper()
+	g.T.Helper()
 	stored, err := g.trySend(h, body)
 	if want == refused && client.IsCode(err, protocol.MessageIllegal) && strings.Contains(err.Error(), message.PropertyPriority) {
 		return
 	}
 	if err != nil || stored.QueueID != want {
-		g.t.Errorf("%s: queue %d, %v; want queue %d", what, stored.QueueID, err, want)
+		g.T.Errorf("%s: queue %d, %v; want queue %d", what, stored.QueueID, err, want)
 	}
 }
 
 // The requests go through a follower, as those of a producer that uses a follower alias.
 func TestThePriorityChoosesTheQueue(t *testing.T) {
 	simulate(t, 3, func(g *group) {
-		g.entry = g.members[slices.IndexFunc(g.members, func(m *member) bool { return m != g.leader() })]
-		g.must(g.putTopic("plain", levels, levels, ""))
+		g.entry = g.Follower()
+		g.Must(g.putTopic("plain", levels, levels, ""))
 		word, keyed := properties(message.PropertyPriority, "high"), properties(message.PropertyShardingKey, "k")
 		redriven, migrated := properties(message.PropertyDeadLetter, "G/g0/0/0"), properties(message.PropertyMirroredFrom, "T@a@1@0")
 		for _, tt := range []struct {
@@ -85,7 +85,7 @@ func TestThePriorityChoosesTheQueue(t *testing.T) {
 
 func TestARepeatedIdempotentSendIsStoredOnce(t *testing.T) {
 	simulate(t, 1, func(g *group) {
-		g.must(g.putTopic(topic, levels, levels, "+dedup.window=2m"))
+		g.Must(g.putTopic(topic, levels, levels, "+dedup.window=2m"))
 		h := sendHeader(topic, withPriority(2)+properties(message.PropertyUniqueKey, "A1"))
 		for h.QueueID = range int32(levels) {
 			g.expectQueue("an attempt", h, []byte("once"), 2)
@@ -103,7 +103,7 @@ func TestPopsTakeTheMostUrgentFirst(t *testing.T) {
 			}
 			g.expectPop(1, "3a")
 			g.expectPop(3, "2a", "2b", "1a")
-			pass(invisible + time.Second)
+			g.Pass(invisible + time.Second)
 			g.expectPop(32, "3a", "2a", "2b", "1a", "0a", "0b") // redeliveries keep their place
 		})
 	}
@@ -123,20 +123,20 @@ func TestAPopThatNamesAQueueGetsOnlyThatPriority(t *testing.T) {
 func TestPopConsumersAreAssignedAllPriorities(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		mode := protocol.RequestMode{Topic: topic, ConsumerGroup: consumerGroup, Mode: protocol.ModePop, ShareQueues: 1}
-		g.must(g.ask(protocol.CodeSetMessageRequestMode, nil, mode.Encode()))
+		g.Must(g.ask(protocol.CodeSetMessageRequestMode, nil, mode.Encode()))
 		for i := range levels {
-			c, err := client.New(client.Options{NameServers: []string{nameServer}, Dial: g.net.Host("10.2.0.1").Dial})
-			g.must(err)
+			c, err := client.New(client.Options{NameServers: g.NameServers, Dial: g.Net.Host("10.2.0.1").Dial})
+			g.Must(err)
 			defer c.Close()
 			heartbeat := protocol.HeartbeatData{ClientID: fmt.Sprint("c", i), ConsumerDataSet: []protocol.ConsumerData{{GroupName: consumerGroup, ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
-			_, err = c.Invoke(g.ctx, g.entry.addr(), protocol.CodeHeartBeat, nil, heartbeat.Encode())
-			g.must(err)
+			_, err = c.Invoke(g.Ctx, g.entry.Address, protocol.CodeHeartBeat, nil, heartbeat.Encode())
+			g.Must(err)
 		}
 		query := protocol.QueryAssignmentRequest{Topic: topic, ConsumerGroup: consumerGroup, ClientID: "c0", StrategyName: "AVG", MessageModel: "CLUSTERING"}
-		resp, err := g.client.Invoke(g.ctx, g.entry.addr(), protocol.CodeQueryAssignment, nil, query.Encode())
-		g.must(err)
+		resp, err := g.Client.Invoke(g.Ctx, g.entry.Address, protocol.CodeQueryAssignment, nil, query.Encode())
+		g.Must(err)
 		var got protocol.QueryAssignmentResponse
-		g.must(got.Decode(resp.Body))
+		g.Must(got.Decode(resp.Body))
 		if len(got.Assignments) != 1 || got.Assignments[0].MessageQueue.QueueID != protocol.AnyQueue {
 			t.Errorf("assigned: %+v", got.Assignments)
 		}
@@ -150,7 +150,7 @@ func TestTheRetryTopicIsReadAtThePriorityOfItsMessages(t *testing.T) {
 			h := sendHeader(message.RetryTopic(consumerGroup), withPriority(p)+properties(message.PropertyRetryTopic, topic))
 			h.QueueID = 0
 			_, err := g.trySend(h, []byte(body))
-			g.must(err)
+			g.Must(err)
 		}
 		for p := range levels {
 			g.send(fmt.Sprint(p), p)
@@ -167,12 +167,12 @@ func TestTheRetryTopicIsReadAtThePriorityOfItsMessages(t *testing.T) {
 
 func TestDelayedMessagesKeepTheirPriorityWhenTheTopicShrinks(t *testing.T) {
 	simulate(t, 1, func(g *group) {
-		g.must(g.putTopic(topic, 8, 8, ""))
+		g.Must(g.putTopic(topic, 8, 8, ""))
 		g.send("delayed 4", 4, message.PropertyDelay, "1")
 		g.send("scheduled 2", 2, message.PropertyTimerDelaySec, "2")
-		g.must(g.putTopic(topic, levels, levels, ""))
+		g.Must(g.putTopic(topic, levels, levels, ""))
 		g.send("1", 1)
-		pass(4 * time.Second)
+		g.Pass(4 * time.Second)
 		g.expectPop(32, "delayed 4", "scheduled 2", "1")
 	})
 }
@@ -183,14 +183,14 @@ func TestACommittedMessageKeepsItsPriority(t *testing.T) {
 			h := sendHeader(topic, more+properties(message.PropertyPriority, body, message.PropertyTransaction, "true", message.PropertyProducerGroup, "P"))
 			h.SysFlag = message.FlagPrepared
 			half, err := g.trySend(h, []byte(body))
-			g.must(err)
+			g.Must(err)
 			_, position, err := message.ParseOffsetID(half.MsgID)
-			g.must(err)
-			g.must(g.ask(protocol.CodeEndTransaction, &protocol.EndTransactionHeader{ProducerGroup: "P", HalfOffset: half.QueueOffset, Position: int64(position), Outcome: message.FlagCommit}, nil))
+			g.Must(err)
+			g.Must(g.ask(protocol.CodeEndTransaction, &protocol.EndTransactionHeader{ProducerGroup: "P", HalfOffset: half.QueueOffset, Position: int64(position), Outcome: message.FlagCommit}, nil))
 		}
 		g.send("1", 1)
 		g.send("later 2", 2, message.PropertyTimerDelaySec, "3")
-		pass(4 * time.Second)
+		g.Pass(4 * time.Second)
 		g.expectPop(32, "3", "2", "later 2", "1")
 	})
 }
@@ -198,7 +198,7 @@ func TestACommittedMessageKeepsItsPriority(t *testing.T) {
 func TestQueuesThatAreBeingDrainedComeFirst(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.send("old 3", 3)
-		g.must(g.putTopic(topic, levels, 2, ""))
+		g.Must(g.putTopic(topic, levels, 2, ""))
 		g.send("0", 0)
 		g.send("new 3", 3)
 		g.expectPop(32, "old 3", "new 3", "0")

@@ -68,9 +68,8 @@ func (g *group) restoreFromBucket(o restore.Options) (_ *restore.Result, err err
 
 // rehearse restores the backup read-only into a directory that it discards.
 func (g *group) rehearse(skipDamaged bool) (*restore.Result, error) {
-	scratch := &group{t: g.t, ctx: g.ctx, store: g.store}
-	scratch.members = []*member{{g: scratch, name: "scratch"}}
-	scratch.members[0].wipe()
+	scratch, stop := newGroup(g.t, 1, g.store)
+	defer stop()
 	return scratch.restoreFromBucket(restore.Options{ReadOnly: true, SkipDamaged: skipDamaged})
 }
 

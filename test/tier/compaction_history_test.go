@@ -39,7 +39,7 @@ func TestCompactionHistories(t *testing.T) {
 				}
 				g.crash()
 				for _, m := range g.members {
-					_, err := state.VerifyDir(m.disk, "/data", m.databases)
+					_, err := state.VerifyDir(m.disk, memberDir, m.raftOptions().RealDir)
 					g.must(err)
 				}
 			})

@@ -43,7 +43,7 @@ func TestCompactionKeepsTheLastValuesAcrossFailOverAndReplacement(t *testing.T) 
 		g.checkLastValues(stateQueue)
 		g.crash()
 		for _, m := range g.members {
-			_, err := state.VerifyDir(m.disk, "/data", m.databases)
+			_, err := state.VerifyDir(m.disk, memberDir, m.raftOptions().RealDir)
 			g.must(err)
 		}
 	})
@@ -279,7 +279,7 @@ func TestRecoveryFromAMemberThatLacksSurvivors(t *testing.T) {
 			return unless(s.SkipHole(keyOf(s, stateQueue), 0) == 2, "readers wait for lost messages")
 		})
 
-		next.members = append(next.members, &member{g: next, name: "n1", host: "10.0.0.2"})
+		next.addMember()
 		next.members[1].replace() // its log begins at the same snapshot
 		next.putTopic(stateQueue.Topic, 2, "+retention=1m")
 		next.put(stateQueue, 100, "new", "new")

@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -103,9 +102,7 @@ func TestRecoveredGroupClaimsTheArchiveOnce(t *testing.T) {
 		g.evictAll()
 		g.send(q, 5, 100)
 		g.crash()
-		survivor, err := raftlog.OpenSurvivor(g.members[0].raftOptions())
-		g.must(err)
-		g.must(errors.Join(survivor.Recover(), survivor.Close()))
+		g.members[0].Recover()
 		lost := false
 		g.store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
 			if r.Method == "PutIfAbsent" && !lost {

@@ -26,7 +26,7 @@ func TestCopyOfTheDisksDeletesNothing(t *testing.T) {
 		g.evictAll()
 		clone, stop := g.successor(1)
 		defer stop()
-		clone.members[0].disk, clone.members[0].databases = g.members[0].disk.KillClone(), g.members[0].copyDatabases()
+		clone.members[0].Node.Storage = g.members[0].Node.Snapshot()
 		g.send(q, 5, 100)
 		g.evictAll()
 		g.awaitBackupOf(g.state().Archive().Boundary)
@@ -62,7 +62,7 @@ func TestLeaderWithAShorterLogArchivesNothing(t *testing.T) {
 		g.run(5 * time.Second)
 		g.crash()
 		for _, m := range g.members {
-			g.must(m.disk.RemoveAll(fmt.Sprintf("/data/images/%020d", first)))
+			g.must(m.disk.RemoveAll(fmt.Sprintf(memberDir+"/images/%020d", first)))
 		}
 		g.start()
 		complete, replaced := g.leader(), g.follower()
@@ -89,13 +89,13 @@ func (g *group) corrupt(q client.Queue, at offset.Queue) {
 	units, err := g.state().Units(nil, g.key(q), at, 1)
 	g.must(err)
 	position, disk := int64(units[0].Position)+int64(units[0].Size)/2, g.members[0].disk
-	names, err := disk.List("/data/commitlog")
+	names, err := disk.List(memberDir + "/commitlog")
 	g.must(err)
 	slices.Sort(names)
 	for _, name := range slices.Backward(names) {
 		var first int64
 		if _, err := fmt.Sscanf(name, "%020d", &first); err == nil && len(name) == 20 && first <= position {
-			g.must(disk.FlipBit("/data/commitlog/"+name, (commitlog.SegmentHeaderSize+position-first)*8))
+			g.must(disk.FlipBit(memberDir+"/commitlog/"+name, (commitlog.SegmentHeaderSize+position-first)*8))
 			return
 		}
 	}
