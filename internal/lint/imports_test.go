@@ -39,7 +39,7 @@ var arrows = map[string][]string{
 	"cmd/internal/tiercmd":       {"cmd/internal/command", "broker", "console", "internal/health", "internal/when"},
 	"cmd/internal/dlq":           {"cmd/internal/command", "internal/when", "client", "internal/admin/deadletter"},
 	"internal/admin":             {"internal/loss", "client", "remoting", "remoting/protocol", "remoting/message", "internal/offset", "internal/when"},
-	"internal/admin/deadletter":  {"internal/admin", "client", "internal/deadletter", "internal/litegroup", "remoting/protocol", "remoting/message", "internal/offset"},
+	"internal/admin/deadletter":  {"internal/wait", "internal/admin", "client", "internal/deadletter", "internal/litegroup", "remoting/protocol", "remoting/message", "internal/offset"},
 	"internal/admin/placement":   {"client", "remoting/protocol", "remoting/message", "internal/queuelayout", "broker/state/compacted"},
 	"internal/namesrvkv":         {},
 	"internal/statictopic":       {},

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	view "github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -48,7 +49,8 @@ type Resender struct {
 	unfit    unfit
 	gone     sync.Map // topics that letters came from and no NameServer knows, with the error that says so
 
-	looked       sync.Once
+	looking      wait.Lock // guards looked and diverted, and is held during a request
+	looked       bool
 	diverted     error // see arrived
 	sent, before atomic.Int64
 }
@@ -61,7 +63,7 @@ var (
 // Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter that cannot be sent holds up no other; the error
 // at the end names the first of them. A dry run leaves them out.
 func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
-	s.started = time.Now().Format(time.RFC3339Nano)
+	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
 	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
 	err := s.Reader.Read(ctx, func(all []Found) error {
 		return s.together(slices.DeleteFunc(all, cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
@@ -276,12 +278,15 @@ func (s *Resender) arrived(ctx context.Context, r client.SendResult) error {
 	if s.ToTopic {
 		return nil
 	}
-	s.looked.Do(func() {
+	s.looking.Lock()
+	defer s.looking.Unlock()
+	if !s.looked {
+		s.looked = true
 		m, err := s.Reader.Client.Admin().ViewMessage(ctx, r.OffsetID, r.Addr)
 		if err == nil && message.IsDLQTopic(m.Topic) {
 			s.diverted = fmt.Errorf("consumer group %s %w", s.Reader.Group, ErrOrderly)
 		}
-	})
+	}
 	return s.diverted
 }
 
