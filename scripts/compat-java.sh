@@ -10,6 +10,7 @@
 #   compat-java.sh VERSION NAMESRV backlog TOPIC GROUP USER PASSWORD   ordered sends and a lagging consumer, until the input ends (OrderedLoad.java)
 #   compat-java.sh VERSION NAMESRV priorities TOPIC GROUP BACKLOG   priority messages and a pop consumer (PriorityRun.java)
 #   compat-java.sh VERSION NAMESRV light PARENT QUEUE POP_GROUP   consumers of a light queue (LightRun.java)
+#   compat-java.sh VERSION NAMESRV fill TOPIC GROUP         a producer and a consumer for filling disks (FillRun.java)
 #   compat-java.sh VERSION build                            only builds; exit 3 if what it needs cannot be fetched
 #
 # VERSION is the client's, or spring-VERSION for Spring's starter, whose cases are for fail-over runs, too.
@@ -17,7 +18,7 @@
 set -euo pipefail
 
 project=$(cd "$(dirname "$0")/../test/compat/java" && pwd)
-usage() { sed -n '2,16s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+usage() { sed -n '2,17s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 [ $# -ge 2 ] || usage
 version=$1 namesrv=$2
 shift 2
@@ -56,7 +57,7 @@ mkdir -p "$project/target"
 [ "$namesrv" = build ] && exit
 mode=cases
 case ${1:-} in
-pair | admin | access | ordered | replay | backlog | priorities | light)
+pair | admin | access | ordered | replay | backlog | priorities | light | fill)
   mode=$1
   shift
   ;;

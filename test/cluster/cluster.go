@@ -40,6 +40,8 @@ type Options struct {
 	FS          string               // of every node, one of fileSystems [they alternate]
 	Queues      int32                // of the topic [4]
 	Configure   func(*config.Broker) // changes to the group's settings
+
+	DiskStepBytes int64 // by which each node's disk is larger than the previous one
 }
 
 func (o *Options) ensureDefaults() {
@@ -80,13 +82,7 @@ func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	Require(t, base...)
 	o.ensureDefaults()
-	dir, err := os.MkdirTemp(os.Getenv(insideVariable), "cluster-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &Cluster{t: t, opts: o, dir: dir, file: filepath.Join(dir, "cluster.hcl"), net: newNetwork(o.Seed)}
-	c.Group = Group{T: t, Members: map[string]string{}, Queues: o.Queues}
-	t.Cleanup(c.close)
+	c := newEmpty(t, o)
 	if err := c.build(); err != nil {
 		t.Fatal(err)
 	}
@@ -94,6 +90,18 @@ func New(t testing.TB, o Options) *Cluster {
 	if err := c.CreateTopic(); err != nil {
 		t.Fatalf("create topic: %v", err)
 	}
+	return c
+}
+
+// newEmpty returns a cluster without hosts, which is taken down at the end of the test.
+func newEmpty(t testing.TB, o Options) *Cluster {
+	dir, err := os.MkdirTemp(os.Getenv(insideVariable), "cluster-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &Cluster{t: t, opts: o, dir: dir, file: filepath.Join(dir, "cluster.hcl"), net: newNetwork(o.Seed)}
+	c.Group = Group{T: t, Members: map[string]string{}, Queues: o.Queues}
+	t.Cleanup(c.close)
 	return c
 }
 
@@ -149,7 +157,7 @@ func (c *Cluster) buildHosts() (err error) {
 		n := &Node{Host: h, cluster: c, log: c.logOf(h.Name)}
 		c.Nodes = append(c.Nodes, n)
 		c.Members[n.Name] = n.ClientAddr()
-		if n.Disk, err = newDisk(c.dir, h.Name, c.fileSystem(i), c.opts.DiskBytes); err != nil {
+		if n.Disk, err = newDisk(c.dir, h.Name, c.fileSystem(i), c.opts.DiskBytes+int64(i)*c.opts.DiskStepBytes); err != nil {
 			return err
 		}
 	}

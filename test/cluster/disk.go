@@ -43,7 +43,7 @@ type Disk struct {
 	thawed   chan error
 }
 
-// newDisk makes and mounts a disk of size bytes, diskBytesMin at least, below the run's directory.
+// newDisk makes and mounts a disk of size bytes, diskBytesMin at least for XFS, below the run's directory.
 func newDisk(run, name, kind string, size int64) (*Disk, error) {
 	d := &Disk{Path: filepath.Join(run, name, "disk"), run: run, pool: filepath.Join(run, name, "pool"), kind: kind, size: size}
 	for _, dir := range []string{d.Path, d.pool} {

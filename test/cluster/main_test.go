@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"testing"
 	"time"
 )
@@ -22,6 +23,7 @@ var (
 	tables      = flag.String("tables", "", "directory for the records of the scripted cases")
 	schedule    = flag.String("schedule", "", "schedule.json of a history to run again")
 	rate        = flag.Int("rate", fullRate, "messages a second in histories and scripted cases, and twice as many in cases of rot")
+	java        = flag.String("java", "", "version of the stock Java client with which to fill the disks, such as 5.5.0")
 	latency     = flag.Bool("latency", false, "also enforce the latency and throughput limits of histories and scripted cases; needs an idle machine")
 )
 
@@ -41,6 +43,12 @@ func TestMain(m *testing.M) {
 	if *rate < 1 || *rate > 100*fullRate {
 		fmt.Fprintf(os.Stderr, "-rate must be between 1 and %d\n", 100*fullRate)
 		os.Exit(2)
+	}
+	if *java != "" && os.Getenv(insideVariable) == "" { // inside the namespaces, Maven has no network
+		if out, err := exec.Command(compatJava, *java, "build").CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "build the Java client: %v\n%s", err, out)
+			os.Exit(1)
+		}
 	}
 	os.Exit(Main(m))
 }

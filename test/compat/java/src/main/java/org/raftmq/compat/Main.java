@@ -18,6 +18,7 @@ import java.util.List;
  *   Main backlog NAMESRV TOPIC GROUP USER PASSWORD    ordered sends and a consumer with a backlog, see {@link OrderedLoad}
  *   Main priorities NAMESRV TOPIC GROUP BACKLOG    priority messages and a pop consumer, see {@link PriorityRun}
  *   Main light NAMESRV PARENT QUEUE POP_GROUP    consumers of a light queue, see {@link LightRun}
+ *   Main fill NAMESRV TOPIC GROUP    a producer and a consumer for filling disks, see {@link FillRun}
  * </pre>
  *
  * Each case prints one JSON line (name, ok, detail, millis); the exit code is 1 if any failed.
@@ -54,6 +55,9 @@ public final class Main {
         }
         if (args[0].equals("light")) {
             LightRun.run(args[1], args[2], args[3], args[4]);
+        }
+        if (args[0].equals("fill")) {
+            FillRun.run(args[1], args[2], args[3]);
         }
         if (args[0].equals("replay")) {
             Replay.run(args[1], args[2], args[3], args[4], Integer.parseInt(args[5]));
