@@ -174,6 +174,9 @@ type Usage struct {
 	DiskTotal   int64           `json:"disk_total_bytes"` // 0 if unknown
 	DiskFree    int64           `json:"disk_free_bytes"`
 	DiskReserve int64           `json:"disk_reserve_bytes"` // sends are refused when less is free
+
+	Outlook   DiskOutlook `json:"disk_outlook,omitzero"` // zero if unknown
+	LogHolder LogHolder   `json:"log_holder,omitzero"`
 }
 
 // LatencyBucket counts the sends that took at most Seconds. The last bucket also counts slower ones.
@@ -196,6 +199,8 @@ func (s *Sampler) Usage() (u Usage, ok bool) {
 	})
 	if total, free := m.diskUsage(); free >= 0 {
 		u.DiskTotal, u.DiskFree = total, free
+		u.Outlook = DiskOutlook(m.forecaster.Outlook(total, free))
 	}
+	u.LogHolder = LogHolder(logHolder(m))
 	return u, true
 }

@@ -29,6 +29,7 @@ type Status struct {
 	Retirement          string     // of this broker group: "", "draining", "closed" or "retired"
 	RetiredGroups       []string   // the retired broker groups of the cluster
 	Tier                TierStatus // zero until the member has recovered
+	LogHolder           LogHolder
 }
 
 // CatalogStatus is a member's view of the cluster catalog. It is zero in a broker group that neither follows a catalog nor waits for one.
@@ -61,6 +62,7 @@ func (b *Broker) Status() Status {
 	s.NameServers, s.Withdrawn = m.registrar.NameServers(), m.registrar.IsWithdrawn()
 	s.Topics, s.Groups = m.State.TopicCount(), m.State.GroupCount()
 	s.ResizingTopics, s.Retirement, s.RetiredGroups = m.resizing.Topics(m.State), m.settings.Retirement(), m.settings.RetiredGroups()
+	s.LogHolder = LogHolder(logHolder(m))
 	s.Level = m.State.FeatureLevel()
 	s.ParkedPulls, s.Connections = m.longPolls.Count(), m.clients.Count()
 	return s

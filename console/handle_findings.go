@@ -199,19 +199,37 @@ func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Th
 		}
 		found = limits.CheckConsumer(found, group, &facts)
 	}
+	for _, f := range checkDisks(m.Status(), recorder, limits, now) {
+		if consumer := f.Params["consumer"]; (only == "" || only == consumer) && (c.seesCluster() || consumer != "" && c.seesGroup(consumer)) {
+			found = append(found, f)
+		}
+	}
 	if only != "" || !c.seesCluster() {
 		return found
 	}
 	if backup := st.LastEvent(broker.EventBackup); backup != nil {
 		found = append(found, limits.CheckBackup(group, time.UnixMilli(backup.Time), now)...)
 	}
-	nodes := recorder.Nodes()
-	for _, node := range slices.Sorted(maps.Keys(nodes)) {
-		disk := health.Disk{Node: node, Free: nodes[node].DiskFree, Reserve: nodes[node].DiskReserve}
-		disk.History, disk.Step = recorder.DiskFree(node, limits.DiskWindow, now)
-		found = append(found, limits.CheckDiskTrend(group, disk)...)
-	}
 	return found
+}
+
+// checkDisks judges the disks of a broker group's members, and what holds its log.
+func checkDisks(status broker.Status, recorder *history.Recorder, limits health.Thresholds, now time.Time) []health.Finding {
+	nodes := recorder.Nodes()
+	var disks []health.Disk
+	for _, node := range slices.Sorted(maps.Keys(nodes)) {
+		u := nodes[node]
+		if u.DiskTotal == 0 {
+			continue
+		}
+		d := health.Disk{Node: node, Free: u.DiskFree, Reserve: u.DiskReserve, FreeMin: u.Outlook.FreeMin, Room: u.Outlook.Room, Deletes: u.Outlook.Deletes}
+		d.History, d.Step = recorder.DiskFree(node, limits.DiskWindow, now)
+		if u.Outlook != (broker.DiskOutlook{}) {
+			d.Held = func(window time.Duration) ([]float64, time.Duration) { return recorder.DiskHeld(node, window, now) }
+		}
+		disks = append(disks, d)
+	}
+	return limits.CheckDisks(status.Name, disks, health.Holder(nodes[nodeOf(string(status.Raft.Leader))].LogHolder))
 }
 
 // consumerFacts sums a sample over its topics. Broadcasting clients keep their offsets themselves, so the broker's lag says nothing about them.

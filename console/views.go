@@ -58,6 +58,8 @@ type MemberView struct {
 	DiskTotal   int64 `json:"disk_total_bytes,omitempty"`
 	DiskFree    int64 `json:"disk_free_bytes,omitempty"`
 	DiskReserve int64 `json:"disk_reserve_bytes,omitempty"`
+	// LogHolder is what keeps the oldest part of the log. Only the leader has it.
+	LogHolder broker.LogHolder `json:"log_holder,omitzero"`
 	// Catalog is "joining" while a new broker group waits for the cluster catalog, "following" once it has a copy, and otherwise empty.
 	Catalog          string `json:"catalog,omitempty"`
 	CatalogRevision  uint64 `json:"catalog_revision,omitempty"`
@@ -162,7 +164,7 @@ func viewMember(s broker.Status) MemberView {
 		Damage: r.Damage, Scrub: Scrub{BytesPerSecond: r.Scrub.Rate, Bytes: r.Scrub.Bytes, Passes: r.Scrub.Passes, LastPass: r.Scrub.LastPass},
 		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
 		ResizingTopics: s.ResizingTopics, Retirement: s.Retirement, RetiredGroups: s.RetiredGroups,
-		Tier: viewTier(s.Tier),
+		Tier: viewTier(s.Tier), LogHolder: s.LogHolder,
 	}
 	if s.Catalog.Joining {
 		v.Catalog = "joining"

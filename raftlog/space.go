@@ -147,6 +147,14 @@ func (w *spaceWatch) measure() {
 	w.measured()
 }
 
+// DiskContents is diskspace.Share.Contents for this member. The results are zero while it does not run.
+func (n *Node) DiskContents(neededFrom offset.Physical) (own diskspace.Contents, others []diskspace.Contents) {
+	if share := n.space.share.Load(); share != nil {
+		return share.Contents(neededFrom)
+	}
+	return own, nil
+}
+
 // describe does no I/O.
 func (w *spaceWatch) describe() diskspace.Log {
 	log := w.store.log

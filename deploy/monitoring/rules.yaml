@@ -163,13 +163,21 @@ groups:
           description: Sends are refused when less than store.disk_reserve is free. Free disk space, or lower store.retention and reload.
           summary: The disk of {{ $labels.node }} is nearly full
       - alert: RaftmqDiskFilling
-        expr: predict_linear(raftmq_disk_free_bytes[1h], 21600) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset 30m unless raftmq_disk_free_bytes < 2 * raftmq_disk_reserve_bytes
+        expr: (raftmq_disk_room_bytes == 0 or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[5m]) > 0) < 1800 and raftmq_disk_held_bytes offset 150s) or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[1h]) > 0) < 21600 and raftmq_disk_held_bytes offset 1800s) or (clamp_min(((raftmq_disk_free_min_bytes or raftmq_disk_reserve_bytes) - raftmq_disk_free_bytes) / deriv(raftmq_disk_free_bytes[1h]), 0) and predict_linear(raftmq_disk_free_bytes[1h], 21600) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset 30m unless raftmq_disk_free_bytes < 2 * raftmq_disk_reserve_bytes)) unless raftmq_disk_full > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          description: The oldest messages are then deleted early, or sends are refused. Free disk space, or lower store.retention and reload.
-          summary: At the current rate, the disk of {{ $labels.node }} will be full within 6 hours
+          description: The oldest messages are then deleted early, or sends are refused (store.when_full). Free disk space, or lower store.retention and reload.
+          summary: At the current rate, the disk of {{ $labels.node }} will be full in {{ $value | humanizeDuration }}
+      - alert: RaftmqLogHeld
+        expr: raftmq_log_holder{kind!="retention"} and on (cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          description: Disk space is running out. Have the messages consumed, or give them up. raftmq doctor explains the cause.
+          summary: 'The oldest log of {{ $labels.broker_group }} is held by: {{ $labels.kind }} {{ $labels.consumer_group }} {{ $labels.topic }}'
       - alert: RaftmqBackupOld
         expr: time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > 26 * 3600
         for: 5m

@@ -19,26 +19,91 @@ type Disk struct {
 	Free, Reserve int64
 	History       []float64 // the free space during Thresholds.DiskWindow, oldest first, with NaN where it is unknown
 	Step          time.Duration
+
+	// These are as in broker.DiskOutlook, and zero for a member of a release before 0.8.
+	FreeMin, Room int64
+	Deletes       bool
+	Held          func(window time.Duration) (history []float64, step time.Duration)
 }
+
+// Holder is what keeps the oldest part of a broker group's log; see broker.LogHolder.
+type Holder struct{ Kind, ConsumerGroup, Topic string }
 
 func isDiskLow(free, reserve int64) bool { return free < DiskLowFactor*reserve }
 
-// CheckDiskTrend reports a disk whose free space will reach the reserve within the horizon. A disk that is already low is left to CheckNodes.
-func (t *Thresholds) CheckDiskTrend(group string, d Disk) []Finding {
-	last, perStep, span := linearTrend(d.History)
-	if isDiskLow(d.Free, d.Reserve) || time.Duration(span)*d.Step < t.DiskWindow/2 || !(perStep < 0) {
-		return nil
+// CheckDisks reports the disks of a broker group that fill up and, if any of them is short of space, what holds the log.
+func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder) (found []Finding) {
+	short := false
+	for _, d := range disks {
+		found = append(found, t.CheckDiskTrend(group, d)...)
+		short = short || len(found) > 0 || isDiskLow(d.Free, d.Reserve) || d.Held != nil && d.Room == 0
 	}
-	hours := max(0, (last-float64(d.Reserve))/-perStep*d.Step.Hours())
-	if hours >= t.DiskHorizon.Hours() {
-		return nil
+	switch {
+	case !short:
+	case h.ConsumerGroup != "":
+		found = append(found, LogHeldByConsumer.Find("group", group, "consumer", h.ConsumerGroup, "topic", h.Topic))
+	case h.Topic != "":
+		found = append(found, LogHeldByTopic.Find("group", group, "topic", h.Topic))
+	case phrases["holder"][h.Kind] != "":
+		found = append(found, LogHeld.Find("group", group, "holder", h.Kind))
 	}
-	return []Finding{DiskFilling.Find("node", d.Node, "group", group, "hours", number(int64(hours)), "free_bytes", number(d.Free))}
+	return found
 }
 
-// linearTrend fits a line to the known values by least squares, as Prometheus' predict_linear does. It returns the line's value at the last index, its slope,
+// CheckDiskTrend reports a disk that will be full within the horizon. The growth of its held space decides. Otherwise it
+// reports free space that falls fast, because log that has been read is then deleted before its retention ends.
+func (t *Thresholds) CheckDiskTrend(group string, d Disk) []Finding {
+	filling := func(seconds float64, cost string) []Finding {
+		left := int64(max(seconds, 0))
+		return []Finding{DiskFilling.Find("node", d.Node, "group", group, "cost", cost,
+			"seconds_left", number(left), "hours", number(left/3600), "free_bytes", number(d.Free))}
+	}
+	switch seconds := t.secondsUntilFull(d); {
+	case d.Held == nil:
+	case d.Room == 0 && d.Deletes:
+		return []Finding{DiskAtLimit.Find("node", d.Node, "group", group)}
+	case d.Room == 0:
+		return nil // CheckNodes reports it
+	case math.IsInf(seconds, 1):
+	case d.Deletes:
+		return filling(seconds, "unread")
+	default:
+		return filling(seconds, "sends")
+	}
+	fall := -perSecond(d.History, d.Step, t.DiskWindow)
+	if isDiskLow(d.Free, d.Reserve) || fall*t.DiskHorizon.Seconds() <= float64(d.Free-d.Reserve) {
+		return nil
+	}
+	return filling(float64(d.Free-max(d.FreeMin, d.Reserve))/fall, "oldest")
+}
+
+// secondsUntilFull returns infinity unless the held space uses up the room within the horizon. A burst comes first.
+func (t *Thresholds) secondsUntilFull(d Disk) float64 {
+	if d.Held == nil {
+		return math.Inf(1)
+	}
+	for _, divisor := range []time.Duration{DiskBurstDivisor, 1} {
+		window, horizon := t.DiskWindow/divisor, t.DiskHorizon/divisor
+		history, step := d.Held(window)
+		if growth := perSecond(history, step, window); growth*horizon.Seconds() > float64(d.Room) {
+			return float64(d.Room) / growth
+		}
+	}
+	return math.Inf(1)
+}
+
+// perSecond returns the slope of a history, or 0 if less than half of the window has been measured.
+func perSecond(history []float64, step, window time.Duration) float64 {
+	slope, span := linearTrend(history)
+	if span == 0 || time.Duration(span)*step < window/2 {
+		return 0
+	}
+	return slope / step.Seconds()
+}
+
+// linearTrend fits a line to the known values by least squares, as Prometheus' deriv does. It returns the line's slope,
 // and the distance between the first and the last known value.
-func linearTrend(values []float64) (last, slope float64, span int) {
+func linearTrend(values []float64) (slope float64, span int) {
 	var n, sumX, sumY, sumXX, sumXY float64
 	first := -1
 	for i, y := range values {
@@ -52,8 +117,7 @@ func linearTrend(values []float64) (last, slope float64, span int) {
 		n, sumX, sumY, sumXX, sumXY, span = n+1, sumX+x, sumY+y, sumXX+x*x, sumXY+x*y, i-first
 	}
 	if span == 0 {
-		return 0, 0, 0
+		return 0, 0
 	}
-	slope = (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
-	return values[first] + (sumY-slope*sumX)/n, slope, span
+	return (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX), span
 }

@@ -122,7 +122,7 @@ func TestDiskTrend(t *testing.T) {
 		measured int // minutes
 		want     string
 	}{
-		{-3 * gib, 60, "will be full in 3 hours"}, {-30 * gib, 60, "will be full in less than an hour"}, {-gib, 60, ""}, {0, 60, ""}, {gib, 60, ""}, {-30 * gib, 20, ""}, {-30 * gib, 0, ""},
+		{-3 * gib, 60, "will be full in 3 hours"}, {-30 * gib, 60, "will be full in 20 minutes"}, {-gib, 60, ""}, {0, 60, ""}, {gib, 60, ""}, {-30 * gib, 20, ""}, {-30 * gib, 0, ""},
 	} {
 		d := Disk{Node: "n0", Free: 11 * gib, Reserve: gib, Step: time.Minute, History: slices.Repeat([]float64{math.NaN()}, 60)}
 		for ago := range tt.measured {
@@ -132,6 +132,45 @@ func TestDiskTrend(t *testing.T) {
 		if got := summaries(t, limits.CheckDiskTrend("g", d)); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%v bytes an hour for %d minutes: got %q, want %q", tt.perHour, tt.measured, got, tt.want)
 		}
+	}
+}
+
+func TestDiskForecastAndHolder(t *testing.T) {
+	const gib, full = 1 << 30, "At the current rate, the disk of n0 will be full in "
+	// growing has grown by perMinute in the last minutes, and was level before.
+	growing := func(perMinute float64, minutes int) func(time.Duration) ([]float64, time.Duration) {
+		return func(window time.Duration) (held []float64, step time.Duration) {
+			for ago := int(window/time.Minute) - 1; ago >= 0; ago-- {
+				held = append(held, 500*gib-perMinute*float64(min(ago, minutes)))
+			}
+			return held, time.Minute
+		}
+	}
+	billing, level := Holder{"consumer_group", "billing", "orders"}, growing(0, 0)
+	for _, c := range []struct {
+		disk   Disk
+		holder Holder
+		want   string
+	}{
+		{Disk{Room: gib, Held: level}, billing, ""},
+		{Disk{Room: 400 * gib, Held: growing(gib, 60)}, billing, ""},
+		{Disk{Room: 200 * gib, Held: growing(gib, 60)}, Holder{Kind: "retention"}, full + "3 hours. Sends may then be refused."},
+		{Disk{Room: 20.5 * gib, Held: growing(gib, 5), Deletes: true}, Holder{}, full + "20 minutes. Unread messages may then be deleted."},
+		{Disk{Held: level, Deletes: true}, Holder{}, "The disk of n0 is at its limit"},
+		{Disk{Room: 200 * gib, Held: growing(gib, 60)}, billing, "billing has not read the oldest messages of topic orders in g."},
+		{Disk{Held: level}, Holder{Kind: "topic", Topic: "audit"}, "topic audit, which no consumer group reads."},
+		{Disk{Held: level}, Holder{Kind: "archive"}, "is kept for its upload to the second tier."},
+		{Disk{}, billing, ""}, // an older release
+	} {
+		c.disk.Node, c.disk.Free, c.disk.Reserve = "n0", 10*gib, gib // the free space is level, as at store.disk_free_min
+		limits := Defaults()
+		if got := summaries(t, limits.CheckDisks("g", []Disk{c.disk}, c.holder)); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+	old := []Finding{DiskFilling.Find("node", "n0", "group", "a", "hours", "3"), DiskFilling.Find("node", "n0", "group", "b", "hours", "2")}
+	if got := summaries(t, Merge(old)); !strings.HasPrefix(got, full+"2 hours. The oldest") {
+		t.Errorf("findings of an older release: %s", got)
 	}
 }
 

@@ -8,21 +8,21 @@ import (
 )
 
 // perNode are the rules about a node whose texts also fit several of its broker groups.
-var perNode = []*Rule{DiskFull, NodeDown, AdminUnreachable, DiskLow, DiskFilling, OlderRelease}
+var perNode = []*Rule{DiskFull, NodeDown, AdminUnreachable, DiskLow, DiskFilling, DiskAtLimit, OlderRelease}
 
 // Merge makes one finding of those that differ only in their broker group: a node runs members of several, and a consumer group reads from several. In a
 // merged finding, the parameter "group" lists the broker groups, counts of messages are sums, and the other numbers are the worst.
 func Merge(findings []Finding) (merged []Finding) {
-	type subject struct{ rule, node, consumer string }
+	type subject struct{ rule, node, consumer, topic, cost string }
 	index := map[subject]int{}
 	for _, f := range findings {
-		s := subject{f.ID, f.Params["node"], f.Params["consumer"]}
+		s := subject{f.ID, f.Params["node"], f.Params["consumer"], f.Params["topic"], f.Params["cost"]}
 		if at, seen := index[s]; seen {
 			merged[at].add(f)
 			continue
 		}
 		known := slices.IndexFunc(rules, func(r *Rule) bool { return r.ID == f.ID }) // a rule of a newer release has no text to write again
-		if known >= 0 && (s.consumer != "" || slices.Contains(perNode, rules[known])) {
+		if known >= 0 && (s.consumer != "" || f.ID == LogHeldByTopic.ID || slices.Contains(perNode, rules[known])) {
 			index[s] = len(merged)
 		}
 		merged = append(merged, f)
@@ -43,7 +43,7 @@ func (f *Finding) add(other Finding) {
 			f.Params[name] = number(a + b)
 		case "seconds":
 			f.Params[name] = number(max(a, b))
-		case "hours", "free_bytes":
+		case "hours", "seconds_left", "free_bytes":
 			f.Params[name] = number(min(a, b))
 		}
 	}

@@ -37,6 +37,8 @@ const (
 	StalledAfter = time.Second
 	// DiskLowFactor is the multiple of the disk reserve below which free space is low.
 	DiskLowFactor = 2
+	// DiskBurstDivisor divides DiskWindow and DiskHorizon for a second forecast, which notices a sudden rise in time.
+	DiskBurstDivisor = 12
 )
 
 // Rule is one kind of problem. Its texts have a placeholder {name} for each parameter that they use.
@@ -63,6 +65,21 @@ const (
 	freeDisk   = "Free disk space, or lower store.retention and reload."
 	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail."
 )
+
+// phrases has the texts for the values of some parameters.
+var phrases = map[string]map[string]string{
+	"cost": {
+		"unread": "Unread messages may then be deleted.",
+		"sends":  "Sends may then be refused.",
+		"oldest": "The oldest messages are then deleted early, or sends are refused.",
+	},
+	"holder": {
+		"pending":    "delayed, scheduled, half or popped messages",
+		"compaction": "the last values of compacted topics",
+		"archive":    "its upload to the second tier",
+		"member":     "a member that has not replicated it yet",
+	},
+}
 
 // The rules, in the order in which a report lists findings of the same severity.
 var (
@@ -137,10 +154,21 @@ var (
 		"{node} has had a problem with the object store of {group} for {seconds}.", "Run raftmq tier status for the cause, and raftmq doctor on {node} to test the store.")
 	TierBehind = rule("tier_behind", Warning, "RaftmqTierBehind",
 		"The upload of {group} is {seconds} behind. Its log cannot be removed before it is archived.", "Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.")
+	LogHeldByConsumer = rule("log_held_by_consumer", Warning, "RaftmqLogHeld",
+		"Disk space is running out, and {consumer} has not read the oldest messages of topic {topic} in {group}.",
+		"Start or add consumers. To give the messages up, skip them with raftmq group reset {consumer}, or delete the consumer group.")
+	LogHeldByTopic = rule("log_held_by_topic", Warning, "RaftmqLogHeld",
+		"Disk space is running out, and the oldest messages in {group} belong to topic {topic}, which no consumer group reads.",
+		"Consume the topic. To give the messages up, shorten its retention or delete it.")
+	LogHeld = rule("log_held", Warning, "RaftmqLogHeld",
+		"Disk space is running out, and the oldest log of {group} is kept for {holder}.", "If this lasts, remove the cause or add disk space.")
 	DiskLow = rule("disk_low", Warning, "RaftmqDiskLow",
 		"The disk of {node} is nearly full, with {free_bytes} free. Sends are refused below store.disk_reserve.", freeDisk)
 	DiskFilling = rule("disk_filling", Warning, "RaftmqDiskFilling",
-		"At the current rate, the disk of {node} will be full in {hours}. The oldest messages are then deleted early, or sends are refused.", freeDisk)
+		"At the current rate, the disk of {node} will be full in {seconds_left}. {cost}", freeDisk)
+	DiskAtLimit = rule("disk_at_limit", Warning, "RaftmqDiskFilling",
+		"The disk of {node} is at its limit, so unread messages may be deleted at any time.",
+		`Let the consumers catch up, or add disk space. To refuse sends instead, set store.when_full to "refuse" and reload.`)
 	BackupOld = rule("backup_old", Warning, "RaftmqBackupOld",
 		"The last backup of {group} was taken {hours} ago.", "Check the job that runs raftmq backup create.")
 

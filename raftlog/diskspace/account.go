@@ -3,6 +3,7 @@ package diskspace
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -29,6 +30,8 @@ type Log struct {
 type Share struct {
 	account  *account
 	describe func() Log
+
+	neededFrom atomic.Int64 // see Contents
 
 	oldest offset.Physical // at the last measurement; guarded by account.mu
 }

@@ -192,7 +192,7 @@ func TestEveryHealthRuleIsShownInBothLanguages(t *testing.T) {
 	}
 	params := map[string]string{
 		"group": "g", "node": markup, "leader": "n7", "consumer": bold, "address": "192.0.2.1:8082", "spare": "3", "voters": "4", "expected": "5",
-		"hours": "27", "seconds": "61", "lag": "903", "growth": "250", "count": "12", "free_bytes": "77",
+		"hours": "27", "seconds": "61", "lag": "903", "growth": "250", "count": "12", "free_bytes": "77", "topic": "orders", "seconds_left": "59",
 	}
 	var findings []any
 	for _, rule := range rules {

@@ -31,7 +31,18 @@ type Sources struct {
 	Catalog     func() (revision uint64, failing time.Duration)
 	Throttled   func() []Throttled
 	Tier        func() Tier
+	Outlook     func(total, free int64) DiskOutlook
+	Holder      func() LogHolder
 }
+
+// DiskOutlook is broker.DiskOutlook.
+type DiskOutlook struct {
+	Held, Room, FreeMin int64
+	Deletes             bool
+}
+
+// LogHolder is broker.LogHolder.
+type LogHolder struct{ Kind, ConsumerGroup, Topic string }
 
 // Throttled counts the requests that one quota has delayed or refused in one direction.
 type Throttled struct {
@@ -158,6 +169,13 @@ func (c *collector) collectStatus(out output) {
 	if total, free := c.sources.Disk(); free >= 0 {
 		out.put(metricDiskSize, float64(total))
 		out.put(metricDiskFree, float64(free))
+		o := c.sources.Outlook(total, free)
+		out.put(metricDiskHeld, float64(o.Held))
+		out.put(metricDiskRoom, float64(o.Room))
+		out.put(metricDiskFreeMin, float64(o.FreeMin))
+	}
+	if h := c.sources.Holder(); h.Kind != "" {
+		out.put(metricLogHolder, 1, h.Kind, h.ConsumerGroup, h.Topic)
 	}
 }
 

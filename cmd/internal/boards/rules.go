@@ -42,11 +42,21 @@ const withoutRetries = `{topic!~"%RETRY%.*"}`
 // diskLow is true for a disk with little free space.
 var diskLow = fmt.Sprintf(`raftmq_disk_free_bytes < %d * raftmq_disk_reserve_bytes`, health.DiskLowFactor)
 
-// diskFilling follows the trend of the free space, once half of the window has been measured.
+// diskFilling gives the seconds until a disk is full, as health.CheckDiskTrend does. The first alternative that applies counts.
 func diskFilling() string {
-	return fmt.Sprintf(`predict_linear(raftmq_disk_free_bytes[%s], %.0f) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset %s unless %s`,
+	held := func(divisor time.Duration) string {
+		window := limits.DiskWindow / divisor
+		return fmt.Sprintf(`raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[%s]) > 0) < %.0f and raftmq_disk_held_bytes offset %.0fs`,
+			period(window), (limits.DiskHorizon / divisor).Seconds(), (window / 2).Seconds())
+	}
+	free := fmt.Sprintf(`clamp_min(((raftmq_disk_free_min_bytes or raftmq_disk_reserve_bytes) - raftmq_disk_free_bytes) / deriv(raftmq_disk_free_bytes[%s]), 0)`+
+		` and predict_linear(raftmq_disk_free_bytes[%[1]s], %.0f) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset %s unless %s`,
 		period(limits.DiskWindow), limits.DiskHorizon.Seconds(), period(limits.DiskWindow/2), diskLow)
+	return fmt.Sprintf(`(raftmq_disk_room_bytes == 0 or (%s) or (%s) or (%s)) unless raftmq_disk_full > 0`, held(health.DiskBurstDivisor), held(1), free)
 }
+
+// logHeld selects what holds the log of a broker group for which a disk alert fires.
+const logHeld = `raftmq_log_holder{kind!="retention"} and on (cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}`
 
 // lagGrowing compares the thirds of the window, as package health does.
 func lagGrowing() string {
@@ -119,8 +129,11 @@ var alerts = []alert{
 		"The disk of {{ $labels.node }} is nearly full",
 		"Sends are refused when less than store.disk_reserve is free. Free disk space, or lower store.retention and reload."},
 	{"RaftmqDiskFilling", "warning", diskFilling(), "5m",
-		fmt.Sprintf("At the current rate, the disk of {{ $labels.node }} will be full within %g hours", limits.DiskHorizon.Hours()),
-		"The oldest messages are then deleted early, or sends are refused. Free disk space, or lower store.retention and reload."},
+		"At the current rate, the disk of {{ $labels.node }} will be full in {{ $value | humanizeDuration }}",
+		"The oldest messages are then deleted early, or sends are refused (store.when_full). Free disk space, or lower store.retention and reload."},
+	{"RaftmqLogHeld", "warning", logHeld, "0s",
+		"The oldest log of {{ $labels.broker_group }} is held by: {{ $labels.kind }} {{ $labels.consumer_group }} {{ $labels.topic }}",
+		"Disk space is running out. Have the messages consumed, or give them up. raftmq doctor explains the cause."},
 	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`, limits.BackupAge.Hours()), "5m",
 		fmt.Sprintf("The last complete backup of broker group {{ $labels.broker_group }} is more than %g hours old", limits.BackupAge.Hours()),
 		"Check the job that runs raftmq backup create, or with a second tier the leader's log. The rule expects a daily backup, and is silent for a broker group that never had one."},

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -30,32 +31,38 @@ const (
 	ofGroup  = `broker_group="RaftNode00",cluster="c"`
 	ofMember = ofGroup + `,node="n0"`
 	ofReader = `broker_group="RaftNode00",cluster="c",consumer_group="billing",node="n0"`
+	ofHolder = ofReader + `,kind="consumer_group",topic="orders"`
+
+	heldSpace = `raftmq_disk_held_bytes{` + ofMember + `}`
 )
 
 // healthy are the series of a cluster without trouble, every minute for three hours.
 var healthy = map[string]string{
-	`up{instance="n0:8082",job="raftmq"}`:                                         "1+0x180",
-	`raftmq_raft_state{` + ofMember + `,state="leader"}`:                          "1+0x180",
-	`raftmq_raft_state{` + ofMember + `,state="follower"}`:                        "0+0x180",
-	`raftmq_raft_state{` + ofGroup + `,node="n1",state="leader"}`:                 "0+0x180",
-	`raftmq_raft_term{` + ofMember + `}`:                                          "2+0x60 4+0x120", // restarted an hour ago
-	`raftmq_serving{` + ofMember + `}`:                                            "1+0x180",
-	`raftmq_raft_lag_entries{` + ofMember + `}`:                                   "5+0x180",
-	`raftmq_raft_stuck_members{` + ofMember + `}`:                                 "0+0x180",
-	`raftmq_raft_refused_members{` + ofMember + `}`:                               "0+0x180",
-	`raftmq_log_damaged{` + ofMember + `}`:                                        "0+0x180",
-	`raftmq_member_failed{` + ofMember + `}`:                                      "0+0x180",
-	`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`:                       "0+0x180",
-	`raftmq_tier_problem{` + ofMember + `}`:                                       "0+0x170 1+0x10", // what it is follows from the state
-	`raftmq_tier_state{` + ofMember + `,state="failing"}`:                         "0+0x180",
-	`raftmq_tier_state{` + ofMember + `,state="fenced"}`:                          "0+0x180",
-	`raftmq_tier_state{` + ofMember + `,state="misplaced"}`:                       "0+0x180",
-	`raftmq_tier_damaged_objects{` + ofMember + `}`:                               "0+0x180",
-	`raftmq_tier_upload_lag_seconds{` + ofMember + `}`:                            "60+0x180",
-	`raftmq_storage_stalled_seconds{` + ofMember + `}`:                            "0+0x180",
-	`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`:                      "0+0x90 5400+0x90", // none at first
-	`raftmq_disk_full{` + ofMember + `}`:                                          "0+0x180",
-	`raftmq_disk_free_bytes{` + ofMember + `}`:                                    "5000000000+0x180",
+	`up{instance="n0:8082",job="raftmq"}`:                         "1+0x180",
+	`raftmq_raft_state{` + ofMember + `,state="leader"}`:          "1+0x180",
+	`raftmq_raft_state{` + ofMember + `,state="follower"}`:        "0+0x180",
+	`raftmq_raft_state{` + ofGroup + `,node="n1",state="leader"}`: "0+0x180",
+	`raftmq_raft_term{` + ofMember + `}`:                          "2+0x60 4+0x120", // restarted an hour ago
+	`raftmq_serving{` + ofMember + `}`:                            "1+0x180",
+	`raftmq_raft_lag_entries{` + ofMember + `}`:                   "5+0x180",
+	`raftmq_raft_stuck_members{` + ofMember + `}`:                 "0+0x180",
+	`raftmq_raft_refused_members{` + ofMember + `}`:               "0+0x180",
+	`raftmq_log_damaged{` + ofMember + `}`:                        "0+0x180",
+	`raftmq_member_failed{` + ofMember + `}`:                      "0+0x180",
+	`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`:       "0+0x180",
+	`raftmq_tier_problem{` + ofMember + `}`:                       "0+0x170 1+0x10", // what it is follows from the state
+	`raftmq_tier_state{` + ofMember + `,state="failing"}`:         "0+0x180",
+	`raftmq_tier_state{` + ofMember + `,state="fenced"}`:          "0+0x180",
+	`raftmq_tier_state{` + ofMember + `,state="misplaced"}`:       "0+0x180",
+	`raftmq_tier_damaged_objects{` + ofMember + `}`:               "0+0x180",
+	`raftmq_tier_upload_lag_seconds{` + ofMember + `}`:            "60+0x180",
+	`raftmq_storage_stalled_seconds{` + ofMember + `}`:            "0+0x180",
+	`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`:      "0+0x90 5400+0x90", // none at first
+	`raftmq_disk_full{` + ofMember + `}`:                          "0+0x180",
+	`raftmq_disk_free_bytes{` + ofMember + `}`:                    "5000000000+0x180",
+	`raftmq_disk_free_min_bytes{` + ofMember + `}`:                "1994950000+0x180",
+	`raftmq_disk_room_bytes{` + ofMember + `}`:                    "7230500+0x180",
+	heldSpace: "0+0x180",
 	`raftmq_disk_reserve_bytes{` + ofMember + `}`:                                 "1000000000+0x180",
 	`raftmq_fsync_seconds_bucket{` + ofMember + `,files="commitlog",le="0.0032"}`: "0+6000x180",
 	`raftmq_fsync_seconds_bucket{` + ofMember + `,files="commitlog",le="0.1"}`:    "0+6001x180",
@@ -106,6 +113,9 @@ func TestEachRuleFires(t *testing.T) {
 	}
 	cases := []map[string]any{ruleTest(healthy, "", "")}
 	for _, a := range alerts {
+		if a.name == "RaftmqLogHeld" { // it never fires alone
+			continue
+		}
 		trouble, known := troubles[a.name]
 		if !known {
 			t.Errorf("no trouble is known that makes %s fire", a.name)
@@ -121,6 +131,12 @@ func TestEachRuleFires(t *testing.T) {
 	delete(first, troubles["RaftmqDeadLetters"].series)
 	first[troubles["RaftmqDeadLetters"].series] = "_x175 1+0x5"
 	cases = append(cases, ruleTest(first, "RaftmqDeadLetters", ofReader))
+
+	held := maps.Clone(healthy)
+	held[`raftmq_log_holder{`+ofHolder+`}`] = "1+0x180"
+	cases = append(cases, ruleTest(held, "", ""))
+	held[heldSpace] = "0+60000x180" // a backlog grows while the free space is level
+	cases = append(cases, rulesTest(held, map[string]string{"RaftmqDiskFilling": ofMember, "RaftmqLogHeld": ofHolder}))
 
 	partial := maps.Clone(healthy) // a member without a tier has none of its metrics
 	partial[`raftmq_serving{`+ofGroup+`,node="n1"}`] = "1+0x180"
@@ -154,6 +170,11 @@ func TestEachRuleFires(t *testing.T) {
 
 // ruleTest is one test of promtool: of all rules only the one called fires does, with labels.
 func ruleTest(series map[string]string, fires, labels string) map[string]any {
+	return rulesTest(series, map[string]string{fires: labels})
+}
+
+// rulesTest is ruleTest for several rules, each with its labels.
+func rulesTest(series, firing map[string]string) map[string]any {
 	var input []map[string]string
 	for name, values := range series {
 		input = append(input, map[string]string{"series": name, "values": values})
@@ -161,9 +182,10 @@ func ruleTest(series map[string]string, fires, labels string) map[string]any {
 	var checks []map[string]any
 	for _, a := range alerts {
 		expected := []any{}
-		if a.name == fires {
+		if labels, fires := firing[a.name]; fires {
 			with := labelsOf(labels)
 			fill := func(text string) string {
+				text = strings.Replace(text, "{{ $value | humanizeDuration }}", "2h 0m 30s", 1) // when the disks of these tests are full
 				return labelUse.ReplaceAllStringFunc(text, func(use string) string { return with[labelUse.FindStringSubmatch(use)[1]] })
 			}
 			annotations := map[string]string{"summary": fill(a.summary), "description": fill(a.next)}
@@ -172,7 +194,7 @@ func ruleTest(series map[string]string, fires, labels string) map[string]any {
 		}
 		checks = append(checks, map[string]any{"eval_time": "180m", "alertname": a.name, "exp_alerts": expected})
 	}
-	return map[string]any{"name": "trouble: " + fires, "interval": "1m", "input_series": input, "alert_rule_test": checks}
+	return map[string]any{"name": fmt.Sprint("trouble: ", firing), "interval": "1m", "input_series": input, "alert_rule_test": checks}
 }
 
 var (

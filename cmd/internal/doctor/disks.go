@@ -21,13 +21,10 @@ const (
 	probeBytes = 4 << 10     // written before each
 	// slowSync is the fsync that operators are warned of by the metrics, too.
 	slowSync = 50 * time.Millisecond
-	// boundariesPerMember is how many times boundary_size a member needs: retention removes log only up to a snapshot point, and the log preallocates ahead.
-	boundariesPerMember = 3
 )
 
 // disks looks at where each member of the node keeps its log.
 func (m *machine) disks(r *report) {
-	var disks sharedDisks
 	for _, g := range m.config.Groups(m.node) {
 		dir := m.config.MemberDir(m.node, g.Name)
 		at := existing(m.fs, dir)
@@ -36,9 +33,6 @@ func (m *machine) disks(r *report) {
 			v.judge(r, dir)
 		}
 		m.space(r, &g.Store, dir, at)
-		if total, _, err := m.fs.Usage(at); err == nil { // space has reported the error
-			disks.add(v.device, total, dir, &g.Store)
-		}
 		took, err := probe(m.fs, at)
 		if err != nil {
 			advice := "run this command as the user of the service, or make that user the owner of the directory"
@@ -49,42 +43,6 @@ func (m *machine) disks(r *report) {
 			continue
 		}
 		speed(r, dir, &v, took)
-	}
-	disks.judge(r)
-}
-
-// sharedDisk is a file system and what the node's members on it need.
-type sharedDisk struct {
-	device                  string // "" where the system does not say; file systems are then told apart by their size
-	dir                     string // of the first member
-	members                 int
-	totalBytes, neededBytes int64
-}
-
-type sharedDisks []sharedDisk
-
-// add counts the member in dir for its file system.
-func (ds *sharedDisks) add(device string, totalBytes int64, dir string, s *config.Store) {
-	i := slices.IndexFunc(*ds, func(d sharedDisk) bool { return d.device == device && d.totalBytes == totalBytes })
-	if i < 0 {
-		i, *ds = len(*ds), append(*ds, sharedDisk{device: device, dir: dir, totalBytes: totalBytes})
-	}
-	(*ds)[i].members++
-	(*ds)[i].neededBytes += boundariesPerMember * int64(s.BoundarySize)
-}
-
-// judge warns of each file system that can fill up before its members have a snapshot point.
-func (ds sharedDisks) judge(r *report) {
-	for _, d := range ds {
-		if d.totalBytes >= d.neededBytes {
-			continue
-		}
-		who := "its member needs"
-		if d.members > 1 {
-			who = fmt.Sprintf("its %d members need", d.members)
-		}
-		r.warn("space", d.dir, fmt.Sprintf("the disk has %s, but %s %s (%d times boundary_size per member): if it fills up before a snapshot point, sends are refused until the next one",
-			command.RoundSize(d.totalBytes), who, command.RoundSize(d.neededBytes), boundariesPerMember), "use a larger disk, or lower store.boundary_size")
 	}
 }
 
@@ -112,8 +70,13 @@ func (m *machine) space(r *report, s *config.Store, dir, at string) {
 	switch {
 	case free < int64(s.DiskReserve):
 		r.wrong("space", dir, found+fmt.Sprintf(", and below %s sends are refused (disk_reserve)", s.DiskReserve), "free up space, or use a larger disk")
+	case free < int64(s.DiskFreeMin) && s.WhenFull == "refuse":
+		found += fmt.Sprintf(", and below %s messages that have been read are deleted early (disk_free_min)", s.DiskFreeMin)
+		r.warn("space", dir, found+fmt.Sprintf("; unread ones are kept, and below %s sends are refused (disk_reserve)", s.DiskReserve),
+			"let the consumers catch up, free up space, or use a larger disk")
 	case free < int64(s.DiskFreeMin):
-		r.warn("space", dir, found+fmt.Sprintf(", and below %s the oldest messages are deleted (disk_free_min)", s.DiskFreeMin), "free up space, or use a larger disk")
+		r.warn("space", dir, found+fmt.Sprintf(", and below %s the oldest messages are deleted (disk_free_min), even unread ones", s.DiskFreeMin),
+			`free up space, or use a larger disk; to refuse sends instead, set store.when_full to "refuse"`)
 	default:
 		r.ok("space", dir, "%s", found)
 	}

@@ -73,26 +73,15 @@ func TestDisksAreJudgedByWhatTheyAre(t *testing.T) {
 	}
 }
 
-func TestADiskNeedsRoomForSnapshotPoints(t *testing.T) {
-	const gib = 1 << 30
-	_, c := clusterFile(t)
-	for total, warns := range map[int64]bool{3*gib - 1<<20: true, 3 * gib: false} {
+func TestLowSpaceIsExplainedByWhenFull(t *testing.T) {
+	for whenFull, want := range map[string]string{"delete": "even unread ones", "refuse": "unread ones are kept"} {
 		mem := vfs.NewMem()
-		mem.SetCapacity(total)
+		mem.SetCapacity(100 << 20)
 		var r report
-		(&machine{config: c, node: "n0", fs: mem}).disks(&r)
-		if got := r.levels("space"); strings.Contains(got, "warning: the disk has ") != warns {
-			t.Errorf("one member on a disk of %d bytes: %s", total, got)
+		(&machine{fs: mem}).space(&r, &config.Store{DiskReserve: config.MiB, DiskFreeMin: config.GiB, WhenFull: whenFull}, "/", "/")
+		if got := r.levels("space"); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", whenFull, got)
 		}
-	}
-
-	var disks sharedDisks
-	disks.add("8:1", 5*gib, "a", &config.Store{BoundarySize: gib})
-	disks.add("8:2", 5*gib, "b", &config.Store{BoundarySize: gib})
-	disks.add("8:1", 5*gib, "c", &config.Store{BoundarySize: 2 * gib})
-	var r report
-	if disks.judge(&r); len(r) != 1 || !strings.Contains(r[0].Found, "its 2 members need 9") {
-		t.Errorf("two members on one disk and a third on another: %+v", r)
 	}
 }
 

@@ -41,6 +41,11 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 			requests = row{float32(u.MessagesIn-before.MessagesIn) / seconds, float32(u.MessagesOut-before.MessagesOut) / seconds, quantile(since, 0.5), quantile(since, 0.99)}
 			sends = combine(since, sends, 1)
 		}
+		outlook := unknownRow
+		if u.Outlook != (broker.DiskOutlook{}) {
+			outlook[columnDiskHeld] = float32(u.Outlook.Held)
+		}
+		rows[key{kindOutlook, node}] = outlook
 		r.reports[node] = nodeReport{now, u}
 		rows[key{kindStorage, node}], rows[key{kindRequests, node}] = storage, requests
 	}
@@ -55,10 +60,23 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 	for _, node := range members {
 		if _, answered := usage[node]; !answered { // an explicit gap, which its next report does not fill
 			rows[key{kindStorage, node}], rows[key{kindRequests, node}] = unknownRow, unknownRow
+			rows[key{kindOutlook, node}] = unknownRow
 		}
 	}
 	r.store.recordNodes(now.Unix(), rows, isMember)
 	r.nodes.Store(&nodeSnapshot{usage, rows})
+}
+
+// columnDiskHeld is the only column of kindOutlook.
+const columnDiskHeld = 0
+
+// DiskHeld is DiskFree for broker.DiskOutlook.Held.
+func (r *Recorder) DiskHeld(node string, window time.Duration, now time.Time) (held []float64, step time.Duration) {
+	points, step := r.window(key{kindOutlook, node}, window, now)
+	for _, p := range points {
+		held = append(held, float64(p[columnDiskHeld]))
+	}
+	return held, step
 }
 
 func (r row) diskShare() float32 { return r[columnDiskUsed] / r[columnDiskTotal] }

@@ -57,6 +57,7 @@ const (
 	kindConsumer
 	kindRequests // of a node, or of all nodes for the name ""
 	kindStorage  // of a node, or of the fullest one for the name ""
+	kindOutlook  // of a node; it is in no chart
 	kindCount
 )
 
@@ -74,6 +75,7 @@ var (
 		kindTotal: trafficColumns, kindTopic: trafficColumns, kindConsumer: trafficColumns,
 		kindRequests: {{"in", false}, {"out", false}, {"send_p50", false}, {"send_p99", true}},
 		kindStorage:  {{"disk_used", false}, {"disk_total", true}, {"log_bytes", false}, {"connections", true}},
+		kindOutlook:  {{"disk_held", false}},
 	}
 )
 

@@ -9,7 +9,7 @@ import type { Finding, Health } from "./types";
 import { shellWords } from "./ui/command";
 import { Icon } from "./ui/icons";
 import { Badge } from "./ui/layout";
-import { findingsInChinese } from "./words/findings";
+import { findingsInChinese, phrasesInChinese } from "./words/findings";
 
 const thresholds = ["idle", "behind", "growth", "growth_window", "backup_age", "disk_window", "disk_horizon", "dead_letter_window"];
 
@@ -103,6 +103,8 @@ function FindingItem(props: { of: Finding; linked?: boolean }) {
   const values = {
     ...params, lag: Number(params.lag), growth: Number(params.growth), count: Number(params.count), hours: Number(params.hours),
     seconds: f.duration(Number(params.seconds)), free_bytes: f.bytes(Number(params.free_bytes)),
+    seconds_left: f.duration(Number(params.seconds_left ?? Number(params.hours) * 3600)), // releases before 0.8 give only hours
+    cost: phrasesInChinese[params.cost ?? "oldest"], holder: phrasesInChinese[params.holder],
   };
   const [summary, action] = chinese ? chinese.map((text) => fill(text, values)) : [props.of.summary, props.of.action];
   const { consumer, node } = params;

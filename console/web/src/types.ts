@@ -6,6 +6,7 @@ export interface Member {
   last_index: number; commit_index: number; applied_index: number; log_bytes: number; namesrv: Record<string, string>; topics: number; consumer_groups: number;
   connections: number; build: string; disk?: string; admin: string; started?: string; drained?: boolean;
   disk_total_bytes?: number; disk_free_bytes?: number; flush: string; feature_level?: number; tier?: Tier;
+  log_holder?: { kind: string; consumer_group?: string; topic?: string };
 }
 export interface Tier { state: string; bytes: number; oldest?: string; lag_ms: number; lag_bytes: number; problem?: string; damaged_objects?: number; first_damaged_object?: string }
 export interface TierSizes { archived: boolean; complete: boolean; topics: Record<string, number> }

@@ -58,6 +58,8 @@ function Details(props: { of: Member }) {
       {address} <Badge tone={state === "ok" ? "ok" : "critical"} title={state}>{t(state === "ok" ? "registered" : "unregistered")}</Badge>
     </div>
   ));
+  const { topic, consumer_group: consumer = "" } = m.log_holder ?? {};
+  const holder: [string, string][] = topic ? [[t("oldestUnread"), t(consumer ? "unreadBy" : "unreadByAnyone", { topic, consumer })]] : [];
   const tier: [string, ComponentChildren][] = m.tier ? [[t("tier"), <TierBadge of={m.tier} />]] : [];
   return (
     <Card title={t("details")}>
@@ -72,6 +74,7 @@ function Details(props: { of: Member }) {
           [t("commitIndex"), f.number(m.commit_index)],
           [t("appliedIndex"), f.number(m.applied_index)],
           [t("logSize"), f.bytes(m.log_bytes)],
+          ...holder,
           ...tier,
           [t("nameServers"), registrations.length > 0 ? registrations : "–"],
         ]}

@@ -37,7 +37,11 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   tier_failing: ["{node} 使用 {group} 的对象存储时出现问题，已持续 {seconds}。", "请运行 raftmq tier status 查看原因，并在 {node} 上运行 raftmq doctor 检查对象存储。"],
   tier_behind: ["{group} 的上传落后了 {seconds}。日志在归档之前不能删除。", "请运行 raftmq tier status。如果没有错误，请调高 tier.upload_rate，或检查到对象存储的网络。"],
   disk_low: ["{node} 的磁盘即将写满，剩余 {free_bytes}。低于 store.disk_reserve 时发送会被拒绝。", freeDisk],
-  disk_filling: ["按当前速度，{node} 的磁盘将在 {hours} 小时后写满。届时最早的消息会被提前删除，或发送会被拒绝。", freeDisk],
+  disk_filling: ["按当前速度，{node} 的磁盘将在 {seconds_left}后写满。{cost}", freeDisk],
+  disk_at_limit: ["{node} 的磁盘已达上限，未消费的消息随时可能被删除。", "请让消费者追上进度，或扩容磁盘。如需改为拒绝发送，请将 store.when_full 设为 refuse 并重新加载配置。"],
+  log_held_by_consumer: ["磁盘空间即将耗尽，而 {consumer} 尚未消费 {group} 中主题 {topic} 最早的消息。", "请启动或增加消费者。如需放弃这些消息，请用 raftmq group reset {consumer} 跳过，或删除该消费者组。"],
+  log_held_by_topic: ["磁盘空间即将耗尽，而 {group} 中最早的消息属于主题 {topic}，没有消费者组消费它。", "请消费该主题。如需放弃这些消息，请缩短其保留时间或删除该主题。"],
+  log_held: ["磁盘空间即将耗尽，而 {group} 最早的日志因{holder}而保留。", "如果情况持续，请排除原因或扩容磁盘。"],
   backup_old: ["{group} 最近一次备份是在 {hours} 小时前。", "请检查运行 raftmq backup create 的定时任务。"],
   no_consumer: ["{consumer} 堆积了 {lag} 条消息，且没有消费者。最早的消息已等待 {seconds}。", "请启动它的消费者；如果不再使用，请删除该消费者组。"],
   lag_growing: ["{consumer} 的堆积正在增长：{seconds}内增加了 {growth} 条，达到 {lag} 条。", checkGroup],
@@ -46,4 +50,10 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   consumer_paused: ["{consumer} 已暂停，堆积了 {lag} 条消息。最早的消息已等待 {seconds}。", "请在控制台或用 raftmq group resume {consumer} 恢复消费。"],
   dead_letters: ["{consumer} 在最近 {seconds}内产生了 {count} 条死信。", "请修复消费者，然后在控制台或用 raftmq dlq resend {consumer} 重发死信。"],
   inconsistent_subscriptions: ["{consumer} 的客户端订阅关系不一致，部分消息不会被消费。", "请让所有客户端使用相同的订阅关系。raftmq group describe {consumer} 会列出它们。"],
+};
+
+/** phrasesInChinese has the texts for the values of the parameters cost and holder. */
+export const phrasesInChinese: Record<string, string> = {
+  unread: "届时未消费的消息可能被删除。", sends: "届时发送可能被拒绝。", oldest: "届时最早的消息会被提前删除，或发送会被拒绝。",
+  pending: "延迟消息、定时消息、半消息或未确认的 POP 消息", compaction: "压实主题的最新值", archive: "尚未上传到对象存储", member: "某个成员尚未复制",
 };

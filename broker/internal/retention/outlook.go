@@ -1,0 +1,112 @@
+package retention
+
+import (
+	"cmp"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
+)
+
+// searchPauseFactor keeps the search for the oldest unread message below one percent of the time.
+const searchPauseFactor = 100
+
+// Outlook says how far a member's disk is from full. The free space does not show that: while the Cleaner removes log
+// that has been read, it stays at store.disk_free_min however fast a backlog grows. Sizes are in bytes.
+type Outlook struct {
+	Held    int64 // the used space without preallocated files and without log that has been read or archived
+	Room    int64 // by how much Held can grow until the disk is full
+	FreeMin int64 // the free space below which log is removed early; at least the reserve
+	Deletes bool  // a full disk costs unread messages instead of refused sends
+}
+
+// Forecaster computes the Outlook of a leader or follower. Any goroutine may use it.
+type Forecaster struct {
+	Node     *raftlog.Node
+	State    *state.State
+	Settings *settings.Settings
+	Backlog  *backlog.View
+
+	last atomic.Pointer[search]
+}
+
+type search struct {
+	neededFrom offset.Physical
+	validUntil time.Time
+}
+
+// Outlook returns the outlook for a disk of the given size and free space. It may wait for the disk.
+func (f *Forecaster) Outlook(total, free int64) Outlook {
+	l, archive := limitsOf(f.Settings), f.State.Archive()
+	l.keepUnread = l.keepUnread || archive != nil // log is never removed before it is archived
+	own, others := f.Node.DiskContents(f.neededFrom(archive))
+	o := l.outlook(total, free, cmp.Or(f.Settings.Config().DiskReserve, commitlog.DefaultReserveBytes), own, others)
+	step := min(l.between, total/intervalsPerDisk/int64(1+len(others)))
+	switch {
+	case f.Node.Status().DiskFull != "":
+		o.Room, o.Deletes = 0, false
+	case o.Deletes && f.State.Retained() > 0 && own.Needed > step && o.Room < 2*step:
+		o.Room = 0 // each deletion of unread messages makes this much room, so the disk would never appear full
+	}
+	return o
+}
+
+// neededFrom returns where the log that is neither read nor archived begins, or 0 if that is unknown.
+func (f *Forecaster) neededFrom(archive *state.Archive) (from offset.Physical) {
+	if archive != nil {
+		for _, b := range f.State.Boundaries() {
+			if b.Index <= archive.Boundary {
+				from = b.Position
+			}
+		}
+		return from
+	}
+	began := time.Now()
+	if last := f.last.Load(); last != nil && began.Before(last.validUntil) {
+		return last.neededFrom
+	}
+	if u, found, err := f.Backlog.FirstUnreadBefore(math.MaxInt64); found {
+		from = u.Position
+	} else if err == nil {
+		from = math.MaxInt64
+	}
+	f.last.Store(&search{from, time.Now().Add(min(searchPauseFactor*time.Since(began), time.Minute))})
+	return from
+}
+
+func (l Limits) outlook(total, free, reserve int64, own diskspace.Contents, others []diskspace.Contents) Outlook {
+	d := disk{free: free, reserve: reserve}
+	held := total - free - own.Dispensable - own.Preallocated
+	for _, c := range others {
+		d.otherLogs = append(d.otherLogs, c.Needed+c.Dispensable)
+		held -= c.Dispensable + c.Preallocated
+	}
+	freeMin := l.freeMin(d, own.Needed+own.Dispensable)
+	o := Outlook{Held: max(held, 0), FreeMin: max(freeMin, reserve), Deletes: freeMin > 0 && !l.keepUnread}
+	switch {
+	case freeMin == 0: // nothing is removed early
+		o.Held, o.Room = o.Held+own.Dispensable, free-reserve
+		for _, c := range others {
+			o.Held += c.Dispensable
+		}
+	case o.Deletes: // the largest log gives way first, so the others shrink only to the size of this one
+		o.Room = free - o.FreeMin + own.Dispensable
+		for _, c := range others {
+			o.Room += min(c.Dispensable, max(c.Needed+c.Dispensable-own.Needed, 0))
+		}
+	default:
+		o.Room = free - reserve + own.Dispensable
+		for _, c := range others {
+			o.Room += c.Dispensable
+		}
+	}
+	o.Room = max(o.Room, 0)
+	return o
+}
