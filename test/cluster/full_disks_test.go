@@ -27,7 +27,7 @@ const (
 	// initGroups is the number of broker groups that config init writes.
 	initGroups = 3
 	// largestDiskMessages is how many messages of FillRun.java would fill the largest disk.
-	largestDiskMessages = 192 << 20 / (32 << 10)
+	largestDiskMessages = 192 << 20 / (128 << 10)
 )
 
 // A stock producer fills the disks of a cluster from config init while its consumer is stopped. No message is lost, and
@@ -72,12 +72,9 @@ func TestFullDisksRefuseSendsUntilTheConsumerReturns(t *testing.T) {
 	app.ask("start")
 	c.await("the consumer has read every acknowledged message", app.allRead)
 	c.await("every broker group accepts sends again", app.sendToAllGroups)
-	c.await("more has been sent than the largest disk holds", func() (err error) {
-		for err == nil && app.acknowledged <= largestDiskMessages {
-			_, err = app.send()
-		}
-		return err
-	})
+	for app.acknowledged <= largestDiskMessages { // so the space is really used again
+		c.retry("a send succeeds", func() error { _, err := app.send(); return err })
+	}
 	c.await(fmt.Sprintf("the consumer has read all %d acknowledged messages", app.acknowledged), app.allRead)
 	c.await("raftmq cluster status finds every member healthy", func() error {
 		_, err := c.raftmq("cluster", "status", "-c", c.file)
@@ -150,13 +147,18 @@ func (c initCluster) raftmq(args ...string) (string, error) {
 
 func (c initCluster) await(what string, try func() error) {
 	c.t.Helper()
+	c.retry(what, try)
+	c.t.Log(what)
+}
+
+func (c initCluster) retry(what string, try func() error) {
+	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), progressWithin)
 	defer cancel()
 	if err := poll(ctx, try); err != nil {
 		status, _ := c.raftmq("cluster", "status", "-c", c.file)
 		c.t.Fatalf("waited in vain until %s: %v\n%s", what, err, status)
 	}
-	c.t.Log(what)
 }
 
 // awaitLeaders waits until all running nodes have recovered and each broker group has a leader that serves. It returns
@@ -251,22 +253,22 @@ func (r *fillRun) sendToAllGroups() error {
 func (r *fillRun) fill() {
 	r.t.Helper()
 	var last error
-	refused := 0
-	r.await("sends are refused", func() error {
-		for _, last = r.send(); last == nil; _, last = r.send() {
-			if refused = 0; r.acknowledged > largestDiskMessages {
-				r.t.Fatal("more unread messages were acknowledged than any disk holds")
+	for last == nil {
+		if r.acknowledged > largestDiskMessages {
+			r.t.Fatal("more unread messages were acknowledged than any disk holds")
+		}
+		refused := 0
+		r.retry("sends succeed or are refused with the cause", func() error {
+			if _, last = r.send(); last != nil && strings.Contains(last.Error(), "disk full") && strings.Contains(last.Error(), "unread") {
+				refused++
 			}
-		}
-		if strings.Contains(last.Error(), "disk full") {
-			refused++
-		}
-		if refused < sendsPerRound {
-			return last
-		}
-		return nil
-	})
-	r.t.Logf("after %d acknowledged messages: %v", r.acknowledged, last)
+			if refused < sendsPerRound {
+				return last
+			}
+			return nil
+		})
+	}
+	r.t.Logf("sends are refused after %d acknowledged messages: %v", r.acknowledged, last)
 	for _, n := range r.Nodes {
 		if st := new(unix.Statfs_t); unix.Statfs(n.Disk.Path, st) == nil {
 			r.t.Logf("%s: %d of %d MiB are free", n.Name, int64(st.Bavail)*st.Bsize>>20, int64(st.Blocks)*st.Bsize>>20)

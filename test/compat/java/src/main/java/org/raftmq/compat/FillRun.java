@@ -28,7 +28,7 @@ import org.apache.rocketmq.common.message.MessageExt;
  * </pre>
  */
 final class FillRun {
-    private static final int BODY_BYTES = 32 << 10;
+    private static final int BODY_BYTES = 128 << 10;
 
     private final Set<Integer> acknowledged = ConcurrentHashMap.newKeySet();
     private final Set<Integer> received = ConcurrentHashMap.newKeySet();
