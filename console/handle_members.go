@@ -43,7 +43,7 @@ func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
 
 func (t *topology) viewPeer(group string, m raftlog.Member) RaftPeer {
 	p := RaftPeer{ID: string(m.ID), Node: nodeOf(string(m.ID)), Address: m.Address, Voter: m.Voter, Leader: m.Leader, MatchIndex: uint64(m.MatchIndex), LastContactMS: -1,
-		StuckMS: m.Stuck.Milliseconds(), Refused: m.Refused}
+		StuckMS: m.Stuck.Milliseconds(), Refused: m.Refused, Paused: m.Paused}
 	if !m.LastContact.IsZero() {
 		p.LastContactMS = time.Since(m.LastContact).Milliseconds()
 	}
@@ -56,12 +56,18 @@ func (h *memberHandler) transfer(w http.ResponseWriter, r *http.Request) {
 	h.onNode(w, r, &body, func(_ context.Context, n *raftlog.Node) error { return h.local.handOver(r, n, body.To) })
 }
 
+var errNegativeRate = errors.New("the rate must not be negative")
+
 func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 	var body NewMember
 	h.onNode(w, r, &body, func(ctx context.Context, n *raftlog.Node) error {
 		if body.Address == "" && h.topology.addresses != nil {
 			body.Address, _ = h.topology.addresses(r.PathValue("group"), body.Node)
 		}
+		if body.Rate < 0 {
+			return errNegativeRate
+		}
+		n.LimitCopy(body.Node, raftlog.CopyLimits{Rate: body.Rate, IgnoreSpace: body.IgnoreSpace})
 		return h.local.auditMembership(r, requestAddMember, body.Node, n.AddMember(ctx, body.Node, body.Address, body.Voter))
 	})
 }

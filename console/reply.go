@@ -37,6 +37,10 @@ func (t *topology) replyRaftError(w http.ResponseWriter, m Member, err error) {
 		admin = t.adminOfLeader(st)
 	case errors.Is(err, raftlog.ErrNoMajority):
 		says, status = say("no_majority", "{why}", "why", why), http.StatusPreconditionFailed
+	case errors.Is(err, errNegativeRate):
+		status = http.StatusBadRequest
+	case errors.Is(err, raftlog.ErrNoRoom):
+		status = http.StatusInsufficientStorage
 	case errors.Is(err, errPlaced):
 		status = http.StatusPreconditionFailed
 	case errors.Is(err, raftlog.ErrNoMember):

@@ -104,6 +104,7 @@ type RaftPeer struct {
 	LastContactMS int64  `json:"last_contact_ms"`
 	StuckMS       int64  `json:"stuck_ms,omitempty"` // it answers the leader and takes no entries, for so long
 	Refused       string `json:"refused,omitempty"`  // why it is not talked to
+	Paused        string `json:"paused,omitempty"`   // why the leader has paused the copy to it
 }
 
 // Topic is one element of the answer of GET /v1/groups/{group}/topics.
@@ -139,6 +140,9 @@ type NewMember struct {
 	Node    string `json:"node"`
 	Address string `json:"address"` // of its Raft listener; "": that of the cluster file
 	Voter   bool   `json:"voter"`
+	// Rate and IgnoreSpace are those of raftlog.CopyLimits.
+	Rate        int64 `json:"rate,omitempty"`
+	IgnoreSpace bool  `json:"ignore_space,omitempty"`
 }
 
 // Failure is the body of every answer that is not a success. Leader and LeaderAdmin are set where only the leader could have done it, Unknown where the

@@ -24,6 +24,7 @@ const (
 // nothing of it, and the group has one copy less than it seems.
 type laggards struct {
 	running func() *instance
+	copies  *copies
 	logger  hclog.Logger
 
 	mu     sync.Mutex
@@ -106,6 +107,9 @@ func (g *laggards) look(now time.Time) {
 		p := in.peer(id)
 		match, _, contact := p.Progress(term)
 		advances := match >= commit || time.Since(contact) > laggardContact || time.Since(p.ImageMoved()) <= laggardContact
+		if paused, held := g.copies.held(id); held && paused == "" {
+			advances = true // as fast as its rate allows
+		}
 		switch stuck, healed := g.note(id, match, advances, now); {
 		case stuck:
 			g.logger.Warn("member answers heartbeats but is not replicating", "member", id, "matchIndex", match, "commitIndex", commit)

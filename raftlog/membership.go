@@ -23,6 +23,7 @@ type members struct {
 	running  func() *instance
 	recruit  func(ctx context.Context, name, addr string) (ServerID, error)
 	lease    *lease
+	copies   *copies
 	declines func() bool // this member is about to stop
 	stopped  <-chan struct{}
 	notify   func(Notice)
@@ -163,6 +164,9 @@ func (m *members) add(ctx context.Context, name, addr string, voter bool) error 
 	in, err := m.leading()
 	if err != nil {
 		return err
+	}
+	if err := m.copies.checkRoom(ctx, in, name, addr); err != nil {
+		return fmt.Errorf("member %s at %s: %w", name, addr, err)
 	}
 	id, err := m.recruit(ctx, name, addr)
 	if err != nil {

@@ -56,6 +56,10 @@ type Options struct {
 	EntriesInFlight int
 	QueueBytesMax   int64
 
+	// Room returns how much more this member's disk can take without harm to the groups on it. A leader does not add a
+	// member that lacks the room, and pauses its copy; see CopyLimits. If it is nil on either of them, space is ignored.
+	Room func() (bytes int64, known bool)
+
 	// GroupTime returns the group's clock in ms for the envelope of the batch being closed (design D16); nil means 0.
 	GroupTime func() int64
 	// WallTime returns the wall clock in ms since 1970 for the same envelope; nil means that of the machine.

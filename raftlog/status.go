@@ -23,6 +23,8 @@ type Member struct {
 	// in order. Refused says why this member talks to the other no more: it is an old copy, or a second process; "" if it does.
 	Stuck   time.Duration
 	Refused string
+	// Paused says why the leader sends nothing to this member, which has no vote and lacks disk space; "" if it does.
+	Paused string
 }
 
 // Status is a consistent view for status output and metrics.
@@ -85,6 +87,7 @@ func (n *Node) Status() Status {
 			}
 			if s.Leader == s.Self {
 				m.Stuck = n.laggards.stuck(m.ID)
+				m.Paused, _ = n.copies.held(m.ID)
 			}
 		}
 	}

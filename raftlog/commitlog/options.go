@@ -100,3 +100,10 @@ func (o *Options) Validate() error {
 	}
 	return errors.Join(errs...)
 }
+
+// SegmentBytesMax returns the most that one new segment of a log of logBytes preallocates, given Options.SegmentBytes.
+func SegmentBytesMax(segmentBytes, logBytes int64) int64 {
+	o := Options{SegmentBytes: segmentBytes}
+	o.EnsureDefaults()
+	return min(o.SegmentBytes, max(logBytes, defaultSegmentBytesMin))
+}

@@ -66,6 +66,24 @@ func (as *Accounts) Join(device uint64, describe func() Log) *Share {
 	return s
 }
 
+// Totals returns the size of all logs on a device, and the space that their groups have set aside.
+func (as *Accounts) Totals(device uint64) (logBytes, setAside int64) {
+	as.mu.Lock()
+	a := as.byDevice[device]
+	as.mu.Unlock()
+	if a == nil {
+		return 0, 0
+	}
+	a.mu.Lock()
+	shares := a.shares
+	a.mu.Unlock()
+	for _, share := range shares {
+		l := share.describe()
+		logBytes, setAside = logBytes+int64(l.End-l.Oldest), setAside+l.SetAside
+	}
+	return logBytes, setAside
+}
+
 // Leave takes the log out of the account.
 func (s *Share) Leave() {
 	a := s.account

@@ -89,6 +89,9 @@ func TestLostObjectIsUploadedAgain(t *testing.T) {
 }
 
 func TestDamageHoldsTheLogAcrossLeadersUntilItIsRepairedOrSkipped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a second")
+	}
 	for _, skip := range []bool{false, true} {
 		t.Run(fmt.Sprint("skip=", skip), func(t *testing.T) {
 			simulate(t, 3, func(g *group) {

@@ -67,7 +67,7 @@ func (h *LogHold) PermitRemoval(ctx context.Context, limits retention.Limits, v 
 		return false
 	}
 	_, diskShort := limits.IgnoringHolds(v)
-	urgent := (diskShort || a.Node.Status().DiskFull != "") && !h.unanswered.IsZero() && time.Since(h.unanswered) >= listingPatience
+	urgent := (diskShort || a.Node.Status().SendsRefused != "") && !h.unanswered.IsZero() && time.Since(h.unanswered) >= listingPatience
 	err := h.list(ctx, archive, end.Index)
 	if loses(awaitingRepair(a)) || h.last != nil && h.last.suspect.Load() {
 		return false

@@ -139,6 +139,7 @@ func (h *handler) serveCommand(r *rpc.Request) error {
 			c.releasePolls() // so that the next attempt sees fresh reports
 			respond(r, &layout.Status{CatalogGroup: c.CatalogGroup, NotReady: notReady.Reason})
 		case !errors.As(err, &unstored):
+			c.releasePolls() // so that the next attempt sees the disk space that was added
 			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "%s", err))
 		case unstored.Failure == catalogserver.Unknown:
 			r.Fail(rpc.Refuse(rpc.ErrOutcomeUnknown, "%s", err))

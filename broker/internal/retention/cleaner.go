@@ -238,7 +238,7 @@ func (t *Cleaner) taking(s raftlog.Status, now time.Time) []raftlog.Member {
 // log lets those continue.
 func withRoom(members []raftlog.Member, g diskspace.Group) []raftlog.Member {
 	return slices.DeleteFunc(members, func(m raftlog.Member) bool {
-		return slices.ContainsFunc(g.Followers, func(v diskspace.Voter) bool {
+		return m.Paused != "" || slices.ContainsFunc(g.Followers, func(v diskspace.Voter) bool {
 			return v.ID == string(m.ID) && v.Room(diskspace.Unblocking, v.Promised) < 0
 		})
 	})
@@ -275,6 +275,10 @@ func (t *Cleaner) view() (LogView, error) {
 	}
 	if err == nil {
 		v.headroomBytes, err = t.measureFront(t.limits(), &v, disks, s.SendsRefused)
+	}
+	if short, _ := t.limits().shortage(&v, 0); short != noShortage || v.sendsRefused { // a copy can start again
+		s.Members = slices.DeleteFunc(s.Members, func(m raftlog.Member) bool { return !m.Voter })
+		v.needed = neededIndex(s, time.Now())
 	}
 	v.oldest = t.oldestAge(&v)
 	if len(v.Boundaries) > 0 {

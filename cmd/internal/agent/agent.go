@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // The pause after a failed poll doubles from retryMin to retryMax, which is well below layout.DownAfter.
@@ -48,6 +49,9 @@ type Options struct {
 	Cached *layout.Layout        // with which the node has started, or nil
 	File   func() *layout.Layout // what the cluster file says; calls do not overlap
 	Linger time.Duration         // for how long clients may use an address that has left the routes
+	// DiskLimits returns the highest store.disk_free_min and store.disk_reserve that apply to the node.
+	DiskLimits func() (freeMin, reserve int64)
+	Disks      *diskspace.Accounts // which the node's members share
 	// Exchange sends a report to the catalog's leader, and returns the answer.
 	Exchange func(ctx context.Context, report []byte) ([]byte, error)
 	Logger   hclog.Logger
@@ -125,6 +129,9 @@ func (a *Agent) report() *layout.Report {
 	if a.host == nil {
 		return r
 	}
+	if room, known := a.Room(); known {
+		r.Room = &room
+	}
 	file := a.options.File()
 	for _, group := range a.host.Groups() {
 		r.Members = append(r.Members, a.memberReport(group))
@@ -149,6 +156,7 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 	r.Problem, r.LogStart, r.LogEnd = s.Raft.DiskFull, int64(s.Raft.FirstPosition), int64(s.Raft.NextPosition)
 	if s.Raft.State == "leader" {
 		r.Term, r.Level, r.Voters = uint64(s.Raft.Term), s.Level, voters(s.Raft.Members)
+		r.MemberBytes, r.EmptyBytes = b.Node().MemberBytes(r.LogEnd-r.LogStart), b.Node().MemberBytes(0)
 	}
 	return r
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	_ "github.com/raftmq/raftmq/internal/bubble"
@@ -46,6 +47,8 @@ type cluster struct {
 	running sync.WaitGroup
 	client  *client.Client
 	alone   bool // the members are started without a catalog group, as by release 0.4
+	// configure, if set, changes the options of each member.
+	configure func(o *broker.Options)
 
 	mu           sync.Mutex
 	acknowledged map[string]map[int64]string // by broker group and queue offset

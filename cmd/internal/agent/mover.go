@@ -17,11 +17,17 @@ const stepTime = 5 * time.Second
 
 // lead works on a move whenever this node's member is the leader, until ctx ends.
 func (a *Agent) lead(ctx context.Context, m layout.Move) {
+	defer func() {
+		if b, _ := a.host.Broker(m.Group); b != nil && b.Node() != nil {
+			b.Node().LimitCopy(m.To, raftlog.CopyLimits{})
+		}
+	}()
 	for wait.Sleep(ctx, checkInterval) {
 		b, _ := a.host.Broker(m.Group)
 		if b == nil || b.State() == nil {
 			continue
 		}
+		a.limitCopy(b.Node(), m) // on followers too, which may be elected at any moment
 		now, changed := b.Node().Leadership()
 		if !now.Self {
 			continue
@@ -42,6 +48,12 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 	}
 }
 
+// limitCopy passes the limits of the newest layout to a member.
+func (a *Agent) limitCopy(node *raftlog.Node, m layout.Move) {
+	l := a.Layout()
+	node.LimitCopy(m.To, raftlog.CopyLimits{Rate: l.Rate, IgnoreSpace: l.IgnoreSpace})
+}
+
 // leadTerm alternates between the catalog and Raft until the term ends (invariant 4).
 func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move) {
 	for step := (layout.Step{Move: m}); ; {
@@ -50,6 +62,7 @@ func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move
 			if g == nil || g.Move == nil || g.Move.ID != m.ID {
 				return
 			}
+			a.limitCopy(node, m)
 			step = layout.Step{Move: *g.Move, Lineage: node.Lineage()}
 			if err := attempt(term, node, g); err != nil {
 				step.Waiting, step.NoMajority = err.Error(), errors.Is(err, raftlog.ErrNoMajority)
@@ -86,6 +99,11 @@ func addNew(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
 	self := node.Status().Self
 	if self.Name() != to.Node { // a new member that leads has its vote, and cannot dial itself
 		if err := node.AddMember(ctx, to.Node, to.Raft, true); errors.Is(err, context.DeadlineExceeded) && len(membersOn(node, to.Node)) > 0 {
+			for _, m := range membersOn(node, to.Node) {
+				if m.Paused != "" {
+					return errors.New("paused: " + m.Paused)
+				}
+			}
 			return fmt.Errorf("the member on %s is catching up", to.Node)
 		} else if err != nil {
 			return err

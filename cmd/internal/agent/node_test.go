@@ -20,6 +20,7 @@ import (
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 type node struct {
@@ -41,6 +42,7 @@ type process struct {
 	disk      *vfs.Mem
 	databases string
 	agent     *agent.Agent
+	accounts  diskspace.Accounts
 
 	mu      sync.Mutex
 	members map[string]*member
@@ -91,6 +93,8 @@ func (n *node) boot() {
 	o := agent.Options{Node: n.name, FS: n.disk, Dir: "/data", Cached: n.cached(), File: func() *layout.Layout { return c.file }, Linger: time.Second, Logger: hclog.NewNullLogger()}
 	var catalog *broker.CatalogClient
 	o.Exchange = func(ctx context.Context, report []byte) ([]byte, error) { return catalog.Report(ctx, report) }
+	o.Disks = &p.accounts
+	o.DiskLimits = func() (int64, int64) { return diskFreeMin, diskFreeMin / 2 }
 	p.agent = agent.New(o)
 	catalog = broker.NewCatalogClient(func() broker.CatalogOptions {
 		join := p.catalogOptions()
@@ -147,7 +151,11 @@ func (p *process) catalogOptions() broker.CatalogOptions {
 func (p *process) Update(*layout.Layout) {
 	for _, group := range p.Groups() {
 		if b, _ := p.Broker(group); b != nil {
-			if err := b.Reload(broker.Options{Catalog: p.catalogOptions(), AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"}}); err != nil {
+			o := broker.Options{Catalog: p.catalogOptions(), AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"}}
+			if p.c.configure != nil {
+				p.c.configure(&o)
+			}
+			if err := b.Reload(o); err != nil {
 				p.c.t.Error(err)
 			}
 		}
@@ -190,6 +198,10 @@ func (p *process) open(g *layout.Group) (_ *broker.Broker, err error) {
 		Cluster: clusterName, Name: g.Name, Node: p.name, Advertise: self.Client, NameServers: []string{nameServer}, Dial: p.net.Dial,
 		FS: p.disk, Dir: dir, RealDir: databases, AutoCreateGroup: true, AdminAllow: []string{"10.0.0.0/8"},
 		Raft: raftlog.Options{Secret: secret, Dial: p.net.Dial, Level: p.level, SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10, ReserveBytes: 1 << 20, EntryBytesMax: 64 << 10},
+	}
+	o.Raft.Room, o.Raft.Space.Accounts = p.agent.Room, &p.accounts
+	if p.c.configure != nil {
+		p.c.configure(&o)
 	}
 	if !p.c.alone {
 		o.Catalog = p.catalogOptions()

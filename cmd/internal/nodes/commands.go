@@ -81,7 +81,7 @@ func newRemove(env command.Environment) *cobra.Command {
 Each new member votes before the old one is removed, and clients keep working.
 
 A node that is down for good can be removed, as long as each of its broker groups has a leader. The command
-changes nothing if too few nodes or zones would be left.`,
+changes nothing if too few nodes or zones would be left, or if their disks cannot take the members.`,
 		Example: "  raftmq node remove n0 --dry-run -c cluster.hcl\n  raftmq node remove n3 n4 n5 -c cluster.hcl",
 		Args:    command.Usage(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -113,7 +113,8 @@ func newBalance(env command.Environment) *cobra.Command {
 		Use:   "balance",
 		Short: "Move members until all nodes have about equally many",
 		Long: `Spread the members of each broker group over the zones, even out the number of members per node, and wait
-until that is done. Broker names, offsets and the order of messages stay. All nodes must be running.`,
+until that is done. Broker names, offsets and the order of messages stay. All nodes must be running.
+Moves for which there is no disk space are left out.`,
 		Example: "  raftmq cluster balance --dry-run -c cluster.hcl\n  raftmq cluster balance -c cluster.hcl",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -131,7 +132,7 @@ func newMoves(env command.Environment) *cobra.Command {
 		Long: `Show each move with its phase, the bytes left to copy, and what it waits for.
 
 --cancel drops the queued moves, turns back those that are copying or draining, and keeps the nodes that were
-being removed. Completed moves stay.`,
+being removed. Completed moves stay. --rate and --ignore-space change the moves that are queued or under way.`,
 		Example: "  raftmq cluster moves -w -c cluster.hcl\n  raftmq cluster moves --cancel -c cluster.hcl",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -141,6 +142,7 @@ being removed. Completed moves stay.`,
 	}
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel all moves")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show progress until no move is left")
+	f.limits.Add(cmd)
 	return f.add(cmd, env)
 }
 
@@ -162,5 +164,6 @@ groups from the catalog before it serves, and has no topics yet.`,
 		},
 	}
 	cmd.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "`NODES` of the members (default: the emptiest nodes, in different zones)")
+	f.limits.AddIgnoreSpace(cmd)
 	return f.add(cmd, env)
 }

@@ -29,6 +29,7 @@ type flags struct {
 	cluster string
 	dryRun  bool
 	noWait  bool
+	limits  command.CopyLimits
 }
 
 func (f *flags) add(cmd *cobra.Command, env command.Environment) *cobra.Command {
@@ -41,6 +42,7 @@ func (f *flags) add(cmd *cobra.Command, env command.Environment) *cobra.Command 
 func (f *flags) addMoving(cmd *cobra.Command, env command.Environment) *cobra.Command {
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the moves and change nothing")
 	cmd.Flags().BoolVar(&f.noWait, "no-wait", false, "return once the moves are planned; --timeout does not limit the waiting")
+	f.limits.Add(cmd)
 	return f.add(cmd, env)
 }
 
@@ -48,7 +50,7 @@ func (f *flags) addMoving(cmd *cobra.Command, env command.Environment) *cobra.Co
 func (f *flags) run(cmd *cobra.Command, change layout.Command, then func(*session, *layout.Status) error) error {
 	return f.client.Connect(func(c *client.Client) error {
 		s := &session{flags: f, cmd: cmd, client: c}
-		status, err := s.send(&change)
+		status, err := s.sendWithLimits(change)
 		if err == nil {
 			err = then(s, status)
 		}
@@ -139,6 +141,7 @@ func (s *session) sendOnce(ctx context.Context, change *layout.Command) (*layout
 func (s *session) follow(status *layout.Status) error {
 	out := s.cmd.OutOrStdout()
 	printMoves(out, status.Moves)
+	s.printLimits(status)
 	if s.dryRun || s.noWait || len(status.Moves) == 0 {
 		return nil
 	}

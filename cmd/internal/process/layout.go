@@ -128,7 +128,22 @@ func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 		return now
 	}, p.dial())
 	o.Exchange = client.Report
-	return agent.New(o), client.Close
+	o.Disks = &p.disks
+	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
+	a = agent.New(o)
+	p.room = a.Room
+	return a, client.Close
+}
+
+// diskLimits returns the highest limits among the broker groups on a node, or among all if it has none yet.
+func diskLimits(c *config.Loaded, node string) (freeMin, reserve int64) {
+	isEmpty := len(c.Groups(node)) == 0
+	for i := range c.Brokers {
+		if g := &c.Brokers[i]; isEmpty || g.Peer(node) != nil {
+			freeMin, reserve = max(freeMin, int64(g.Store.DiskFreeMin)), max(reserve, int64(g.Store.DiskReserve))
+		}
+	}
+	return freeMin, reserve
 }
 
 // askTime limits how long a start waits for the catalog. A new cluster has none yet.

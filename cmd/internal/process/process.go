@@ -44,6 +44,8 @@ type process struct {
 	tierStore objectstore.Store
 	// disks has the accounts of the file systems that the members share.
 	disks diskspace.Accounts
+	// room is agent.Agent.Room; nil in a process without an agent.
+	room func() (int64, bool)
 	// moved is config with the newest layout; nil until that differs from the one of the start.
 	moved atomic.Pointer[config.Loaded]
 }

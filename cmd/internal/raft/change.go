@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -172,11 +174,34 @@ func (m *memberChanges) demote(ctx context.Context, id string) error {
 	return m.apply(ctx, func(ctx context.Context, c console.Client) error { return c.DemoteMember(ctx, m.group, id) })
 }
 
-// add returns when the member has become a voter or, for a non-voter, when it has been added.
-func (m *memberChanges) add(ctx context.Context, n console.NewMember) error {
+// add returns when the member has become a voter or, for a non-voter, when it has been added. It tells out of pauses.
+func (m *memberChanges) add(ctx context.Context, out io.Writer, n console.NewMember, limits command.CopyLimits) error {
+	n.Rate, n.IgnoreSpace = limits.BytesPerSecond(), limits.IgnoreSpace
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() { m.reportPauses(ctx, out, n.Node) })
 	err := m.apply(ctx, func(ctx context.Context, c console.Client) error { return c.AddMember(ctx, m.group, n) })
+	if refused, ok := errors.AsType[*console.RefusedError](err); ok && refused.Status == http.StatusInsufficientStorage {
+		return fmt.Errorf("%w\n%s", err, command.SpaceHint)
+	} else if ok && refused.Status == http.StatusBadRequest && (n.Rate > 0 || n.IgnoreSpace) {
+		return fmt.Errorf("--rate and --ignore-space need a leader that runs release 0.8: %w", err)
+	}
 	if err != nil && n.Voter {
 		return fmt.Errorf("%s may be a non-voting member; %w", n.Node, err)
 	}
 	return err
+}
+
+// reportPauses prints a line whenever the leader pauses the copy to a node, until ctx ends.
+func (m *memberChanges) reportPauses(ctx context.Context, out io.Writer, node string) {
+	for wasPaused := false; wait.Sleep(ctx, command.LookTimeout); {
+		peers := m.credentials.LookAt(ctx, m.adminPorts).Raft[m.group].Members
+		at := slices.IndexFunc(peers, func(p console.RaftPeer) bool { return p.Node == node && p.Paused != "" })
+		if at >= 0 && !wasPaused {
+			fmt.Fprintln(out, "paused:", command.Plain(peers[at].Paused))
+		}
+		wasPaused = at >= 0
+	}
 }

@@ -44,6 +44,7 @@ type localMember struct {
 	start       string // how the node is started, for people
 	named       string // the flags that name the cluster, for people
 	out         io.Writer
+	limits      command.CopyLimits // of a rejoin
 }
 
 // resolve finds out which member of which cluster is meant.

@@ -26,6 +26,7 @@ type peerRow struct {
 	Behind        int64  `json:"behind"` // entries behind the leader, -1 unknown
 	LastContactMS int64  `json:"last_contact_ms"`
 	Admin         string `json:"admin"`
+	Paused        string `json:"paused,omitempty"` // why the leader has paused the copy to it
 }
 
 func newListPeers(env command.Environment) *cobra.Command {
@@ -68,6 +69,7 @@ func peerRows(f *console.Nodes, group string) []peerRow {
 
 func peerRowOf(f *console.Nodes, group string, p console.RaftPeer) peerRow {
 	row := peerRow{Group: group, Node: p.Node, ID: p.ID, Address: p.Address, State: f.HeardOf(group, p), Voter: p.Voter, LastIndex: p.MatchIndex, Behind: -1, LastContactMS: p.LastContactMS, Admin: p.Admin}
+	row.Paused = p.Paused
 	leader := f.Leader(group)
 	if leader != nil && p.MatchIndex > 0 {
 		row.Behind = max(int64(leader.LastIndex)-int64(p.MatchIndex), 0)
@@ -96,6 +98,9 @@ func peerTable(rows []peerRow) [][]string {
 		trails, contact := "-", "-"
 		if r.Behind >= 0 && r.State != "leader" {
 			trails = fmt.Sprintf("%d entries", r.Behind)
+		}
+		if r.Paused != "" {
+			trails += " (copy paused)"
 		}
 		if r.LastContactMS >= 0 && r.State != "leader" {
 			contact = (time.Duration(r.LastContactMS) * time.Millisecond).String()

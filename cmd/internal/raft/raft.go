@@ -69,6 +69,7 @@ func newLeader(a *command.Admin, cmd *cobra.Command, group string) string {
 func newAddPeer(env command.Environment) *cobra.Command {
 	var a command.Admin
 	var nonVoter bool
+	var limits command.CopyLimits
 	cmd := &cobra.Command{
 		Use:   "add-peer NODE RAFT-ADDRESS",
 		Short: "Add a member, which becomes a voter once it has caught up",
@@ -82,17 +83,18 @@ To restore an existing member whose data is damaged or lost, use raftmq raft rej
 			if _, _, err := net.SplitHostPort(args[1]); err != nil {
 				return command.Usagef("RAFT-ADDRESS %q: write it as host:port", args[1])
 			}
-			return addPeer(&a, cmd, console.NewMember{Node: args[0], Address: args[1], Voter: !nonVoter})
+			return addPeer(&a, cmd, console.NewMember{Node: args[0], Address: args[1], Voter: !nonVoter}, limits)
 		},
 	}
 	a.Add(cmd, env)
 	a.NeedToken()
 	cmd.Flags().DurationVar(&a.Timeout, "timeout", rejoinTimeout, "maximum time to wait, including the transfer of the snapshot and log")
 	cmd.Flags().BoolVar(&nonVoter, "non-voter", false, "add the member as a non-voter")
+	limits.Add(cmd)
 	return command.WithJSON(cmd)
 }
 
-func addPeer(a *command.Admin, cmd *cobra.Command, n console.NewMember) error {
+func addPeer(a *command.Admin, cmd *cobra.Command, n console.NewMember, limits command.CopyLimits) error {
 	m, _, err := changesOf(a, cmd)
 	if err != nil {
 		return err
@@ -102,7 +104,7 @@ func addPeer(a *command.Admin, cmd *cobra.Command, n console.NewMember) error {
 	if n.Voter {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is receiving the snapshot and log of %s, and becomes a voter once it has caught up; waiting up to %v\n", n.Node, m.group, a.Timeout)
 	}
-	if err := m.add(ctx, n); err != nil {
+	if err := m.add(ctx, cmd.OutOrStdout(), n, limits); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s added to %s\n", n.Node, m.group)

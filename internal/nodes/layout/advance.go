@@ -89,6 +89,8 @@ func (l *Layout) obstacle(m Move, earlier []Move, o *Observed) string {
 		return fmt.Sprintf("node %s is copying %s", m.To, copying.Name)
 	case former != nil && o.Reports[m.To].Applied < former.Removed:
 		return fmt.Sprintf("node %s has not deleted its earlier member yet", m.To)
+	case !l.IgnoreSpace:
+		return spaceOf(l, o).shortages([]Move{m})[m.To]
 	}
 	return ""
 }
@@ -101,6 +103,9 @@ func (l *Layout) finish() {
 		}
 	}
 	l.Balancing = l.Balancing && len(l.Pending) > 0
+	if len(l.Moves()) == 0 {
+		l.Rate, l.IgnoreSpace = 0, false
+	}
 }
 
 func (l *Layout) groupsOn(node string) (names []string) {

@@ -26,11 +26,15 @@ type Command struct {
 	Balance     bool      `json:"balance,omitempty"`
 	Cancel      bool      `json:"cancel,omitempty"`
 	AddGroup    *NewGroup `json:"addGroup,omitempty"`
+
+	// These accompany a change, or on their own change the moves that exist.
+	Rate        *int64 `json:"rate,omitempty"`        // bytes per second of each move; 0 is unlimited, and nil keeps the limit
+	IgnoreSpace bool   `json:"ignoreSpace,omitempty"` // neither refuse nor pause for lack of disk space
 }
 
 // IsZero reports whether the command asks for no change.
 func (c *Command) IsZero() bool {
-	return c.AddNode == nil && len(c.RemoveNodes)+len(c.KeepNodes) == 0 && !c.Balance && !c.Cancel && c.AddGroup == nil
+	return c.AddNode == nil && len(c.RemoveNodes)+len(c.KeepNodes) == 0 && !c.Balance && !c.Cancel && c.AddGroup == nil && c.Rate == nil && !c.IgnoreSpace
 }
 
 // NewGroup is a broker group to create. Without Nodes it gets as many members as the catalog group, on the emptiest nodes.
@@ -140,6 +144,9 @@ type draft struct{ *Layout }
 func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	next := draft{l.successor()}
 	next.retire(o)
+	if plans := len(c.RemoveNodes)+len(c.KeepNodes) > 0 || c.Balance; plans || c.IgnoreSpace && c.AddGroup == nil {
+		next.IgnoreSpace = c.IgnoreSpace // new moves do not inherit it
+	}
 	var err error
 	switch {
 	case c.AddNode != nil:
@@ -153,7 +160,10 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	case c.Cancel:
 		next.cancel()
 	case c.AddGroup != nil:
-		err = next.addGroup(c.AddGroup, o)
+		err = next.addGroup(c.AddGroup, c.IgnoreSpace, o)
+	}
+	if err == nil && c.Rate != nil {
+		err = next.setRate(*c.Rate, o)
 	}
 	if err != nil {
 		return nil, err
@@ -297,6 +307,9 @@ func (l draft) plan(o *Observed) (err error) {
 	if l.Pending, err = Plan(l.Layout, l.Balancing, o.isUp); err != nil {
 		return notReady("%s, or start the nodes that are down", err)
 	}
+	if err := l.fitPending(o); err != nil {
+		return err
+	}
 	for _, m := range l.Pending {
 		g := l.Group(m.Group)
 		if err := o.checkLeader(g); err != nil {
@@ -334,7 +347,7 @@ func (l draft) cancelMove(g *Group) {
 // membersMax is the most members of a new broker group.
 const membersMax = 7
 
-func (l draft) addGroup(asked *NewGroup, o *Observed) error {
+func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	nodes := asked.Nodes
 	if g := l.Group(asked.Name); g != nil && !g.Retired && (len(nodes) == 0 || slices.Equal(nodes, g.Wanted())) {
 		return nil
@@ -351,8 +364,14 @@ func (l draft) addGroup(asked *NewGroup, o *Observed) error {
 	if err = cmp.Or(err, l.requireNodes(nodes)); err != nil {
 		return err
 	}
+	anywhere := *p
+	p.space = spaceOf(l.Layout, o)
+	p.space.size[asked.Name] = o.leader(&l.Groups[0]).EmptyBytes
+	for _, m := range l.Pending {
+		p.space.take(m.To, p.space.size[m.Group])
+	}
 	for size := len(l.Groups[0].Wanted()); len(asked.Nodes) == 0 && len(nodes) < size; {
-		next := p.bestTarget(nodes)
+		next := cmp.Or(p.bestTarget(asked.Name, nodes), anywhere.bestTarget(asked.Name, nodes))
 		if next == "" {
 			return notReady("too few nodes: a broker group needs %d, and %d are running", size, len(p.targets))
 		}
@@ -370,6 +389,8 @@ func (l draft) addGroup(asked *NewGroup, o *Observed) error {
 			return fmt.Errorf("node %s is being removed", node)
 		case !o.isUp(node):
 			return notReady("node %s is not running, or runs a release before 0.6", node)
+		case !ignoreSpace && !p.space.fits(asked.Name, node):
+			return p.space.check([]Move{{Group: asked.Name, To: node}})
 		}
 		l.addMember(l.Group(asked.Name), node)
 	}

@@ -10,6 +10,7 @@
 //	layout.go     the layout, and how a cluster file is merged into it
 //	addresses.go  the ports of new nodes and members
 //	plan.go       the moves that empty a node or balance the cluster
+//	space.go      which moves the disks can take
 //	command.go    what the raftmq commands do to the layout
 //	report.go     what the nodes report
 //	advance.go    the phases of a move

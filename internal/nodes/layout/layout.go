@@ -26,6 +26,10 @@ type Layout struct {
 
 	Pending   []Move `json:"pending,omitempty"`   // moves that have not begun, in order
 	Balancing bool   `json:"balancing,omitempty"` // the moves include those of raftmq cluster balance
+
+	// The limits of all moves, until none is left; see Command.
+	Rate        int64 `json:"rate,omitempty"`
+	IgnoreSpace bool  `json:"ignoreSpace,omitempty"`
 }
 
 // Node is a broker process. A removed node stays listed, with its addresses.

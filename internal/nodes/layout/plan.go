@@ -12,6 +12,7 @@ type planner struct {
 	load    map[string]int    // by node, its number of members
 	targets []string          // the nodes that may get members
 	groups  []*plannedGroup
+	space   space
 }
 
 type plannedGroup struct {
@@ -25,16 +26,23 @@ type plannedGroup struct {
 //
 // It is an error if a broker group that survives the loss of any zone would no longer do so.
 func Plan(l *Layout, balance bool, usable func(node string) bool) ([]Move, error) {
+	return planWithin(space{}, l, balance, usable)
+}
+
+// planWithin is Plan with only those moves that fit. It uses s up, and places the largest broker groups first.
+func planWithin(s space, l *Layout, balance bool, usable func(node string) bool) ([]Move, error) {
 	p, err := newPlanner(l, usable)
 	if err != nil {
 		return nil, err
 	}
+	p.space = s
+	slices.SortStableFunc(p.groups, func(a, b *plannedGroup) int { return cmp.Compare(s.size[b.name], s.size[a.name]) })
 	for _, g := range p.groups {
 		for _, node := range g.before {
 			if l.Node(node).State == Active {
 				continue
 			}
-			to := p.bestTarget(without(g.after, node))
+			to := p.bestTarget(g.name, without(g.after, node))
 			if to == "" {
 				return nil, fmt.Errorf("too few nodes: broker group %s has %d members, and %d running nodes would be left; add a node first", g.name, len(g.before), len(p.targets))
 			}
@@ -102,9 +110,9 @@ func (p *planner) survivesZoneLoss(nodes []string) bool {
 }
 
 // bestTarget returns the node for a further member beside others: in the zone with the fewest of them, the one with the fewest members. It returns "" if there
-// is none.
-func (p *planner) bestTarget(others []string) string {
-	candidates := without(p.targets, others...)
+// is none that has the space.
+func (p *planner) bestTarget(group string, others []string) string {
+	candidates := slices.DeleteFunc(without(p.targets, others...), func(node string) bool { return !p.space.fits(group, node) })
 	if len(candidates) == 0 {
 		return ""
 	}
@@ -118,13 +126,14 @@ func (p *planner) move(g *plannedGroup, from, to string) {
 	g.changes++
 	p.load[from]--
 	p.load[to]++
+	p.space.take(to, p.space.size[g.name])
 }
 
 // spreadZones moves members to zones in which their broker group has fewer, and reports whether it has moved any.
 func (p *planner) spreadZones() (moved bool) {
 	for _, g := range p.groups {
 		for _, from := range slices.SortedStableFunc(slices.Values(g.after), func(a, b string) int { return p.load[b] - p.load[a] }) {
-			if to := p.bestTarget(without(g.after, from)); to != "" && p.crowding(g.after, from, to) < 0 {
+			if to := p.bestTarget(g.name, without(g.after, from)); to != "" && p.crowding(g.after, from, to) < 0 {
 				p.move(g, from, to)
 				moved = true
 			}
@@ -144,6 +153,9 @@ func (p *planner) evenOut() bool {
 			}
 			var best *plannedGroup
 			for _, g := range p.groups {
+				if !p.space.fits(g.name, to) {
+					continue
+				}
 				if (best == nil || g.changes < best.changes) && slices.Contains(g.after, from) && !slices.Contains(g.after, to) && p.crowding(g.after, from, to) <= 0 {
 					best = g
 				}

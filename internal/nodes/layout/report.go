@@ -18,6 +18,7 @@ type Report struct {
 	Applied uint64         `json:"applied,omitempty"`
 	Members []MemberReport `json:"members,omitempty"`
 	Problem string         `json:"problem,omitempty"` // why the node cannot follow the layout
+	Room    *int64         `json:"room,omitempty"`    // bytes that its disk can take of new members; nil if unknown
 	// A node with a member of the catalog group sends what its cluster file says. Every node sends its cached layout if the catalog has none.
 	File   *Layout `json:"file,omitempty"`
 	Cached *Layout `json:"cached,omitempty"`
@@ -33,6 +34,9 @@ type MemberReport struct {
 	Term     uint64   `json:"term,omitempty"`    // this and the rest only if it leads
 	Level    uint32   `json:"level,omitempty"`
 	Voters   []string `json:"voters,omitempty"`
+	// The disk space for a further member, and for one of a new broker group with the same settings.
+	MemberBytes int64 `json:"memberBytes,omitempty"`
+	EmptyBytes  int64 `json:"emptyBytes,omitempty"`
 }
 
 // Step is the result of a leader's last attempt at a phase of a move.

@@ -15,6 +15,10 @@ type Status struct {
 	Join  []string     `json:"join"` // the Raft addresses of the catalog group
 	Nodes []NodeStatus `json:"nodes"`
 	Moves []MoveStatus `json:"moves"`
+
+	Rate    int64    `json:"rate,omitempty"`     // the limit of each move, in bytes per second
+	AtRisk  []string `json:"at_risk,omitempty"`  // the broker groups on the disks that the queued moves will overfill
+	LeftOut int      `json:"left_out,omitempty"` // the moves of a balancing for which there is no disk space
 }
 
 // NodeStatus describes a node of the cluster.
@@ -27,7 +31,8 @@ type NodeStatus struct {
 	Up      bool      `json:"up"`
 	Groups  []string  `json:"groups"`
 	Leads   []string  `json:"leads"`
-	Problem string    `json:"problem,omitempty"` // of the node, or of one of its members
+	Problem string    `json:"problem,omitempty"`    // of the node, or of one of its members
+	Room    *int64    `json:"room_bytes,omitempty"` // free disk space above store.disk_free_min
 }
 
 // MoveStatus describes a move.
@@ -56,13 +61,19 @@ func Describe(l *Layout, o *Observed) *Status {
 			}
 		}
 		ns.Problem = cmp.Or(o.problem(name), ns.Problem)
+		if ns.Up {
+			ns.Room = o.Reports[name].Room
+		}
 		s.Nodes = append(s.Nodes, ns)
+	}
+	if s.Rate, s.LeftOut = l.Rate, l.leftOut(o); l.IgnoreSpace {
+		s.AtRisk = l.atRisk(o)
 	}
 	moves := l.Moves()
 	for i, m := range moves {
 		ms := MoveStatus{Move: m, Waiting: l.waiting(m, moves[:i], o)}
-		if leader := o.leader(l.Group(m.Group)); m.Phase == Queued || m.Phase == Copying {
-			ms.BytesLeft = max(leader.LogEnd-max(leader.LogStart, o.member(m.To, m.Group).LogEnd), 0)
+		if m.Phase == Queued || m.Phase == Copying {
+			ms.BytesLeft = o.bytesLeft(l.Group(m.Group), m.To)
 		}
 		s.Moves = append(s.Moves, ms)
 	}

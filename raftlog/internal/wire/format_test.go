@@ -14,7 +14,7 @@ func TestTheCodesOfThePageAreThoseOfTheCode(t *testing.T) {
 		"append": frameAppend, "append answer": frameAppendAnswer, "heartbeat": frameHeartbeat, "vote": frameVote, "pre-vote": framePreVote,
 		"vote answer": frameVoteAnswer, "TimeoutNow": frameTimeoutNow, "TimeoutNow answer": frameTimeoutNowAnswer, "install": frameInstall,
 		"install answer": frameInstallAnswer, "chunk": frameChunk, "probe": frameProbe, "probe answer": frameProbeAnswer, "assign": frameAssign, "assign answer": frameAssignAnswer,
-		"want": frameWant,
+		"want": frameWant, "room": frameRoom, "room answer": frameRoomAnswer,
 	}
 	rows := formatpage.Rows(t, page, "Frames")[1:]
 	if len(rows) != len(kinds) {

@@ -39,6 +39,8 @@ const (
 	frameAssign
 	frameAssignAnswer
 	frameWant // of an image; answered like an install, without a term and without answers to it
+	frameRoom
+	frameRoomAnswer
 )
 
 const (

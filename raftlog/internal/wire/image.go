@@ -83,6 +83,9 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *r
 	if !ok {
 		return fmt.Errorf("BUG: raft sends a snapshot of type %T", data)
 	}
+	if err := t.admitBacklog(Backlog{To: id, Term: a.Term, After: offset.Index(a.LastLogIndex), Bytes: a.Size, Snapshot: true}); err != nil {
+		return err
+	}
 	p := t.net.Peer(id)
 	l, err := p.dial(t.ctx, purposeInstall)
 	if err != nil {

@@ -25,6 +25,7 @@ type link struct {
 	r        *bufio.Reader
 	from     raft.ServerID // the other side
 	process  uint64        // of it
+	level    uint32        // that its program knows; only if outbound
 	purpose  purpose
 	outbound bool
 	owner    *Network

@@ -68,6 +68,9 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 // when there is nothing to say, too: such a one is dropped and never handed over, since it is no contact with the peer. Heartbeats are. While an answer is
 // under way nothing is dropped: a leader that hands over asks again until the peer has everything, and the full pipeline is all that makes it wait.
 func (p *pipeline) AppendEntries(a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := p.t.admitEntries(p.peer, a); err != nil {
+		return nil, err
+	}
 	select {
 	case <-p.closed: // nothing else tells raft
 		return nil, raft.ErrPipelineShutdown

@@ -77,14 +77,19 @@ func (n *Network) bootstrapCall(ctx context.Context, addr string, to raft.Server
 		return "", nil, err
 	}
 	defer l.Close()
+	body, err := l.ask(ctx, request, answer)
+	return l.from, body, err
+}
+
+// ask makes one request on a bootstrap connection.
+func (l *link) ask(ctx context.Context, request []byte, answer frameKind) ([]byte, error) {
 	stop := context.AfterFunc(ctx, func() { l.Close() })
 	defer stop()
 	if err := l.send(request); err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	l.SetReadDeadline(time.Now().Add(bootstrapTimeout))
-	body, err := readFrame(l.r, answer, smallFrameMax)
-	return l.from, body, err
+	return readFrame(l.r, answer, smallFrameMax)
 }
 
 // serveBootstrap answers on a bootstrap connection.
@@ -110,6 +115,8 @@ func (n *Network) bootstrapAnswer(from raft.ServerID, kind frameKind, body []byt
 	switch kind {
 	case frameProbe:
 		return appendProbeAnswer(nil, n.member.Probe()), nil
+	case frameRoom:
+		return n.roomAnswer(), nil
 	case frameAssign:
 		a, err := decodeAssign(body)
 		if err != nil {

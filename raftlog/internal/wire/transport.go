@@ -159,6 +159,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, a *raf
 	if a.PrevLogEntry == 0 && a.LeaderCommitIndex == 0 && len(a.Entries) == 0 {
 		return t.heartbeat(p, a, r)
 	}
+	if err := t.admitEntries(p, a); err != nil {
+		return err
+	}
 	for {
 		dialled, err := t.call(p, purposeAppend, progressTimeout, func(l *link) error { return t.exchangeAppend(p, l, a, r) })
 		if err == nil {
