@@ -11,7 +11,7 @@ type DiskOutlook struct {
 	Deletes bool  `json:"deletes"`        // a full disk costs unread messages instead of refused sends
 }
 
-// LogHolder says what keeps the oldest part of the log. It is zero on followers.
+// LogHolder says what keeps the oldest part of the log that is still needed. It is zero on followers.
 type LogHolder struct {
 	// Kind is "consumer_group" (ConsumerGroup has not read messages of Topic), "topic" (Topic has no consumer group),
 	// "pending", "compaction", "archive", "member" (one that lags), or "retention" if nothing needs the messages.
@@ -21,6 +21,6 @@ type LogHolder struct {
 }
 
 func logHolder(m *member) stats.LogHolder {
-	h := m.cleaner.Holder()
+	h := m.forecaster.Holder(m.cleaner.Holder())
 	return stats.LogHolder{Kind: string(h.Kind), ConsumerGroup: h.Group, Topic: h.Topic}
 }

@@ -157,7 +157,7 @@ func TestDiskForecastAndHolder(t *testing.T) {
 		{Disk{Room: 200 * gib, Held: growing(gib, 60)}, Holder{Kind: "retention"}, full + "3 hours. Sends may then be refused."},
 		{Disk{Room: 20.5 * gib, Held: growing(gib, 5), Deletes: true}, Holder{}, full + "20 minutes. Unread messages may then be deleted."},
 		{Disk{Held: level, Deletes: true}, Holder{}, "The disk of n0 is at its limit"},
-		{Disk{Room: 200 * gib, Held: growing(gib, 60)}, billing, "billing has not read the oldest messages of topic orders in g."},
+		{Disk{Room: 200 * gib, Held: growing(gib, 60)}, billing, "billing has not read messages of topic orders that hold the log of g."},
 		{Disk{Held: level}, Holder{Kind: "topic", Topic: "audit"}, "topic audit, which no consumer group reads."},
 		{Disk{Held: level}, Holder{Kind: "archive"}, "is kept for its upload to the second tier."},
 		{Disk{}, billing, ""}, // an older release

@@ -155,10 +155,10 @@ var (
 	TierBehind = rule("tier_behind", Warning, "RaftmqTierBehind",
 		"The upload of {group} is {seconds} behind. Its log cannot be removed before it is archived.", "Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.")
 	LogHeldByConsumer = rule("log_held_by_consumer", Warning, "RaftmqLogHeld",
-		"Disk space is running out, and {consumer} has not read the oldest messages of topic {topic} in {group}.",
+		"Disk space is running out, and {consumer} has not read messages of topic {topic} that hold the log of {group}.",
 		"Start or add consumers. To give the messages up, skip them with raftmq group reset {consumer}, or delete the consumer group.")
 	LogHeldByTopic = rule("log_held_by_topic", Warning, "RaftmqLogHeld",
-		"Disk space is running out, and the oldest messages in {group} belong to topic {topic}, which no consumer group reads.",
+		"Disk space is running out, and the log of {group} is held by topic {topic}, which no consumer group reads.",
 		"Consume the topic. To give the messages up, shorten its retention or delete it.")
 	LogHeld = rule("log_held", Warning, "RaftmqLogHeld",
 		"Disk space is running out, and the oldest log of {group} is kept for {holder}.", "If this lasts, remove the cause or add disk space.")

@@ -39,6 +39,7 @@ type Forecaster struct {
 
 type search struct {
 	neededFrom offset.Physical
+	holder     Holder // of the message there, if that holds a finished interval
 	validUntil time.Time
 }
 
@@ -58,9 +59,19 @@ func (f *Forecaster) Outlook(total, free int64) Outlook {
 	return o
 }
 
+// Holder takes the result of Cleaner.Holder. If nothing needs the oldest interval, it returns the backlog at which the
+// removal of log is going to stop, as of the last Outlook. It does no I/O.
+func (f *Forecaster) Holder(oldest Holder) Holder {
+	if last := f.last.Load(); last != nil && oldest.Kind == HeldByRetention {
+		return cmp.Or(last.holder, oldest)
+	}
+	return oldest
+}
+
 // neededFrom returns where the log that is neither read nor archived begins, or 0 if that is unknown.
 func (f *Forecaster) neededFrom(archive *state.Archive) (from offset.Physical) {
 	if archive != nil {
+		f.last.Store(nil)
 		for _, b := range f.State.Boundaries() {
 			if b.Index <= archive.Boundary {
 				from = b.Position
@@ -72,12 +83,19 @@ func (f *Forecaster) neededFrom(archive *state.Archive) (from offset.Physical) {
 	if last := f.last.Load(); last != nil && began.Before(last.validUntil) {
 		return last.neededFrom
 	}
+	var holder Holder
 	if u, found, err := f.Backlog.FirstUnreadBefore(math.MaxInt64); found {
 		from = u.Position
+		if all := f.State.Boundaries(); len(all) > 0 && from < all[len(all)-1].Position {
+			holder = Holder{Kind: HeldByGroup, Group: u.Group, Topic: u.Topic}
+			if u.Group == "" {
+				holder.Kind = HeldByTopic
+			}
+		}
 	} else if err == nil {
 		from = math.MaxInt64
 	}
-	f.last.Store(&search{from, time.Now().Add(min(searchPauseFactor*time.Since(began), time.Minute))})
+	f.last.Store(&search{from, holder, time.Now().Add(min(searchPauseFactor*time.Since(began), time.Minute))})
 	return from
 }
 

@@ -52,7 +52,7 @@ export const overview = {
   sendLatency: ["Send latency", "发送延迟"],
   p50: ["p50", "P50"],
   p99: ["p99", "P99"],
-  oldestUnread: ["Oldest log is unread", "最早的日志未被消费"],
+  oldestUnread: ["Oldest unread messages", "最早的未消费消息"],
   unreadBy: ["{topic}, by {consumer}", "{topic}，消费者组 {consumer}"],
   unreadByAnyone: ["{topic}, which has no consumer group", "{topic}，没有消费者组"],
   diskUsage: ["Disk usage", "磁盘用量"],
