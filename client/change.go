@@ -228,7 +228,7 @@ func (a *Admin) hides(ctx context.Context, t *TopicChanged, allowed bool) error 
 	}
 	report, err := lossAt(ctx, a.client, t.Addr, loss.Query{Scope: loss.All, Topic: t.Is.TopicName, FromQueue: from})
 	held, lag := report.Messages(), whoHasNotRead(report)
-	if held > 0 {
+	if held > 0 || report.Incomplete {
 		t.warn(fmt.Sprintf("hiding the queues %d to %d hides %s\nthey return if the queues are made readable within the retention", from, to-1, report))
 	}
 	if allowed {

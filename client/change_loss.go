@@ -36,6 +36,9 @@ func whoHasNotRead(report loss.Report) string {
 			parts = append(parts, "which no consumer group has read")
 		}
 	}
+	if report.Pending > 0 {
+		parts = append(parts, fmt.Sprintf("%d are delayed, scheduled or in open transactions", report.Pending))
+	}
 	return strings.Join(parts, ", ")
 }
 

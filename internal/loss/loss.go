@@ -110,6 +110,8 @@ type Report struct {
 	History int64  `json:"history"`
 	Items   []Item `json:"items,omitempty"` // undelivered messages first, then by size
 	More    int    `json:"more,omitempty"`  // items that were left out
+	// Incomplete says that not all pending messages could be read in time, so a topic may have more than Pending.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Undo, for the scope Age, is for how long raising the retention again brings the messages back.
 	Undo time.Duration `json:"undo_ns,omitempty"`
 }
@@ -129,6 +131,9 @@ func (r Report) Lines() (lines []string) {
 	}
 	if r.More > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", r.More))
+	}
+	if r.Incomplete {
+		lines = append(lines, "there may be more pending messages; not all could be read in time")
 	}
 	return lines
 }

@@ -287,6 +287,13 @@ func TestARetirementLosesNothing(t *testing.T) {
 				c.must(g2.at().commit(reader, "clicks", 0, g2.messages("clicks")))
 			}
 		}
+		leaders, err := c.client.Admin().Leaders(c.ctx, "")
+		c.must(err)
+		_, err = c.client.Admin().ChangeTopic(c.ctx, leaders, client.TopicChange{Name: "clicks", Attributes: "+retention=1d"})
+		c.must(err)
+		r.DiscardHistory = false
+		c.refused(retire(c.ctx, r), "3 consumed messages within its retention of 1d")
+		r.DiscardHistory = true
 		c.must(retire(c.ctx, r))
 		if at, _, _ := g2.state().ConsumerOffset(reader, "clicks", 0); at != 3 {
 			c.t.Errorf("%d of 3 messages were consumed", at)

@@ -113,3 +113,17 @@ func TestOlderRelease(t *testing.T) {
 	p.visit("/groups/billing?tab=dead-letters")
 	p.reads("can resend dead letters but not list them", "Resend all")
 }
+
+func TestTopicFormSaysWhatARetentionExpires(t *testing.T) {
+	t.Parallel()
+	const topic = "/v1/groups/g/topics/orders"
+	p := open(t, fakeNode(t, map[string]any{
+		topic:                     map[string]any{"name": "orders", "perm": 6, "write_queues": 4, "queues": []any{}, "readers": []any{}},
+		topic + "/series":         errorStatus(http.StatusNotFound),
+		"POST " + topic + "/loss": map[string]any{"unread": 15, "history": 5, "undo_ns": 3600e9},
+	}), "en")
+	p.visit("/topics/orders?tab=queues")
+	p.press("Edit topic")
+	p.set("Retention", "1m")
+	p.reads("expires: 20, of which unread: 15", "Raising it again within 60 minutes")
+}

@@ -37,6 +37,7 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 		want := map[loss.Query]totals{
 			{Scope: loss.All}: {7, 2, 2},
 			{Scope: loss.All, Topic: "orders", FromQueue: 1}:           {4, 0, 0},
+			{Scope: loss.All, Topic: "orders"}:                         {7, 2, 2},
 			{Scope: loss.All, Topic: "missing"}:                        {},
 			{Scope: loss.Age, Topic: "orders", Retention: time.Minute}: {3, 0, 2},
 			{Scope: loss.Age, Topic: "orders", Retention: time.Hour}:   {},
@@ -61,6 +62,13 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 			g.t.Errorf("hiding a queue that its subscriber has not begun: %v", err)
 		}
 
+		g.must(g.client.Admin().MoveGroupTo(g.ctx, "billing", second, 4))
+		delayed := g.newMessage(second, 10)
+		delayed.Properties = map[string]string{"DELAY": "18"}
+		g.must(g.trySend(second, delayed))
+		_, err := g.client.Admin().ChangeTopic(g.ctx, []string{leader.Name}, fewer)
+		g.refused(err, "hold 5 messages, 1 are delayed")
+
 		for _, c := range []struct {
 			attributes, request string
 			stops               bool
@@ -69,7 +77,7 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 			resp, err := leader.Invoke(g.ctx, placement.CodeHoldings, nil, []byte(c.request))
 			g.must(err)
 			var h placement.Holdings
-			if g.must(json.Unmarshal(resp.Body, &h)); strings.Contains(strings.Join(h.Remaining, ";"), "2 consumed messages") != c.stops {
+			if g.must(json.Unmarshal(resp.Body, &h)); strings.Contains(strings.Join(h.Remaining, ";"), "6 consumed messages") != c.stops {
 				g.t.Errorf("%+v: a retirement waits for %q", c, h.Remaining)
 			}
 		}

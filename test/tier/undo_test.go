@@ -140,3 +140,23 @@ func TestShortenedRetentionFreesAFullDiskAtOnce(t *testing.T) {
 		g.send(q, smallDisk/2/fillerBytes, fillerBytes)
 	})
 }
+
+func TestTopicsThatCannotHideKeepTheirFormerRetentionForAWhile(t *testing.T) {
+	skipLong(t)
+	withUndo(t, 1, func(g *group, _ bool) {
+		parent := queue("devices", 0)
+		g.putCompactedTopic()
+		g.put(stateQueue, 100, "key", "key", "key")
+		g.putTopic(parent.Topic, 2, "")
+		m := g.newMessage(parent, 100)
+		m.Properties = map[string]string{"INNER_MULTI_DISPATCH": "%LMQ%a"}
+		g.must(g.trySend(parent, m))
+		g.putTopic(parent.Topic, 2, "+retention=1m")
+		g.putTopic(stateQueue.Topic, 2, "+retention=1m")
+		g.run(undoPeriod - 30*time.Second)
+		g.checkAll()
+		g.run(time.Minute)
+		g.awaitKept(parent, 0)
+		g.checkMessages(stateQueue, g.sent[stateQueue][2:])
+	})
+}

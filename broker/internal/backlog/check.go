@@ -16,8 +16,8 @@ import (
 )
 
 // Check returns what the change q would destroy, with all items. A consumer group counts even if its present clients
-// have unsubscribed, since an operator is there to judge. The scopes Log and Age read the disk, and Age reads the
-// archive through messages.
+// have unsubscribed, since an operator is there to judge. The scope Archive, and All for the whole broker group, read no
+// messages; other queries may, through messages.
 func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Query) (report loss.Report, err error) {
 	if q.FromQueue < 0 || q.LogBytes < 0 || q.Retention < 0 {
 		return report, rpc.Refuse(rpc.ErrBadParameter, "the queue id, the size and the retention must not be negative")
@@ -35,6 +35,11 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 	if q.Scope == loss.Age {
 		report.Undo = v.settings.Undo(v.groupTime()).Period
 	}
+	if q.Scope == loss.All && q.Topic != "" {
+		if err := addPendingFor(ctx, v.state, messages, q, &report); err != nil {
+			return report, err
+		}
+	}
 	readers := v.readers()
 	for _, t := range all {
 		if t.Compacted() && q.Scope != loss.All {
@@ -48,7 +53,7 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 			return offset.Range{Min: r.Min, Max: max(r.Min, min(r.Max, endOf(k)))}
 		})
 		if HoldsPending(t) {
-			v.addPending(&report, t, w)
+			addPending(&report, pendingKinds[t.Name], t.Name, countPending(v.state, t, w))
 		} else if !w.isEmpty() {
 			v.addTopic(&report, t, readers[t.Name], w)
 		}
@@ -137,25 +142,6 @@ func (v *View) beyondRetention(ctx context.Context, messages state.MessageReader
 		return former.Topic(t) <= retention || ownPrevails && topicretention.Of(t.Attributes) > 0
 	})
 	return FindOld(ctx, v.state, messages, v.removableQueues(shortened), v.groupTime()-retention.Milliseconds())
-}
-
-func (v *View) addPending(report *loss.Report, t *state.Topic, w window) {
-	item := loss.Item{Topic: t.Name}
-	for queue, r := range w {
-		switch {
-		case r.Min == r.Max:
-		case t.Name == message.HalfTopic:
-			item.Kind, item.Messages = loss.Transactions, v.state.WaitCount(state.HalfMessages, r.Max)
-		case t.Name == message.TimerTopic:
-			item.Kind, item.Messages = loss.Scheduled, v.state.WaitCount(state.TimedMessages, r.Max)
-		default:
-			item.Kind = loss.Delayed
-			item.Messages += offset.Lag(r, v.state.DelayCursor(int32(queue)+1), 0)
-		}
-	}
-	if item.Messages > 0 {
-		report.Items, report.Pending = append(report.Items, item), report.Pending+item.Messages
-	}
 }
 
 func (v *View) addTopic(report *loss.Report, t *state.Topic, r readers, w window) {

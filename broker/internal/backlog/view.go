@@ -98,11 +98,6 @@ func (v *View) FirstUnreadBefore(end offset.Physical) (u Unread, found bool, err
 	return u, found, nil
 }
 
-// HoldsPending reports whether t is the system topic of the delayed, scheduled or half messages.
-func HoldsPending(t *state.Topic) bool {
-	return t.Name == message.ScheduleTopic || t.Name == message.TimerTopic || t.Name == message.HalfTopic
-}
-
 func keyOf(t *state.Topic, queue int32) consumequeue.Key {
 	return consumequeue.Key{Topic: t.ID, Queue: queue}
 }

@@ -239,7 +239,7 @@ func (r *retiring) awaitEmpty(h *Holdings) error {
 		r.emptySince, r.stored = time.Now(), h.Stored
 	}
 	if time.Since(r.emptySince) < quietTime {
-		return fmt.Errorf("%s is empty, and must stay so for %v", r.Group, quietTime)
+		return fmt.Errorf("%s has nothing to deliver, and that must stay so for %v", r.Group, quietTime)
 	}
 	return nil
 }
