@@ -28,8 +28,7 @@ type Process struct {
 	Cancel  context.CancelFunc // begins to stop the process, and does not wait
 	Net     *netsim.Host
 	Storage
-
-	disks diskspace.Accounts
+	Disks diskspace.Accounts // that the members share
 
 	running sync.WaitGroup
 
@@ -118,7 +117,7 @@ func (p *Process) open(o broker.Options) (_ *broker.Broker, err error) {
 	if err := prepareRealDir(o.Raft); err != nil {
 		return nil, err
 	}
-	o.Dial, o.Raft.Dial, o.Raft.Space.Accounts = p.Net.Dial, p.Net.Dial, &p.disks
+	o.Dial, o.Raft.Dial, o.Raft.Space.Accounts = p.Net.Dial, p.Net.Dial, &p.Disks
 	if o.Listener, err = p.Net.Listen(o.Advertise); err != nil {
 		return nil, err
 	}

@@ -10,43 +10,40 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
-	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/internal/netsim"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
-	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
-	clusterName = "Sim"
-	nameServer  = "10.1.0.1:9876"
+	clusterName = simcluster.Name
 	topic       = "orders"
 	// hop is the time of one network hop, so the steps of a move are at least this far apart.
-	hop = time.Millisecond
+	hop = simcluster.Hop
 )
 
 var secret = []byte("the Raft secret")
 
 // cluster is a NameServer and nodes. The cluster file puts all broker groups on the first nodes.
 type cluster struct {
-	t       *testing.T
-	ctx     context.Context
-	net     *netsim.Network
-	rng     *rand.Rand
-	file    *layout.Layout
-	nodes   []*node
-	voters  int // that each broker group must keep
-	running sync.WaitGroup
-	client  *client.Client
-	alone   bool // the members are started without a catalog group, as by release 0.4
+	*simcluster.Cluster
+	t      *testing.T
+	ctx    context.Context
+	net    *netsim.Network
+	rng    *rand.Rand
+	file   *layout.Layout
+	nodes  []*node
+	voters int // that each broker group must keep
+	client *client.Client
+	alone  bool // the members are started without a catalog group, as by release 0.4
 	// configure, if set, changes the options of each member.
 	configure func(o *broker.Options)
 
@@ -56,12 +53,17 @@ type cluster struct {
 
 // simulate runs a test on stopped nodes, of which the first size have a member of each broker group.
 func simulate(t *testing.T, groups, size, nodes int, test func(c *cluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(context.Background())
-		c := &cluster{t: t, ctx: ctx, net: netsim.New(), rng: rand.New(rand.NewPCG(1, 1)), file: &layout.Layout{}, voters: size, acknowledged: map[string]map[int64]string{}}
-		c.net.SetDefaultLatency(hop)
-		for i := range nodes {
-			c.nodes = append(c.nodes, &node{c: c, name: fmt.Sprint("n", i), host: fmt.Sprint("10.0.0.", i+1), disk: newDisk(), databases: vfs.MemDir(t)})
+	o := simcluster.Options{
+		Layout: simcluster.Shared(0, nodes), NameServers: 1, NameServer: &namesrv.Options{ReadyAfter: -1, Doors: -1}, ClientTimeout: 3 * time.Second,
+	}
+	simcluster.Run(t, o, func(sim *simcluster.Cluster) {
+		c := &cluster{
+			Cluster: sim, t: sim.T, ctx: sim.Ctx, net: sim.Net, rng: sim.Rand, client: sim.Client,
+			file: &layout.Layout{}, voters: size, acknowledged: map[string]map[int64]string{},
+		}
+		c.Invariant, c.OnBoot = c.checkInvariants, func(p *simcluster.Process) { c.node(p.Node.Name).runAgent(p) }
+		for _, n := range sim.Nodes {
+			c.nodes = append(c.nodes, &node{Node: n, c: c, name: n.Name, host: n.Host})
 		}
 		for _, n := range c.nodes[:size] {
 			c.file.Nodes = append(c.file.Nodes, layout.Node{Name: n.name, Host: n.host, RaftHost: n.host, Admin: ":8082", State: layout.Active})
@@ -73,73 +75,24 @@ func simulate(t *testing.T, groups, size, nodes int, test func(c *cluster)) {
 			}
 			c.file.Groups = append(c.file.Groups, g)
 		}
-		ln, err := c.net.Host("10.1.0.1").Listen(nameServer)
-		c.must(err)
-		server, err := namesrv.New(namesrv.Options{Listener: ln, ReadyAfter: -1, Doors: -1})
-		c.must(err)
-		c.running.Go(func() { _ = server.Run(ctx) })
 		defer func() {
-			c.net.HealAll()
-			cancel()
-			c.running.Wait()
+			if c.t.Failed() {
+				status, _ := c.send(layout.CodeShow, layout.Command{})
+				c.t.Logf("%+v", status)
+			}
 		}()
-		c.client = c.newClient("", "")
 		test(c)
 	})
 }
 
-func newDisk() *vfs.Mem {
-	disk := vfs.NewMem()
-	disk.SetCapacity(1 << 40)
-	return disk
-}
+func (c *cluster) must(err error)              { c.t.Helper(); c.Must(err) }
+func (c *cluster) run(d time.Duration)         { c.t.Helper(); c.Pass(d) }
+func (c *cluster) until(problem func() string) { c.t.Helper(); c.UntilEvery(100*hop, problem) }
 
-func (c *cluster) newClient(user, password string) *client.Client {
-	cl, err := client.New(client.Options{NameServers: []string{nameServer}, Dial: c.net.Host("10.2.0.1").Dial, AccessKey: user, SecretKey: password, Timeout: 3 * time.Second})
-	c.must(err)
-	c.t.Cleanup(func() { cl.Close() })
-	return cl
-}
-
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *cluster) newClient(user, secret string) *client.Client { return c.NewClient(user, secret) }
 
 func (c *cluster) node(name string) *node {
 	return c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.name == name })]
-}
-
-// run lets virtual time pass, and checks the invariants.
-func (c *cluster) run(d time.Duration) {
-	c.t.Helper()
-	for ; d > 0; d -= 50 * hop {
-		<-time.After(min(d, 50*hop))
-		synctest.Wait()
-		c.checkInvariants()
-	}
-}
-
-// untilEvery lets up to three virtual minutes pass until problem returns "".
-func (c *cluster) untilEvery(interval time.Duration, problem func() string) {
-	c.t.Helper()
-	for end := time.Now().Add(3 * time.Minute); ; c.run(interval) {
-		why := problem()
-		if why == "" {
-			return
-		}
-		if time.Now().After(end) {
-			status, _ := c.send(layout.CodeShow, layout.Command{})
-			c.t.Fatalf("after three minutes: %s\n%+v", why, status)
-		}
-	}
-}
-
-func (c *cluster) until(problem func() string) {
-	c.t.Helper()
-	c.untilEvery(100*hop, problem)
 }
 
 func unless(ok bool, problem string) string {
@@ -291,7 +244,7 @@ func (c *cluster) settle() (l *layout.Layout) {
 				return fmt.Sprintf("%s has the members %v, want %v", g.Name, members, wanted)
 			}
 			for _, n := range c.nodes {
-				if runs := g.RunsOn(n.name); n.process != nil && (runs != (n.broker(g.Name) != nil) || runs != n.hasData(g.Name) && !g.Retired) {
+				if runs := g.RunsOn(n.name); n.Process() != nil && (runs != (n.broker(g.Name) != nil) || runs != n.hasData(g.Name) && !g.Retired) {
 					return fmt.Sprintf("%s should have a member of %s: %t", n.name, g.Name, runs)
 				}
 			}

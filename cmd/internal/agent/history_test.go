@@ -109,7 +109,7 @@ func faultAt(t *testing.T, group string, step step, fault fault) {
 		verify := c.load()
 		c.add(c.nodes[3])
 		c.command(remove("n0"))
-		c.untilEvery(hop, func() string { return unless(step.reached(c, group), "the step is not reached") })
+		c.UntilEvery(hop, func() string { return unless(step.reached(c, group), "the step is not reached") })
 		fault.inject(c, group)
 		c.run(2 * time.Second)
 		c.net.HealAll()

@@ -61,7 +61,7 @@ func (c *cluster) load() (verify func()) {
 			}
 		})
 	}
-	c.running.Go(senders.Wait)
+	c.Go(senders.Wait)
 	return func() {
 		c.t.Helper()
 		cancel()

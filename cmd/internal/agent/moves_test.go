@@ -27,7 +27,7 @@ func (c *cluster) waitsFor(text string) {
 func (c *cluster) reach(name, group string) {
 	c.t.Helper()
 	step := steps[slices.IndexFunc(steps, func(s step) bool { return s.name == name })]
-	c.untilEvery(hop, func() string { return unless(step.reached(c, group), name+" is not reached") })
+	c.UntilEvery(hop, func() string { return unless(step.reached(c, group), name+" is not reached") })
 }
 
 func TestASingleMemberMoves(t *testing.T) {
@@ -138,7 +138,7 @@ func TestLostNodesAreReplacedAfterARecovery(t *testing.T) {
 			n.crash()
 		}
 		n0 := c.nodes[0]
-		survivor, err := raftlog.OpenSurvivor(raftlog.Options{FS: n0.disk, Dir: "/data/g0", RealDir: filepath.Join(n0.databases, "g0"), Group: "g0", Name: "n0"})
+		survivor, err := raftlog.OpenSurvivor(raftlog.Options{FS: n0.Disk, Dir: "/data/g0", RealDir: filepath.Join(n0.RealDir, "g0"), Group: "g0", Name: "n0"})
 		c.must(err)
 		c.must(errors.Join(survivor.Recover(), survivor.Close()))
 		c.voters = 1

@@ -13,7 +13,7 @@ import (
 
 // recover is raftmq raft recover on a stopped node.
 func (n *node) recover(group string) {
-	survivor, err := raftlog.OpenSurvivor(raftlog.Options{FS: n.disk, Dir: "/data/" + group, RealDir: filepath.Join(n.databases, group), Group: group, Name: n.name})
+	survivor, err := raftlog.OpenSurvivor(raftlog.Options{FS: n.Disk, Dir: "/data/" + group, RealDir: filepath.Join(n.RealDir, group), Group: group, Name: n.name})
 	n.c.must(err)
 	n.c.must(errors.Join(survivor.Recover(), survivor.Close()))
 }
@@ -30,7 +30,7 @@ func TestRecoveredDataOfARemovedMemberIsKept(t *testing.T) {
 		n0.recover("g0")
 		n0.bootWith(c.layout())
 		c.until(func() string { return unless(!n0.hasData("g0"), "n0 still has its member") })
-		if kept, _ := n0.disk.List("/data/set-aside"); len(kept) != 1 {
+		if kept, _ := n0.Disk.List("/data/set-aside"); len(kept) != 1 {
 			t.Fatalf("n0 has set aside %v", kept)
 		}
 	})
@@ -38,9 +38,9 @@ func TestRecoveredDataOfARemovedMemberIsKept(t *testing.T) {
 
 // bootWith starts a node with a layout in its cache.
 func (n *node) bootWith(l *layout.Layout) {
-	n.c.must(n.disk.MkdirAll("/data"))
-	n.c.must(n.disk.RemoveAll("/data/" + layout.FileName))
-	f, err := n.disk.Create("/data/" + layout.FileName)
+	n.c.must(n.Disk.MkdirAll("/data"))
+	n.c.must(n.Disk.RemoveAll("/data/" + layout.FileName))
+	f, err := n.Disk.Create("/data/" + layout.FileName)
 	n.c.must(err)
 	_, err = f.WriteAt(l.Encode(), 0)
 	n.c.must(errors.Join(err, f.Close()))
@@ -72,7 +72,7 @@ func TestAMoveToAFullDiskSaysSoAndCanBeCancelled(t *testing.T) {
 		c.start()
 		c.add(c.nodes[1])
 		c.until(func() string { return unless(c.nodes[1].cached() != nil, "n1 has no layout") })
-		c.nodes[1].disk.SetCapacity(1)
+		c.nodes[1].Disk.SetCapacity(1)
 		c.command(remove("n0"))
 		c.waitsFor("node n1 cannot save the layout")
 		c.command(layout.Command{Cancel: true})

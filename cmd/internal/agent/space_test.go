@@ -16,9 +16,9 @@ const diskFreeMin = 2 << 20
 
 // setRoom resizes the node's disk so that it has so many bytes above diskFreeMin.
 func (n *node) setRoom(bytes int64) {
-	total, free, err := n.disk.Usage("/")
+	total, free, err := n.Disk.Usage("/")
 	n.c.must(err)
-	n.disk.SetCapacity(total - free + diskFreeMin + bytes)
+	n.Disk.SetCapacity(total - free + diskFreeMin + bytes)
 }
 
 func (n *node) logOf(group string) (first, end int64) {
@@ -98,7 +98,7 @@ func TestAMovePausesAboveTheMinimumAcrossLeadersAndResumes(t *testing.T) {
 		for range 2 {
 			c.waitsFor("paused: n3 has")
 			c.must(c.sendMessage("g0", "the broker group still commits"))
-			if room, _ := target.process.agent.Room(); room < 0 || room > 2<<20 {
+			if room, _ := target.agent.Room(); room < 0 || room > 2<<20 {
 				t.Fatalf("the disk has %d bytes above its minimum", room)
 			}
 			leader, _ := c.leader("g0")
