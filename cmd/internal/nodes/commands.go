@@ -125,7 +125,7 @@ Moves for which there is no disk space are left out.`,
 
 func newMoves(env command.Environment) *cobra.Command {
 	f := &flags{}
-	var cancel, watch bool
+	var cancel bool
 	cmd := &cobra.Command{
 		Use:   "moves",
 		Short: "Show the progress of member moves, or cancel them",
@@ -136,12 +136,12 @@ being removed. Completed moves stay. --rate and --ignore-space change the moves 
 		Example: "  raftmq cluster moves -w -c cluster.hcl\n  raftmq cluster moves --cancel -c cluster.hcl",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.noWait = !watch
+			f.noWait = !f.watch
 			return f.run(cmd, layout.Command{Cancel: cancel}, (*session).follow)
 		},
 	}
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel all moves")
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show progress until no move is left")
+	cmd.Flags().BoolVarP(&f.watch, "watch", "w", false, "show progress until no move is left")
 	f.limits.Add(cmd)
 	return f.add(cmd, env)
 }

@@ -29,6 +29,7 @@ type flags struct {
 	cluster string
 	dryRun  bool
 	noWait  bool
+	watch   bool // the command waits only to show progress
 	limits  command.CopyLimits
 }
 
@@ -150,6 +151,9 @@ func (s *session) follow(status *layout.Status) error {
 	s.cmd.SetContext(ctx)
 	shown := progress{}
 	for shown.update(out, status.Moves); len(status.Moves) > 0; {
+		if err := command.OutputErr(ctx); err != nil && s.watch {
+			return err
+		}
 		if !wait.Sleep(ctx, watchInterval) {
 			return errors.New("interrupted; the moves continue, see: raftmq cluster moves")
 		}
