@@ -96,10 +96,11 @@ func TestChangesOfStateAreRefusedUntilTheDebtIsPaid(t *testing.T) {
 			all.Go(func() { shop.beat(at, want, "shop@1", "billing", "%RETRY%billing") })
 			all.Wait()
 		}
+		overspend(root, shop, leader)
 		g.eventually("a new debt", func() bool { return shop.call(at, protocol.CodeLockBatchMQ, nil, large).Code == protocol.Success })
 		requests(protocol.FlowControl)
 		g.tenant("pay").beat(at, protocol.Success, "pay@1", "hr", "payroll")
-		g.pass(3 * time.Second)
+		g.pass(stateDebt)
 		requests(protocol.Success)
 	})
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,48 @@ func TestPullOverQuotaIsNotTheEndOfTheQueue(t *testing.T) {
 		r.Wait = time.Second
 		if got, err := reader.Pull(t.Context(), r); err != nil || got.Status != client.NoMatch || got.Next != 0 {
 			t.Errorf("long poll: %+v, %v", got, err)
+		}
+	})
+}
+
+func TestDeadLettersOverQuotaAreRefusedAndNotLost(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.withTenants()
+		c.enforce()
+		shop := func() context.Context { return asUser(t.Context(), "shop@1", "shop", "shop-password") }
+		n := subject{topic: &pb.Resource{Name: "orders"}, group: &pb.Resource{Name: "billing"}}
+		receive := func(to pb.MessagingServiceClient) []*pb.Message {
+			got, _ := messagesFor(shop(), to, receiveFor(n, time.Minute))
+			return got
+		}
+		receive(c.dial(0)) // the consumer group starts here
+		for _, id := range []string{"a", "b", "c", "d"} {
+			if _, err := c.dial(0).SendMessage(shop(), &pb.SendMessageRequest{Messages: []*pb.Message{newMessage("orders", id)}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.setQuota("User:shop", admin.LimitSendMessages, 0.5)
+		giveUp := func(i int, m *pb.Message, want pb.Code) {
+			t.Helper()
+			resp, err := c.dial(i).ForwardMessageToDeadLetterQueue(shop(), &pb.ForwardMessageToDeadLetterQueueRequest{
+				Group: n.group, Topic: n.topic, MessageId: m.SystemProperties.MessageId, ReceiptHandle: m.SystemProperties.GetReceiptHandle(),
+			})
+			if err != nil || resp.Status.GetCode() != want {
+				t.Fatalf("through member %d: %v, %v, want %v", i, resp, err, want)
+			}
+		}
+		held := receive(c.dial(0))
+		if len(held) != 4 {
+			t.Fatalf("received %d messages", len(held))
+		}
+		giveUp(0, held[0], pb.Code_OK)
+		for i, m := range held[1:] {
+			giveUp(i, m, pb.Code_TOO_MANY_REQUESTS)
+			pass(2 * time.Second)
+			giveUp(i, m, pb.Code_OK)
+		}
+		if end, err := c.admin.MaxOffset(t.Context(), client.Queue{Topic: "%DLQ%billing", Broker: groupName}); err != nil || end != 4 {
+			t.Errorf("%d dead letters, %v", end, err)
 		}
 	})
 }

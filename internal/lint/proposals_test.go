@@ -31,7 +31,7 @@ var uncharged = map[string]string{
 	"admin":                 "Catalog.Submit has charged it",
 	"offsets.DeleteGroup":   "Catalog.Submit has charged it",
 	"rebalance.proposeMode": "Catalog.Submit has charged it",
-	"offsets.flushLocked":   "Committer.Add has charged it",
+	"offsets.flushLocked":   "Committer.flush has charged it",
 	"produce.serve":         "Limiter.AdmitSend has charged it",
 	"produce.store":         "Limiter.AdmitSend has charged it",
 	"schedule.advance":      "the send has paid in advance",

@@ -69,7 +69,8 @@ func (h *ackHandler) ack(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.proposeFor(r, light.AppendSettle(nil, header.Topic, header.ConsumerGroup, deliveryOf(receipt), false), func(result raftlog.Result) error {
+	settle := light.AppendSettle(nil, header.Topic, header.ConsumerGroup, deliveryOf(receipt), false)
+	return h.proposeFor(r, h.ChargedTo(r), settle, func(result raftlog.Result) error {
 		if result.Code != state.OK { // a message that was acknowledged before is no error
 			_, c, _ := h.State.Light().Consumer(header.Topic, header.ConsumerGroup)
 			if at := offset.Queue(header.Offset); at >= c.Next || c.Lease(at) != nil {
@@ -100,7 +101,7 @@ func (h *ackHandler) change(r *rpc.Request) error {
 		renewal.Fence = max(h.Now().UnixMilli(), receipt.PopTime+1)
 	}
 	next := protocol.ChangeInvisibleTimeResponseHeader{PopTime: max(renewal.Fence, receipt.PopTime), InvisibleTime: header.InvisibleTime, ReviveQueue: receipt.ReviveQueue}
-	return h.proposeFor(r, light.AppendRenewal(nil, &renewal), func(result raftlog.Result) error {
+	return h.proposeFor(r, h.ChargedTo(r), light.AppendRenewal(nil, &renewal), func(result raftlog.Result) error {
 		if result.Code != state.OK {
 			return rpc.Refuse(rpc.ErrNoMessage, "the message is done, or somebody else has taken it since")
 		}

@@ -111,7 +111,7 @@ func (h *adminHandler) remove(r *rpc.Request) error {
 	if req.Group != "" {
 		command = light.AppendCommits(nil, light.Commit{Queue: q.Name, Group: req.Group, Mode: light.Forget})
 	}
-	return h.proposeFor(r, command, func(result raftlog.Result) error {
+	return h.proposeFor(r, h.ChargedTo(r), command, func(result raftlog.Result) error {
 		if err := rpc.ResultError(result); err != nil {
 			return err
 		}

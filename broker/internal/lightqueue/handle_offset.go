@@ -82,7 +82,7 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.proposeFor(r, command, func(result raftlog.Result) error {
+	return h.proposeFor(r, h.commitPayer(r, &q, header.ConsumerGroup, offset.Queue(header.CommitOffset)), command, func(result raftlog.Result) error {
 		if err := h.resultError(result); err != nil {
 			return err
 		}

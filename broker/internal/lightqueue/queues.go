@@ -106,8 +106,15 @@ func (s *Queues) Commit(r *rpc.Request, q *Queue, group string, at offset.Queue)
 		return
 	}
 	if command, err := s.commitCommand(q, group, light.Advance, at); err == nil {
-		_ = s.ChargedTo(r).Deferrable().ProposeReserved(command, 1, rpc.OutcomeFunc(func(raftlog.Outcome) {}))
+		payer := s.commitPayer(r, q, group, at).Deferrable()
+		_ = payer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(raftlog.Outcome) {}))
 	}
+}
+
+// commitPayer returns the Payer for a commit of offset at.
+func (s *Queues) commitPayer(r *rpc.Request, q *Queue, group string, at offset.Queue) rpc.Payer {
+	now, c, started := s.State.Light().Consumer(q.Name, group)
+	return s.ChargedTo(r).ForCommit(!started || min(at, now.Next) > c.Offset())
 }
 
 // isNearExpiry reports whether a reader that has nothing to commit should do so anyway, to keep its offset.
@@ -150,11 +157,11 @@ func (s *Queues) resultError(result raftlog.Result) error {
 }
 
 // proposeFor proposes one command, and calls answer with its result. It retries or fails r if the proposal fails or answer returns an error.
-func (s *Queues) proposeFor(r *rpc.Request, command []byte, answer func(raftlog.Result) error) error {
+func (s *Queues) proposeFor(r *rpc.Request, payer rpc.Payer, command []byte, answer func(raftlog.Result) error) error {
 	if err := s.requireEnabled(); err != nil {
 		return err
 	}
-	return s.ChargedTo(r).ProposeReserved(command, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return payer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		if o.Err != nil {
 			s.Gate.RetryOrFail(r, o.Err)

@@ -50,6 +50,8 @@ type Committer struct {
 	awaited  map[offsetKey]state.OffsetCommit // per key, the last two-way commit that has no outcome yet
 	routes   map[offsetKey]commitRoute        // per key, the route of the last commit, if it was forwarded
 	deleting map[string]int                   // per consumer group, the deletions that have no outcome yet
+	furthest map[offsetKey]highWater          // per key, the highest offset that a user with a quota has committed here
+	deferred int                              // how many commits the last flush left in pending because of quotas
 	added    wait.Bell                        // rung when a commit is added to pending
 	full     wait.Bell                        // rung when pending reaches gatheredMax
 }
@@ -58,6 +60,7 @@ type Committer struct {
 type pendingCommit struct {
 	state.OffsetCommit
 	term offset.Term
+	bill *bill // nil if there is nothing to pay
 }
 
 // commitRoute is the path on which another member forwarded a one-way commit. Commits on the same route arrive in order.
@@ -71,6 +74,7 @@ type commitRoute struct {
 // relay sends buffered commits to the leader when this member no longer leads, and returns false if it cannot do so now.
 func NewCommitter(log rpc.Replicated, interval time.Duration, leaderTerm func() offset.Term, relay func([]state.OffsetCommit) bool) *Committer {
 	return &Committer{state: log.State, log: log, interval: interval, leaderTerm: leaderTerm, relay: relay, pending: map[offsetKey]pendingCommit{},
+		furthest: map[offsetKey]highWater{},
 		proposed: map[offsetKey]state.OffsetCommit{}, awaited: map[offsetKey]state.OffsetCommit{}, deleting: map[string]int{}, routes: map[offsetKey]commitRoute{}, added: wait.NewBell(), full: wait.NewBell()}
 }
 
@@ -107,39 +111,19 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	route := commitRoute{r.Conn.ID(), r.Client, term}
 	late := r.Forwarded && (!r.Client.IsValid() || cm.routes[k] != route) || cm.isPopped(c)
 	if cm.prepareLocked(&c) && !(late && cm.lowersLocked(c)) {
-		if cm.chargeLocked(cm.log.ChargedTo(r).Deferrable(), c) {
-			cm.pending[k] = pendingCommit{c, term}
-			cm.added.Ring()
-		}
+		cm.pending[k] = pendingCommit{c, term, cm.billOf(c, r)}
+		cm.added.Ring()
 		if r.Forwarded {
 			cm.routes[k] = route
 		} else {
 			delete(cm.routes, k)
 		}
 	}
-	full := len(cm.pending) >= gatheredMax
+	full := len(cm.pending) >= cm.deferred+gatheredMax
 	cm.mu.Unlock()
 	if full {
 		cm.full.Ring()
 	}
-}
-
-// commitBytes is about the encoded size of a commit without its names.
-const commitBytes = 24
-
-// chargeLocked charges a one-way commit and reports whether to buffer it. Clients repeat all their offsets every 5 s.
-// That makes up for a commit over quota, provided that the unchanged offsets do not use up the quota again.
-func (cm *Committer) chargeLocked(payer rpc.Payer, c state.OffsetCommit) bool {
-	k := keyOf(c)
-	if _, replaces := cm.pending[k]; replaces || !payer.IsLimited() {
-		return true
-	}
-	_, proposed := cm.proposed[k]
-	_, awaited := cm.awaited[k]
-	if stored, _, ok := cm.state.ConsumerOffset(c.Group, c.Topic, c.Queue); ok && stored == c.Offset && !proposed && !awaited {
-		return false
-	}
-	return payer.Charge(rpc.Cost{Bytes: commitBytes + len(c.Group) + len(c.Topic)}) == nil
 }
 
 // propose proposes a two-way commit at once. A commit that may not take effect (see prepareLocked) succeeds without one, since RocketMQ also ignores it
@@ -152,7 +136,10 @@ func (cm *Committer) propose(payer rpc.Payer, c state.OffsetCommit, done raftlog
 		return nil
 	}
 	defer cm.mu.Unlock()
-	if err := payer.ProposeReserved(state.AppendCommitOffsets(nil, []state.OffsetCommit{c}), 1, &awaitedCommit{cm, c, done}); err != nil {
+	err := cm.payLocked(payer, c, func(payer rpc.Payer) error {
+		return payer.ProposeReserved(state.AppendCommitOffsets(nil, []state.OffsetCommit{c}), 1, &awaitedCommit{cm, c, done})
+	})
+	if err != nil {
 		return err
 	}
 	delete(cm.pending, keyOf(c))
@@ -192,6 +179,7 @@ func (cm *Committer) DeleteGroup(group string, subs []byte, done raftlog.Complet
 	}
 	cm.deleting[group]++
 	maps.DeleteFunc(cm.pending, func(k offsetKey, _ pendingCommit) bool { return k.group == group })
+	maps.DeleteFunc(cm.furthest, func(k offsetKey, _ highWater) bool { return k.group == group })
 	maps.DeleteFunc(cm.routes, func(k offsetKey, _ commitRoute) bool { return k.group == group })
 	return nil
 }
@@ -216,7 +204,7 @@ func (d *groupDeleted) Done(o raftlog.Outcome) {
 func (cm *Committer) gathered(k offsetKey) (state.OffsetCommit, bool) {
 	cm.mu.Lock()
 	defer cm.mu.Unlock()
-	if c, ok := cm.pending[k]; ok && c.term == cm.leaderTerm() {
+	if c, ok := cm.pending[k]; ok && c.term == cm.leaderTerm() && (c.bill == nil || !cm.isMootLocked(c)) {
 		return c.OffsetCommit, true
 	}
 	c, ok := cm.proposed[k]
@@ -241,7 +229,7 @@ func (cm *Committer) Run(ctx context.Context) {
 		case <-timer.C:
 		case <-cm.full:
 		}
-		cm.Flush()
+		cm.flush(true)
 	}
 }
 
@@ -255,8 +243,12 @@ func (cm *Committer) FlushAll() bool {
 
 // Flush proposes the buffered commits, or sends them to the leader if this member no longer leads. It does not wait for the outcome. Commits that cannot be
 // proposed or sent stay in the buffer.
-func (cm *Committer) Flush() {
+func (cm *Committer) Flush() { cm.flush(false) }
+
+// flush is Flush. With mayDefer, the commits of users who are over quota stay in the buffer too.
+func (cm *Committer) flush(mayDefer bool) {
 	cm.mu.Lock()
+	cm.deferred = 0
 	pending, term := cm.pending, cm.leaderTerm()
 	if len(pending) == 0 {
 		cm.mu.Unlock()
@@ -264,9 +256,18 @@ func (cm *Committer) Flush() {
 	}
 	cm.pending = make(map[offsetKey]pendingCommit, len(pending))
 	commits := make([]state.OffsetCommit, 0, len(pending))
-	for _, c := range pending {
-		if c.term == term && !cm.isPopped(c.OffsetCommit) || !cm.outdatedLocked(c.OffsetCommit) {
+	deferredOf := map[string]int{}
+	for k, c := range pending {
+		late := c.term != term || cm.isPopped(c.OffsetCommit)
+		switch {
+		case late && cm.outdatedLocked(c.OffsetCommit), c.bill != nil && cm.isMootLocked(c):
+		case c.bill == nil || cm.chargeLocked(c, mayDefer && term != 0):
 			commits = append(commits, c.OffsetCommit)
+		case deferredOf[c.bill.user] < deferredPerUserMax:
+			deferredOf[c.bill.user]++
+			cm.pending[k] = c
+			cm.deferred++
+			cm.added.Ring()
 		}
 	}
 	if term != 0 {

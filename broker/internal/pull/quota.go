@@ -15,7 +15,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	}
 	read := quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
-		Messages: q.max, Bytes: BytesMax, Idle: !p.hasMessages(q),
+		Messages: q.max, Bytes: BytesMax, Pull: true, Idle: !p.hasMessages(q),
 		Resume: func() { p.resumeAfterQuota(r, q) },
 		Expire: func(remark string) { p.answer(r, q, overQuotaResult(q, q.held(p.State), remark)) },
 	}

@@ -15,7 +15,7 @@
 // of a pull or pop is known only after the read. It waits for its turn in the queue of each meter that is in debt, reads no more than its [Grant], and settles it
 // afterwards (reads.go). counts.go counts both for the metrics.
 //
-// Every other proposal that a client causes is charged to the copy meter or the state meter of its user (storage.go).
+// Every other proposal that a client causes is charged to the copy, lock or state meter of its user (storage.go).
 // It is made at once or refused, so no request overtakes another. What waits for the earlier debt is the response.
 //
 // # Invariants
@@ -26,8 +26,8 @@
 //  3. A send waits at most [SendWaitMax], and waiting sends take at most half of a connection's in-flight limits, so they never stop its reader.
 //  4. A request waits only for its own meters, and for invariant 2.
 //  5. While there is no quota and no send waits, [Limiter.Active] is false, and callers need nothing else.
-//  6. Within T seconds, a copy or state meter admits at most its capacity, T+[SendWaitMax] of its rate and one proposal,
-//     apart from its credit and unavoidable proposals. A refusal costs nothing, so every debt ends.
+//  6. Within T seconds, a copy, lock or state meter admits at most its capacity, T+[SendWaitMax] of its rate and one
+//     proposal, apart from its credit and unavoidable proposals. A refusal costs nothing, so every debt ends.
 //
 // # Concurrency
 //

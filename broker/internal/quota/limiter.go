@@ -52,7 +52,8 @@ const (
 	consuming direction = "consume"
 	// A user's send limits also apply to each of these, so that its producers and consumers cannot starve each other.
 	copying       direction = "copy"  // send-backs and dead letters
-	changingState direction = "state" // all commands that hold no message
+	locking       direction = "lock"  // queue locks, which consumers lose if a renewal is refused
+	changingState direction = "state" // all other commands that hold no message
 )
 
 type meterKey struct {
@@ -65,8 +66,8 @@ type meter struct {
 	meterKey
 	messages, bytes bucket
 
-	credit int    // of a state meter: bytes that consumed messages have paid for
-	pauses bucket // see pausesPerSecond
+	credit [rpc.ForProgress + 1]int // of a state meter, by purpose: bytes that consumed messages have paid for
+	pauses bucket                   // see pausesPerSecond
 
 	waitingBytes int64          // of the sends that wait because of this meter
 	readers      []*waitingRead // in arrival order
@@ -132,6 +133,7 @@ func (l *Limiter) Reload() {
 		keep(meterKey{subject, consuming}, limits[admin.LimitConsumeMessages], limits[admin.LimitConsumeBytes])
 		if subject.Kind == admin.QuotaUser {
 			keep(meterKey{subject, copying}, limits[admin.LimitSendMessages], limits[admin.LimitSendBytes])
+			keep(meterKey{subject, locking}, 0, limits[admin.LimitSendBytes])
 			keep(meterKey{subject, changingState}, 0, limits[admin.LimitSendBytes])
 		}
 	}
@@ -145,7 +147,7 @@ func (l *Limiter) Reload() {
 }
 
 func (m *meter) setRates(now time.Time, messages, bytes float64) {
-	if m.direction == changingState {
+	if m.direction == changingState || m.direction == locking {
 		bytes, m.bytes.burst = max(bytes, StateRateMin), StateBurstMin
 	}
 	m.pauses.setRate(now, pausesPerSecond)
@@ -167,7 +169,7 @@ func (m *meter) errOverQuota() error { return rpc.Refuse(rpc.ErrOverQuota, "%s",
 
 // remark tells a client that m has throttled its request. Package client recognizes the prefix.
 func (m *meter) remark() string {
-	if m.direction == copying || m.direction == changingState {
+	if m.direction != sending && m.direction != consuming {
 		return fmt.Sprintf("[QUOTA]the %s budget of the send quota of %s is exceeded, try again later", m.direction, m.subject)
 	}
 	return fmt.Sprintf("[QUOTA]the %s quota of %s is exceeded, try again later", m.direction, m.subject)

@@ -19,6 +19,7 @@ const (
 type Read struct {
 	Subjects
 	Messages, Bytes int           // the most that the request would return without a quota
+	Pull            bool          // the messages earn credit for offset commits, not for leases
 	Idle            bool          // there seems to be nothing to read, so the request need not wait
 	PollTime        time.Duration // how long the client allows the request to wait, from its arrival
 	// Resume serves the request again, which includes calling AdmitRead. It should settle the Grant before it returns, because the next read is resumed then.
@@ -175,15 +176,27 @@ type Grant struct {
 	meters          meterSet
 	messages, bytes int
 	taken           bool
-	credited        *meter // the user's state meter, or nil
+	credit          *int // in the user's state meter, or nil
+}
+
+// creditLocked returns the credit that the messages of read add to, or nil if its user has no limit on bytes.
+func (l *Limiter) creditLocked(read *Read) *int {
+	switch m := l.userMeterLocked(read.User, changingState); {
+	case m == nil:
+		return nil
+	case read.Pull:
+		return &m.credit[rpc.ForProgress]
+	default:
+		return &m.credit[rpc.ForLeases]
+	}
 }
 
 func (l *Limiter) grantLocked(now time.Time, meters meterSet, read *Read) *Grant {
-	credited := l.userMeterLocked(read.User, changingState)
-	if meters == (meterSet{}) && credited == nil {
+	credit := l.creditLocked(read)
+	if meters == (meterSet{}) && credit == nil {
 		return nil
 	}
-	g := &Grant{limiter: l, meters: meters, messages: read.Messages, bytes: read.Bytes, taken: !read.Idle, credited: credited}
+	g := &Grant{limiter: l, meters: meters, messages: read.Messages, bytes: read.Bytes, taken: !read.Idle, credit: credit}
 	for _, m := range meters {
 		if m != nil {
 			readers := 1 + len(m.readers)
@@ -219,8 +232,8 @@ func (g *Grant) Settle(messages, bytes int) {
 	}
 	g.limiter.mu.Lock()
 	defer g.limiter.mu.Unlock()
-	if m := g.credited; m != nil {
-		m.credit = min(m.credit+messages*deliveryCredit, creditMax)
+	if g.credit != nil {
+		*g.credit = min(*g.credit+messages*deliveryCredit, creditMax)
 	}
 	if g.taken {
 		messages, bytes = messages-g.messages, bytes-g.bytes

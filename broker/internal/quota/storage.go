@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// StateRateMin is the least rate of a state meter, in bytes per second. A user who only consumes may have a send
-	// limit near zero, and still has to renew locks and leases.
+	// StateRateMin is the least rate of a state or lock meter, in bytes per second. A user who only consumes may have a
+	// send limit near zero, and still has to renew locks and leases.
 	StateRateMin = 32 << 10
-	// StateBurstMin is the least capacity of a state meter. Clients renew all their locks at once, every 20 s.
+	// StateBurstMin is their least capacity. Clients renew all their locks at once, every 20 s.
 	StateBurstMin = 20 * StateRateMin
 	// deliveryCredit is what each consumed message adds to the credit of a state meter. It pays for the message's lease
 	// and acknowledgement or offset commit, so that the send limit does not limit consumption.
 	deliveryCredit = 512
-	// creditMax bounds that credit.
+	// creditMax bounds the credit for each purpose.
 	creditMax = 4 << 20
 	// pausesPerSecond bounds the delayed responses of a meter, which count against the in-flight limits of their
 	// connections and of the streams between members. Further requests are answered at once.
@@ -38,6 +38,8 @@ func (s Storage) withMeter(user string, c rpc.Cost, use func(m *meter)) {
 	d := changingState
 	if c.Messages > 0 {
 		d = copying
+	} else if c.Purpose == rpc.ForLocks {
+		d = locking
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,12 +61,12 @@ func (s Storage) Charge(user string, c rpc.Cost, u rpc.Urgency) (pause time.Dura
 }
 
 func (s Storage) chargeLocked(m *meter, c rpc.Cost, u rpc.Urgency) (pause time.Duration, err error) {
-	if 0 < c.Bytes && c.Bytes <= m.credit {
-		m.credit -= c.Bytes
+	if 0 < c.Bytes && c.Bytes <= m.credit[c.Purpose] {
+		m.credit[c.Purpose] -= c.Bytes
 		return 0, nil
 	}
 	debtMax := SendWaitMax
-	if u == rpc.Deferrable && m.direction == changingState { // so that it cannot crowd out locks and acknowledgements
+	if u == rpc.Deferrable && m.direction == changingState { // so that it cannot crowd out requests that clients wait for
 		debtMax = 0
 	}
 	now := time.Now()

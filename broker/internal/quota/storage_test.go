@@ -56,7 +56,7 @@ func TestConsumedMessagesPayForTheirAcknowledgements(t *testing.T) {
 		grant, _ := s.AdmitRead(&rpc.Request{}, Read{Subjects: Subjects{User: "shop"}, Messages: 32, Bytes: 1 << 20})
 		grant.Settle(10, 1000)
 		for n := range 11 {
-			if pause, err := s.Charge("shop", rpc.Cost{Bytes: deliveryCredit}, rpc.Awaited); (pause == 0 && err == nil) != (n < 10) {
+			if pause, err := s.Charge("shop", rpc.Cost{Bytes: deliveryCredit, Purpose: rpc.ForLeases}, rpc.Awaited); (pause == 0 && err == nil) != (n < 10) {
 				t.Errorf("acknowledgement %d: pause %v, %v", n, pause, err)
 			}
 		}

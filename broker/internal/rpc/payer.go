@@ -16,6 +16,28 @@ const entryBytes = 64
 type Cost struct {
 	Messages int // copies of stored messages; 0 for a proposal that only changes tables
 	Bytes    int
+	Purpose  Purpose // set by the Payer
+}
+
+// Purpose selects the budget and the credit that pay for a proposal without messages.
+type Purpose int
+
+const (
+	ForOther    Purpose = iota
+	ForLocks            // queue locks
+	ForLeases           // pops, acknowledgements and invisibility changes
+	ForProgress         // offset commits that move a consumer group past further messages
+)
+
+func purposeOf(code int32) Purpose {
+	switch code {
+	case protocol.CodeLockBatchMQ, protocol.CodeUnlockBatchMQ:
+		return ForLocks
+	case protocol.CodePopMessage, protocol.CodePopLiteMessage, protocol.CodeNotification,
+		protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodeChangeMessageInvisibleTime:
+		return ForLeases
+	}
+	return ForOther
 }
 
 // Urgency says how a Meter treats the proposal of a user who is over quota.
@@ -37,18 +59,27 @@ type Meter interface {
 	Limits(user string) bool
 }
 
-// Payer proposes on behalf of a client, and charges the client's user (invariant 5).
+// Payer proposes on behalf of a client, and charges the client's user (invariant 5). The zero Payer charges nothing.
 type Payer struct {
 	proposer Proposer
 	meter    Meter
 	user     string
+	purpose  Purpose
 	urgency  Urgency
 	request  *Request // set if urgency is Awaited
 }
 
 // ChargedTo returns the Payer for the proposals that serve r. Only the goroutine that owns r may use it.
 func (d *Replicated) ChargedTo(r *Request) Payer {
-	return Payer{proposer: d.Proposer, meter: d.Meter, user: r.Account.UserName(), urgency: Awaited, request: r}
+	return Payer{proposer: d.Proposer, meter: d.Meter, user: r.Account.UserName(), purpose: purposeOf(r.Code), urgency: Awaited, request: r}
+}
+
+// ForCommit returns p for an offset commit. Pulled messages pay only for one that advances.
+func (p Payer) ForCommit(advances bool) Payer {
+	if advances {
+		p.purpose = ForProgress
+	}
+	return p
 }
 
 // Deferrable returns p for proposals that no client waits for. The result may outlive the request.
@@ -81,6 +112,7 @@ func (p Payer) Charge(c Cost) error {
 	if p.user == "" {
 		return nil
 	}
+	c.Purpose = p.purpose
 	pause, err := p.meter.Charge(p.user, c, p.urgency)
 	if pause > 0 && p.request != nil {
 		p.request.delayReply(pause)
@@ -90,7 +122,7 @@ func (p Payer) Charge(c Cost) error {
 
 // Pay charges c and calls propose, or returns ErrOverQuota. A proposal that returns an error costs nothing.
 func (p Payer) Pay(c Cost, propose func() error) error {
-	c.Bytes += entryBytes
+	c.Bytes, c.Purpose = c.Bytes+entryBytes, p.purpose
 	if err := p.Charge(c); err != nil {
 		return err
 	}
