@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -100,6 +101,7 @@ var repeatable = map[int32]bool{
 	protocol.CodeUpdateAndCreateSubscriptionGroup: true, protocol.CodeUpdateAndCreateSubscriptionGroupList: true, protocol.CodeDeleteSubscriptionGroup: true,
 	protocol.CodeGetConsumerListByGroup: true, protocol.CodeGetConsumerConnectionList: true, protocol.CodeGetProducerConnectionList: true,
 	protocol.CodeGetConsumerRunningInfo: true, protocol.CodeSetMessageRequestMode: true, protocol.CodeUpdateBrokerConfig: true,
+	loss.CodeOfTopic: true, loss.CodeOfBrokerGroup: true,
 
 	protocol.CodeAuthCreateUser: true, protocol.CodeAuthUpdateUser: true, protocol.CodeAuthDeleteUser: true, protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true,
 	protocol.CodeAuthCreateACL: true, protocol.CodeAuthUpdateACL: true, protocol.CodeAuthDeleteACL: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
