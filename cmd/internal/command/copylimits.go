@@ -39,7 +39,7 @@ func (c *CopyLimits) BytesPerSecond() int64 {
 
 type rateFlag struct{ *CopyLimits }
 
-func (rateFlag) Type() string { return "size" }
+func (rateFlag) Type() string { return "rate" }
 
 func (f rateFlag) String() string {
 	if f.CopyLimits == nil || f.Rate == nil {

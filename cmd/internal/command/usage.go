@@ -66,6 +66,7 @@ func nearestCommand(parent *cobra.Command, word string) string {
 var flagForms = map[string]string{
 	"bool": "true or false", "duration": "a number with a unit, such as 500ms, 10s or 2m", "float64": "a number",
 	"int": "a whole number", "int32": "a whole number", "int64": "a whole number", "intSlice": "whole numbers separated by commas", "stringToString": "NAME=VALUE",
+	"rate": "a size of at least 1KiB, such as 50MiB, or 0 for no limit",
 }
 
 // WrongFlag returns the usage error for a flag. It suggests a similar name for an unknown flag, and the accepted form for an invalid value.
