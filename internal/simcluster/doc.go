@@ -9,7 +9,7 @@
 //		...
 //	})
 //
-// With RAFTMQ_TEST_LOG set, the members log to standard error.
+// With SIM_LOG set, the members log to standard error.
 //
 // # What it is not
 //

@@ -77,7 +77,7 @@ func (s Storage) MemberOptions(n *Node, g, catalog *Group) broker.Options {
 	if c.options.Tier {
 		o.Tier = broker.TierOptions{Store: c.Bucket, Interval: TierInterval, LocalRetention: LocalRetention, DeleteDelay: DeleteDelay}
 	}
-	if os.Getenv("RAFTMQ_TEST_LOG") != "" {
+	if os.Getenv("SIM_LOG") != "" {
 		o.Logger = hclog.New(&hclog.LoggerOptions{Name: g.Name + "/" + n.Name})
 	}
 	if c.Configure != nil {
