@@ -3,7 +3,7 @@
 //
 // # What it is not
 //
-// Except for one killed leader, it makes no faults: packages test/cluster and test/sim do. Files that a release wrote are also held as bytes, by the golden tests of their packages.
+// Except for one killed leader and the full disks of full_disk_test.go, it makes no faults: packages test/cluster and test/sim do. Files that a release wrote are also held as bytes, by the golden tests of their packages.
 //
 // # Flow
 //
