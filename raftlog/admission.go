@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,9 +23,9 @@ const (
 	reportsWait = 250 * time.Millisecond
 	// commitStall is how long an entry may stay uncommitted before no voter counts as dispensable.
 	commitStall = 500 * time.Millisecond
-	// intrusionsMax is how many calls of SetAside may find that space in use before consumers are refused. While essential
-	// entries fill it, the last count is too high.
-	intrusionsMax = 2
+	// overdraftsPerReserve divides the reserve to give what consumers may take of the space that is set aside. While
+	// essential entries fill that space, its last count is too high, and consumers are not to be refused for that.
+	overdraftsPerReserve = 16
 	// handOverAfter is how long a leader tries to free its own full disk before it hands over to a majority with room.
 	handOverAfter = 15 * time.Second
 )
@@ -43,8 +44,10 @@ type admission struct {
 	mu          sync.Mutex
 	term        uint64 // of the leadership to which the fields below belong
 	reports     map[ServerID][]byte
-	setAside    int64
-	intrusions  [diskspace.Essential]int // calls of SetAside in a row at which a priority had no room outside that space
+	absentSince map[ServerID]time.Time
+	voters      []ServerID
+	needs       diskspace.Needs
+	setAside    int64 // see diskspace.Needs.Claim
 	group       diskspace.Group
 	dispensable []diskspace.Voter
 	awaited     offset.Index // an entry that was appended before awaitedAt
@@ -89,21 +92,29 @@ func (n *Node) SnapshotBytes() int64 {
 	return image.meta.stateBytes
 }
 
-// SetAside tells the leader how many bytes of essential entries it must append before it can remove old log. Consumers,
-// and the other groups on the members' disks, leave that much room. The caller repeats it about once a second.
-func (n *Node) SetAside(size int64) {
-	a := n.admission
+// SnapshotBytesAt is SnapshotBytes for the snapshot at an index.
+func (n *Node) SnapshotBytesAt(index offset.Index) int64 {
+	meta, err := n.store.images.meta(index)
+	if err != nil {
+		return 0
+	}
+	return meta.stateBytes
+}
+
+// isShort is diskspace.Needs.IsShort for a follower of this leader.
+func (a *admission) isShort(id ServerID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.setAside = size
-	for p := diskspace.Consuming; p < diskspace.Administrative; p++ {
-		room := func(r diskspace.Report) int64 { return r.Room(p, size+r.Promised) }
-		if tightest := a.group.Tightest(room); size+tightest.Promised > 0 && room(tightest.Report) <= 0 {
-			a.intrusions[p]++
-		} else {
-			a.intrusions[p] = 0
-		}
-	}
+	return slices.ContainsFunc(a.group.Followers, func(v diskspace.Voter) bool { return v.ID == string(id) && a.needs.IsShort(v.Report) })
+}
+
+// SetAside tells the leader what room to keep. The caller repeats it about once a second.
+func (n *Node) SetAside(needs diskspace.Needs) {
+	a := n.admission
+	defer a.update()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.needs, a.setAside = needs, needs.Claim(a.group.Tightest(needs.Left).Report)
 }
 
 // AwaitDiskReports returns when this new leader knows whether a majority has room, after at most reportsWait, or when ctx
@@ -129,7 +140,8 @@ func (a *admission) note(to raft.ServerID, level uint32) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	note.SetAside = a.setAside
-	note.Dispensable = slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
+	note.Dispensable = len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to)) ||
+		slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
 	return note.Encode()
 }
 
@@ -154,7 +166,7 @@ func (a *admission) beginLocked(term uint64) {
 	if term > a.term {
 		inherited, _ := a.own.leaderNote()
 		a.term, a.reports, a.setAside, a.awaited, a.ownRoomAt = term, map[ServerID][]byte{}, inherited.SetAside, 0, time.Now()
-		clear(a.intrusions[:])
+		a.absentSince, a.needs = map[ServerID]time.Time{}, diskspace.Needs{}
 	}
 }
 
@@ -174,12 +186,12 @@ func (a *admission) update() (informed bool) {
 
 	var limits diskLimits
 	for p := range diskspace.Essential {
-		room := func(r diskspace.Report) int64 { return r.Room(p, 0) }
+		room := func(r diskspace.Report) int64 { return a.needs.Room(r, p) }
 		tightest := a.group.Tightest(room)
 		limits[p] = diskLimit{bytes: appended + room(tightest.Report), node: tightest.Node, free: tightest.Free}
-		if a.intrusions[p] > intrusionsMax {
-			limits[p].bytes = 0
-		}
+		outside := func(r diskspace.Report) int64 { return r.Room(p, a.needs.KeptFrom(r, p)) }
+		tightest = a.group.Tightest(outside)
+		limits[p].setAsideFrom, limits[p].overdraft = appended+outside(tightest.Report), tightest.Reserve/tightest.Logs()/overdraftsPerReserve
 	}
 	limits[diskspace.Ordinary].remark = own.remark
 	a.proposer.setLimits(limits)
@@ -198,20 +210,30 @@ func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end 
 	voter := func(id ServerID, r diskspace.Report) diskspace.Voter {
 		return diskspace.Voter{Report: r.Project(first, end), ID: string(id), Node: id.Name()}
 	}
-	voters := in.voters()
-	a.group = diskspace.Group{Leader: voter(in.id, own), FollowersNeeded: len(voters) / 2}
-	for _, id := range voters {
-		if id == in.id || !in.peer(id).Reachable() {
+	a.voters = in.voters()
+	a.group = diskspace.Group{Leader: voter(in.id, own), FollowersNeeded: len(a.voters) / 2}
+	for _, id := range a.voters {
+		if id == in.id {
 			continue
 		}
 		encoded, answered := a.reports[id]
-		switch r, ok := diskspace.DecodeReport(encoded); {
-		case ok:
-			a.group.Followers = append(a.group.Followers, voter(id, r))
-		case answered:
+		var last *diskspace.Voter
+		if r, ok := diskspace.DecodeReport(encoded); ok {
+			last = new(voter(id, r))
+		}
+		if reachable := in.peer(id).Reachable(); !reachable || !answered {
+			if reachable {
+				silent++
+			}
+			a.absentSince[id] = cmp.Or(a.absentSince[id], time.Now())
+			a.group.Absent = append(a.group.Absent, diskspace.Absentee{Since: a.absentSince[id], Last: last})
+			continue
+		}
+		delete(a.absentSince, id)
+		if last != nil {
+			a.group.Followers = append(a.group.Followers, *last)
+		} else {
 			a.group.FollowersNeeded = max(a.group.FollowersNeeded-1, 0)
-		default:
-			silent++
 		}
 	}
 	return silent
@@ -228,7 +250,7 @@ func (a *admission) commitsLocked(in *instance) bool {
 // considerHandOverLocked asks for a leadership transfer if only the leader's own disk keeps the group from accepting
 // sends. The followers must have a second reserve to spare, so that equal disks do not pass the leadership around.
 func (a *admission) considerHandOverLocked(in *instance) {
-	if !a.group.Leader.Full {
+	if !a.needs.IsShort(a.group.Leader.Report) {
 		a.ownRoomAt = time.Now()
 	}
 	if time.Since(a.ownRoomAt) < handOverAfter {
@@ -236,7 +258,7 @@ func (a *admission) considerHandOverLocked(in *instance) {
 	}
 	able := slices.DeleteFunc(slices.Clone(a.group.Followers), func(v diskspace.Voter) bool {
 		leaving, _ := in.peer(ServerID(v.ID)).Leaving()
-		return leaving || v.Full || diskspace.Outlook(v.Report) < v.Reserve
+		return leaving || a.needs.IsShort(v.Report) || diskspace.Outlook(v.Report)-a.needs.Total() < v.Reserve
 	})
 	if len(able) <= len(in.voters())/2 {
 		return
@@ -273,15 +295,25 @@ type diskLimit struct {
 	node   string // whose disk sets the limit
 	free   int64  // of that disk
 	remark string // replaces node and free in the refusal
+
+	setAsideFrom int64 // of proposer.admitted: where the space that is set aside begins
+	overdraft    int64 // how much of that space proposals of this priority may take
+}
+
+// overdraws reports whether a consumer's proposal after admitted bytes lies in the space that is set aside.
+func (ls *diskLimits) overdraws(p diskspace.Priority, admitted int64) bool {
+	return ls != nil && (p == diskspace.Consuming || p == diskspace.Unblocking) && ls[p].overdraft > 0 && admitted >= ls[p].setAsideFrom
 }
 
 // refusal returns why a proposal of size bytes is refused after admitted bytes, or "" if it is not. A proposal may cross
 // the limit of its priority, so that its size does not decide, but never into the room for essential entries.
-func (ls *diskLimits) refusal(p diskspace.Priority, admitted, size int64) string {
-	if ls == nil || p == diskspace.Essential || admitted < ls[p].bytes && admitted+size <= ls[diskspace.Administrative].bytes {
+func (ls *diskLimits) refusal(p diskspace.Priority, admitted, overdrawn, size int64) string {
+	if ls == nil || p == diskspace.Essential {
 		return ""
 	}
 	switch l := ls[p]; {
+	case admitted < l.bytes && admitted+size <= ls[diskspace.Administrative].bytes && (!ls.overdraws(p, admitted) || overdrawn+size <= l.overdraft):
+		return ""
 	case l.remark != "":
 		return l.remark
 	case p == diskspace.Ordinary:

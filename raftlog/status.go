@@ -25,6 +25,8 @@ type Member struct {
 	Refused string
 	// Paused says why the leader sends nothing to this member, which has no vote and lacks disk space; "" if it does.
 	Paused string
+	// ShortOfSpace says that this follower would refuse sends as the leader, and hand over. Only the leader knows it.
+	ShortOfSpace bool
 }
 
 // Status is a consistent view for status output and metrics.
@@ -86,8 +88,8 @@ func (n *Node) Status() Status {
 				m.Address = n.book.Own()
 			}
 			if s.Leader == s.Self {
-				m.Stuck = n.laggards.stuck(m.ID)
 				m.Paused, _ = n.copies.held(m.ID)
+				m.Stuck, m.ShortOfSpace = n.laggards.stuck(m.ID), n.admission.isShort(m.ID)
 			}
 		}
 	}

@@ -8,7 +8,7 @@
 // The logs of one process that share a file system have one account of it (account.go). Each member measures a [Report]
 // through its [Share] of that account. The leader projects each report to the end of its own log, and admits a proposal
 // if the members that a commit needs have room for its [Priority] (report.go, quorum.go). It sends each follower a
-// [Note] (codec.go).
+// [Note] (codec.go). [Needs] is the room that a group keeps above the reserve (needs.go).
 //
 // # Invariants
 //

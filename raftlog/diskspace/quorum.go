@@ -3,6 +3,7 @@ package diskspace
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // Voter is the report of a voter, projected to the log of its leader.
@@ -17,6 +18,28 @@ type Group struct {
 	Followers []Voter // the other voters that answer heartbeats and report their disks
 	// FollowersNeeded is how many of Followers a commit needs. A voter of an earlier release counts as having room.
 	FollowersNeeded int
+	Absent          []Absentee
+}
+
+// Absentee is a voter that does not answer.
+type Absentee struct {
+	Since time.Time
+	Last  *Voter // nil if it has not reported to this leader
+}
+
+// Expecting returns the group as it will be if the voters return that have been absent for less than patience. One
+// without a report counts as having room.
+func (g Group) Expecting(patience time.Duration) Group {
+	for _, a := range g.Absent {
+		switch {
+		case time.Since(a.Since) >= patience:
+		case a.Last != nil:
+			g.Followers = append(slices.Clip(g.Followers), *a.Last)
+		default:
+			g.FollowersNeeded = max(g.FollowersNeeded-1, 0)
+		}
+	}
+	return g
 }
 
 // Split ranks the followers by measure. It returns the voters that a commit needs, which are the leader and the best

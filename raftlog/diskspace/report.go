@@ -86,6 +86,9 @@ func (r Report) Room(p Priority, setAside int64) int64 {
 	if kept := setAside / r.Logs(); kept < room {
 		room -= kept
 	}
-	reserve := min(r.Reserve/r.Logs(), max(room+r.SinceFull, reserveMin))
+	reserve := r.Reserve / r.Logs()
+	if r.Full || r.Free-r.Promised < r.Reserve { // else SinceFull does not count, and the limit would recede with each entry
+		reserve = min(reserve, max(room+r.SinceFull, reserveMin))
+	}
 	return room - reserve*eighthsLeft[p]/8
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/simcluster"
 )
 
@@ -23,6 +25,13 @@ func TestWaysOutOfAFullDisk(t *testing.T) {
 			c.Must(c.Client.Admin().ResetOffsets(c.Ctx, consumers, topic, time.Now(), true))
 		},
 		"their group is deleted": func(c *cluster) {
+			c.Must(c.Client.Admin().DeleteGroup(c.Ctx, simcluster.Name, consumers, true))
+		},
+		"the topic's retention is lowered": func(c *cluster) {
+			c.Must(c.Client.Admin().CreateTopic(c.Ctx, simcluster.Name, client.TopicSpec{Name: topic, ReadQueues: 1, Attributes: "+retention=1m"}))
+		},
+		"a new consumer group takes over": func(c *cluster) {
+			c.createGroup("successor")
 			c.Must(c.Client.Admin().DeleteGroup(c.Ctx, simcluster.Name, consumers, true))
 		},
 		"the operator allows deleting": func(c *cluster) {
@@ -155,7 +164,6 @@ func (c *cluster) awaitDelivered() {
 
 // Each delayed message holds the log until there is room for its copy.
 func TestDelayedMessagesLeaveFullDisks(t *testing.T) {
-	single := simcluster.Options{Layout: simcluster.Shared(1, 1)}
 	for name, tt := range map[string]struct {
 		options simcluster.Options
 		fill    func(c *cluster)
@@ -165,7 +173,15 @@ func TestDelayedMessagesLeaveFullDisks(t *testing.T) {
 			c.start(40, 28, 28)
 			c.fill(twoMinutes)
 		}},
-		"written with a larger boundary_size": {single, func(c *cluster) {
+		"after consumers have used their part of the reserve": {oneMember, func(c *cluster) {
+			c.setInterval(4 * mib)
+			c.start(40)
+			c.createGroup(busyConsumers)
+			c.fill(twoMinutes)
+			for i := 0; c.Client.CommitOffset(c.Ctx, busyConsumers, queueOf(c.Groups[0]), offset.Queue(i%2)) == nil; i++ {
+			}
+		}},
+		"written with a larger boundary_size": {oneMember, func(c *cluster) {
 			c.setInterval(8 * mib)
 			c.start()
 			c.Must(c.send(c.Groups[0], twoMinutes))
@@ -181,7 +197,7 @@ func TestDelayedMessagesLeaveFullDisks(t *testing.T) {
 			c.Start()
 			c.fill(0)
 		}},
-		"written with a tier that is then turned off": {simcluster.Options{Layout: single.Layout, Tier: true}, func(c *cluster) {
+		"written with a tier that is then turned off": {simcluster.Options{Layout: oneMember.Layout, Tier: true}, func(c *cluster) {
 			c.start(24)
 			g := c.Groups[0]
 			g.AwaitTier()

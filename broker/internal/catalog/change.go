@@ -215,7 +215,7 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 		return
 	}
 	for starts := range slices.Chunk(change.Subscribers, subscribersPerEntry) {
-		if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.Propose, state.AppendStartOffsets(nil, starts), 1); err != nil {
+		if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendStartOffsets(nil, starts), 1); err != nil {
 			gate.RetryOrFail(r, err)
 			return
 		}

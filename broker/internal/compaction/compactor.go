@@ -23,13 +23,15 @@ import (
 // TombstoneLife is how long a tombstone stays readable at least, after retention has passed. A consumer that has read the old value has this long to reach it.
 const TombstoneLife = 24 * time.Hour
 
-// Compactor implements retention.Compactor. All fields must be set.
+// Compactor implements retention.Compactor. All exported fields must be set.
 type Compactor struct {
 	State     *state.State
 	Writer    *ingest.Writer
 	Status    func() raftlog.Status
 	GroupTime func() int64 // ms
 	Logger    hclog.Logger
+
+	sizes map[uncompacted]int64 // of their copies; owned by PassCosts
 }
 
 // CompactLog copies all that compacted queues need of the log before end, which is the end of a snapshot point.
@@ -132,22 +134,21 @@ func (c *Compactor) explain(k consumequeue.Key, err error) error {
 // BytesBefore returns the disk space that CompactLog needs for the log before end if no message is superseded. It reads the consume queues, but not the log.
 func (c *Compactor) BytesBefore(end offset.Physical) (total int64, err error) {
 	table := c.State.Survivors()
-	var units []consumequeue.Unit
 	for k := range table.Backlog(math.MaxInt64) {
 		for s := range table.Before(k, end) {
 			total += int64(s.Size) + ingest.MessageOverhead
 		}
 		_, horizon, _ := table.Bounds(k)
 		ordinals, err := c.State.OrdinalsIn(k, 0, end)
-		for at := max(ordinals.Min, horizon); err == nil && at < ordinals.Max; at += offset.Queue(max(len(units), 1)) {
-			units, err = c.State.Units(units[:0], k, at+c.State.Origin(k), int(min(ordinals.Max-at, ingest.UnitsPerRead)))
-			for _, u := range units {
-				total += int64(u.Size) + copyOverhead + ingest.MessageOverhead
-			}
-		}
-		if err != nil && !errors.Is(err, consumequeue.ErrOutOfRange) { // else the topic was deleted, or its messages have expired
+		if err != nil && !errors.Is(err, consumequeue.ErrOutOfRange) {
 			return 0, c.explain(k, err)
 		}
+		ordinals.Min = min(max(ordinals.Min, horizon), ordinals.Max)
+		size, err := c.copyBytes(k, ordinals)
+		if err != nil {
+			return 0, err
+		}
+		total += size + int64(ordinals.Max-ordinals.Min)*ingest.MessageOverhead
 	}
 	return total + min(c.State.KeyIndexBytesBefore(end), total*indexBytesPerByte), nil
 }

@@ -10,6 +10,7 @@
 // The [Compactor] (compactor.go) raises the horizon of a queue by one window at a time (window.go). It reads the messages of a window, notes the last one of
 // each key, and proposes their copies in order (batch.go). Each copy raises the horizon and replaces the earlier survivor of its key. Then it moves the
 // survivors whose copies lie in the log that is due. admit.go has the checks of sends and of topic changes.
+// pass.go counts the disk space that all copies take.
 //
 // # Invariants
 //
@@ -21,5 +22,6 @@
 //
 // # Concurrency
 //
-// The methods of a Compactor block, may be called from any goroutine, and share no state. A call needs memory for one window and one batch.
+// Except for PassCosts, the methods of a Compactor block, may be called from any goroutine, and share no state.
+// A call needs memory for one window and one batch.
 package compaction

@@ -43,13 +43,16 @@ func (w *Writer) PutCopyFor(payer rpc.Payer, r Record, done raftlog.Completion) 
 // The consumer cannot commit its offset past the original until then, so a refusal could keep a full disk full. The
 // copy may therefore use the reserve. Since a client can repeat it, it must leave the room that pending messages need.
 func (w *Writer) PutSentBack(payer rpc.Payer, r Record, done raftlog.Completion) error {
-	return payer.Pay(r.Cost(), func() error {
-		err := w.Put([]Record{r}, done)
-		if errors.Is(err, raftlog.ErrDiskFull) && w.Headroom.fits(r.Msg.PhysicalOffset, r.Size()+w.Headroom.keptForPending()) {
-			return w.PutCopies([]Record{r}, done)
-		}
-		return err
-	})
+	return payer.Pay(r.Cost(), func() error { return w.PutReturned(r, done) })
+}
+
+// PutReturned is [Writer.PutSentBack] for a message that is paid for. Without a physical offset it counts as in the front.
+func (w *Writer) PutReturned(r Record, done raftlog.Completion) error {
+	err := w.Put([]Record{r}, done)
+	if errors.Is(err, raftlog.ErrDiskFull) && w.Headroom.fits(r.Msg.PhysicalOffset, r.Size()+w.Headroom.keptForPending()) {
+		return w.PutCopies([]Record{r}, done)
+	}
+	return err
 }
 
 // keptForPending returns the bytes that the pending messages in the fronts on this disk need, with a margin.

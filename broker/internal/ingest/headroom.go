@@ -51,7 +51,8 @@ type DiskCheck struct {
 	FreeKnown  bool
 	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
 	SpareBytes int64
-	// PromisedBytes is what the other broker groups on the disk have set aside for their own fronts.
+	// PromisedBytes is what the other broker groups on the disk have set aside for their own fronts, and what the
+	// consumers of this front need.
 	PromisedBytes int64
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -154,11 +155,20 @@ func (s *sender) serve(r *rpc.Request) error {
 		done.recallHandle = ingest.RecallHandle(d.header.Topic, s.brokerName, due, d.props.UniqueKey)
 	}
 	err := s.writer.Put(d.records, done)
+	if err != nil && d.movesDeadLetter() {
+		err = s.writer.PutReturned(d.records[0], done)
+	}
 	if err != nil {
 		s.proposed.end(d.SendKey, s.Gate)
 		done.release()
 	}
 	return err
+}
+
+// movesDeadLetter reports whether the send stores or resends a dead letter. Either may be needed to free a full disk: an
+// orderly consumer cannot pass the message before, and an operator resends dead letters before purging them.
+func (d *draft) movesDeadLetter() bool {
+	return len(d.records) == 1 && (message.IsDLQTopic(d.Topic.Name) || d.header.ProducerGroup == deadletter.ProducerGroup)
 }
 
 // sendCompletion answers a send when its proposal has an outcome. It holds only what the response needs: a thousand sends are in flight at a time, and their

@@ -83,7 +83,7 @@ func (a *assignments) setMode(r *rpc.Request) error {
 }
 
 func (a *assignments) proposeMode(r *rpc.Request, mode map[string]string) error {
-	return a.Proposer.Propose(state.AppendPutSettings(nil, mode), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+	return a.Proposer.ProposeReserved(state.AppendPutSettings(nil, mode), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		if o.Err == nil && o.Results[0].Code == state.Invalid {
 			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "the broker group has reached its limit of stored settings"))
 			return

@@ -62,6 +62,7 @@ type Cleaner struct {
 
 	front       ingest.LogFront // the result of the last measurement
 	nextRecount time.Time       // the earliest time at which the front may be counted again
+	allowance   allowance
 
 	holder   atomic.Pointer[Holder]
 	holderAt time.Time // when holder was determined
@@ -109,6 +110,7 @@ type taken struct {
 func (t *Cleaner) Prepare() {
 	t.took, t.boundaryTimes, t.nextRecount = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, time.Time{}
 	t.shortSince, t.holderAt = time.Time{}, time.Time{}
+	t.allowance = allowance{snapshotBytes: map[offset.Index]int64{}}
 	_, _ = t.view() // the first round of Run logs an error
 }
 
@@ -168,6 +170,9 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 		}
 		removed, v.first = removed+size, end.Position
 		v.oldest = t.oldestAge(&v)
+	}
+	if removed == 0 {
+		t.compactAhead(ctx, limits, &v)
 	}
 	t.refreshHolder(limits, &v)
 	return removed

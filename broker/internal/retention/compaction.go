@@ -16,6 +16,9 @@ import (
 type Compactor interface {
 	// BytesBefore returns the disk space that CompactLog may need.
 	BytesBefore(end offset.Physical) (int64, error)
+	// PassCosts returns, for the intervals that end at the first of boundaries, the most that their copies add to the log
+	// and to each later snapshot.
+	PassCosts(boundaries []state.Boundary) (copyBytes, snapshotGrowth []int64, err error)
 	// CompactLog copies what is needed of the log before end, the end of a snapshot point.
 	CompactLog(ctx context.Context, end offset.Physical) error
 	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not compacted.

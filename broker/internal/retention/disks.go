@@ -19,7 +19,11 @@ type disk struct {
 }
 
 // disksOf returns the disks of all voters that report one. The first is the fullest that a commit needs.
+//
+// A voter that has been absent for less than voterSilence is expected back. Otherwise each restart would make a commit
+// need a smaller disk, and unread messages would be removed for it.
 func disksOf(g diskspace.Group) (all []disk) {
+	g = g.Expecting(voterSilence)
 	needed, others := g.Split(diskspace.Outlook)
 	for i, v := range append(needed, others...) {
 		all = append(all, disk{needed: i < len(needed), free: diskspace.Outlook(v.Report) + v.Reserve, reserve: v.Reserve, otherLogs: v.OtherLogs})

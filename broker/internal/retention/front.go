@@ -51,7 +51,7 @@ func stretches(space commitlog.Space, v *LogView, intervalBytes int64) []stretch
 }
 
 // measureFront updates the headroom with the current front and whether disk space is low. It returns how many bytes of
-// the free space are set aside for copies of pending messages. fullRemark is raftlog.Status.SendsRefused.
+// the free space are set aside for freeing log. fullRemark is raftlog.Status.SendsRefused.
 func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, fullRemark string) (headroomBytes int64, err error) {
 	aboveReserve := func(r diskspace.Report) int64 { return r.Free - r.Promised - r.Reserve }
 	tightest := disks.Tightest(aboveReserve)
@@ -89,13 +89,16 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		return 0, err
 	}
 	hasPending = hasPending || v.archive != nil && t.front.PendingBytes+uncounted > 0
-	t.node.SetAside(t.front.PendingBytes)
+	if known {
+		t.countAllowance(l, v, space, room, tightest.Logs())
+	}
+	t.node.SetAside(diskspace.Needs{Copies: t.front.PendingBytes, Compaction: t.allowance.pass, Consumers: t.allowance.consuming})
 	t.headroom.Update(ingest.DiskCheck{
 		Front: t.front, Low: low, FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
 		SpareBytes:    spareBytes((room-t.front.PendingBytes)/tightest.Logs()-uncounted, max(int64(front.End-v.next), 0)),
-		PromisedBytes: tightest.Promised,
+		PromisedBytes: tightest.Promised + t.allowance.consuming,
 	})
-	return t.front.PendingBytes, nil
+	return t.front.PendingBytes + t.allowance.headroomBytes(), nil
 }
 
 // oldestPending returns a position before which no pending message holds the log, or 0 if none does. They count with a

@@ -100,7 +100,7 @@ func (l Limits) interval(v *LogView) int64 {
 	if len(v.disks) == 0 {
 		return l.between
 	}
-	share := v.disks[0].capacity(int64(v.next-v.first)) / int64(1+len(v.disks[0].otherLogs))
+	share := (v.disks[0].capacity(int64(v.next-v.first)) - v.disks[0].reserve) / int64(1+len(v.disks[0].otherLogs))
 	return min(l.between, max(share/intervalsPerDisk, intervalBytesMin))
 }
 

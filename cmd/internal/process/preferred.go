@@ -75,7 +75,8 @@ func (p *preference) run(ctx context.Context) error {
 	}
 }
 
-// betterLeader returns the first of the preferred nodes that has caught up. It returns "" if there is none before this member, or if this member does not lead.
+// betterLeader returns the first of the preferred nodes that has caught up and has disk space.
+// It returns "" if there is none before this member, or if this member does not lead.
 func betterLeader(preferred []string, st raftlog.Status) string {
 	if st.State != "leader" {
 		return ""
@@ -84,7 +85,7 @@ func betterLeader(preferred []string, st raftlog.Status) string {
 		if node == st.Self.Name() {
 			break
 		}
-		if slices.ContainsFunc(st.Members, func(m raftlog.Member) bool { return m.ID.Name() == node && caughtUp(m, st) }) {
+		if slices.ContainsFunc(st.Members, func(m raftlog.Member) bool { return m.ID.Name() == node && caughtUp(m, st) && !m.ShortOfSpace }) {
 			return node
 		}
 	}

@@ -1,0 +1,107 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/commitlog"
+)
+
+// allowance is the free space that sends must leave besides that for copies of the front (front.go), in bytes. Both parts
+// are worst cases, so neither causes the removal of an unread message while there is another way.
+type allowance struct {
+	// consuming is for the leases and acknowledgements of the unread messages in the front, if those must be read.
+	consuming int64
+	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
+	// all later snapshots. So the pass loses room in intervals of distinct keys before it reaches log that it can free.
+	pass int64
+	// passIsFinal says that compactAhead cannot lower pass, so that log must be removed for it.
+	passIsFinal bool
+
+	nextCount     time.Time
+	snapshotBytes map[offset.Index]int64
+}
+
+// headroomBytes returns the part of the allowance for which old log is removed.
+func (a *allowance) headroomBytes() int64 {
+	if a.passIsFinal {
+		return a.consuming + a.pass
+	}
+	return a.consuming
+}
+
+// countAllowance updates t.allowance if that is due. room is the free space above the reserve of a disk with so many logs.
+func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, room, logs int64) {
+	a, began := &t.allowance, time.Now()
+	if began.Before(a.nextCount) {
+		return
+	}
+	var err error
+	var consuming, pass int64
+	frontBytes := int64(min(t.front.End, v.next) - v.first)
+	if l.keepUnread && v.archive == nil && room < l.free+2*frontBytes*logs {
+		consuming, err = t.backlog.BytesToConsume(t.front.End)
+	}
+	if err == nil && t.state.Survivors().InUse() && room < l.free+4*int64(v.next-v.first) {
+		pass, err = a.bytesForPass(t.node, t.compactor, l, v, space)
+	}
+	if a.nextCount = time.Now().Add(recountPauseFactor * time.Since(began)); err != nil {
+		t.logger.Warn("disk space for consumers and compaction not counted", "error", err)
+		return
+	}
+	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
+	a.pass = max(pass-t.front.PendingBytes, 0)
+}
+
+// bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in turn.
+func (a *allowance) bytesForPass(node *raftlog.Node, compactor Compactor, l Limits, v *LogView, space commitlog.Space) (needed int64, err error) {
+	copyBytes, growth, err := compactor.PassCosts(v.Boundaries)
+	if len(copyBytes) == 0 {
+		return 0, err
+	}
+	sizes := a.snapshotBytes
+	maps.DeleteFunc(sizes, func(i offset.Index, _ int64) bool { return i < v.Boundaries[0].Index })
+	snapshot, interval, begin, used := node.SnapshotBytes(), float64(l.interval(v)), v.first, int64(0)
+	for i, size := range copyBytes {
+		snapshot += growth[i]
+		used += size + int64(float64(size)/interval*float64(snapshot)) + 2*growth[i] // the pages of state.db may be half empty
+		needed = max(needed, used-max(int64(begin-space.Oldest)-space.SegmentBytes, 0))
+		if begin = v.Boundaries[i].Position; i > 0 {
+			removed := v.Boundaries[i-1].Index
+			if sizes[removed] == 0 {
+				sizes[removed] = node.SnapshotBytesAt(removed)
+			}
+			used -= sizes[removed]
+		}
+	}
+	return needed, nil
+}
+
+// compactAhead compacts the oldest uncompacted interval, without removing it, if the room for a pass is about to run
+// out. That replaces its worst case by its real cost, which is small if keys repeat.
+func (t *Cleaner) compactAhead(ctx context.Context, l Limits, v *LogView) {
+	a, survivors := &t.allowance, t.state.Survivors()
+	a.passIsFinal = false
+	if a.pass == 0 || len(v.disks) == 0 {
+		return
+	}
+	d := v.disks[0]
+	if d.free-t.front.PendingBytes-a.consuming-a.pass*5/4 >= max(l.freeMin(d, int64(v.next-v.first)), d.reserve) {
+		return
+	}
+	for _, b := range v.Boundaries {
+		backlog := survivors.Backlog(b.End)
+		for k, end := range backlog {
+			if _, horizon, ok := survivors.Bounds(k); ok && horizon < end {
+				a.passIsFinal = errors.Is(t.compactor.CompactQueues(ctx, backlog), raftlog.ErrDiskFull) // compact logs other errors when it meets them
+				a.nextCount = time.Time{}
+				return
+			}
+		}
+	}
+	a.passIsFinal = true
+}
