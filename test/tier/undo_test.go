@@ -160,3 +160,62 @@ func TestTopicsThatCannotHideKeepTheirFormerRetentionForAWhile(t *testing.T) {
 		g.checkMessages(stateQueue, g.sent[stateQueue][2:])
 	})
 }
+
+// A disk that is too small for the retention falls below store.disk_free_min again and again, until an interval is removed.
+func TestShortenedRetentionCanBeUndoneOnADiskThatStaysAtItsMinimum(t *testing.T) {
+	skipLong(t)
+	for _, keepUnread := range []bool{false, true} {
+		simulate(t, 1, func(g *group) {
+			g.startWithoutTier(func(o *broker.Options) {
+				o.Retention, o.RetentionUndo, o.KeepUnread = 24*time.Hour, time.Hour, keepUnread
+				o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 8<<20, 1<<20, 1<<20
+			})
+			q := queue("orders", 0)
+			for range 6 {
+				g.send(q, 30, fillerBytes)
+				g.run(2 * time.Second)
+			}
+			g.must(g.client.Admin().CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("billing")))
+			g.must(g.client.Admin().MoveGroupTo(g.ctx, "billing", q, 120))
+			g.run(2 * time.Minute)
+			g.restartWithRetention(time.Minute)
+			g.run(10 * time.Second)
+
+			before, disk := g.state().Retained(), g.members[0].disk
+			total, free, err := disk.Usage("/data")
+			g.must(err)
+			disk.SetCapacity(total - free + 7<<20)
+			if g.run(time.Minute); g.state().Retained() == before {
+				g.t.Fatal("the disk was never short of space")
+			}
+			g.checkMessages(q, g.sent[q][120:])
+		})
+	}
+}
+
+func TestRaisedRetentionBringsBackTheLogDuringAnOutage(t *testing.T) {
+	skipLong(t)
+	for _, raised := range []string{"+retention=10m", "+retention=8m"} {
+		simulate(t, 1, func(g *group) {
+			g.configure = func(o *broker.Options) { o.Retention, o.RetentionUndo = 24*time.Hour, undoPeriod }
+			g.start()
+			q := queue("orders", 0)
+			g.putTopic("orders", 1, "+retention=10m")
+			g.putTopic("other", 1, "")
+			g.archiveIntervals(1, "other") // its index must be read to tell what is older than the retention
+			g.run(11 * time.Minute)
+			g.send(q, 2, 100)
+			g.evictAll()
+			g.outage()
+			g.emptyCaches()
+			g.send(q, 3, 100)
+			g.putTopic("orders", 1, "+retention=1m")
+			g.awaitKept(q, 0)
+			g.putTopic("orders", 1, raised)
+			g.run(time.Minute)
+			if r := g.state().Range(g.key(q)); r.Min != 0 {
+				g.t.Errorf("after %s the queue is %v", raised, r)
+			}
+		})
+	}
+}

@@ -47,9 +47,13 @@ type expirer struct {
 	backlog   *backlog.View
 	logger    hclog.Logger
 
-	expired   atomic.Bool   // messages have expired since the Cleaner last looked for losses
-	diskShort atomic.Bool   // as of the Cleaner's last round
-	finalAge  time.Duration // the age limit of the log while the disk was short; see keptAge
+	expired    atomic.Bool // messages have expired since the Cleaner last looked for losses
+	needsSpace atomic.Bool // the disk has been short of space for shortageTime
+
+	// Owned by the Cleaner's goroutine.
+	shortSince time.Time // since when the disk is short of space with the log beginning at logStart; zero if it is not
+	logStart   offset.Physical
+	finalAge   time.Duration // the age limit of the log while needsSpace was set; see keptAge
 }
 
 // class is the topics that have the same retention. They expire in the same round.

@@ -21,6 +21,10 @@ import (
 // countTimeout bounds the wait for the object store when the effect of a shortened retention is counted for the log.
 const countTimeout = 3 * time.Second
 
+// shortageTime is for how long a disk must be short of space, with no log removed, before that overrides the undo period.
+// A disk that is too small for the retention is short before every removal, which needs no help from the new retention.
+const shortageTime = 10 * time.Second
+
 // withUndo returns c, the class of t by its present retention, as it is while a change can be undone.
 func (e *expirer) withUndo(c class, t *state.Topic) class {
 	u := e.settings.Undo(e.groupTime())
@@ -30,7 +34,7 @@ func (e *expirer) withUndo(c class, t *state.Topic) class {
 	}
 	// Compaction and the sweep of light queues take a message that they cannot read for gone.
 	canHide := !t.Compacted() && e.state.Light().Count(t.ID) == 0
-	needsSpace := e.diskShort.Load() && e.state.Archive() == nil
+	needsSpace := e.needsSpace.Load() && e.state.Archive() == nil
 	switch former := u.Topic(t); {
 	case former > present && canHide:
 		return class{retention: former, own: c.own, undoable: true, hideAfter: present, showUnread: !needsSpace}
@@ -67,9 +71,13 @@ func (e *expirer) noteRetention(ctx context.Context) error {
 }
 
 // hide hides exactly the messages of a class that are older than c.hideAfter. Unless mayHideMore, it only reveals.
+// If the archive cannot tell the age of a queue's messages, they are visible, just as they would not have expired.
 func (e *expirer) hide(ctx context.Context, c class, topics []*state.Topic, now int64, mayHideMore bool) error {
 	queues := e.queuesOf(topics)
 	old, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), queues, now-c.hideAfter.Milliseconds())
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	wanted := map[consumequeue.Key]offset.Queue{}
 	for _, one := range old {
 		wanted[one.Queue] = one.First
@@ -80,12 +88,12 @@ func (e *expirer) hide(ctx context.Context, c class, topics []*state.Topic, now 
 	}
 	var changes []state.Expiry
 	for _, k := range queues {
-		first, found := wanted[k]
+		first := wanted[k]
 		if at, ok := unread[k]; ok {
 			first = min(first, at-e.state.Origin(k))
 		}
 		first, present := max(first, e.state.FirstOrdinal(k)), e.state.FirstVisible(k)
-		if first > present && mayHideMore || first < present && (found || findErr == nil) {
+		if first > present && mayHideMore || first < present {
 			changes = append(changes, state.Expiry{Queue: k, First: first})
 		}
 	}
@@ -94,7 +102,7 @@ func (e *expirer) hide(ctx context.Context, c class, topics []*state.Topic, now 
 }
 
 // settleHidden ends the hiding in the topics whose change was undone or has become final. Their hidden messages expire
-// if they are beyond the retention, and return otherwise.
+// if they are known to be beyond the retention, and return otherwise.
 func (e *expirer) settleHidden(ctx context.Context) (err error) {
 	type batch struct {
 		class
@@ -115,9 +123,9 @@ func (e *expirer) settleHidden(ctx context.Context) (err error) {
 }
 
 func (e *expirer) settle(ctx context.Context, c class, queues []consumequeue.Key, cutoff int64) error {
-	old, err := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), queues, cutoff)
-	if err != nil {
-		return err
+	old, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), queues, cutoff)
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	for i := range old {
 		old[i].First = min(old[i].First, e.state.FirstVisible(old[i].Queue))
@@ -131,19 +139,31 @@ func (e *expirer) settle(ctx context.Context, c class, queues []consumequeue.Key
 			revealed = append(revealed, state.Expiry{Queue: k})
 		}
 	}
-	_, err = e.propose(ctx, state.AppendHideQueues, c, revealed)
-	return err
+	_, err := e.propose(ctx, state.AppendHideQueues, c, revealed)
+	return errors.Join(findErr, err)
+}
+
+// watchSpace sets e.needsSpace.
+func (e *expirer) watchSpace(l Limits, v *LogView) {
+	short := false
+	if len(v.disks) > 0 {
+		d := v.disks[0]
+		short = d.free-v.headroomBytes < max(l.freeMin(d, int64(v.next-v.first)), 2*d.reserve)
+	}
+	if !short || v.first != e.logStart {
+		e.shortSince, e.logStart = time.Time{}, v.first
+	}
+	if short && e.shortSince.IsZero() {
+		e.shortSince = time.Now()
+	}
+	e.needsSpace.Store(short && time.Since(e.shortSince) >= shortageTime)
 }
 
 // keptAge returns the age at which log may be removed: l.age, or a former retention that can still be restored. Once
-// the disk is short of space, l.age applies until it changes, so that all of the old log goes. Only the Cleaner's
+// the disk stays short of space, l.age applies until it changes, so that all of the old log goes. Only the Cleaner's
 // goroutine may call it.
 func (e *expirer) keptAge(l Limits, v *LogView) time.Duration {
-	if len(v.disks) > 0 {
-		d := v.disks[0]
-		e.diskShort.Store(d.free-v.headroomBytes < max(l.freeMin(d, int64(v.next-v.first)), 2*d.reserve))
-	}
-	if e.diskShort.Load() {
+	if e.watchSpace(l, v); e.needsSpace.Load() {
 		e.finalAge = l.age
 	}
 	if l.age == e.finalAge || l.age <= 0 || v.archive != nil { // log that is removed stays in the archive
