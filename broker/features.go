@@ -91,7 +91,10 @@ var features = []feature{
 		}
 	}),
 	newFeature(placement.Feature, func(m *member) placement.Deps {
-		return placement.Deps{State: m.State, Config: m.config, Settings: m.settings, GroupClock: m.groupClock, Backlog: m.backlog, Catalog: catalog.Placements{Catalog: m.catalog}}
+		return placement.Deps{
+			State: m.State, Config: m.config, Settings: m.settings, GroupClock: m.groupClock, Auth: m.auth, Backlog: m.backlog,
+			Catalog: catalog.Placements{Catalog: m.catalog},
+		}
 	}),
 	newFeature(lite.Feature, func(m *member) lite.Deps {
 		return lite.Deps{

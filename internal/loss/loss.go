@@ -62,6 +62,9 @@ const (
 // IsUndelivered reports whether the broker group knows that it has yet to deliver such messages.
 func (k Kind) IsUndelivered() bool { return k != History && k != Broadcast }
 
+// OtherGroup replaces the name of a consumer group whose offsets the user may not read. It is not a valid name.
+const OtherGroup = "(name withheld)"
+
 // Item counts the messages of one kind in a topic.
 type Item struct {
 	Kind      Kind          `json:"kind"`

@@ -35,6 +35,11 @@ func (h *lossHandler) ofTopic(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
+	for i, item := range report.Items {
+		if item.Group != "" && h.Auth.Check(r.Account, r.Client.Addr(), rpc.GroupResource(item.Group), access.Sub|access.Get).Denied() {
+			report.Items[i].Group = loss.OtherGroup
+		}
+	}
 	return reply(r, report)
 }
 

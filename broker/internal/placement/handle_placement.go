@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clock"
@@ -30,6 +31,7 @@ type Deps struct {
 	Config     *settings.Config
 	Settings   *settings.Settings
 	GroupClock *clock.Group
+	Auth       *auth.Authorizer
 	Backlog    *backlog.View
 	Catalog    catalog.Placements
 }
