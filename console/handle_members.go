@@ -67,8 +67,12 @@ func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 		if body.Rate < 0 {
 			return errNegativeRate
 		}
-		n.LimitCopy(body.Node, raftlog.CopyLimits{Rate: body.Rate, IgnoreSpace: body.IgnoreSpace})
-		return h.local.auditMembership(r, requestAddMember, body.Node, n.AddMember(ctx, body.Node, body.Address, body.Voter))
+		n.LimitCopy(body.Node, raftlog.CopyLimits{Rate: body.Rate, IgnoreSpace: body.IgnoreSpace, Joining: body.Voter})
+		err := n.AddMember(ctx, body.Node, body.Address, body.Voter)
+		if err == nil && body.Voter { // the limits must not return if the member is demoted
+			n.LimitCopy(body.Node, raftlog.CopyLimits{})
+		}
+		return h.local.auditMembership(r, requestAddMember, body.Node, err)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,6 +39,9 @@ type CopyLimits struct {
 	// Rate is in bytes per second, on top of what the group appends meanwhile, so that every copy ends. 0 is unlimited.
 	Rate        int64
 	IgnoreSpace bool // neither refuse the member nor pause for lack of room
+	// Joining says that the member is to become a voter, so that its copy lasts until then. That of any other member is
+	// complete once it has the entry that added it.
+	Joining bool
 }
 
 // LimitCopy sets the limits that apply to the member of that name whenever this member leads. They are not replicated.
@@ -66,6 +70,8 @@ type copyState struct {
 	room    wire.Room // the member's last answer, less what it had yet to store
 	granted int64     // bytes admitted since that answer
 	askedAt time.Time
+
+	wasPaused bool // in this term
 
 	mu struct {
 		sync.Mutex
@@ -113,10 +119,31 @@ func (c *copies) checkRoom(ctx context.Context, in *instance, name, addr string)
 	if err != nil || in.has(ServerID(id)) {
 		return err
 	}
-	if need := c.memberBytes(int64(in.log.NextPosition()-in.log.FirstPosition())) - room.Held; need > room.Spare {
-		return fmt.Errorf("%w: the copy needs about %d MiB, and %s", ErrNoRoom, need>>20+1, describeRoom(name, room))
+	logBytes := int64(in.log.NextPosition() - in.log.FirstPosition())
+	need := c.memberBytes(logBytes)
+	if rejoins(in, name) { // its disk may become as full as the leader's, as it was before
+		need = logBytes + min(c.room().Spare, 0)
+	}
+	if need -= room.Held; need > room.Spare {
+		return fmt.Errorf("%w: the copy needs about %d MiB, and %s", ErrNoRoom, max(need, 0)>>20+1, describeRoom(name, room))
 	}
 	return nil
+}
+
+// rejoins reports whether a member without a vote replaces a voter of the same name.
+func rejoins(in *instance, name string) bool {
+	return slices.ContainsFunc(in.voters(), func(voter ServerID) bool { return voter.Name() == name })
+}
+
+// isNewToDisk reports whether b belongs to a log that the member's disk has not held before. Only such a copy pauses:
+// a disk that normally stays at its minimum would never have room for a member that merely catches up.
+func (s *copyState) isNewToDisk(in *instance, b wire.Backlog, limits CopyLimits) bool {
+	if rejoins(in, ServerID(b.To).Name()) {
+		return false
+	}
+	reached, _ := in.fsm.history.at(b.After)
+	complete := slices.ContainsFunc(reached.Servers, func(server raft.Server) bool { return server.ID == b.To })
+	return !complete || limits.Joining || s.wasPaused // retention may move a paused copy past the entry that added it
 }
 
 func describeRoom(name string, r wire.Room) string {
@@ -164,8 +191,9 @@ func (c *copies) try(ctx context.Context, in *instance, s *copyState, b wire.Bac
 	s.creditedAt, s.logEnd = now, end
 
 	paused := ""
-	if !limits.IgnoreSpace {
+	if !limits.IgnoreSpace && s.isNewToDisk(in, b, limits) {
 		paused = c.shortage(ctx, in, s, b)
+		s.wasPaused = s.wasPaused || paused != ""
 	}
 	ok := paused == "" && (limits.Rate == 0 || s.credit >= b.Bytes)
 	if ok {

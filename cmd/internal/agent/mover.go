@@ -51,7 +51,7 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 // limitCopy passes the limits of the newest layout to a member.
 func (a *Agent) limitCopy(node *raftlog.Node, m layout.Move) {
 	l := a.Layout()
-	node.LimitCopy(m.To, raftlog.CopyLimits{Rate: l.Rate, IgnoreSpace: l.IgnoreSpace})
+	node.LimitCopy(m.To, raftlog.CopyLimits{Rate: l.Rate, IgnoreSpace: l.IgnoreSpace, Joining: true})
 }
 
 // leadTerm alternates between the catalog and Raft until the term ends (invariant 4).

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,40 @@ func TestARejoinChecksTheSpaceFirst(t *testing.T) {
 		n2.setRoom(20 << 20)
 		c.must(node.AddMember(c.ctx, "n2", n2.host+":20911", true))
 	})
+}
+
+// Disks that are too small for the retention never have much room above their minimum.
+func TestAMemberReturnsToADiskThatHeldItBefore(t *testing.T) {
+	skipIfShort(t)
+	for _, how := range []string{"rejoin", "restart without a vote"} {
+		t.Run(how, func(t *testing.T) {
+			simulate(t, 1, 3, 3, func(c *cluster) {
+				c.start()
+				c.fill(2 << 20)
+				leader, _ := c.leader("g0")
+				node, other := leader.broker("g0").Node(), c.nodes[(slices.Index(c.nodes, leader)+1)%3]
+				other.setRoom(1 << 20)
+				if how == "rejoin" {
+					total, _, _ := other.Disk.Usage("/")
+					other.wipe()
+					other.Disk.SetCapacity(total)
+					other.boot()
+					c.run(2 * time.Second)
+					c.must(node.AddMember(c.ctx, other.name, other.host+":20911", false))
+				} else {
+					c.voters--
+					c.must(node.DemoteMember(c.ctx, other.name))
+					c.run(time.Second)
+					other.crash()
+					c.fill(64 << 10)
+					c.run(2 * time.Second)
+					other.boot()
+				}
+				_, want := leader.logOf("g0")
+				c.until(func() string { _, end := other.logOf("g0"); return unless(end >= want, "the member lags") })
+			})
+		})
+	}
 }
 
 func TestAMovePausesAboveTheMinimumAcrossLeadersAndResumes(t *testing.T) {
