@@ -219,3 +219,29 @@ func TestRaisedRetentionBringsBackTheLogDuringAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestShortenedRetentionCanBeUndoneAfterARestore(t *testing.T) {
+	skipLong(t)
+	withUndo(t, 1, func(g *group, tiered bool) {
+		q := queue("orders", 0)
+		g.putTopic("orders", 1, "")
+		if g.send(q, 3, 100); tiered {
+			g.evictAll()
+		}
+		g.putTopic("orders", 1, "+retention=1m")
+		g.awaitKept(q, 0)
+		file := g.backup()
+		g.crash()
+		g.members[0].wipe()
+		g.run(2 * undoPeriod) // time without a leader does not count
+		g.restore(file)
+		g.start()
+		g.run(20 * time.Second)
+		g.awaitKept(q, 0)
+		g.putTopic("orders", 1, "-retention")
+		g.awaitKept(q, 3)
+		if got := g.pullAll(q); len(got) != 3 {
+			g.t.Errorf("%d messages can be read", len(got))
+		}
+	})
+}
