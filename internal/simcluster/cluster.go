@@ -202,7 +202,8 @@ func (c *Cluster) NewClient(user, password string) *client.Client {
 func (c *Cluster) EnableAuthentication(user, password string) {
 	c.T.Helper()
 	anonymous, catalog := c.Client, c.Groups[0].Leader().Address
-	_, err := anonymous.Invoke(c.Ctx, catalog, protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: user, SecretKey: password, Admin: true}, nil)
+	account := &protocol.PlainAccountHeader{AccessKey: user, SecretKey: password, Admin: true}
+	_, err := anonymous.Invoke(c.Ctx, catalog, protocol.CodeUpdateAndCreateACLConfig, account, nil)
 	c.Must(err)
 	c.Client = c.NewClient(user, password)
 	_, err = c.Client.Invoke(c.Ctx, catalog, protocol.CodeUpdateBrokerConfig, nil, []byte("authenticationEnabled=true"))

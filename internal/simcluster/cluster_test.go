@@ -22,7 +22,8 @@ func createTopic(c *simcluster.Cluster) {
 }
 
 func send(c *simcluster.Cluster, g *simcluster.Group, size int) error {
-	_, err := c.Client.NewProducer(client.ProducerOptions{}).SendTo(c.Ctx, client.Queue{Topic: topic, Broker: g.Name}, &client.Message{Topic: topic, Body: make([]byte, size)})
+	m := &client.Message{Topic: topic, Body: make([]byte, size)}
+	_, err := c.Client.NewProducer(client.ProducerOptions{}).SendTo(c.Ctx, client.Queue{Topic: topic, Broker: g.Name}, m)
 	return err
 }
 

@@ -119,8 +119,8 @@ func (g *Group) Running() []*Member {
 	return slices.DeleteFunc(slices.Clone(g.Members), func(m *Member) bool { return m.Broker() == nil })
 }
 
-// NotReady returns "" if all members serve at the highest feature level that they share, and are registered at the first
-// NameServer. Otherwise it returns what is missing.
+// NotReady returns "" if all members serve at the highest feature level that they share, and are registered at the
+// first NameServer. Otherwise it returns what is missing.
 func (g *Group) NotReady() string {
 	level := state.Level()
 	for _, m := range g.Members {

@@ -73,11 +73,12 @@ func checks(campaign bool) []phase {
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
 		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
+		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
 		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
-		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: pick("$(go list ./cmd/... | grep -v /agent)", "./cmd/...")}},
+		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: "$(go list ./cmd/... | grep -v -e /histories" + pick(" -e /agent", "") + ")"}},
 		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
@@ -134,6 +135,7 @@ func search(full bool) []phase {
 			args: "-histories " + seeds(20) + " -compacted-keys 1000000"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
+		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories", args: "-histories " + seeds(100)}},
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories " + seeds(50)}},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},

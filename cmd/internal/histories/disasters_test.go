@@ -1,0 +1,227 @@
+package histories
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/vfs"
+)
+
+func (h *history) wipeDisk() {
+	n := oneOf(h.Rand, h.placement()[oneOf(h.Rand, h.groups)])
+	h.crash(n)
+	h.rejoin(n)
+}
+
+// rejoin gives stopped nodes empty disks, and follows "Rejoin a member" in docs/operations.md.
+func (h *history) rejoin(nodes ...*node) {
+	h.nodes = without(h.nodes, nodes...)
+	h.Pass(10 * time.Second)
+	for _, n := range nodes {
+		if h.created > 3 || h.plan.has("add-group") {
+			h.setJoin(n)
+		}
+		n.Wipe()
+		j := h.start(n, "raft rejoin --node %s --timeout 1m", n.Name)
+		h.Pass(6 * time.Second)
+		n.Boot()
+		if j.wait() != nil {
+			h.mustOn(n, "raft rejoin --node %s --timeout 1m", n.Name)
+		}
+		h.nodes = append(h.nodes, n)
+	}
+}
+
+// lose allows the loss of what the broker groups have stored since a time, and lets them begin a new history.
+func (h *history) lose(since time.Time, groups ...string) {
+	for _, r := range h.readers() { // a running push consumer has passed the messages whose retries are lost
+		r.topic.allow(func(reader string, m sent) bool { return reader == r.name && r.failsAtPoison() && isPoison(m.number) })
+	}
+	h.allow(func(_ string, m sent) bool { return m.last.After(since) && slices.Contains(groups, m.brokerGroup) })
+	for _, group := range groups {
+		h.watch.lineages.Delete(group)
+	}
+}
+
+// adopt ends the runbooks in which the catalog group begins a new history.
+func (h *history) adopt() { h.must("cluster adopt --prefer %s", h.groups[len(h.groups)-1]) }
+
+// loseGroup deletes the data of a broker group on all nodes, as when it is left out of a restore.
+func (h *history) loseGroup(group string) {
+	h.otherGroup()
+	h.crash(h.nodes...)
+	h.note("%s loses its data", group)
+	for _, n := range h.nodes {
+		h.Must(os.RemoveAll(n.memberDir(n.Storage, group)))
+	}
+	h.lose(time.Time{}, group)
+	h.boot()
+	h.Pass(20 * time.Second)
+	if group == h.groups[0] {
+		h.adopt()
+		for _, t := range h.topics { // the catalog group's topics are lost with it
+			h.insist(func() error { return unlessGone(h.try("topic delete %s --yes", t.name)) })
+			t.allow(everything)
+			h.must("%s", t.createCommand())
+		}
+	}
+}
+
+// recover stops two nodes of a broker group and returns them, after "Recover from the loss of a majority" in
+// docs/operations.md.
+func (h *history) recover() (lost []*node) {
+	placement := h.placement()
+	lost = placement[oneOf(h.Rand, h.groups)]
+	lost = without(lost, oneOf(h.Rand, lost))
+	since := time.Now().Add(-time.Second) // a healthy follower lags by less
+	h.crash(lost...)
+	h.nodes = without(h.nodes, lost...)
+	for _, group := range h.groups {
+		if left := without(placement[group], lost...); len(left) == 1 {
+			h.crash(left[0])
+			h.mustOn(left[0], "raft recover --node %s --group %s --yes", left[0].Name, group)
+			h.lose(since, group)
+		}
+	}
+	h.boot()
+	if len(without(placement[h.groups[0]], lost...)) == 1 {
+		h.adopt()
+	}
+	return lost
+}
+
+// visit runs machines that should have stayed off. Meanwhile a NameServer restarts.
+func (h *history) visit(nodes []*node) {
+	h.note("%s start again", namesOf(nodes))
+	for _, n := range nodes {
+		n.Boot()
+	}
+	h.Pass(20 * time.Second)
+	h.outage(h.nameServers[0])
+	h.Pass(20 * time.Second)
+	h.crash(nodes...)
+}
+
+func (h *history) oldMajorityReturns() {
+	lost := h.recover()
+	h.Pass(10 * time.Second)
+	h.visit(lost)
+	h.rejoin(lost...)
+}
+
+func (h *history) formerMachinesReturn(wiped bool) {
+	if len(h.former) == 0 {
+		h.removeNodes(h.anyNode())
+	}
+	for _, n := range h.former {
+		if wiped {
+			n.Wipe()
+		}
+	}
+	h.visit(h.former)
+}
+
+// backUp returns the backup file of each broker group.
+func (h *history) backUp() map[string]string {
+	dir, files := vfs.MemDir(h.T), map[string]string{}
+	for _, group := range h.groups {
+		files[group] = filepath.Join(dir, group+".tar")
+		h.must("backup create %s --group %s", files[group], group)
+	}
+	return files
+}
+
+// restoreFiles follows "Restore a backup" in docs/backup.md.
+func (h *history) restoreFiles() {
+	since, line := time.Now(), "backup restore"
+	files := h.backUp()
+	h.Pass(h.upTo(10 * time.Second))
+	h.crash(h.nodes...)
+	for _, group := range h.groups {
+		line += " " + files[group]
+		for _, n := range h.nodes {
+			h.Must(os.RemoveAll(n.memberDir(n.Storage, group)))
+		}
+	}
+	if h.plan.has(tier) {
+		line += " --take-over"
+	}
+	h.mustOn(slices.MinFunc(h.nodes, func(a, b *node) int { return strings.Compare(a.Host, b.Host) }), "%s", line)
+	h.lose(since, h.groups...)
+	h.boot()
+	h.adopt()
+}
+
+// restoreBucket loses all machines, and follows "Restore from the bucket" in docs/backup.md on new ones.
+// With startFirst, the empty nodes run for a while before the operator arrives.
+func (h *history) restoreBucket(startFirst bool) {
+	const loss = tierInterval + 10*time.Second
+	h.Pass(loss) // so that the backup has the earlier actions
+	since := time.Now().Add(-loss)
+	h.crash(h.nodes...)
+	h.created, h.former = 0, nil
+	h.nodes = []*node{h.newNode(), h.newNode(), h.newNode()}
+	if startFirst {
+		h.visit(h.nodes)
+		for _, n := range h.nodes {
+			n.Wipe()
+		}
+	}
+	h.mustOn(h.nodes[0], "backup restore --from-bucket")
+	h.lose(since, h.groups...)
+	h.boot()
+	h.adopt()
+}
+
+// spareSite returns stopped machines with a copy of the cluster file, in which the nodes and NameServers are others.
+func (h *history) spareSite() *site {
+	c := h.config
+	c.Brokers = slices.Clone(c.Brokers)
+	for i := range c.Brokers {
+		peers := slices.Clone(c.Brokers[i].Peers)
+		for j, p := range peers {
+			peers[j].Raft, peers[j].Client = strings.Replace(p.Raft, production, spare, 1), strings.Replace(p.Client, production, spare, 1)
+		}
+		c.Brokers[i].Peers = peers
+	}
+	s := newSite(h.world, spare, c)
+	s.user = h.user
+	return s
+}
+
+// useCopy restores a copy of the cluster, deletes a topic in it, and stops it. Unless it is a rehearsal, the restore
+// may be refused. Nothing may affect the original.
+func (h *history) useCopy(s *site, restore string) {
+	h.note("on the spare machines:")
+	if s.config.Tier.Rehearsal {
+		s.mustOn(s.nodes[0], "backup restore %s", restore)
+	} else if s.start(s.nodes[0], "backup restore %s", restore).wait() != nil {
+		return
+	}
+	s.boot()
+	h.Pass(20 * time.Second)
+	_ = s.try("cluster adopt")
+	_ = s.try("topic delete %s --yes", oneOf(h.Rand, h.topics).name)
+	h.Pass(tierInterval)
+	h.crash(slices.Concat(s.nodes, s.nameServers)...)
+}
+
+func (h *history) copyFromFiles() {
+	s, files, list := h.spareSite(), h.backUp(), ""
+	for _, g := range s.config.Brokers {
+		list += " " + files[g.Name]
+	}
+	h.useCopy(s, list)
+}
+
+func (h *history) copyFromBucket(rehearsal bool) {
+	h.Pass(tierInterval)
+	s, flags := h.spareSite(), "--from-bucket"
+	if s.config.Tier.Rehearsal = rehearsal; rehearsal {
+		flags += " --read-only"
+	}
+	h.useCopy(s, flags)
+}

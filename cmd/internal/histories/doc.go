@@ -1,0 +1,24 @@
+// Package histories tests combinations of features, operations and faults on a whole cluster, in virtual time.
+//
+// The nodes run raftmq broker and raftmq namesrv with the file of raftmq config init, and the operator runs the real
+// commands. Only the network, the bucket and the clock are simulated. docs/testing.md says how to run the histories.
+//
+// # Flow
+//
+//	plan_test.go        a seed becomes a plan: a list of words
+//	exclusions_test.go  the combinations of words that are known to fail
+//	history_test.go     carries out a plan
+//	site_test.go        machines, and the processes and commands on them
+//	workload_test.go    the kinds of topics and their producers
+//	consumers_test.go   the kinds of consumers
+//	actions_test.go     what an operator does on an ordinary day
+//	disasters_test.go   lost data, the runbooks for it, and operators' mistakes
+//	faults_test.go      what goes wrong while a command runs
+//	ledger_test.go      checker W1
+//	checkers_test.go    checkers W2 to W4
+//
+// # Concurrency
+//
+// The test's goroutine is the operator, and injects the faults. Clients and the checkers W2 and W3 have goroutines of
+// their own.
+package histories

@@ -1,0 +1,29 @@
+package histories
+
+// exclusion is a combination that fails because of a known fault. Its pattern is that of plan.has.
+type exclusion struct{ pattern, symptom string }
+
+// exclusions are the combinations that random plans avoid. Whoever fixes a fault deletes its lines.
+var exclusions = []exclusion{
+	{"auth admin-visitor add-node|" + moves, "the admin port of a node without members asks local clients for no login"},
+	{"auth admin-visitor wipe-disk|recover|restore-files|restore-bucket|" + moves, "the admin port asks nobody for a login until a new member has caught up"},
+	{"auth lose-catalog", "a catalog group that has lost its data serves anonymous clients"},
+	{"old-majority-returns", "members from before a recovery get into the routes"},
+	{"start-before-restore", "nodes without data found an empty cluster beside their backup"},
+	{"copy-from-bucket", "a restore from the bucket fences the running cluster without asking"},
+	{"recover-and-replace", "node add is refused after a recovery"},
+	{"add-group|" + moves + " wipe-disk|recover", "raft rejoin knows only the members of the cluster file"},
+	{addsGroup + " wipe-disk|recover", "raft rejoin knows only the members of the cluster file"},
+	{"add-group machine-dies", "a broker group that is added while a node dies never starts, and blocks node remove"},
+	{"push|broadcast lose-group|lose-catalog", "a broker group that has lost its data issues its offsets again"},
+	{"replace-machines wiped-machines-return", "removed machines that start with empty disks found a second cluster"},
+	{"add-group restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
+	{addsGroup + " restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
+	{moves + " restore-files", "after moves, a restore writes a broker group where no node reads it"},
+	{"placed pop|grpc resend|retire-group", "resent dead letters go to broker groups that a pop consumer does not ask"},
+}
+
+const (
+	moves     = "balance|" + removals
+	addsGroup = "one-group retire-group|lose-group|lose-catalog" // these need a second broker group
+)

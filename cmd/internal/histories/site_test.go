@@ -1,0 +1,306 @@
+package histories
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftmq/raftmq/cmd/internal/cli"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/machine"
+	"github.com/raftmq/raftmq/internal/netsim"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/simcluster"
+	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/wait"
+)
+
+const (
+	// The networks of the sites are reserved for documentation (RFC 5737).
+	production = "192.0.2."
+	spare      = "198.51.100."
+
+	password     = "5f0c1e7a9b3d4c68" // of all users
+	tierInterval = 20 * time.Second
+	// commandTimeMax is the time after which the operator kills a command.
+	commandTimeMax = 4 * time.Minute
+)
+
+// world is what the sites share.
+type world struct {
+	*simcluster.Cluster
+	journal
+	machines sync.Map // *node by host
+}
+
+// site is the machines that have one cluster file.
+type site struct {
+	*world
+	network     string
+	config      config.Config
+	nodes       []*node // that are in the cluster and should run
+	nameServers []*node
+	created     int    // nodes
+	user        string // who runs the commands
+}
+
+// node is a machine. All its files are in RealDir, so a crash is kill -9: it loses no write.
+type node struct {
+	*simcluster.Node
+	site    *site
+	service string // the command that it runs when it boots
+}
+
+func newWorld(c *simcluster.Cluster) *world {
+	w := &world{Cluster: c}
+	c.Patience = 2 * time.Minute
+	c.OnBoot = func(p *simcluster.Process) { w.machineAt(p.Node.Host).serve(p) }
+	return w
+}
+
+func (w *world) machineAt(host string) *node {
+	n, _ := w.machines.Load(host)
+	return n.(*node)
+}
+
+// execute runs the program on a simulated host.
+func (w *world) execute(ctx context.Context, host *netsim.Host, env command.Environment, line string) error {
+	env.Args, env.Stdin, env.Dial = strings.Fields("raftmq "+line), strings.NewReader(""), host.Dial
+	env.Environ = append(env.Environ, "GOMEMLIMIT=off")
+	return cli.Run(machine.With(ctx, machine.Simulated{Dial: host.Dial, Listen: host.Listen, Bucket: w.Bucket}), env)
+}
+
+func (w *world) passwordFile() string {
+	name := filepath.Join(vfs.MemDir(w.T), "password")
+	w.Must(os.WriteFile(name, []byte(password), 0o600))
+	return name
+}
+
+func nameServersOf(network string) []string {
+	return []string{network + "201:9876", network + "202:9876"}
+}
+
+// initialConfig returns the file of raftmq config init, with small files and, to save CPU, fewer heartbeats.
+func initialConfig(w *world, p plan) config.Config {
+	file := filepath.Join(vfs.MemDir(w.T), "cluster.hcl")
+	line := fmt.Sprintf("config init %s --name g0 --hosts %[2]s10,%[2]s11,%[2]s12", file, production)
+	if p.has(oneGroup) {
+		line += " --groups 1"
+	}
+	w.Must(w.execute(w.Ctx, w.Net.Host(simcluster.ClientHost), command.Environment{Stdout: io.Discard, Stderr: io.Discard}, line))
+	loaded, err := config.Load(config.Source{File: file})
+	w.Must(err)
+	c := loaded.Config
+	c.Linger, c.Admin.Allow = 5*time.Second, []string{production + "0/24", spare + "0/24"}
+	c.Namesrv.HeartbeatInterval = 3 * time.Second
+	for i := range c.Brokers {
+		raft, store := &c.Brokers[i].Raft, &c.Brokers[i].Store
+		raft.HeartbeatTimeout, raft.ElectionTimeout, raft.LeaseTimeout = 2*time.Second, 2*time.Second, time.Second
+		store.CommitlogFileSize, store.BoundarySize, store.TailCache = config.MiB, config.MiB, config.MiB
+		store.DiskReserve, store.DiskFreeMin = 4*config.MiB, 0
+	}
+	if p.has(tier) {
+		c.Tier.Directory, c.Tier.Interval, c.Tier.LocalRetention = filepath.Join(filepath.Dir(file), "bucket"), tierInterval, time.Minute
+	}
+	return c
+}
+
+// newSite returns the stopped machines of a cluster file whose three nodes are in a network.
+func newSite(w *world, network string, c config.Config) *site {
+	s := &site{world: w, network: network, config: c}
+	s.config.Namesrv.Addrs = nameServersOf(network)
+	for i, address := range s.config.Namesrv.Addrs {
+		s.nameServers = append(s.nameServers, s.newMachine(fmt.Sprint("ns", i), hostOf(address), "namesrv"))
+	}
+	s.nodes = []*node{s.newNode(), s.newNode(), s.newNode()}
+	return s
+}
+
+func hostOf(address string) string {
+	host, _, _ := strings.Cut(address, ":")
+	return host
+}
+
+func (s *site) newMachine(name, host, service string) *node {
+	n := &node{Node: s.AddNode(name, host), site: s, service: service}
+	s.machines.Store(host, n)
+	return n
+}
+
+func (s *site) newNode() *node {
+	name, host := fmt.Sprint("n", s.created), fmt.Sprint(s.network, 10+s.created)
+	s.created++
+	return s.newMachine(name, host, "broker --node "+name)
+}
+
+func (s *site) boot() {
+	for _, n := range slices.Concat(s.nameServers, s.nodes) {
+		n.Boot()
+	}
+}
+
+func (s *site) anyNode() *node { return oneOf(s.Rand, s.nodes) }
+
+// withFile writes the machine's cluster file, and adds it to a command line.
+func (n *node) withFile(line string) string {
+	c, file := n.site.config, filepath.Join(n.RealDir, "cluster.hcl")
+	c.DataDir = n.RealDir
+	n.site.Must(os.WriteFile(file+".new", config.Write(c, config.Writing{Format: "hcl", OnlyChanged: true, Reveal: true}), 0o600))
+	n.site.Must(os.Rename(file+".new", file))
+	return line + " -c " + file
+}
+
+func (n *node) memberDir(files simcluster.Storage, group string) string {
+	return filepath.Join(files.RealDir, n.Name, group)
+}
+
+// serve runs the machine's service, and starts it again as the systemd unit does.
+func (n *node) serve(p *simcluster.Process) {
+	line, env := n.withFile(n.service), command.Environment{Stdout: io.Discard, Stderr: io.Discard}
+	if os.Getenv("RAFTMQ_TEST_LOG") != "" {
+		env.Stderr = prefixed(n.Name)
+	}
+	p.Go(func(ctx context.Context) {
+		for {
+			err := n.site.execute(ctx, p.Net, env, line)
+			if ctx.Err() != nil || p.Net.Killed() {
+				return
+			}
+			n.site.note("%s exits: %v", n.Name, err)
+			if code := command.ExitCode(err); code == command.ExitUsage || code == command.ExitQuarantined || !wait.Sleep(ctx, time.Second) {
+				return
+			}
+		}
+	})
+}
+
+// prefixed writes log lines to standard error, after a node's name.
+type prefixed string
+
+func (p prefixed) Write(line []byte) (int, error) {
+	_, err := fmt.Fprintf(os.Stderr, "%s %s", string(p), line)
+	return len(line), err
+}
+
+// job is a running command.
+type job struct {
+	done chan struct{}
+	err  error  // valid once done is closed
+	kill func() // as SIGKILL does: the command cannot clean up in the cluster
+
+	mu     sync.Mutex
+	stdout strings.Builder
+}
+
+func (j *job) Write(b []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.stdout.Write(b)
+}
+
+func (j *job) output() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.stdout.String()
+}
+
+func (j *job) wait() error {
+	<-j.done
+	return j.err
+}
+
+// start starts a command with the files of a node. It has a host of its own, so that it can be killed alone.
+func (s *site) start(on *node, format string, args ...any) *job {
+	ctx, cancel := context.WithCancel(s.Ctx)
+	host, text := s.Net.Host(s.network+"250"), fmt.Sprintf(format, args...)
+	j := &job{done: make(chan struct{}), kill: func() { host.Kill(); cancel() }}
+	line, env := on.withFile(text), command.Environment{Stdout: j, Stderr: io.Discard}
+	if s.user != "" {
+		env.Environ = []string{"ROCKETMQ_ACCESS_KEY=" + s.user, "ROCKETMQ_SECRET_KEY=" + password}
+	}
+	s.Go(func() {
+		defer close(j.done)
+		defer cancel()
+		defer time.AfterFunc(commandTimeMax, j.kill).Stop()
+		err := s.execute(ctx, host, env, line)
+		if err != nil && strings.Contains(err.Error(), "dial tcp") {
+			s.T.Errorf("raftmq %s bypasses the simulated network: %v", text, err)
+		}
+		if host.Killed() {
+			err = context.Canceled
+		}
+		if err != nil {
+			j.err = fmt.Errorf("raftmq %s: %w\n%s", text, err, j.output())
+			s.note("%s$ raftmq %s\nfailed: %v", on.Name, text, err)
+		} else if !strings.Contains(text, "status") && !strings.HasSuffix(text, "-o json") {
+			s.note("%s$ raftmq %s\n%s", on.Name, text, j.output())
+		}
+	})
+	return j
+}
+
+// try runs a command on any node.
+func (s *site) try(format string, args ...any) error {
+	return s.start(s.anyNode(), format, args...).wait()
+}
+
+// insist repeats what has to succeed while there is no fault. If it does not, checker W4 has failed.
+func (s *site) insist(attempt func() error) {
+	s.T.Helper()
+	s.UntilEvery(5*time.Second, func() string {
+		err := attempt()
+		return simcluster.Unless(err == nil, "W4: %v", err)
+	})
+}
+
+// must insists on a command, and returns its output.
+func (s *site) must(format string, args ...any) string {
+	s.T.Helper()
+	return s.mustOn(s.anyNode(), format, args...)
+}
+
+func (s *site) mustOn(n *node, format string, args ...any) string {
+	s.T.Helper()
+	var j *job
+	s.insist(func() error {
+		j = s.start(n, format, args...)
+		return j.wait()
+	})
+	return j.output()
+}
+
+func (s *site) nodeList() (status layout.Status) {
+	s.Must(json.Unmarshal([]byte(s.must("node list -o json")), &status))
+	return status
+}
+
+// placement returns the nodes of each broker group.
+func (s *site) placement() map[string][]*node {
+	nodes := map[string][]*node{}
+	for _, n := range s.nodeList().Nodes {
+		for _, group := range n.Groups {
+			nodes[group] = append(nodes[group], s.machineAt(n.Host))
+		}
+	}
+	return nodes
+}
+
+// setJoin gives nodes the addresses with which the manual says to start a new or empty node.
+func (s *site) setJoin(nodes ...*node) {
+	join := strings.Join(s.nodeList().Join, ",")
+	for _, n := range nodes {
+		n.service = "broker --node " + n.Name + " --join " + join
+	}
+}
+
+func without[T comparable](all []T, these ...T) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return slices.Contains(these, x) })
+}
