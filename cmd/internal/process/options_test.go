@@ -18,7 +18,7 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Brokers[0].Raft.SecretFile, l.Brokers[0].Raft.Secret = "", config.NewSecret()
-	l.Brokers[0].Store.RetentionSize = config.GiB
+	l.Brokers[0].Store.RetentionSize, l.Brokers[0].Store.WhenFull = config.GiB, "refuse"
 	l.Brokers[0].Topic.DedupWindow = time.Minute
 	l.Brokers[0].Raft.Insecure, l.TLS.BetweenNodes = true, true
 	l.Namesrv.Secret = config.NewSecret()
@@ -27,7 +27,7 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "Logger", "TopicsMax")
-	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset")
+	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset")
 	if o.Advertise != "10.0.0.11:10911" || o.Dir != "/var/lib/raftmq/n1/RaftNode00" || len(o.Raft.Peers) != 3 || o.Raft.Peers[2].Address != "10.0.0.12:40911" {
 		t.Errorf("got %+v", o)
 	}
