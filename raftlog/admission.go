@@ -236,6 +236,9 @@ func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end 
 			a.group.FollowersNeeded = max(a.group.FollowersNeeded-1, 0)
 		}
 	}
+	if a.needs.Redundancy {
+		a.group = a.group.WithSimilarDisks()
+	}
 	return silent
 }
 

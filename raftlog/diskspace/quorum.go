@@ -53,6 +53,24 @@ func (g Group) Split(measure func(Report) int64) (needed, others []Voter) {
 	return needed, ranked[:spare]
 }
 
+// WithSimilarDisks returns the group in which further followers count as needed, so that it still survives the loss of a
+// member when its disks are full. A follower counts unless the majority could store twice as much log without it, or it
+// has lost its reserve to other files or to log that it lacks.
+func (g Group) WithSimilarDisks() Group {
+	needed, others := g.Split(Outlook)
+	for _, v := range slices.Backward(others) {
+		capacity := int64(v.End-v.First) + max(Outlook(v.Report), 0)
+		for _, size := range v.OtherLogs {
+			capacity += size
+		}
+		if Outlook(needed[0].Report)-Outlook(v.Report) >= capacity || v.Free < v.Reserve/8 {
+			break
+		}
+		g.FollowersNeeded++
+	}
+	return g
+}
+
 // Tightest returns the voter with the lowest measure among those that a commit needs.
 func (g Group) Tightest(measure func(Report) int64) Voter {
 	needed, _ := g.Split(measure)

@@ -61,6 +61,7 @@ func TestFullDisksRefuseSendsUntilTheConsumerReturns(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("killed %s, which led a broker group", victim.Name)
+	c.awaitLeaders()
 	if err := victim.Start(); err != nil {
 		t.Fatal(err)
 	}

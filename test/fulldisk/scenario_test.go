@@ -114,6 +114,31 @@ func TestOneSmallDisk(t *testing.T) {
 	}
 }
 
+// Sends stop for the smallest of similar disks, so that the others can do without the largest.
+func TestFullDisksSurviveTheLossOfANode(t *testing.T) {
+	simulate(t, simcluster.Options{}, func(c *cluster) {
+		c.start(22, 18, 14)
+		c.fill(0)
+		c.Nodes[0].Crash()
+		for _, g := range c.Groups {
+			c.read(g, true)
+		}
+		for _, g := range c.Groups {
+			c.Retry(func() error { return c.send(g, 0) })
+		}
+	})
+}
+
+func TestOtherFilesOnOneDiskStopNoSends(t *testing.T) {
+	simulate(t, oneGroup, func(c *cluster) {
+		c.start(16, 16, 16)
+		c.sendBytes(c.Groups[0], 10*mib)
+		c.leaveFree(c.Nodes[2], 0)
+		c.Pass(2 * time.Second)
+		c.sendBytes(c.Groups[0], 2*mib)
+	})
+}
+
 func TestOldLogIsDeletedForTheFollowersThatACommitNeeds(t *testing.T) {
 	simulate(t, oneGroup, func(c *cluster) {
 		c.keepUnread = false

@@ -92,7 +92,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	if known {
 		t.countAllowance(l, v, space, room, tightest.Logs())
 	}
-	t.node.SetAside(diskspace.Needs{Copies: t.front.PendingBytes, Compaction: t.allowance.pass, Consumers: t.allowance.consuming})
+	t.node.SetAside(diskspace.Needs{Copies: t.front.PendingBytes, Compaction: t.allowance.pass, Consumers: t.allowance.consuming, Redundancy: l.keepUnread})
 	t.headroom.Update(ingest.DiskCheck{
 		Front: t.front, Low: low, FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
 		SpareBytes:    spareBytes((room-t.front.PendingBytes)/tightest.Logs()-uncounted, max(int64(front.End-v.next), 0)),
