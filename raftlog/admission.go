@@ -108,6 +108,12 @@ func (a *admission) isShort(id ServerID) bool {
 	return slices.ContainsFunc(a.group.Followers, func(v diskspace.Voter) bool { return v.ID == string(id) && a.needs.IsShort(v.Report) })
 }
 
+func (a *admission) hasFullFollower() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(a.group.Followers, func(v diskspace.Voter) bool { return v.Full })
+}
+
 // SetAside tells the leader what room to keep. The caller repeats it about once a second.
 func (n *Node) SetAside(needs diskspace.Needs) {
 	a := n.admission

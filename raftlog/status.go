@@ -75,6 +75,9 @@ func (n *Node) Status() Status {
 		n.store.status(&s)
 		s.AppliedIndex = n.engine.appliedIndex()
 		s.DiskFull, s.SendsRefused = n.space.last.Load().remark, n.proposer.fullRemark()
+		if s.DiskFull == "" && s.SendsRefused != "" && !n.admission.hasFullFollower() {
+			s.DiskFull = s.SendsRefused // the space above the reserve is set aside, which only the leader knows
+		}
 		s.Scrub = n.scrubber.look()
 		if d := n.damage.found.Load(); d != nil {
 			s.Damage = d.Error()

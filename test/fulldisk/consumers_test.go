@@ -66,6 +66,9 @@ func TestPopConsumersDrainAFullDisk(t *testing.T) {
 		if free := c.Nodes[0].FreeBytes(); free > 7*mib {
 			c.T.Errorf("sends are refused with %d bytes free", free)
 		}
+		if g.Leader().Broker().Status().Raft.DiskFull == "" {
+			c.T.Error("sends are refused, but status and alerts do not show a full disk")
+		}
 		c.createGroup(busyConsumers) // it is ahead, and must leave the room that consumers needs
 		for i := 0; c.Client.CommitOffset(c.Ctx, busyConsumers, queueOf(g), offset.Queue(sent-i%2)) == nil; i++ {
 			c.Pass(10 * time.Millisecond)
