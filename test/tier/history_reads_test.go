@@ -48,7 +48,7 @@ func (h *history) firstOffset(k consumequeue.Key) offset.Queue {
 	first := h.model.queue(k).start
 	for _, m := range h.members {
 		if m.broker != nil {
-			first = max(first, m.broker.State().FirstOrdinal(k))
+			first = max(first, m.broker.State().FirstVisible(k))
 		}
 	}
 	return first
@@ -70,7 +70,7 @@ var pullFilters = []pullFilter{
 // checkPull pulls once and returns the next offset. The response must have exactly the matching messages before that offset.
 func (h *history) checkPull(m *member, t *historyTopic, id int32, from offset.Queue, filter pullFilter) (next offset.Queue) {
 	k := t.key(id)
-	first := m.broker.State().FirstOrdinal(k)
+	first := m.broker.State().FirstVisible(k)
 	resp := h.request(m, protocol.CodePullMessage, &protocol.PullMessageHeader{ConsumerGroup: "reader", Topic: t.name, QueueID: id, QueueOffset: int64(from),
 		MaxMsgNums: 1 + h.rng.Int32N(64), SysFlag: protocol.PullSubscription, ExpressionType: filter.kind, Subscription: filter.expression},
 		protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)
@@ -266,6 +266,9 @@ func (h *history) checkPopped(t *historyTopic, group string, got *message.Messag
 		h.t.Fatalf("message %d of %s/%d is delivered again", m.QueueOffset, t.name, m.QueueID)
 	}
 	for _, earlier := range q.between(h.firstOffset(k), m.QueueOffset) {
+		if h.passedWhileHidden(t, group, earlier) {
+			continue
+		}
 		if group == orderedGroup && earlier.property(message.PropertyShardingKey) == m.property(message.PropertyShardingKey) &&
 			h.consumed[consumption{group, earlier.PhysicalOffset}] == notAcked && !slices.ContainsFunc(before, func(other modelMessage) bool { return other.Message == earlier.Message }) {
 			h.t.Fatalf("message %d of %s/%d overtakes message %d", m.QueueOffset, t.name, m.QueueID, earlier.QueueOffset)
@@ -274,12 +277,23 @@ func (h *history) checkPopped(t *historyTopic, group string, got *message.Messag
 	return m
 }
 
+// passedWhileHidden reports whether a consumer group is done with a message that a raised retention may have brought back.
+func (h *history) passedWhileHidden(t *historyTopic, group string, m modelMessage) bool {
+	return h.undoes && t.mayHaveExpired(m) && slices.ContainsFunc(h.members, func(at *member) bool {
+		if at.broker == nil {
+			return false
+		}
+		is, _ := at.broker.State().Standing(state.GroupQueue{Group: group, Topic: t.name, Queue: m.QueueID}, m.QueueOffset)
+		return is == state.Done
+	})
+}
+
 // checkConsumerOffsets checks that no consumer group has passed a message that has neither been acknowledged nor expired.
 func (h *history) checkConsumerOffsets(s *state.State, t *historyTopic, id int32) {
 	for _, group := range []string{unorderedGroup, orderedGroup} {
 		next, _, _ := s.ConsumerOffset(group, t.name, id)
 		for _, m := range h.model.queue(t.key(id)).between(h.firstOffset(t.key(id)), next) {
-			if h.consumed[consumption{group, m.PhysicalOffset}] == notAcked {
+			if h.consumed[consumption{group, m.PhysicalOffset}] == notAcked && !h.passedWhileHidden(t, group, m) {
 				h.t.Fatalf("consumer group %s has skipped message %d of %s/%d", group, m.QueueOffset, t.name, id)
 			}
 		}

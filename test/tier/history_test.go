@@ -40,6 +40,7 @@ type history struct {
 	*group
 	*model
 	tiered   bool
+	undoes   bool             // a shortened retention can be undone
 	sender   *client.Producer // makes one attempt, so a message is stored at most once
 	topics   []*historyTopic
 	numbered int // messages so far
@@ -96,8 +97,12 @@ func playHistory(t *testing.T, seed uint64, tiered bool) {
 		h := &history{group: g, tiered: tiered, sender: g.client.NewProducer(client.ProducerOptions{Retries: -1, NoAutoCreate: true}),
 			model:    &model{brokers: map[*member]*broker.Broker{}, queues: map[consumequeue.Key]modelQueue{}},
 			consumed: map[consumption]ackState{}, digests: map[offset.Index][32]byte{}, compared: map[string]int{}}
+		h.undoes = seed%2 == 0 && !testing.Short()
 		g.configure = func(o *broker.Options) {
 			o.FollowerReads, o.Tier.CacheBytes = true, oneOf[int64](g.rng, 1, 16<<10, 0)
+			if h.undoes {
+				o.RetentionUndo = 2 * time.Minute
+			}
 			if !tiered {
 				withoutTier(o)
 			}
@@ -426,7 +431,7 @@ func (h *history) sendPending(t *historyTopic, id int32) {
 
 // rangeOf returns the range of a queue that the model and the first ordinal on a member make.
 func (h *history) rangeOf(s *state.State, k consumequeue.Key) offset.Range {
-	return offset.Range{Min: max(h.model.queue(k).start, s.FirstOrdinal(k)), Max: s.Range(k).Max}
+	return offset.Range{Min: max(h.model.queue(k).start, s.FirstVisible(k)), Max: s.Range(k).Max}
 }
 
 // checkInvariants checks that members agree, that each message within its retention is in the log or in a live interval of the archive, and that no consumer
@@ -523,7 +528,7 @@ func (h *history) readAll() {
 			for i, m := range h.members {
 				at := q.start
 				h.until(func() string {
-					for at = max(at, m.broker.State().FirstOrdinal(t.key(id))); at < q.end(); {
+					for at = max(at, m.broker.State().FirstVisible(t.key(id))); at < q.end(); {
 						next := h.checkPull(m, t, id, at, pullFilters[i])
 						if next == at {
 							return fmt.Sprintf("%s does not serve %s/%d at %d", m.name, t.name, id, at)
