@@ -23,7 +23,12 @@ func TestAFailedTermWriteStopsOnlyTheMember(t *testing.T) {
 		"a follower is asked for its vote": func(c *testCluster) *testNode {
 			followers := c.followers()
 			followers[0].node.store.stable.Close()
+			before, _ := followers[1].node.Leadership()
 			followers[1].node.engine.running().trans.TimeoutSelf()
+			c.until("a leader of a new term", 5*time.Second, func() bool { // the old one would lose the next proposal
+				leader := c.leader()
+				return leader != nil && leader.node.Status().Term > before.Term
+			})
 			return followers[0]
 		},
 		"a follower starts an election": func(c *testCluster) *testNode {
