@@ -165,7 +165,7 @@ func (n *node) memberDir(files simcluster.Storage, group string) string {
 // serve runs the machine's service, and starts it again as the systemd unit does.
 func (n *node) serve(p *simcluster.Process) {
 	line, env := n.withFile(n.service), command.Environment{Stdout: io.Discard, Stderr: io.Discard}
-	if os.Getenv("RAFTMQ_TEST_LOG") != "" {
+	if os.Getenv("SIM_LOG") != "" {
 		env.Stderr = prefixed(n.Name)
 	}
 	p.Go(func(ctx context.Context) {
