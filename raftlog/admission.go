@@ -53,6 +53,16 @@ type admission struct {
 	awaited     offset.Index // an entry that was appended before awaitedAt
 	awaitedAt   time.Time
 	ownRoomAt   time.Time // when the leader's own disk was last not full
+	settled     basis     // of the last update, if the passing of time alone cannot change its result
+}
+
+// basis is what an update depends on, besides the followers. It stays the same while the group is idle.
+type basis struct {
+	own                *measurement
+	first, end         offset.Physical
+	term, commit       uint64
+	appended, setAside int64
+	needs              diskspace.Needs
 }
 
 // Disks measures this member's disk, and returns what it knows as the leader about the disks of the voters. ok is false
@@ -158,7 +168,7 @@ func (a *admission) reported(from raft.ServerID, term uint64, report []byte) {
 	old, known := a.reports[ServerID(from)]
 	changed := term == a.term && (!known || !bytes.Equal(old, report))
 	if changed {
-		a.reports[ServerID(from)] = report
+		a.reports[ServerID(from)], a.settled = report, basis{}
 	}
 	a.mu.Unlock()
 	if changed {
@@ -188,6 +198,11 @@ func (a *admission) update() (informed bool) {
 	a.beginLocked(in.raft.CurrentTerm())
 	appended, _ := a.proposer.progress() // before the end of the log, so that no entry is overlooked
 	own, end := a.own.last.Load(), in.log.NextPosition()
+	now := basis{own, note.First, end, a.term, in.raft.CommitIndex(), appended, a.setAside, a.needs}
+	if now == a.settled && !slices.ContainsFunc(a.voters, func(id ServerID) bool { return id != in.id && !in.peer(id).Reachable() }) {
+		a.ownRoomAt = time.Now()
+		return true
+	}
 	silent := a.gatherLocked(in, own.Report, note.First, end)
 
 	var limits diskLimits
@@ -208,6 +223,10 @@ func (a *admission) update() (informed bool) {
 		_, a.dispensable = a.group.Split(diskspace.Outlook)
 	}
 	a.considerHandOverLocked(in)
+	a.settled = basis{}
+	if len(a.group.Absent) == 0 && offset.Index(now.commit) >= in.log.LastIndex() && !a.needs.IsShort(a.group.Leader.Report) {
+		a.settled = now
+	}
 	return silent == 0 || len(a.group.Followers) >= a.group.FollowersNeeded && limits[diskspace.Ordinary].bytes > appended
 }
 

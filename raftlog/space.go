@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -143,7 +144,9 @@ func (w *spaceWatch) measure() {
 	if err == nil {
 		m.encoded = r.Encode()
 	}
-	w.last.Store(m)
+	if last := w.last.Load(); m.remark != last.remark || m.encoded == nil || !bytes.Equal(m.encoded, last.encoded) {
+		w.last.Store(m)
+	}
 	w.measured()
 }
 

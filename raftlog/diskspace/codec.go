@@ -2,6 +2,7 @@ package diskspace
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/raftmq/raftmq/internal/offset"
 )
@@ -57,6 +58,7 @@ func DecodeReport(b []byte) (r Report, ok bool) {
 }
 
 func appendFields(b []byte, values ...int64) []byte {
+	b = slices.Grow(b, 8*len(values))
 	for _, v := range values {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}

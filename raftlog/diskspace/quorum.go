@@ -46,11 +46,12 @@ func (g Group) Expecting(patience time.Duration) Group {
 // followers, with the worst of them first; and the other followers.
 func (g Group) Split(measure func(Report) int64) (needed, others []Voter) {
 	ascending := func(a, b Voter) int { return cmp.Compare(measure(a.Report), measure(b.Report)) }
-	ranked := slices.SortedStableFunc(slices.Values(g.Followers), ascending)
+	ranked := append(make([]Voter, 0, len(g.Followers)+1), g.Followers...)
+	slices.SortStableFunc(ranked, ascending)
 	spare := len(ranked) - min(g.FollowersNeeded, len(ranked))
-	needed = append([]Voter{g.Leader}, ranked[spare:]...)
+	needed = slices.Insert(ranked[spare:], 0, g.Leader)
 	slices.SortStableFunc(needed, ascending)
-	return needed, ranked[:spare]
+	return needed, ranked[:spare:spare]
 }
 
 // WithSimilarDisks returns the group in which further followers count as needed, so that it still survives the loss of a
