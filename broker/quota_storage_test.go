@@ -53,7 +53,8 @@ func TestTheLogGrowsAtTheRateOfTheQuota(t *testing.T) {
 				end.Outcome = message.FlagCommit
 				var all sync.WaitGroup
 				for range 4 {
-					all.Go(func() { shop.wantCode(at, protocol.Success, protocol.CodeEndTransaction, end.AppendFields(nil), nil) })
+					fields := end.AppendFields(nil)
+					all.Go(func() { shop.wantCode(at, protocol.Success, protocol.CodeEndTransaction, fields, nil) })
 				}
 				all.Wait()
 			},
