@@ -2,8 +2,8 @@ package broker
 
 import "github.com/raftmq/raftmq/broker/internal/stats"
 
-// DiskOutlook says how far a member's disk is from full, which is when unread messages are deleted or sends are refused.
-// It covers all members of the process that share the disk.
+// DiskOutlook says how far a member's disk is from full, which is when unread messages are deleted or sends are
+// refused. It covers all members of the process that share the disk.
 type DiskOutlook struct {
 	Held    int64 `json:"held_bytes"`     // the used space without preallocated files and without log that has been read or archived
 	Room    int64 `json:"room_bytes"`     // by how much Held can grow until the disk is full

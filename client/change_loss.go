@@ -42,7 +42,8 @@ func whoHasNotRead(report loss.Report) string {
 	return strings.Join(parts, ", ")
 }
 
-// warnOfExpiry adds to the warnings of a plan what a change of attributes expires. It never holds up the change for long.
+// warnOfExpiry adds to the warnings of a plan what a change of attributes expires. It never holds up the change for
+// long.
 func warnOfExpiry(ctx context.Context, c *Client, plan []TopicChanged, attributes string) {
 	ctx, cancel := loss.WithWarningTimeout(ctx)
 	defer cancel()

@@ -74,8 +74,8 @@ func (n *Node) Disks() (g diskspace.Group, ok bool) {
 	return n.admission.group, n.admission.group.Leader.ID != "" && n.space.last.Load().encoded != nil
 }
 
-// CommitSpace is Space for the voter with the least room among those that a commit needs, once it has stored all that was
-// proposed. Oldest is that of the voter which has deleted the most.
+// CommitSpace is Space for the voter with the least room among those that a commit needs, once it has stored all that
+// was proposed. Oldest is that of the voter which has deleted the most.
 func (n *Node) CommitSpace() commitlog.Space {
 	n.admission.mu.Lock()
 	g := n.admission.group
@@ -133,8 +133,8 @@ func (n *Node) SetAside(needs diskspace.Needs) {
 	a.needs, a.setAside = needs, needs.Claim(a.group.Tightest(needs.Left).Report)
 }
 
-// AwaitDiskReports returns when this new leader knows whether a majority has room, after at most reportsWait, or when ctx
-// ends. The requests that have waited for a leader would otherwise be admitted without regard to the followers.
+// AwaitDiskReports returns when this new leader knows whether a majority has room, after at most reportsWait, or when
+// ctx ends. The requests that have waited for a leader would otherwise be admitted without regard to the followers.
 func (n *Node) AwaitDiskReports(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, reportsWait)
 	defer cancel()
@@ -333,8 +333,8 @@ func (ls *diskLimits) overdraws(p diskspace.Priority, admitted int64) bool {
 	return ls != nil && (p == diskspace.Consuming || p == diskspace.Unblocking) && ls[p].overdraft > 0 && admitted >= ls[p].setAsideFrom
 }
 
-// refusal returns why a proposal of size bytes is refused after admitted bytes, or "" if it is not. A proposal may cross
-// the limit of its priority, so that its size does not decide, but never into the room for essential entries.
+// refusal returns why a proposal of size bytes is refused after admitted bytes, or "" if it is not. A proposal may
+// cross the limit of its priority, so that its size does not decide, but never into the room for essential entries.
 func (ls *diskLimits) refusal(p diskspace.Priority, admitted, overdrawn, size int64) string {
 	if ls == nil || p == diskspace.Essential {
 		return ""

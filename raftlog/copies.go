@@ -260,8 +260,8 @@ func (c *copies) held(id ServerID) (paused string, held bool) {
 	return s.mu.paused, true
 }
 
-// pinnedMatch is engine.matchOf for pins.floor. No log is pinned for a copy that is paused, or that would make the other
-// groups on this member's disk delete theirs.
+// pinnedMatch is engine.matchOf for pins.floor. No log is pinned for a copy that is paused, or that would make the
+// other groups on this member's disk delete theirs.
 func (c *copies) pinnedMatch(id ServerID) offset.Index {
 	if paused, _ := c.held(id); paused != "" || c.stateOf(id) != nil && c.room().Spare < 0 {
 		return c.engine.store.log.LastIndex()

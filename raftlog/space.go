@@ -57,8 +57,8 @@ func (o *Options) reportsDisk(level uint32) bool {
 // fill it with sends, and its upgraded successor could then free nothing.
 const keptFromOldLeader = 16 << 20
 
-// spaceWatch measures this member's disk. It has a goroutine of its own, since the question for free space may hang with
-// the disk.
+// spaceWatch measures this member's disk. It has a goroutine of its own, since the question for free space may hang
+// with the disk.
 type spaceWatch struct {
 	opts     *Options
 	store    *storage
@@ -216,8 +216,8 @@ func (w *spaceWatch) learnStart(retained offset.Index, first offset.Physical) bo
 	return true
 }
 
-// answer takes the note of a heartbeat, which is empty if the leader runs an earlier release, and returns the report for
-// the response.
+// answer takes the note of a heartbeat, which is empty if the leader runs an earlier release, and returns the report
+// for the response.
 func (w *spaceWatch) answer(encoded []byte) []byte {
 	note, ok := diskspace.DecodeNote(encoded)
 	w.setNote(note, ok)

@@ -38,8 +38,8 @@ func (n Needs) KeptFrom(r Report, p Priority) int64 {
 	return 0
 }
 
-// Claim returns what the other groups on a disk are asked to leave. The worst cases claim only space that exists, so that
-// groups cannot keep each other's consumers from the reserve.
+// Claim returns what the other groups on a disk are asked to leave. The worst cases claim only space that exists, so
+// that groups cannot keep each other's consumers from the reserve.
 func (n Needs) Claim(r Report) int64 {
 	wanted := n.Compaction + min(n.Consumers, (r.Free-r.Reserve)/r.Logs())
 	return n.Copies + max(min(wanted, r.Free-r.Promised-r.Reserve-n.Copies), 0)

@@ -54,9 +54,9 @@ func (g Group) Split(measure func(Report) int64) (needed, others []Voter) {
 	return needed, ranked[:spare:spare]
 }
 
-// WithSimilarDisks returns the group in which further followers count as needed, so that it still survives the loss of a
-// member when its disks are full. A follower counts unless the majority could store twice as much log without it, or it
-// has lost its reserve to other files or to log that it lacks.
+// WithSimilarDisks returns the group in which further followers count as needed, so that it still survives the loss of
+// a member when its disks are full. A follower counts unless the majority could store twice as much log without it, or
+// it has lost its reserve to other files or to log that it lacks.
 func (g Group) WithSimilarDisks() Group {
 	needed, others := g.Split(Outlook)
 	for _, v := range slices.Backward(others) {

@@ -83,7 +83,8 @@ func TestFullDisksRefuseSendsUntilTheConsumerReturns(t *testing.T) {
 	})
 }
 
-// initCluster runs the cluster file of config init, with authentication on. Only the sizes of the store are scaled down.
+// initCluster runs the cluster file of config init, with authentication on. Only the sizes of the store are scaled
+// down.
 type initCluster struct{ *Cluster }
 
 func newInitCluster(t *testing.T, o Options) initCluster {

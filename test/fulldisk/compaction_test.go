@@ -12,8 +12,8 @@ import (
 
 const table = "table"
 
-// writeTable starts the cluster on a disk of diskMiB, and sends logMiB of very small messages to a compacted topic. They
-// cycle through the given number of keys. It returns the number of messages.
+// writeTable starts the cluster on a disk of diskMiB, and sends logMiB of very small messages to a compacted topic.
+// They cycle through the given number of keys. It returns the number of messages.
 func (c *cluster) writeTable(diskMiB, logMiB int64, keys int) (sent int) {
 	c.keepUnread = false
 	c.start(diskMiB)
@@ -26,7 +26,8 @@ func (c *cluster) writeTable(diskMiB, logMiB int64, keys int) (sent int) {
 	return sent
 }
 
-// Each interval of distinct keys takes more room after it was copied than before, and what can be freed lies behind them.
+// Each interval of distinct keys takes more room after it was copied than before, and what can be freed lies behind
+// them.
 func TestCompactionPassesManyIntervalsOfDistinctKeys(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
 		keys := c.writeTable(56, 12, 1<<30)

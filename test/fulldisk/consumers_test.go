@@ -49,7 +49,8 @@ func (c *cluster) popOne(g *simcluster.Group, group string) error {
 	return err
 }
 
-// The leases and acknowledgements for the oldest interval take more than the reserve, as they do with the default sizes.
+// The leases and acknowledgements for the oldest interval take more than the reserve, as they do with the default
+// sizes.
 func TestPopConsumersDrainAFullDisk(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
 		c.setInterval(4 * mib)

@@ -14,8 +14,8 @@ var (
 	firstSeed = flag.Uint64("seed", 0, "seed of the first history")
 )
 
-// Producers fill disks of different sizes. Nothing acknowledged is lost, and once the operator lowers the retention, sends
-// resume and all members catch up without a restart.
+// Producers fill disks of different sizes. Nothing acknowledged is lost, and once the operator lowers the retention,
+// sends resume and all members catch up without a restart.
 func TestHistories(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

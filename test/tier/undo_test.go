@@ -161,7 +161,8 @@ func TestTopicsThatCannotHideKeepTheirFormerRetentionForAWhile(t *testing.T) {
 	})
 }
 
-// A disk that is too small for the retention falls below store.disk_free_min again and again, until an interval is removed.
+// A disk that is too small for the retention falls below store.disk_free_min again and again, until an interval is
+// removed.
 func TestShortenedRetentionCanBeUndoneOnADiskThatStaysAtItsMinimum(t *testing.T) {
 	skipLong(t)
 	for _, keepUnread := range []bool{false, true} {

@@ -15,7 +15,8 @@ import (
 // FindOld returns where each of the queues continues after its messages of the group time cutoff or before, and the
 // first error. It reorders queues, and leaves out the queues in which nothing is old enough.
 func FindOld(ctx context.Context, s *state.State, messages state.MessageReader, queues []consumequeue.Key, cutoff int64) (due []state.Expiry, firstErr error) {
-	// Queues that were written in the order of their ids would each need a read of the log. In random order, the expected number of reads is logarithmic.
+	// Queues that were written in the order of their ids would each need a read of the log. In random order, the expected
+	// number of reads is logarithmic.
 	rand.Shuffle(len(queues), func(i, j int) { queues[i], queues[j] = queues[j], queues[i] })
 	var archived []consumequeue.Key // their old messages, if any, are not in the log
 	ages := ageBounds{groupTimeAt: s.GroupTimeAt, cutoff: cutoff, youngFrom: math.MaxInt64}
@@ -63,8 +64,9 @@ func findArchived(s *state.State, messages state.MessageReader, due []state.Expi
 	return due, nil
 }
 
-// ageBounds tells whether the message at a position is old. The group times of messages never decrease along the log, so each read of the log narrows the
-// range of positions that need one. The other entries cannot be used: the first of a term may carry an outdated group time.
+// ageBounds tells whether the message at a position is old. The group times of messages never decrease along the log,
+// so each read of the log narrows the range of positions that need one. The other entries cannot be used: the first of
+// a term may carry an outdated group time.
 type ageBounds struct {
 	groupTimeAt func(offset.Physical) (int64, error)
 	cutoff      int64           // a message of this group time or before is old

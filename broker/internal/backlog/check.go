@@ -16,8 +16,8 @@ import (
 )
 
 // Check returns what the change q would destroy, with all items. A consumer group counts even if its present clients
-// have unsubscribed, since an operator is there to judge. The scope Archive, and All for the whole broker group, read no
-// messages; other queries may, through messages.
+// have unsubscribed, since an operator is there to judge. The scope Archive, and All for the whole broker group, read
+// no messages; other queries may, through messages.
 func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Query) (report loss.Report, err error) {
 	if q.FromQueue < 0 || q.LogBytes < 0 || q.Retention < 0 {
 		return report, rpc.Refuse(rpc.ErrBadParameter, "the queue id, the size and the retention must not be negative")

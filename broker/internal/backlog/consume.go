@@ -8,8 +8,8 @@ import (
 // deliveryBytes is the allowance for the two log entries that lease and acknowledge one message, without their names.
 const deliveryBytes = 272
 
-// BytesToConsume returns the log that consumer groups add if they pop and acknowledge the unread messages before end one
-// at a time. Of the consumer groups that have not popped from a queue so far, it assumes that one will.
+// BytesToConsume returns the log that consumer groups add if they pop and acknowledge the unread messages before end
+// one at a time. Of the consumer groups that have not popped from a queue so far, it assumes that one will.
 func (v *View) BytesToConsume(end offset.Physical) (total int64, err error) {
 	if _, found, err := v.FirstUnreadBefore(end); !found {
 		return 0, err

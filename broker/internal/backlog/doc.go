@@ -2,8 +2,8 @@
 //
 // # What it is not
 //
-// It removes nothing and refuses nothing. Package retention and the commands decide what to do with its answers. The lag
-// in the metrics comes from package offsets, which shows no lag where this package is in doubt.
+// It removes nothing and refuses nothing. Package retention and the commands decide what to do with its answers. The
+// lag in the metrics comes from package offsets, which shows no lag where this package is in doubt.
 //
 // # Flow
 //

@@ -19,7 +19,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// An unread message that was found is reported again for reuseFactor times as long as the search took, at most reuseMax.
+// An unread message that was found is reported again for reuseFactor times as long as the search took, at most
+// reuseMax.
 const (
 	reuseFactor = 50
 	reuseMax    = 15 * time.Second
@@ -60,8 +61,8 @@ type Unread struct {
 }
 
 // FirstUnreadBefore returns the oldest unread message that is readable and stored in the local log before end, whether
-// or not the archive has it too. It leaves out pending messages and compacted topics, which retention protects by itself,
-// and consumer groups whose connected clients have unsubscribed.
+// or not the archive has it too. It leaves out pending messages and compacted topics, which retention protects by
+// itself, and consumer groups whose connected clients have unsubscribed.
 //
 // It reads one unit of each queue that has unread messages, and never waits for the object store. A message that was
 // found may have been read in the last reuseMax; that none was found is always current.

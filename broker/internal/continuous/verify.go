@@ -6,7 +6,8 @@ import "context"
 func (t *Task) Refresh() { t.refresh.Store(true) }
 
 // Verify returns what is wrong with each object that a restore would need, and has those uploaded again. If quick, it
-// only looks for missing objects. It deletes the corrupt ones, so that the listing of any later leader shows the damage.
+// only looks for missing objects. It deletes the corrupt ones, so that the listing of any later leader shows the
+// damage.
 func (t *Task) Verify(ctx context.Context, quick bool) (map[string]string, error) {
 	_, h, ok := t.owned()
 	if !ok {

@@ -46,7 +46,8 @@ func (w *Writer) PutSentBack(payer rpc.Payer, r Record, done raftlog.Completion)
 	return payer.Pay(r.Cost(), func() error { return w.PutReturned(r, done) })
 }
 
-// PutReturned is [Writer.PutSentBack] for a message that is paid for. Without a physical offset it counts as in the front.
+// PutReturned is [Writer.PutSentBack] for a message that is paid for. Without a physical offset it counts as in the
+// front.
 func (w *Writer) PutReturned(r Record, done raftlog.Completion) error {
 	err := w.Put([]Record{r}, done)
 	if errors.Is(err, raftlog.ErrDiskFull) && w.Headroom.fits(r.Msg.PhysicalOffset, r.Size()+w.Headroom.keptForPending()) {

@@ -23,7 +23,8 @@ const (
 	pausesPerSecond = 1024
 )
 
-// Storage is the part of a Limiter that meters what users add to the log other than by sending. It implements rpc.Meter.
+// Storage is the part of a Limiter that meters what users add to the log other than by sending. It implements
+// rpc.Meter.
 type Storage struct{ *Limiter }
 
 func (l *Limiter) userMeterLocked(user string, d direction) *meter {

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// allowance is the free space that sends must leave besides that for copies of the front (front.go), in bytes. Both parts
-// are worst cases, so neither causes the removal of an unread message while there is another way.
+// allowance is the free space that sends must leave besides that for copies of the front (front.go), in bytes. Both
+// parts are worst cases, so neither causes the removal of an unread message while there is another way.
 type allowance struct {
 	// consuming is for the leases and acknowledgements of the unread messages in the front, if those must be read.
 	consuming int64
@@ -34,7 +34,8 @@ func (a *allowance) headroomBytes() int64 {
 	return a.consuming
 }
 
-// countAllowance updates t.allowance if that is due. room is the free space above the reserve of a disk with so many logs.
+// countAllowance updates t.allowance if that is due. room is the free space above the reserve of a disk with so many
+// logs.
 func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, room, logs int64) {
 	a, began := &t.allowance, time.Now()
 	if began.Before(a.nextCount) {
@@ -57,7 +58,8 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	a.pass = max(pass-t.front.PendingBytes, 0)
 }
 
-// bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in turn.
+// bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in
+// turn.
 func (a *allowance) bytesForPass(node *raftlog.Node, compactor Compactor, l Limits, v *LogView, space commitlog.Space) (needed int64, err error) {
 	copyBytes, growth, err := compactor.PassCosts(v.Boundaries)
 	if len(copyBytes) == 0 {

@@ -62,7 +62,8 @@ const (
 )
 
 // shortage returns which disks lack space, and for which of them it is this broker group's turn after it has waited for
-// the given time. On a shared disk, the log that is the largest at that moment gives up an interval, until enough is free.
+// the given time. On a shared disk, the log that is the largest at that moment gives up an interval, until enough is
+// free.
 func (l Limits) shortage(v *LogView, waited time.Duration) (all, ours shortage) {
 	size, interval := int64(v.next-v.first), l.interval(v)
 	for _, d := range v.disks {

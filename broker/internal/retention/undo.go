@@ -21,8 +21,9 @@ import (
 // countTimeout bounds the wait for the object store when the effect of a shortened retention is counted for the log.
 const countTimeout = 3 * time.Second
 
-// shortageTime is for how long a disk must be short of space, with no log removed, before that overrides the undo period.
-// A disk that is too small for the retention is short before every removal, which needs no help from the new retention.
+// shortageTime is for how long a disk must be short of space, with no log removed, before that overrides the undo
+// period. A disk that is too small for the retention is short before every removal, which needs no help from the new
+// retention.
 const shortageTime = 10 * time.Second
 
 // withUndo returns c, the class of t by its present retention, as it is while a change can be undone.
@@ -46,7 +47,8 @@ func (e *expirer) withUndo(c class, t *state.Topic) class {
 	return c
 }
 
-// noteRetention replicates the retention of the broker group, which may come from this member's file, if it has changed.
+// noteRetention replicates the retention of the broker group, which may come from this member's file, if it has
+// changed.
 func (e *expirer) noteRetention(ctx context.Context) error {
 	configured, _ := e.settings.RetentionTime()
 	present, period := cmp.Or(configured, undo.Unlimited), e.settings.Undo(e.groupTime()).Period

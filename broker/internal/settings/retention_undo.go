@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/topicretention"
 )
 
-// Undo says, at one moment, by which retentions messages must be kept so that recent changes can be undone (design D46).
-// It has undo.Unlimited where Settings has the retention 0.
+// Undo says, at one moment, by which retentions messages must be kept so that recent changes can be undone (design
+// D46). It has undo.Unlimited where Settings has the retention 0.
 type Undo struct {
 	Period      time.Duration // for how long a change can be undone; 0 if it cannot
 	BrokerGroup time.Duration // the longest retention that the broker group had within Period

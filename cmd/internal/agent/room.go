@@ -7,8 +7,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// Room returns how many bytes the node's disk can take before its broker groups delete log or refuse sends. The result is
-// negative if they already do. It may be called from any goroutine, and serves as raftlog.Options.Room.
+// Room returns how many bytes the node's disk can take before its broker groups delete log or refuse sends. The result
+// is negative if they already do. It may be called from any goroutine, and serves as raftlog.Options.Room.
 func (a *Agent) Room() (bytes int64, known bool) {
 	_, free, err := a.options.FS.Usage(a.options.Dir)
 	if errors.Is(err, fs.ErrNotExist) { // a new node

@@ -17,8 +17,8 @@ const LimitsLevel = 13
 
 // space is what the planner knows about disks, in bytes. With the zero value everything fits.
 //
-// A member that leaves a node adds nothing to its room. So the moves of a plan fit in any order, and never wait for each
-// other's space.
+// A member that leaves a node adds nothing to its room. So the moves of a plan fit in any order, and never wait for
+// each other's space.
 type space struct {
 	room map[string]int64 // by node; one that does not report its disk has no key
 	size map[string]int64 // by broker group, of a new member
@@ -94,8 +94,8 @@ func (s space) check(moves []Move) error {
 	return nil
 }
 
-// fitPending replaces pending moves that overfill a disk by some that do not. A balancing may then stay incomplete, but is
-// refused if nothing can move. With IgnoreSpace, only the choice of targets changes.
+// fitPending replaces pending moves that overfill a disk by some that do not. A balancing may then stay incomplete, but
+// is refused if nothing can move. With IgnoreSpace, only the choice of targets changes.
 func (l draft) fitPending(o *Observed) error {
 	shortage := spaceOf(l.Layout, o).check(l.Pending)
 	if shortage == nil || l.IgnoreSpace && l.Balancing {
