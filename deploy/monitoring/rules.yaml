@@ -64,7 +64,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Consumers that need its messages cannot go on. Put it back and run raftmq tier verify, or give it up with raftmq tier skip.
+          description: Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put it back and run raftmq tier verify, or give it up with raftmq tier skip.
           summary: The archive of broker group {{ $labels.broker_group }} has a damaged or missing object
       - alert: RaftmqNodeDown
         expr: up{job="raftmq"} == 0

@@ -107,7 +107,7 @@ var (
 		"Stop one of the two copies. To go on with this one, run raftmq tier take-over --group {group}.")
 	TierDamaged = rule("tier_damaged", Critical, "RaftmqTierDamaged",
 		"The archive of {group} has a damaged or missing object. Consumers that need its messages cannot go on.",
-		"Put the object back and run raftmq tier verify --group {group}, or give its messages up with raftmq tier skip.")
+		"The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {group}, or give its messages up with raftmq tier skip.")
 
 	NodeDown = rule("node_down", Warning, "RaftmqNodeDown",
 		"{node} is down. One more failure stops writes to {group}.", startNode)

@@ -91,7 +91,7 @@ var alerts = []alert{
 		"This copy archives nothing, so its disks fill up. Stop one of the two copies. To go on with this one, run raftmq tier take-over."},
 	{"RaftmqTierDamaged", "critical", `raftmq_tier_damaged_objects > 0`, "0s",
 		"The archive of broker group {{ $labels.broker_group }} has a damaged or missing object",
-		"Consumers that need its messages cannot go on. Put it back and run raftmq tier verify, or give it up with raftmq tier skip."},
+		"Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put it back and run raftmq tier verify, or give it up with raftmq tier skip."},
 	{"RaftmqNodeDown", "warning", `up{job="raftmq"} == 0`, "1m",
 		"Node {{ $labels.instance }} is down",
 		"Restart the node. If another node fails, its broker group may lose its majority."},
