@@ -86,6 +86,9 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 	for _, route := range []string{"verify", "loss", "skip", "take-over", "discard"} {
 		delete(missing, "POST "+groupPath+"/tier/"+route) // this group has no archive; the test of cmd/internal/tiercmd checks the audit events
 	}
+	for _, route := range []string{"/tier/discard/loss", "/topics/{topic}/loss"} {
+		delete(missing, "POST "+groupPath+route) // it only says what a change would destroy
+	}
 	for request := range missing {
 		t.Errorf("nobody knows whether %s is remembered", request)
 	}
