@@ -110,7 +110,6 @@ func (g *group) boot()    { g.after(g.Boot) }
 func (g *group) crash()   { g.after(g.Crash) }
 func (g *group) wipe()    { g.after(g.Wipe) }
 func (g *group) recover() { g.Members[0].Recover() }
-func (m *member) boot()   { m.g.after(m.Node.Boot) }
 func (m *member) crash()  { m.g.after(m.Node.Crash) }
 
 // start starts the members of groups that are down, and waits until they all serve and their leaders are registered.
