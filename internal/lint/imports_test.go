@@ -85,6 +85,7 @@ var arrows = map[string][]string{
 	"remoting/message":           {"internal/offset"},
 	"config":                     {"internal/nameservers", "internal/nodes/layout"},
 	"config/convert":             {"config"},
+	"internal/identity":          {},
 	"internal/offset":            {},
 	"internal/vfs":               {"internal/errno"},
 	"internal/errno":             {},
@@ -206,6 +207,9 @@ func TestBrokerFeaturesDoNotImportEachOther(t *testing.T) {
 	}
 }
 
+// leaves import nothing of ours, so every package may import them.
+var leaves = []string{"internal/identity", "internal/wait"}
+
 func TestImportsPointDown(t *testing.T) {
 	for _, s := range sources(t) {
 		allowed, known := arrows[s.pkg]
@@ -221,7 +225,7 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		for _, imp := range s.imports {
 			rel, ours := strings.CutPrefix(imp, module+"/")
-			if ours && !allows(allowed, rel) {
+			if ours && !allows(allowed, rel) && !slices.Contains(leaves, rel) {
 				t.Errorf("%s imports %s; %s may import %v", s.path, rel, s.pkg, allowed)
 			}
 		}

@@ -3,6 +3,8 @@ package layout
 import (
 	"encoding/json"
 	"slices"
+
+	"github.com/raftmq/raftmq/internal/identity"
 )
 
 // FileName is the file in a node's directory that caches the layout.
@@ -19,6 +21,10 @@ type Layout struct {
 	// ID is random, and changes when the layout is stored in another catalog. Version counts the changes.
 	ID      string `json:"id"`
 	Version uint64 `json:"version"`
+
+	Cluster identity.ClusterID `json:"cluster,omitempty"`
+	// AccessControl says that the cluster asks for credentials, so that a node without members knows it too.
+	AccessControl bool `json:"accessControl,omitempty"`
 
 	Nodes       []Node   `json:"nodes"`
 	Groups      []Group  `json:"groups"` // the first one holds the catalog
@@ -42,6 +48,7 @@ type Node struct {
 	GRPC     string    `json:"grpc,omitempty"` // listen address
 	Port     int       `json:"port,omitempty"` // the lowest port of its members; 0: each broker group's usual ports
 	State    NodeState `json:"state"`
+	ID       string    `json:"id,omitempty"` // of its directory; a wiped disk has another
 }
 
 // NodeState says whether a node may have members.
@@ -59,6 +66,8 @@ type Group struct {
 	Members []Member `json:"members"` // during a move, both the old and the new one
 	Move    *Move    `json:"move,omitempty"`
 	Retired bool     `json:"retired,omitempty"`
+	// Lineage is the newest identity.Lineage that a member has reported, or "" if the broker group has never run.
+	Lineage string `json:"lineage,omitempty"`
 }
 
 // Member is a broker group's member on one node. The addresses are those of a peer block.

@@ -1,6 +1,10 @@
 package layout
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftmq/raftmq/internal/identity"
+)
 
 // DownAfter is for how long a node must be silent to count as down.
 const DownAfter = 15 * time.Second
@@ -8,6 +12,9 @@ const DownAfter = 15 * time.Second
 // Report is what a node sends to the catalog's leader. It has either a Step, which is answered at once, or the node's state, which is a long poll.
 type Report struct {
 	Node string `json:"node"`
+	// Cluster and NodeID are those in the node's directory.
+	Cluster identity.ClusterID `json:"cluster,omitempty"`
+	NodeID  string             `json:"nodeID,omitempty"`
 	// ID and Version are those of the layout that the node has.
 	ID      string `json:"id,omitempty"`
 	Version uint64 `json:"version,omitempty"`
