@@ -43,6 +43,8 @@ type BackupManifest struct {
 	EndPosition   offset.Physical `json:"end_position"`
 	// Archive names the archive in an object store that has the group's older messages, if there is one. The caller sets it before Write.
 	Archive string `json:"archive,omitempty"`
+	// Lineage is the group's Node.Lineage. Backups of releases before 0.8 have none.
+	Lineage string `json:"lineage,omitempty"`
 }
 
 // Backup is what a member holds up to an entry, ready to be written. It keeps the log from being cut until Close.
@@ -112,6 +114,7 @@ func (n *Node) manifest(image *openImage, version string) (BackupManifest, error
 	m := BackupManifest{
 		Format: backupFormat, Group: id.Group, UUID: id.group().String(), Member: id.serverID(), Version: version,
 		Created: time.Now().UTC().Truncate(time.Second), Level: n.opts.GroupLevel(), FirstIndex: 1, LastIndex: last,
+		Lineage: n.Lineage(),
 	}
 	if image != nil {
 		m.FirstIndex, m.FirstPosition = image.meta.index(), image.meta.position

@@ -92,6 +92,8 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 // back to its first entry, then Log for each copy in order, then Finish. After an error only Close may be called. Errors that are the fault of a copy wrap
 // ErrBackup.
 type Restorer struct {
+	Copy bool // as in BackupReader; set it before Snapshot and Log
+
 	restoring *restoring
 	dir       string
 	visitor   BackupVisitor
@@ -113,7 +115,7 @@ func NewRestorer(o Options, v BackupVisitor) (*Restorer, error) {
 	return &Restorer{restoring: r, dir: o.Dir, visitor: v}, nil
 }
 
-// Lineage is what [Node.Lineage] returns in the restored group.
+// Lineage is what [Node.Lineage] returns in the restored group. Call it after the last Log.
 func (r *Restorer) Lineage() string { return r.restoring.id.lineage().String() }
 
 // Last returns the index of the last entry so far, and the time at which its leader appended it.
@@ -193,7 +195,7 @@ func (r *Restorer) readHeader(src io.Reader, size int) ([]byte, error) {
 	if r.source != (commitlog.UUID{}) && lineage != r.source {
 		return nil, fmt.Errorf("%w: it belongs to another history of the broker group (lineage %s, not %s)", ErrBackup, lineage, r.source)
 	}
-	r.source = lineage
+	r.source, r.restoring.id.Lineage = lineage, restoredLineage(lineage.String(), r.Copy)
 	return header, nil
 }
 

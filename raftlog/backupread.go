@@ -20,6 +20,8 @@ type BackupReader struct {
 	Manifest BackupManifest
 	// KeepOffsets, set before Restore, has the new group start without the commands of Options.AfterRecovery.
 	KeepOffsets bool
+	// Copy, set before Restore, makes the new group part of a new cluster. Otherwise it replaces the original.
+	Copy bool
 
 	parts *archive.Reader
 	group commitlog.UUID

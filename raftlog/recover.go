@@ -85,7 +85,7 @@ func (s *Survivor) look(o *Options) error {
 // members can no longer talk to it with their present directories; they come back as new instances.
 func (s *Survivor) Recover() error {
 	return s.dir.update(func(id *identity) error {
-		id.Lineage, id.Recovering, id.KeepOffsets = newUUID(), true, false
+		id.Lineage, id.Recovering, id.KeepOffsets = id.recoveredLineage(), true, false
 		id.Founding, id.Founders = false, nil // a group that was about to be founded has this member alone, too
 		return nil
 	})

@@ -30,6 +30,7 @@ func (b *BackupReader) Restore(o Options) (ServerID, error) {
 	}
 	defer r.lock.Close()
 	r.id.KeepOffsets = b.KeepOffsets
+	r.id.Lineage = restoredLineage(b.Manifest.Lineage, b.Copy)
 	if err := r.fill(b); err != nil {
 		return "", errors.Join(err, o.FS.RemoveAll(r.opts.Dir))
 	}

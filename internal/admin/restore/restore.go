@@ -70,6 +70,7 @@ func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err e
 		return nil, "", err
 	}
 	defer func() { err = errors.Join(err, member.Close()) }()
+	member.Copy = r.opts.ReadOnly
 
 	manifest := h.ManifestName(m.Snapshot)
 	if m.Snapshot > 0 {
