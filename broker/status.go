@@ -39,6 +39,7 @@ type CatalogStatus struct {
 	Revision  uint64        // of that copy, as applied on this member
 	Problem   string        // why the leader cannot sync; "" on other members
 	Failing   time.Duration // for how long the leader has had a problem
+	Cluster   string        // the id of the cluster; "" below feature level 13
 }
 
 // Status returns a view for people and probes; it may be called from any goroutine at any time.

@@ -114,6 +114,9 @@ func (c *Catalog) Lead(ctx context.Context) {
 	s, end := c.newSession(ctx)
 	defer end()
 	c.setSession(s)
+	if c.holdsCatalog() {
+		s.tasks.Go(s.establish)
+	}
 	if c.position().Epoch == "" {
 		select {
 		case <-s.copied:
@@ -207,12 +210,13 @@ type Status struct {
 	Revision  uint64        // of the broker group's copy
 	Problem   string        // why the leader cannot sync; "" on other members
 	Failing   time.Duration // for how long it has had a problem
+	Cluster   string
 }
 
 // Status returns the current status.
 func (c *Catalog) Status() Status {
 	p := c.position()
-	s := Status{Joining: c.Joining(), Following: p.Epoch != "", Revision: p.Revision}
+	s := Status{Joining: c.Joining(), Following: p.Epoch != "", Revision: p.Revision, Cluster: string(c.ClusterID())}
 	if f := c.failure.Load(); f != nil {
 		s.Problem, s.Failing = f.cause, time.Since(f.since)
 	}
