@@ -16,7 +16,7 @@ var arrows = map[string][]string{
 	"cmd/internal/cluster":       {"internal/loss", "cmd/internal/command", "console", "client", "internal/admin", "internal/admin/placement"},
 	"cmd/internal/nodes":         {"cmd/internal/command", "client", "config", "internal/admin", "internal/loss", "internal/nodes/layout", "remoting/protocol", "internal/wait"},
 	"internal/nodes/layout":      {},
-	"cmd/internal/agent":         {"broker", "raftlog", "raftlog/diskspace", "internal/nodes/layout", "internal/vfs", "internal/wait"},
+	"cmd/internal/agent":         {"internal/nodes/nodefile", "broker", "raftlog", "raftlog/diskspace", "internal/nodes/layout", "internal/vfs", "internal/wait"},
 	"cmd/internal/configcmd":     {"cmd/internal/command", "cmd/internal/tlsport", "config", "config/convert", "internal/vfs"},
 	"cmd/internal/debug":         {"cmd/internal/command", "cmd/internal/debug/bundle", "broker/state", "internal/offset", "internal/vfs", "raftlog/commitlog"},
 	"cmd/internal/devcmd":        {"cmd/internal/command", "cmd/internal/dev", "cmd/internal/devctl", "cmd/internal/osproc"},
@@ -125,6 +125,8 @@ var arrows = map[string][]string{
 	"cmd/internal/histories":       {},
 	"internal/simcluster":          {"*"},
 	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},
+
+	"internal/nodes/nodefile": {"internal/vfs"},
 
 	"internal/priority": {},
 	"test/priority":     {},

@@ -1,11 +1,9 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"path"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/nodes/nodefile"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
@@ -55,6 +54,9 @@ type Options struct {
 	// Exchange sends a report to the catalog's leader, and returns the answer.
 	Exchange func(ctx context.Context, report []byte) ([]byte, error)
 	Logger   hclog.Logger
+	// Identify completes each report with the node's identity. Accept may refuse an answer. Both are optional.
+	Identify func(*layout.Report)
+	Accept   func(*layout.Answer) error
 }
 
 // Agent follows the layout on one node.
@@ -167,6 +169,9 @@ func (a *Agent) exchange(ctx context.Context, r *layout.Report) error {
 	if l := a.Layout(); l != nil {
 		r.ID, r.Version = l.ID, l.Version
 	}
+	if a.options.Identify != nil {
+		a.options.Identify(r)
+	}
 	body, _ := json.Marshal(r) // plain structs always encode
 	body, err := a.options.Exchange(ctx, body)
 	if err != nil {
@@ -176,19 +181,25 @@ func (a *Agent) exchange(ctx context.Context, r *layout.Report) error {
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return err
 	}
+	if a.options.Accept != nil {
+		if err := a.options.Accept(&answer); err != nil {
+			return err
+		}
+	}
 	if a.stored.Store(answer.Stored); answer.Layout != nil {
-		return a.save(answer.Layout)
+		return a.Save(answer.Layout)
 	}
 	return nil
 }
 
-func (a *Agent) save(l *layout.Layout) error {
+// Save caches a layout and gives effect to it, unless the node has a later version of it.
+func (a *Agent) Save(l *layout.Layout) error {
 	a.saving.Lock()
 	defer a.saving.Unlock()
 	if old := a.Layout(); old != nil && old.ID == l.ID && old.Version >= l.Version {
 		return nil
 	}
-	if err := replaceFile(a.options.FS, a.options.Dir, layout.FileName, l.Encode()); err != nil {
+	if err := nodefile.Replace(a.options.FS, a.options.Dir, layout.FileName, l.Encode()); err != nil {
 		err = fmt.Errorf("cannot save the layout: %w", err)
 		a.unsaved.Store(err.Error())
 		return err
@@ -197,29 +208,4 @@ func (a *Agent) save(l *layout.Layout) error {
 	a.layout.Store(l)
 	a.changed.Ring()
 	return nil
-}
-
-// replaceFile writes a file so that it has its old or its new content after a crash.
-func replaceFile(fsys vfs.FS, dir, name string, content []byte) error {
-	temporary := path.Join(dir, name+".tmp")
-	if err := fsys.MkdirAll(dir); err != nil {
-		return err
-	}
-	if err := fsys.RemoveAll(temporary); err != nil {
-		return err
-	}
-	f, err := fsys.Create(temporary)
-	if err != nil {
-		return err
-	}
-	if _, err = f.WriteAt(content, 0); err == nil {
-		err = f.Sync()
-	}
-	if err := cmp.Or(err, f.Close()); err != nil {
-		return err
-	}
-	if err := fsys.Rename(temporary, path.Join(dir, name)); err != nil {
-		return err
-	}
-	return cmp.Or(fsys.SyncDir(dir), fsys.SyncDir(vfs.Parent(dir)))
 }
