@@ -1,7 +1,9 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/wait"
 )
@@ -22,6 +25,10 @@ var layoutKey = state.CatalogKey{Kind: "layout", Scope: "/", Name: "layout"}
 
 var errDeposed = &catalogserver.Error{Failure: catalogserver.NotLeader, Remark: "the leader of the catalog group has changed"}
 
+var errUnheard = &layout.NotReadyError{
+	Reason: "the catalog group has a new leader, which has not heard from the nodes yet, or it is a raftmq server, which has no other nodes",
+}
+
 // coordinator is the state of one leader term.
 type coordinator struct {
 	*Deps
@@ -33,7 +40,7 @@ type coordinator struct {
 
 	mu      sync.Mutex
 	reports map[string]timedReport // by node
-	steps   map[string]layout.Step // by broker group
+	steps   map[string]layout.Step // by layout.Move.StepKey
 	release chan struct{}          // closed to end the long polls
 	record  *state.CatalogRecord   // from which decoded was read
 	decoded *layout.Layout
@@ -53,10 +60,12 @@ func newCoordinator(term context.Context, d *Deps) *coordinator {
 
 // run advances the layout after reports, until the term ends. The leader's own node reports, too, so no timer is needed to notice a silent node.
 func (c *coordinator) run() {
+	heard := time.After(firstReportsTime)
 	for {
 		select {
 		case <-c.term.Done():
 			return
+		case <-heard:
 		case <-c.reported:
 		}
 		if err := c.advance(); err != nil && c.term.Err() == nil {
@@ -68,11 +77,15 @@ func (c *coordinator) run() {
 func (c *coordinator) advance() error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
+	observed := c.observe()
+	if observed.Reconciles {
+		_, _, err := c.reconcile(observed)
+		return err
+	}
 	epoch, l, err := c.stored()
 	if l == nil {
 		return err
 	}
-	observed := c.observe()
 	if err := layout.CheckNotBehind(l, slices.Collect(maps.Values(observed.Reports))...); err != nil {
 		return err
 	}
@@ -80,6 +93,29 @@ func (c *coordinator) advance() error {
 		return c.store(epoch, next)
 	}
 	return nil
+}
+
+func (c *coordinator) reconciles() bool { return c.State.FeatureLevel() >= layout.ReconcileLevel }
+
+// reconcile stores the layout if the catalog lacks it, takes the next steps, and returns the result.
+func (c *coordinator) reconcile(o *layout.Observed) (epoch string, l *layout.Layout, err error) {
+	epoch, stored, err := c.stored()
+	switch {
+	case err != nil:
+		return "", nil, err
+	case o.File == nil:
+		return "", nil, errUnheard
+	case epoch == "":
+		return "", nil, &layout.NotReadyError{Reason: "the cluster has no valid catalog yet; if that lasts, run raftmq cluster adopt"}
+	}
+	if l, err = layout.Restore(stored, rand.Text(), o); err != nil {
+		return "", nil, err
+	}
+	l = cmp.Or(l, stored)
+	if l = cmp.Or(layout.Reconcile(l, o), l); l == stored {
+		return epoch, l, nil
+	}
+	return epoch, l, c.store(epoch, l)
 }
 
 // stored returns the epoch of the catalog, or "" if there is no valid one, and its layout, or nil.
@@ -115,6 +151,8 @@ func (c *coordinator) releasePolls() {
 
 func (c *coordinator) observe() *layout.Observed {
 	o := &layout.Observed{Reports: map[string]*layout.Report{}, Retired: map[string]bool{}, Complete: time.Since(c.began) > layout.DownAfter}
+	o.Heard, o.Reconciles = time.Since(c.began) >= firstReportsTime, c.reconciles()
+	o.Cluster, o.Origin = c.Catalog.ClusterID(), identity.ParseLineage(c.Lineage()).Origin()
 	for _, rec := range c.State.Catalog().Records(catalogserver.KindBrokerGroup) {
 		var group struct {
 			State string `json:"state"`
@@ -127,6 +165,9 @@ func (c *coordinator) observe() *layout.Observed {
 	for node, r := range c.reports {
 		o.Reports[node] = r.Report
 	}
+	if own := o.Reports[c.Config.Node]; own != nil {
+		o.File = own.File
+	}
 	o.Steps = maps.Clone(c.steps)
 	return o
 }
@@ -135,7 +176,7 @@ func (c *coordinator) observe() *layout.Observed {
 func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	c.mu.Lock()
 	if r.Step != nil {
-		c.steps[r.Step.Move.Group] = *r.Step
+		c.steps[r.Step.Move.StepKey()] = *r.Step
 	} else {
 		c.reports[r.Node] = timedReport{r, time.Now()}
 	}
@@ -147,16 +188,16 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.Step == nil && !lacks(r, l) {
-		hold := catalogserver.WatchTime
-		if l != nil && len(l.Moves()) > 0 {
-			hold = movingPollTime
-		}
-		timer := time.NewTimer(hold)
+	isAhead := func() bool { return l != nil && l.IsBehind(r) && c.reconciles() }
+	if r.Step == nil && r.Cached == nil && (isAhead() || l == nil && r.ID != "") {
+		return &layout.Answer{}, nil // so that the node sends its copy
+	}
+	if r.Step == nil && (!lacks(r, l) || isAhead()) {
+		timer := time.NewTimer(c.pollTime(r, l))
 		defer timer.Stop()
 		select {
 		case <-timer.C:
-			return &layout.Answer{Stored: l != nil}, nil
+			return &layout.Answer{Stored: l != nil && !isAhead()}, nil
 		case <-released:
 		case <-c.term.Done():
 			return nil, errDeposed
@@ -165,7 +206,9 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	if err := c.confirmLeader(); err != nil {
 		return nil, err
 	}
-	if _, l, err = c.stored(); err == nil {
+	if _, l, err = c.stored(); isAhead() {
+		return &layout.Answer{}, nil
+	} else if err == nil {
 		err = layout.CheckNotBehind(l, r)
 	}
 	if lacks(r, l) {
@@ -174,8 +217,20 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	return &layout.Answer{Stored: l != nil}, err
 }
 
+// pollTime returns for how long a report is held. That is short while the node's next one may lead to a step.
+func (c *coordinator) pollTime(r *layout.Report, l *layout.Layout) time.Duration {
+	isStarting := func(m layout.MemberReport) bool {
+		g := l.Group(m.Group)
+		return g == nil || g.Provisional || m.Lineage != g.Lineage
+	}
+	if l != nil && l.IsBusy() || c.reconciles() && (l == nil || r.Applied < l.Version || slices.ContainsFunc(r.Members, isStarting)) {
+		return movingPollTime
+	}
+	return catalogserver.WatchTime
+}
+
 func lacks(r *layout.Report, l *layout.Layout) bool {
-	return l != nil && (l.ID != r.ID || l.Version != r.Version)
+	return l != nil && (l.ID != r.ID || l.Version != r.Version || r.Resend)
 }
 
 func (c *coordinator) confirmLeader() error {

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -34,6 +35,7 @@ type Deps struct {
 	Events        *events.Recorder
 	ConfirmLeader func(done func(leads bool))
 	Logger        hclog.Logger
+	Lineage       func() string
 }
 
 // Feature serves layout.CodeShow and layout.CodeChange, and the reports of the nodes.
@@ -99,6 +101,11 @@ func (h *handler) serveReport(body []byte) ([]byte, error) {
 	}
 	defer c.requests.Done()
 	answer, err := c.answer(&r)
+	if asked := r.Command; err == nil && asked != nil {
+		_, err = c.execute(&layout.Command{
+			AddMember: asked.AddMember, RemoveMember: asked.RemoveMember, RepairMember: asked.RepairMember, Rate: asked.Rate, IgnoreSpace: asked.IgnoreSpace,
+		}, false)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -155,18 +162,45 @@ func respond(r *rpc.Request, s *layout.Status) {
 	r.Succeed(nil, body)
 }
 
-// execute returns the status after a command. The first command that changes something stores the layout, which the cluster file has described until then.
+// execute returns the status after a command.
 func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Status, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
+	observed := c.observe()
+	if !observed.Reconciles || c.Catalog.Epoch() == "" {
+		observed.Reconciles = false
+		return c.executeOnDemand(command, dryRun, observed)
+	}
+	epoch, l, err := c.reconcile(observed)
+	if err != nil {
+		return nil, err
+	}
+	if command.IsZero() {
+		if !observed.HasHeardAll(l) {
+			return nil, layout.ErrUnheard
+		}
+		c.releasePolls() // so that a command that watches sees fresh reports
+		return layout.Describe(l, observed), nil
+	}
+	next, err := layout.Apply(l, command, observed)
+	if err == nil && next != nil && !dryRun {
+		err = c.store(epoch, next)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return layout.Describe(cmp.Or(next, l), observed), nil
+}
+
+// executeOnDemand is execute below layout.ReconcileLevel, where the first command that changes something stores the layout.
+func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, observed *layout.Observed) (*layout.Status, error) {
 	epoch, stored, err := c.stored()
 	if err != nil {
 		return nil, err
 	}
-	observed := c.observe()
 	own := observed.Reports[c.Config.Node]
-	if own == nil || own.File == nil {
-		return nil, &layout.NotReadyError{Reason: "the catalog group has a new leader, which has not heard from the nodes yet, or it is a raftmq server, which has no other nodes"}
+	if observed.File == nil {
+		return nil, errUnheard
 	}
 	if err := layout.CheckNotBehind(stored, slices.Collect(maps.Values(observed.Reports))...); err != nil {
 		return nil, &layout.NotReadyError{Reason: err.Error()} // a write with an unknown outcome may just have been applied
@@ -179,9 +213,8 @@ func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Sta
 		own = &newest
 	}
 	l, unverified := layout.Current(stored, own)
-	unheard := slices.ContainsFunc(l.Nodes, func(n layout.Node) bool { return l.Has(n.Name) && observed.Reports[n.Name] == nil })
-	if unheard && time.Since(c.began) < firstReportsTime && (command.IsZero() || stored == nil) {
-		return nil, &layout.NotReadyError{Reason: "the catalog group has a new leader, which has not heard from all nodes yet"}
+	if !observed.HasHeardAll(l) && (command.IsZero() || stored == nil) {
+		return nil, layout.ErrUnheard
 	}
 	if command.IsZero() {
 		c.releasePolls() // so that a command that watches sees fresh reports

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -68,6 +69,7 @@ type Agent struct {
 	layout  atomic.Pointer[layout.Layout]
 	changed wait.Bell
 	stored  atomic.Bool   // the catalog had a layout when it last answered
+	fetched atomic.Bool   // this process has got a layout from the catalog
 	unsaved atomic.Value  // a string: layout.Report.Problem
 	applied atomic.Uint64 // layout.Report.Applied
 	drained sync.Map      // by broker group, layout.MemberReport.Drained
@@ -92,6 +94,11 @@ func (a *Agent) AwaitAdmission(ctx context.Context) error {
 // Ask makes one attempt to get the layout, without the wait of a poll. It may be called before Run.
 func (a *Agent) Ask(ctx context.Context) error {
 	return a.exchange(ctx, &layout.Report{Step: &layout.Step{}})
+}
+
+// Request makes one attempt to have the catalog's leader add, remove or repair a member. It does not wait for the result.
+func (a *Agent) Request(ctx context.Context, c layout.Command) error {
+	return a.exchange(ctx, &layout.Report{Step: &layout.Step{}, Command: &c})
 }
 
 // Run follows the layout until ctx ends. It leaves the members running.
@@ -125,8 +132,12 @@ func (a *Agent) poll(ctx context.Context, joining bool, done func() bool) {
 func (a *Agent) report() *layout.Report {
 	r := &layout.Report{Applied: a.applied.Load()}
 	r.Problem, _ = a.unsaved.Load().(string)
+	l := a.Layout()
+	if l != nil {
+		r.ID, r.Version = l.ID, l.Version // before the members are looked at, so that their state is not older
+	}
 	if !a.stored.Load() {
-		r.Cached = a.Layout()
+		r.Cached = l
 	}
 	if a.host == nil {
 		return r
@@ -137,7 +148,7 @@ func (a *Agent) report() *layout.Report {
 	file := a.options.File()
 	for _, group := range a.host.Groups() {
 		r.Members = append(r.Members, a.memberReport(group))
-		if group == file.Groups[0].Name {
+		if group == file.Groups[0].Name || l != nil && (l.Group(group) == nil || l.Group(group).Member(a.options.Node) == nil) {
 			r.File = file
 		}
 	}
@@ -156,7 +167,13 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 	}
 	s := b.Status()
 	r.Problem, r.LogStart, r.LogEnd = s.Raft.DiskFull, int64(s.Raft.FirstPosition), int64(s.Raft.NextPosition)
+	if r.Instance = string(s.Raft.Self); s.Raft.UUID != "" {
+		r.Lineage = b.Node().Lineage()
+	}
 	if s.Raft.State == "leader" {
+		for _, m := range s.Raft.Members {
+			r.Peers = append(r.Peers, layout.Peer{Node: m.ID.Name(), Instance: string(m.ID), Voter: m.Voter})
+		}
 		r.Term, r.Level, r.Voters = uint64(s.Raft.Term), s.Level, voters(s.Raft.Members)
 		r.MemberBytes, r.EmptyBytes = b.Node().MemberBytes(r.LogEnd-r.LogStart), b.Node().MemberBytes(0)
 	}
@@ -166,7 +183,8 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 // exchange sends a report. If it returns nil, Layout is at least as new as the catalog's was at the call.
 func (a *Agent) exchange(ctx context.Context, r *layout.Report) error {
 	r.Node = a.options.Node
-	if l := a.Layout(); l != nil {
+	r.Resend = !a.fetched.Load()
+	if l := a.Layout(); l != nil && r.Step != nil {
 		r.ID, r.Version = l.ID, l.Version
 	}
 	if a.options.Identify != nil {
@@ -196,7 +214,8 @@ func (a *Agent) exchange(ctx context.Context, r *layout.Report) error {
 func (a *Agent) Save(l *layout.Layout) error {
 	a.saving.Lock()
 	defer a.saving.Unlock()
-	if old := a.Layout(); old != nil && old.ID == l.ID && old.Version >= l.Version {
+	if old := a.Layout(); old != nil && old.ID == l.ID && (old.Version > l.Version || bytes.Equal(old.Encode(), l.Encode())) {
+		a.fetched.Store(true)
 		return nil
 	}
 	if err := nodefile.Replace(a.options.FS, a.options.Dir, layout.FileName, l.Encode()); err != nil {
@@ -206,6 +225,7 @@ func (a *Agent) Save(l *layout.Layout) error {
 	}
 	a.unsaved.Store("")
 	a.layout.Store(l)
+	a.fetched.Store(true)
 	a.changed.Ring()
 	return nil
 }

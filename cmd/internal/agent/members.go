@@ -20,18 +20,32 @@ const trashDir = "removed.tmp"
 // checkInterval is how often a move's goroutine looks at its member.
 const checkInterval = 200 * time.Millisecond
 
-// task is the goroutine of one member during one move.
-type task struct {
-	move uint64
-	stop func() // waits for it
+// tasks has, for each move of layout.Group.Work without its phase, the function that ends its goroutines and waits.
+type tasks map[layout.Move]func()
+
+func withoutPhase(m layout.Move) layout.Move {
+	m.Phase = ""
+	return m
+}
+
+// current returns a move as a layout has it, and its broker group. That is nil once the move is over.
+func current(l *layout.Layout, m layout.Move) (layout.Move, *layout.Group) {
+	if g := l.Group(m.Group); g != nil {
+		for _, now := range g.Work() {
+			if withoutPhase(now) == withoutPhase(m) {
+				return now, g
+			}
+		}
+	}
+	return m, nil
 }
 
 // manageMembers applies each new layout until ctx ends. It owns the tasks.
 func (a *Agent) manageMembers(ctx context.Context) {
-	tasks := map[string]task{}
+	tasks := tasks{}
 	defer func() {
-		for _, t := range tasks {
-			t.stop()
+		for _, stop := range tasks {
+			stop()
 		}
 	}()
 	for {
@@ -54,7 +68,7 @@ func (a *Agent) manageMembers(ctx context.Context) {
 }
 
 // apply leaves alone the members that the layout does not list: they come from the cluster file.
-func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks map[string]task) (err error) {
+func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err error) {
 	a.host.Update(l)
 	node, running := a.options.Node, a.host.Groups()
 	for i := range l.Groups {
@@ -68,12 +82,19 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks map[string]ta
 			a.options.Logger.Info("stopping a member that has moved or is retired", "brokerName", g.Name)
 			a.host.Stop(g.Name)
 		}
-		if t, ok := tasks[g.Name]; ok && (g.Move == nil || g.Move.ID != t.move || !g.RunsOn(node)) {
-			t.stop()
-			delete(tasks, g.Name)
+		for m, stop := range tasks {
+			if m.Group != g.Name {
+				continue
+			}
+			if _, still := current(l, m); still == nil || !g.RunsOn(node) {
+				stop()
+				delete(tasks, m)
+			}
 		}
-		if _, ok := tasks[g.Name]; !ok && g.Move != nil && g.RunsOn(node) {
-			tasks[g.Name] = a.startTask(ctx, *g.Move)
+		for _, m := range g.Work() {
+			if tasks[withoutPhase(m)] == nil && g.RunsOn(node) {
+				tasks[withoutPhase(m)] = a.startTask(ctx, m)
+			}
 		}
 		if member != nil && member.Removed != 0 {
 			err = errors.Join(err, a.deleteData(g.Name, member.Lineage))
@@ -93,7 +114,7 @@ func (a *Agent) deleteData(group, lineage string) error {
 		if err := raftlog.SetAside(fsys, dir, aside); err != nil {
 			return err
 		}
-		a.options.Logger.Warn("the member has moved to another node, but its data here is restored, recovered or damaged; it was set aside", "brokerName", group, "to", aside)
+		a.options.Logger.Warn("the member has left its broker group, but its data here may still be needed; it was set aside", "brokerName", group, "to", aside)
 		return nil
 	}
 	err := raftlog.SetAside(fsys, dir, trash)
@@ -106,17 +127,17 @@ func (a *Agent) deleteData(group, lineage string) error {
 	return fsys.RemoveAll(trash)
 }
 
-func (a *Agent) startTask(ctx context.Context, m layout.Move) task {
+func (a *Agent) startTask(ctx context.Context, m layout.Move) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { a.lead(ctx, m) })
 	if m.From == a.options.Node {
 		wg.Go(func() { a.drain(ctx, m) })
 	}
-	return task{m.ID, func() {
+	return func() {
 		cancel()
 		wg.Wait()
-	}}
+	}
 }
 
 // drain withdraws the old member of a move once the new one votes, until ctx ends. It reports the member as drained when it does not lead and its clients

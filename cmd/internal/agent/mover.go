@@ -29,7 +29,7 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 		}
 		a.limitCopy(b.Node(), m) // on followers too, which may be elected at any moment
 		now, changed := b.Node().Leadership()
-		if !now.Self {
+		if g := a.Layout().Group(m.Group); !now.Self || g == nil || g.IsOutdated(b.Node().Lineage()) {
 			continue
 		}
 		term, cancel := context.WithCancel(ctx)
@@ -58,13 +58,13 @@ func (a *Agent) limitCopy(node *raftlog.Node, m layout.Move) {
 func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move) {
 	for step := (layout.Step{Move: m}); ; {
 		if a.exchange(term, &layout.Report{Step: &step}) == nil && a.stored.Load() {
-			g := a.Layout().Group(m.Group)
-			if g == nil || g.Move == nil || g.Move.ID != m.ID {
+			now, g := current(a.Layout(), m)
+			if g == nil {
 				return
 			}
 			a.limitCopy(node, m)
-			step = layout.Step{Move: *g.Move, Lineage: node.Lineage()}
-			if err := attempt(term, node, g); err != nil {
+			step = layout.Step{Move: now, Lineage: node.Lineage()}
+			if err := attempt(term, node, g, now); err != nil {
 				step.Waiting, step.NoMajority = err.Error(), errors.Is(err, raftlog.ErrNoMajority)
 			} else {
 				step.Done = true
@@ -77,16 +77,20 @@ func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move
 }
 
 // attempt returns nil if the leader's part of the current phase is done and committed.
-func attempt(term context.Context, node *raftlog.Node, g *layout.Group) (err error) {
+func attempt(term context.Context, node *raftlog.Node, g *layout.Group, m layout.Move) (err error) {
 	ctx, cancel := context.WithTimeout(term, stepTime)
 	defer cancel()
-	switch g.Move.Phase {
-	case layout.Copying, layout.Draining: // the new member may stop or lose its disk while the old one drains
-		if g.Move.To != "" {
-			err = addNew(ctx, node, g)
-		}
-	case layout.Removing:
+	switch {
+	case g.IsOutdated(node.Lineage()):
+		err = raftlog.ErrNotLeader
+	case m.Phase == layout.Removing && m.From == "":
+		err = removeHeld(ctx, node, g.Member(m.To))
+	case m.Phase == layout.Removing:
 		err = removeOld(ctx, node, g)
+	case m.To != "": // also while the old member drains, since the new one may stop or lose its disk
+		if err = addNew(ctx, node, g.Member(m.To)); err == nil && m.From != "" {
+			err = checkVoters(node, g)
+		}
 	}
 	if err != nil {
 		return err
@@ -94,11 +98,11 @@ func attempt(term context.Context, node *raftlog.Node, g *layout.Group) (err err
 	return awaitCommit(ctx, node)
 }
 
-func addNew(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
-	to := g.Member(g.Move.To)
-	self := node.Status().Self
+// addNew makes the instance that runs on a node its only member in Raft.
+func addNew(ctx context.Context, node *raftlog.Node, to *layout.Member) error {
+	self, began := node.Status().Self, time.Now()
 	if self.Name() != to.Node { // a new member that leads has its vote, and cannot dial itself
-		if err := node.AddMember(ctx, to.Node, to.Raft, true); errors.Is(err, context.DeadlineExceeded) && len(membersOn(node, to.Node)) > 0 {
+		if err := node.AddMember(ctx, to.Node, to.Raft, !to.NonVoter); errors.Is(err, context.DeadlineExceeded) && len(membersOn(node, to.Node)) > 0 {
 			for _, m := range membersOn(node, to.Node) {
 				if m.Paused != "" {
 					return errors.New("paused: " + m.Paused)
@@ -109,25 +113,44 @@ func addNew(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
 			return err
 		}
 	}
-	// If the node has lost its disk during the move, its earlier instances are still listed. They have been silent for longer.
+	if to.NonVoter { // it was added without waiting for its answer
+		wait.Sleep(ctx, time.Second)
+	}
+	// If the node has lost its disk, its earlier instances are still listed. They have been silent for longer.
 	instances := membersOn(node, to.Node)
 	if at := slices.IndexFunc(instances, func(m raftlog.Member) bool { return m.ID == self }); at >= 0 {
 		instances[at].LastContact = time.Now()
 	}
 	slices.SortFunc(instances, func(a, b raftlog.Member) int { return b.LastContact.Compare(a.LastContact) })
 	for _, lost := range instances[min(1, len(instances)):] {
-		if !instances[0].Voter {
+		if !instances[0].Voter && !to.NonVoter {
 			return fmt.Errorf("the member on %s has no vote yet", to.Node)
+		}
+		if to.NonVoter && !instances[0].LastContact.After(began) {
+			return fmt.Errorf("the member on %s has not answered yet", to.Node)
 		}
 		if err := node.RemoveMember(ctx, string(lost.ID)); err != nil {
 			return err
 		}
 	}
-	return checkVoters(node, g)
+	return nil
+}
+
+// removeHeld stops the copy of a cancelled repair. An instance that has its vote stays.
+func removeHeld(ctx context.Context, node *raftlog.Node, held *layout.Member) error {
+	for _, m := range membersOn(node, held.Node) {
+		if string(m.ID) == held.Held && !m.Voter && !held.NonVoter {
+			return node.RemoveMember(ctx, held.Held)
+		}
+	}
+	return nil
 }
 
 func removeOld(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
 	for _, old := range membersOn(node, g.Move.From) {
+		if g.Member(g.Move.From).Wish == layout.Forget {
+			return fmt.Errorf("%s is a member again", g.Move.From)
+		}
 		if old.Leader {
 			return fmt.Errorf("%s still leads, and no other member has taken over", g.Move.From)
 		}
@@ -148,8 +171,11 @@ func checkVoters(node *raftlog.Node, g *layout.Group) error {
 		return nil
 	}
 	for _, name := range g.Wanted() {
+		if m := g.Member(name); m.NonVoter || m.Wish == layout.Add {
+			continue
+		}
 		if !slices.Contains(actual, name) {
-			return fmt.Errorf("the member on %s is not a voter; add it with raftmq raft add-peer", name)
+			return fmt.Errorf("the member on %s is not a voter; start its node, or add it with raftmq raft add-peer", name)
 		}
 	}
 	return nil

@@ -100,7 +100,7 @@ func (p *process) brokers(node string) (*members, error) {
 	placements := placementsOf(p)
 	for _, g := range p.config.Groups(node) {
 		m, err := newMember(p, node, g, placements[g.Name])
-		if err != nil && p.config.Layout() == nil {
+		if err != nil && isSeeded(p.config.Layout()) {
 			return nil, fmt.Errorf("broker %q: %w", g.Name, err)
 		}
 		ms.all = append(ms.all, m)

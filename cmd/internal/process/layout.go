@@ -38,6 +38,9 @@ func groupOf(c *config.Loaded, name string) *config.Broker {
 	return nil
 }
 
+// isSeeded reports whether the members are where cluster files have put them. l may be nil.
+func isSeeded(l *layout.Layout) bool { return l == nil || l.Seeded }
+
 // placementsOf spreads the leaders for the members that there will be after all moves, so that no move in between changes the result.
 func placementsOf(p *process) map[string]placement {
 	c := p.current()
@@ -46,7 +49,7 @@ func placementsOf(p *process) map[string]placement {
 	}
 	all := placeLeaders(&c.WithLayout(c.Layout().Final()).Config)
 	for group, place := range all {
-		place.shared = true
+		place.shared = !isSeeded(c.Layout())
 		all[group] = place
 	}
 	return all

@@ -95,11 +95,12 @@ func (m *member) runInstance(ctx context.Context, first bool) error {
 }
 
 // fail records the failure of m, unless all other members have failed too. Then it returns the error with which the process ends. Its exit code tells
-// supervisors to give up only if every member is quarantined. A node with a layout never ends so, because it must report the failure and can get other members.
+// supervisors to give up only if every member is quarantined. Once commands place the members, a node never ends so,
+// because it must report the failure and can get other members.
 func (ms *members) fail(m *member, err error) error {
 	ms.failing.Lock()
 	defer ms.failing.Unlock()
-	if ms.process.current().Layout() != nil {
+	if !isSeeded(ms.process.current().Layout()) {
 		m.setFailure(err)
 		return nil
 	}

@@ -3,32 +3,38 @@ package layout
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"slices"
 )
 
 // Advance returns the layout after the phases that are complete have ended and the moves that can begin have begun. It returns nil if nothing changes.
 func Advance(l *Layout, o *Observed) *Layout {
 	next := l.successor()
-	next.retire(o)
-	for i := range next.Groups {
-		if g := &next.Groups[i]; g.Move != nil {
-			next.advanceMove(g, o)
+	next.advance(o)
+	return next.ifChanged(l)
+}
+
+func (l *Layout) advance(o *Observed) {
+	l.retire(o)
+	for i := range l.Groups {
+		if g := &l.Groups[i]; g.Move != nil {
+			l.advanceMove(g, o)
 		}
 	}
-	pending := next.Pending
-	next.Pending = nil
+	pending := l.Pending
+	l.Pending = nil
 	for _, m := range pending {
-		if next.obstacle(m, next.Pending, o) != "" {
-			next.Pending = append(next.Pending, m)
+		if l.obstacle(m, l.Pending, o) != "" {
+			l.Pending = append(l.Pending, m)
 			continue
 		}
-		g := next.Group(m.Group)
-		next.addMember(g, m.To)
-		m.Phase, m.ID = Copying, next.Version
+		g := l.Group(m.Group)
+		l.addMember(g, m.To)
+		g.Member(m.To).NonVoter = g.Member(m.From).NonVoter
+		m.Phase, m.ID = Copying, l.Version
 		g.Move = &m
 	}
-	next.finish()
-	return next.ifChanged(l)
+	l.finish()
 }
 
 func (l *Layout) successor() *Layout {
@@ -39,8 +45,14 @@ func (l *Layout) successor() *Layout {
 
 // ifChanged returns l, or nil if it differs from its predecessor only in the version.
 func (l *Layout) ifChanged(predecessor *Layout) *Layout {
-	if bytes.Equal(l.Encode(), predecessor.successor().Encode()) {
+	same := *predecessor
+	same.Version++
+	if reflect.DeepEqual(l, &same) || bytes.Equal(l.Encode(), same.Encode()) { // the first is faster, but tells nil from empty
 		return nil
+	}
+	for i := 0; i < len(l.Groups) && l.Source != nil; i++ {
+		g, was := &l.Groups[i], predecessor.Group(l.Groups[i].Name)
+		g.Touched = g.Touched || was == nil || !slices.Equal(g.Wanted(), was.Wanted()) || !reflect.DeepEqual(g.Move, was.Move)
 	}
 	return l
 }
@@ -50,7 +62,7 @@ func (l *Layout) retire(o *Observed) {
 	for i := 1; i < len(l.Groups); i++ {
 		if g := &l.Groups[i]; o.Retired[g.Name] && !g.Retired {
 			g.Retired, g.Move = true, nil
-			l.Pending = slices.DeleteFunc(l.Pending, func(m Move) bool { return m.Group == g.Name })
+			l.dropPending(func(m Move) bool { return m.Group == g.Name })
 		}
 	}
 }
@@ -66,6 +78,13 @@ func (l *Layout) advanceMove(g *Group, o *Observed) {
 	case m.Phase == Removing && o.step(*m).Done:
 		old := g.Member(m.From)
 		old.Removed, old.Lineage, g.Move = l.Version, o.step(*m).Lineage, nil
+		if old.Wish == Forget {
+			old.Lineage = "" // so its node sets the data aside
+			if len(l.Final().groupsOn(old.Node)) == 0 {
+				l.Node(old.Node).State = Leaving
+			}
+		}
+		old.Standing = Standing{}
 	}
 }
 
@@ -77,20 +96,36 @@ func (o *Observed) isDrained(m *Move) bool {
 // obstacle says why a pending move cannot begin, or returns "". earlier are the pending moves before it. A node copies one member at a time.
 func (l *Layout) obstacle(m Move, earlier []Move, o *Observed) string {
 	g := l.Group(m.Group)
-	copying := find(l.Groups, func(other *Group) bool {
-		return other.Move != nil && other.Move.To == m.To && other.Move.Phase == Copying
-	})
-	switch former := g.Member(m.To); {
+	switch former, copying := g.Member(m.To), l.copyingOn(m.To, o); {
+	case g.Creation != nil:
+		return "the broker group has not started yet"
+	case o.Reconciles && o.leader(g).Term == 0:
+		return noLeader
 	case !o.isUp(m.To):
 		return fmt.Sprintf("node %s is not running", m.To)
-	case g.Move != nil || slices.ContainsFunc(earlier, func(other Move) bool { return other.Group == m.Group }):
+	case g.Move != nil || former != nil && former.Wish.removes() || slices.ContainsFunc(earlier, func(other Move) bool { return other.Group == m.Group }):
 		return "another move of this broker group comes first"
-	case copying != nil:
-		return fmt.Sprintf("node %s is copying %s", m.To, copying.Name)
+	case copying != "":
+		return copying
 	case former != nil && o.Reports[m.To].Applied < former.Removed:
 		return fmt.Sprintf("node %s has not deleted its earlier member yet", m.To)
 	case !l.IgnoreSpace:
 		return spaceOf(l, o).shortages([]Move{m})[m.To]
+	}
+	return ""
+}
+
+// copyingOn says which new member a node is copying, or returns "". The copy of a lost broker group does not count.
+func (l *Layout) copyingOn(node string, o *Observed) string {
+	for i := range l.Groups {
+		g := &l.Groups[i]
+		m := g.Member(node)
+		if m == nil || g.Retired {
+			continue
+		}
+		if (g.Move != nil && g.Move.To == node && g.Move.Phase == Copying || m.Wish == Add && m.Step != 0) && !o.isLost(g) {
+			return fmt.Sprintf("node %s is copying %s", node, g.Name)
+		}
 	}
 	return ""
 }
@@ -103,7 +138,7 @@ func (l *Layout) finish() {
 		}
 	}
 	l.Balancing = l.Balancing && len(l.Pending) > 0
-	if len(l.Moves()) == 0 {
+	if !l.IsBusy() {
 		l.Rate, l.IgnoreSpace = 0, false
 	}
 }

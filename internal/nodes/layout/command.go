@@ -27,6 +27,12 @@ type Command struct {
 	Cancel      bool      `json:"cancel,omitempty"`
 	AddGroup    *NewGroup `json:"addGroup,omitempty"`
 
+	// These need ReconcileLevel. An earlier release takes them for an empty command; see Status.Reconciles.
+	Members      *MemberCount  `json:"members,omitempty"`
+	AddMember    *MemberChange `json:"addMember,omitempty"` // or promotes an existing one
+	RemoveMember *MemberChange `json:"removeMember,omitempty"`
+	RepairMember *MemberChange `json:"repairMember,omitempty"`
+
 	// These accompany a change, or on their own change the moves that exist.
 	Rate        *int64 `json:"rate,omitempty"`        // bytes per second of each move; 0 is unlimited, and nil keeps the limit
 	IgnoreSpace bool   `json:"ignoreSpace,omitempty"` // neither refuse nor pause for lack of disk space
@@ -34,8 +40,16 @@ type Command struct {
 
 // IsZero reports whether the command asks for no change.
 func (c *Command) IsZero() bool {
-	return c.AddNode == nil && len(c.RemoveNodes)+len(c.KeepNodes) == 0 && !c.Balance && !c.Cancel && c.AddGroup == nil && c.Rate == nil && !c.IgnoreSpace
+	return !c.places() && cmp.Or(c.AddMember, c.RemoveMember, c.RepairMember) == nil && !c.Cancel && c.Rate == nil && !c.IgnoreSpace
 }
+
+// plans reports whether the command chooses nodes for members of existing broker groups.
+func (c *Command) plans() bool {
+	return len(c.RemoveNodes)+len(c.KeepNodes) > 0 || c.Balance || c.Members != nil
+}
+
+// places reports whether the command takes the cluster beyond what its cluster file says.
+func (c *Command) places() bool { return c.plans() || c.AddNode != nil || c.AddGroup != nil }
 
 // NewGroup is a broker group to create. Without Nodes it gets as many members as the catalog group, on the emptiest nodes.
 type NewGroup struct {
@@ -144,7 +158,7 @@ type draft struct{ *Layout }
 func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	next := draft{l.successor()}
 	next.retire(o)
-	if plans := len(c.RemoveNodes)+len(c.KeepNodes) > 0 || c.Balance; plans || c.IgnoreSpace && c.AddGroup == nil {
+	if c.plans() || c.IgnoreSpace && c.AddGroup == nil {
 		next.IgnoreSpace = c.IgnoreSpace // new moves do not inherit it
 	}
 	var err error
@@ -158,7 +172,15 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	case c.Balance:
 		err = next.balance(o)
 	case c.Cancel:
-		next.cancel()
+		next.cancel(o)
+	case c.Members != nil:
+		err = next.setCount(c.Members, o)
+	case c.AddMember != nil:
+		err = next.changeMember(Add, c.AddMember, o)
+	case c.RemoveMember != nil:
+		err = next.changeMember(Remove, c.RemoveMember, o)
+	case c.RepairMember != nil:
+		err = next.changeMember(Repair, c.RepairMember, o)
 	case c.AddGroup != nil:
 		err = next.addGroup(c.AddGroup, c.IgnoreSpace, o)
 	}
@@ -172,7 +194,11 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	if err := next.checkPorts(); err != nil {
 		return nil, err
 	}
-	return next.ifChanged(l), nil
+	changed := next.ifChanged(l)
+	if changed != nil && c.places() {
+		changed.Seeded = false
+	}
+	return changed, nil
 }
 
 func (l draft) checkPorts() error {
@@ -310,10 +336,17 @@ func (l draft) plan(o *Observed) (err error) {
 	if err := l.fitPending(o); err != nil {
 		return err
 	}
+	l.dropPending(func(m Move) bool { return l.Node(m.From).State == Active && o.isLost(l.Group(m.Group)) })
 	for _, m := range l.Pending {
 		g := l.Group(m.Group)
+		if g.Creation != nil || o.isLost(g) {
+			continue // its move waits, and the others go ahead
+		}
 		if err := o.checkLeader(g); err != nil {
 			return err
+		}
+		if g.Provisional && len(without(g.Wanted(), o.leader(g).Voters...)) > 0 && g.Move == nil {
+			return notReady("the cluster file has peers that are not voters of broker group %s, which has not reached feature level %d", g.Name, ReconcileLevel)
 		}
 		for _, voter := range o.leader(g).Voters { // a move to its node would take a voter away and add none
 			if g.Member(voter) == nil {
@@ -325,7 +358,7 @@ func (l draft) plan(o *Observed) (err error) {
 }
 
 // cancel drops the pending moves and turns back those under way. The leaving nodes stay in the cluster.
-func (l draft) cancel() {
+func (l draft) cancel(o *Observed) {
 	l.Pending = nil
 	for i := range l.Nodes {
 		if n := &l.Nodes[i]; n.State == Leaving {
@@ -334,6 +367,7 @@ func (l draft) cancel() {
 	}
 	for i := range l.Groups {
 		l.cancelMove(&l.Groups[i])
+		l.cancelWishes(&l.Groups[i], o)
 	}
 }
 
@@ -349,9 +383,10 @@ const membersMax = 7
 
 func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	nodes := asked.Nodes
-	if g := l.Group(asked.Name); g != nil && !g.Retired && (len(nodes) == 0 || slices.Equal(nodes, g.Wanted())) {
+	g := l.Group(asked.Name)
+	if g != nil && (!g.Retired || g.Creation != nil && !g.isCancelled()) && (len(nodes) == 0 || slices.Equal(nodes, g.founders())) {
 		return nil
-	} else if _, known := o.Retired[asked.Name]; known || g != nil {
+	} else if _, known := o.Retired[asked.Name]; known || g != nil && !g.isCancelled() {
 		return fmt.Errorf("the cluster has or had a broker group %s; choose another name", asked.Name)
 	}
 	if !validName.MatchString(asked.Name) {
@@ -370,7 +405,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	for _, m := range l.Pending {
 		p.space.take(m.To, p.space.size[m.Group])
 	}
-	for size := len(l.Groups[0].Wanted()); len(asked.Nodes) == 0 && len(nodes) < size; {
+	for size := len(l.Groups[0].voters()); len(asked.Nodes) == 0 && len(nodes) < size; {
 		next := cmp.Or(p.bestTarget(asked.Name, nodes), anywhere.bestTarget(asked.Name, nodes))
 		if next == "" {
 			return notReady("too few nodes: a broker group needs %d, and %d are running", size, len(p.targets))
@@ -380,7 +415,13 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	if len(nodes)%2 == 0 && len(asked.Nodes) > 0 || len(nodes) > membersMax {
 		return fmt.Errorf("a broker group needs 1, 3, 5 or 7 nodes, not %d", len(nodes))
 	}
-	l.Groups = append(l.Groups, Group{Name: asked.Name})
+	if g == nil {
+		l.Groups = append(l.Groups, Group{Name: asked.Name})
+		g = l.Group(asked.Name)
+	}
+	if o.Reconciles {
+		g.Retired, g.Creation = false, &Creation{Pinned: len(asked.Nodes) > 0}
+	}
 	for i, node := range nodes {
 		switch {
 		case slices.Contains(nodes[:i], node):
@@ -389,10 +430,12 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 			return fmt.Errorf("node %s is being removed", node)
 		case !o.isUp(node):
 			return notReady("node %s is not running, or runs a release before 0.6", node)
+		case !l.canFound(g, node, o):
+			return notReady("node %s has not deleted its earlier member yet", node)
 		case !ignoreSpace && !p.space.fits(asked.Name, node):
 			return p.space.check([]Move{{Group: asked.Name, To: node}})
 		}
-		l.addMember(l.Group(asked.Name), node)
+		l.addMember(g, node)
 	}
 	return nil
 }

@@ -36,6 +36,10 @@ type Layout struct {
 	// The limits of all moves, until none is left; see Command.
 	Rate        int64 `json:"rate,omitempty"`
 	IgnoreSpace bool  `json:"ignoreSpace,omitempty"`
+
+	// Seeded says that the layout was stored by itself, and that no command has placed nodes or members since.
+	Seeded bool    `json:"seeded,omitempty"`
+	Source *Source `json:"source,omitempty"`
 }
 
 // Node is a broker process. A removed node stays listed, with its addresses.
@@ -66,8 +70,12 @@ type Group struct {
 	Members []Member `json:"members"` // during a move, both the old and the new one
 	Move    *Move    `json:"move,omitempty"`
 	Retired bool     `json:"retired,omitempty"`
-	// Lineage is the newest identity.Lineage that a member has reported, or "" if the broker group has never run.
+	// Lineage is the newest identity.Lineage that a leader has reported, or "" if the broker group has never run.
 	Lineage string `json:"lineage,omitempty"`
+	// Provisional says that the members are those of the cluster file, and that no leader has confirmed them yet.
+	Provisional bool      `json:"provisional,omitempty"`
+	Creation    *Creation `json:"creation,omitempty"` // replaced, never changed
+	Touched     bool      `json:"touched,omitempty"`  // its members have changed since Layout.Source
 }
 
 // Member is a broker group's member on one node. The addresses are those of a peer block.
@@ -80,9 +88,22 @@ type Member struct {
 	Removed uint64 `json:"removed,omitempty"`
 	// Lineage is that of the Raft log from which it was removed. A restore or a recovery begins another one.
 	Lineage string `json:"lineage,omitempty"`
+	Standing
 }
 
-// Move replaces the member on From by one on To. A cancelled move has no To, and removes the member that it had added.
+// Standing is how a member relates to the Raft members of its broker group.
+type Standing struct {
+	NonVoter bool `json:"nonVoter,omitempty"`
+	// Established says that Raft has had the member in the present lineage. If it is gone, an operator has removed it.
+	Established bool   `json:"established,omitempty"`
+	Wish        Kind   `json:"wish,omitempty"`
+	Cancelled   bool   `json:"cancelled,omitempty"` // the wish to remove it takes back its addition
+	Added       uint64 `json:"added,omitempty"`     // the version of the layout in which a command added it
+	Step        uint64 `json:"step,omitempty"`      // the version since which the leader adds or repairs it, or 0
+	Held        string `json:"held,omitempty"`      // the instance whose repair was cancelled
+}
+
+// Move replaces the member on From by one on To. Without To it only removes a member, as after a cancellation.
 type Move struct {
 	Group string `json:"group"`
 	From  string `json:"from"`
@@ -180,10 +201,10 @@ func (g *Group) RunsOn(node string) bool {
 	return m != nil && m.Removed == 0 && !g.Retired
 }
 
-// Wanted returns the nodes that have a member once the move under way is complete.
+// Wanted returns the nodes that have a member once the move under way and the wished removals are complete.
 func (g *Group) Wanted() (nodes []string) {
 	for _, m := range g.Running() {
-		if g.Move == nil || g.Move.From != m.Node {
+		if (g.Move == nil || g.Move.From != m.Node) && !m.Wish.removes() {
 			nodes = append(nodes, m.Node)
 		}
 	}

@@ -19,14 +19,18 @@ type Report struct {
 	ID      string `json:"id,omitempty"`
 	Version uint64 `json:"version,omitempty"`
 
-	Step *Step `json:"step,omitempty"`
+	Step    *Step    `json:"step,omitempty"`
+	Command *Command `json:"command,omitempty"` // a change of one member; it comes with an empty Step
+	// Resend asks for the layout whatever its version: an earlier release drops from its copy what it does not know.
+	Resend bool `json:"resend,omitempty"`
 
 	// Applied is the version up to which the node has stopped and deleted its removed members.
 	Applied uint64         `json:"applied,omitempty"`
 	Members []MemberReport `json:"members,omitempty"`
 	Problem string         `json:"problem,omitempty"` // why the node cannot follow the layout
 	Room    *int64         `json:"room,omitempty"`    // bytes that its disk can take of new members; nil if unknown
-	// A node with a member of the catalog group sends what its cluster file says. Every node sends its cached layout if the catalog has none.
+	// A node sends what its cluster file says if it has a member of the catalog group, or one that its layout lacks.
+	// Every node sends its cached layout if the catalog has none.
 	File   *Layout `json:"file,omitempty"`
 	Cached *Layout `json:"cached,omitempty"`
 }
@@ -35,15 +39,33 @@ type Report struct {
 type MemberReport struct {
 	Group    string   `json:"group"`
 	Problem  string   `json:"problem,omitempty"`
+	Instance string   `json:"instance,omitempty"` // its id in Raft, if it runs
+	Lineage  string   `json:"lineage,omitempty"`  // "" while it is empty
 	LogStart int64    `json:"logStart,omitempty"`
 	LogEnd   int64    `json:"logEnd,omitempty"`
 	Drained  uint64   `json:"drained,omitempty"` // the move for which its clients have left
 	Term     uint64   `json:"term,omitempty"`    // this and the rest only if it leads
 	Level    uint32   `json:"level,omitempty"`
 	Voters   []string `json:"voters,omitempty"`
+	Peers    []Peer   `json:"peers,omitempty"`
 	// The disk space for a further member, and for one of a new broker group with the same settings.
 	MemberBytes int64 `json:"memberBytes,omitempty"`
 	EmptyBytes  int64 `json:"emptyBytes,omitempty"`
+}
+
+// Peer is a member as Raft lists it. A node whose disk was wiped has two until it is repaired.
+type Peer struct {
+	Node     string `json:"node"`
+	Instance string `json:"instance"`
+	Voter    bool   `json:"voter,omitempty"`
+}
+
+// StepKey returns the key of a move in Observed.Steps.
+func (m Move) StepKey() string {
+	if m.From == "" {
+		return m.Group + "/" + m.To
+	}
+	return m.Group
 }
 
 // Step is the result of a leader's last attempt at a phase of a move.
@@ -67,8 +89,14 @@ type Observed struct {
 	Reports map[string]*Report // by node, of those that have reported within DownAfter
 	// Complete is true once the leader has led for DownAfter. Before that, a node without a report may be running.
 	Complete bool
-	Steps    map[string]Step // by broker group
+	Steps    map[string]Step // by Move.StepKey
 	Retired  map[string]bool // has a key for each broker group that follows the catalog
+
+	Heard      bool // the running nodes have had the time to find this leader
+	Reconciles bool // the catalog group is at ReconcileLevel
+	Cluster    identity.ClusterID
+	Origin     identity.Origin // of the catalog group's lineage
+	File       *Layout         // what the leader's cluster file says; nil until its node has reported
 }
 
 func (o *Observed) isUp(node string) bool { return o.Reports[node] != nil }
@@ -91,18 +119,40 @@ func (o *Observed) member(node, group string) MemberReport {
 }
 
 // leader returns the report of a broker group's leader. Its Term is 0 if there is none.
-func (o *Observed) leader(g *Group) (leader MemberReport) {
-	for _, m := range g.Members {
-		if r := o.member(m.Node, g.Name); r.Term > leader.Term {
-			leader = r
+func (o *Observed) leader(g *Group) MemberReport {
+	_, leader := o.leaderOn(g)
+	return leader
+}
+
+// leaderOn is leader with its node. The newest history counts, and within that the highest term.
+func (o *Observed) leaderOn(g *Group) (node string, leader MemberReport) {
+	consider := func(name string) {
+		r := o.member(name, g.Name)
+		if r.Term == 0 || g.IsOutdated(r.Lineage) || r.Lineage != "" && supersedes(leader.Lineage, r.Lineage) {
+			return
+		}
+		if r.Term > leader.Term || supersedes(r.Lineage, leader.Lineage) {
+			node, leader = name, r
 		}
 	}
-	return leader
+	for _, m := range g.Members {
+		if m.Removed == 0 {
+			consider(m.Node)
+		}
+	}
+	if node == "" && o.Reconciles { // it may be a member that the layout does not have yet
+		for name := range o.Reports {
+			if g.Member(name) == nil && (g.Provisional || g.Lineage == o.member(name, g.Name).Lineage) {
+				consider(name)
+			}
+		}
+	}
+	return node, leader
 }
 
 // step returns the last attempt at the current phase of a move.
 func (o *Observed) step(m Move) Step {
-	if s := o.Steps[m.Group]; s.Move == m {
+	if s := o.Steps[m.StepKey()]; s.Move == m {
 		return s
 	}
 	return Step{}

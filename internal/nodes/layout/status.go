@@ -3,6 +3,8 @@ package layout
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 )
 
 // Status is the response to a Command.
@@ -19,6 +21,27 @@ type Status struct {
 	Rate    int64    `json:"rate,omitempty"`     // the limit of each move, in bytes per second
 	AtRisk  []string `json:"at_risk,omitempty"`  // the broker groups on the disks that the queued moves will overfill
 	LeftOut int      `json:"left_out,omitempty"` // the moves of a balancing for which there is no disk space
+
+	Groups []GroupStatus `json:"groups,omitempty"` // none below ReconcileLevel
+}
+
+// GroupStatus compares the wanted members of a broker group with the actual ones.
+type GroupStatus struct {
+	Name       string   `json:"name"`
+	Wanted     []string `json:"wanted"`            // the nodes that should have a voter
+	Missing    []string `json:"missing,omitempty"` // those of them without a running one
+	Lost       bool     `json:"lost,omitempty"`    // it has lost its majority
+	Reconciled bool     `json:"reconciled"`        // it has reached ReconcileLevel
+}
+
+// Reconciles reports whether the commands that need ReconcileLevel work for a broker group.
+func (s *Status) Reconciles(group string) bool {
+	return slices.ContainsFunc(s.Groups, func(g GroupStatus) bool { return g.Name == group && g.Reconciled })
+}
+
+// Changing reports whether the member of a broker group on a node is still being added, repaired or removed.
+func (s *Status) Changing(group, node string) bool {
+	return slices.ContainsFunc(s.Moves, func(m MoveStatus) bool { return m.Group == group && m.involves(node) })
 }
 
 // NodeStatus describes a node of the cluster.
@@ -40,7 +63,11 @@ type MoveStatus struct {
 	Move
 	BytesLeft int64  `json:"bytes_left"` // of log that the new member lacks
 	Waiting   string `json:"waiting"`
+	Kind      Kind   `json:"kind,omitempty"`
+	Blocked   bool   `json:"blocked,omitempty"` // its broker group is lost or cannot start, so it waits for the operator
 }
+
+const noLeader = "the broker group has no leader"
 
 // Describe returns the status of a layout.
 func Describe(l *Layout, o *Observed) *Status {
@@ -55,6 +82,9 @@ func Describe(l *Layout, o *Observed) *Status {
 			m := o.member(name, group)
 			if m.Term != 0 && m.Term == o.leader(l.Group(group)).Term {
 				ns.Leads = append(ns.Leads, group)
+			}
+			if l.Group(group).Member(name).Held != "" {
+				ns.Problem = group + ": its repair was cancelled; raftmq raft rejoin resumes it"
 			}
 			if m.Problem != "" {
 				ns.Problem = group + ": " + m.Problem
@@ -72,12 +102,70 @@ func Describe(l *Layout, o *Observed) *Status {
 	moves := l.Moves()
 	for i, m := range moves {
 		ms := MoveStatus{Move: m, Waiting: l.waiting(m, moves[:i], o)}
-		if m.Phase == Queued || m.Phase == Copying {
-			ms.BytesLeft = o.bytesLeft(l.Group(m.Group), m.To)
+		if m.To == "" {
+			ms.Kind = l.Group(m.Group).Member(m.From).Wish
 		}
 		s.Moves = append(s.Moves, ms)
 	}
+	for i := range l.Groups {
+		g := &l.Groups[i]
+		if s.Moves = append(s.Moves, l.describeWishes(g, o)...); o.Reconciles && !g.Retired {
+			s.Groups = append(s.Groups, describeGroup(g, o))
+		}
+	}
+	for i := range s.Moves {
+		m, g := &s.Moves[i], l.Group(s.Moves[i].Group)
+		if m.To != "" && (m.Phase == Queued || m.Phase == Copying) {
+			m.BytesLeft = o.bytesLeft(g, m.To)
+		}
+		if o.isLost(g) {
+			m.Blocked, m.Waiting = true, noLeader+"; start its members, run raftmq raft recover, or give it up with raftmq cluster retire-group --force"
+		}
+	}
 	return s
+}
+
+func describeGroup(g *Group, o *Observed) GroupStatus {
+	leader := o.leader(g)
+	s := GroupStatus{Name: g.Name, Wanted: g.voters(), Lost: o.isLost(g), Reconciled: leader.Level >= ReconcileLevel}
+	s.Missing = slices.DeleteFunc(g.voters(), func(node string) bool {
+		instance := o.member(node, g.Name).Instance
+		return o.hasData(g, node) && (!s.Reconciled || slices.Contains(leader.Peers, Peer{Node: node, Instance: instance, Voter: true}))
+	})
+	return s
+}
+
+// describeWishes returns the operations of a broker group other than its moves.
+func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
+	if g.Creation != nil && !g.isCancelled() {
+		s := MoveStatus{Move: Move{Group: g.Name, To: strings.Join(g.founders(), ","), Phase: Queued}, Kind: Create, Waiting: "its members are starting"}
+		for _, node := range g.founders() {
+			if problem := o.member(node, g.Name).Problem; problem != "" {
+				s.Waiting = fmt.Sprintf("the member on %s has failed: %s", node, problem)
+			} else if !o.isUp(node) {
+				s.Waiting = fmt.Sprintf("node %s is not running; start it, replace it, or cancel", node)
+			} else {
+				continue
+			}
+			s.Blocked = o.Complete && l.Node(node).State == Active
+		}
+		return []MoveStatus{s}
+	}
+	for _, m := range g.Running() {
+		s := MoveStatus{Move: g.stepOf(&m), Kind: cmp.Or(m.Wish, Repair)}
+		switch {
+		case g.Move.involves(m.Node) || m.Wish == "" && m.Step == 0:
+			continue
+		case m.Wish.removes():
+			s.Move = Move{Group: g.Name, From: m.Node, Phase: Queued}
+		case m.Step == 0:
+			s.Phase, s.Waiting = Queued, l.repairObstacle(g, &m, o)
+		default:
+			s.Waiting = l.waiting(s.Move, nil, o)
+		}
+		all = append(all, s)
+	}
+	return all
 }
 
 // waiting says what a move waits for.
@@ -96,7 +184,7 @@ func (l *Layout) waiting(m Move, earlier []Move, o *Observed) string {
 	case needsNew && problem != "":
 		return fmt.Sprintf("the member on %s has failed: %s", m.To, problem)
 	case o.leader(g).Term == 0:
-		return "the broker group has no leader"
+		return noLeader
 	case m.Phase == Draining && o.step(m).Waiting == "":
 		return fmt.Sprintf("leadership and clients are leaving %s", m.From)
 	}

@@ -1,0 +1,196 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftmq/raftmq/internal/identity"
+)
+
+// ReconcileLevel is the feature level from which the catalog group stores a layout by itself, and from which the
+// members of a broker group are compared with it.
+const ReconcileLevel = 13
+
+// Reconcile is Advance for a catalog group at ReconcileLevel. It also compares the wanted members with the actual ones.
+func Reconcile(l *Layout, o *Observed) *Layout {
+	next := draft{l.successor()}
+	if o.Cluster != "" {
+		next.Cluster = o.Cluster
+	}
+	if o.File != nil {
+		next.NameServers = o.File.NameServers
+	}
+	next.admitGroups(o)
+	for i := range next.Groups {
+		g := &next.Groups[i]
+		if g.Creation != nil {
+			next.create(g, o)
+		}
+		if g.Creation != nil || g.Retired {
+			continue
+		}
+		next.followLineage(g, o)
+		peers := o.peers(l, g)
+		if peers != nil {
+			next.followMembers(g, peers, o)
+		}
+		next.repair(g, peers, o)
+		next.beginRemoval(g, o)
+	}
+	next.advance(o)
+	return next.ifChanged(l)
+}
+
+// peers returns the Raft members of a broker group, or nil unless its leader has listed them since it got l. An
+// earlier list may lack the result of a step that l has recorded.
+func (o *Observed) peers(l *Layout, g *Group) []Peer {
+	node, leader := o.leaderOn(g)
+	if r := o.Reports[node]; r == nil || r.ID != l.ID || r.Version != l.Version || leader.Level < ReconcileLevel || leader.Lineage != g.Lineage {
+		return nil
+	}
+	return leader.Peers
+}
+
+func supersedes(lineage, old string) bool {
+	return lineage != old && identity.ParseLineage(lineage).Generation() > identity.ParseLineage(old).Generation()
+}
+
+// followLineage records the newest history of a broker group. What the layout knew of the earlier one no longer holds.
+func (l draft) followLineage(g *Group, o *Observed) {
+	newest := o.leader(g).Lineage
+	if newest == "" || newest == g.Lineage {
+		return
+	}
+	former := g.Lineage
+	if g.Lineage = newest; former == "" {
+		return
+	}
+	for i := range g.Members {
+		g.Members[i].Established = false
+	}
+	if m := g.Move; m != nil && m.To != "" {
+		m.Phase, m.ID = Copying, l.Version
+	} else if m != nil && o.member(m.From, g.Name).Lineage == newest { // the member that was to go may be the only one
+		g.Member(m.From).Wish, g.Move = "", nil
+	}
+}
+
+// followMembers takes over the changes that an operator has made in Raft itself (invariant 5).
+func (l draft) followMembers(g *Group, peers []Peer, o *Observed) {
+	for _, p := range peers {
+		if g.Member(p.Node) == nil && l.addListed(g, p.Node, o) {
+			g.Member(p.Node).Established = true
+		}
+	}
+	if g.Provisional {
+		l.confirm(g, peers, o)
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		switch count, votes := instancesOn(peers, m.Node); {
+		case m.Wish == Forget && count > 0:
+			g.keep(m)
+		case m.Removed != 0 || m.Wish != "" || m.Step != 0 || g.Move.involves(m.Node):
+		case count > 0 && (m.Established || votes || m.NonVoter):
+			m.Established, m.NonVoter = true, !votes
+		case m.Established:
+			l.wishAway(g, m, Forget)
+		}
+	}
+}
+
+// instancesOn returns the number of Raft members on a node, and whether one of them votes.
+func instancesOn(peers []Peer, node string) (count int, votes bool) {
+	for _, p := range peers {
+		if p.Node == node {
+			count, votes = count+1, votes || p.Voter
+		}
+	}
+	return count, votes
+}
+
+// repair begins and ends the steps that make a running instance the only Raft member on its node. peers may be nil.
+func (l draft) repair(g *Group, peers []Peer, o *Observed) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		r := o.member(m.Node, g.Name)
+		switch {
+		case m.Removed != 0 || m.Wish.removes() || g.Move.involves(m.Node):
+			m.Step = 0
+		case m.Step != 0 && o.step(g.stepOf(m)).Done:
+			m.Step, m.Wish, m.Established = 0, "", m.Established || m.Held == ""
+		case m.Step != 0:
+			if o.Heard && (m.Held == "" && !g.accepts(r) || o.isLost(g)) {
+				m.Step = 0
+			}
+		case peers == nil || l.repairObstacle(g, m, o) != "":
+		case m.Wish == "" && isSoleInstance(peers, m, r.Instance):
+			m.Held = ""
+		case m.Held != r.Instance:
+			m.Step, m.Held = l.Version, ""
+		}
+	}
+}
+
+func isSoleInstance(peers []Peer, m *Member, instance string) bool {
+	count, _ := instancesOn(peers, m.Node)
+	return count == 1 && slices.Contains(peers, Peer{Node: m.Node, Instance: instance, Voter: !m.NonVoter})
+}
+
+// accepts reports whether a member runs, and is empty or has the broker group's history (invariant 6).
+func (g *Group) accepts(r MemberReport) bool {
+	return r.Instance != "" && (r.Lineage == "" || r.Lineage == g.Lineage)
+}
+
+// repairObstacle says why a member cannot be added to Raft now, or returns "".
+func (l *Layout) repairObstacle(g *Group, m *Member, o *Observed) string {
+	switch node, r := o.Reports[m.Node], o.member(m.Node, g.Name); {
+	case node == nil:
+		return "node " + m.Node + " is not running"
+	case r.Instance == "" && r.Problem != "":
+		return "the member on " + m.Node + " has failed: " + r.Problem
+	case r.Instance == "" || node.Applied < m.Added: // invariant 3
+		return "node " + m.Node + " has not started the member yet"
+	case !g.accepts(r):
+		return "the member on " + m.Node + " has data from before a recovery or restore; run raftmq raft rejoin there"
+	case m.Wish == Add && m.Step == 0:
+		return l.copyingOn(m.Node, o)
+	}
+	return ""
+}
+
+// beginRemoval begins the move that takes the next unwanted member away. Those that do not run go first, so that the
+// others keep their majority.
+func (l draft) beginRemoval(g *Group, o *Observed) {
+	m := cmp.Or(
+		find(g.Members, func(m *Member) bool { return m.Wish == Forget || m.Wish == Remove && !o.hasData(g, m.Node) }),
+		find(g.Members, func(m *Member) bool { return m.Wish == Remove }))
+	if m == nil || g.Move != nil {
+		return
+	}
+	if g.Move = (&Move{Group: g.Name, From: m.Node, Phase: Draining, ID: l.Version}); m.Wish == Forget {
+		g.Move.Phase = Removing
+	}
+}
+
+// hasData reports whether the member on a node runs with a log of the broker group's history.
+func (o *Observed) hasData(g *Group, node string) bool {
+	r := o.member(node, g.Name)
+	return r.LogEnd > 0 && !g.IsOutdated(r.Lineage)
+}
+
+// hasMajority reports whether most of the members on some nodes run with data.
+func (o *Observed) hasMajority(g *Group, nodes []string) bool {
+	return len(slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !o.hasData(g, node) })) > len(nodes)/2
+}
+
+// isLost reports whether a broker group has no leader, and too few voters with data to elect one.
+func (o *Observed) isLost(g *Group) bool {
+	known := o.Reconciles && (o.Complete || o.Heard && g.Lineage != "")
+	return known && g.Creation == nil && o.leader(g).Term == 0 && !o.hasMajority(g, g.voters())
+}
+
+// IsOutdated reports whether a lineage, which may be "", is from before the broker group's last recovery or restore.
+func (g *Group) IsOutdated(lineage string) bool {
+	return lineage != "" && supersedes(g.Lineage, lineage)
+}
