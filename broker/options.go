@@ -77,6 +77,7 @@ type Options struct {
 	BoundaryBytes   int64            // a boundary every so many bytes of log, default 1 GiB (design D13)
 	Retention       time.Duration    // default 72 h; 0 keeps everything
 	RetentionUndo   time.Duration    // for how long a shortened retention can be undone; 0: not at all
+	FeatureLevelMax uint32           // the broker group's feature level does not rise above this; 0: no limit
 	DeleteAt        []time.Duration  // times of day when what is older than Retention goes, each for an hour; none: at once
 	RetentionBytes  int64            // 0: no limit
 	DiskFreeMin     int64            // below this much free space the oldest boundary intervals go, bytes
@@ -209,7 +210,7 @@ func (o *Options) config() *settings.Config {
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
 		KeepUnread: o.KeepUnread, DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
 		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
-		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo,
+		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo, FeatureLevelMax: o.FeatureLevelMax,
 	}
 }
 
@@ -228,13 +229,14 @@ type TransactionTiming struct {
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
-// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt and, for the same Catalog.Group, Catalog.Addresses. It also learns the members that are new in Advertised.
+// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax and,
+// for the same Catalog.Group, Catalog.Addresses. It also learns the members that are new in Advertised.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	next := b.options
 	next.AutoCreateGroup, next.FollowerReads, next.HotBytes = o.AutoCreateGroup, o.FollowerReads, o.HotBytes
 	next.MessageBytesMax, next.AdminAllow, next.DedupWindow = o.MessageBytesMax, o.AdminAllow, o.DedupWindow
-	next.RetentionUndo = o.RetentionUndo
+	next.RetentionUndo, next.FeatureLevelMax = o.RetentionUndo, o.FeatureLevelMax
 	next.Retention, next.RetentionBytes, next.DiskFreeMin, next.DeleteAt = o.Retention, o.RetentionBytes, o.DiskFreeMin, o.DeleteAt
 	next.KeepUnread = o.KeepUnread
 	if o.Catalog.Group == next.Catalog.Group {

@@ -24,7 +24,7 @@ func everything() Config {
 	b.Delay = Delay{"1s 2s", 3 * time.Hour}
 	b.Transaction = Transaction{7 * time.Second, 31 * time.Second, 16}
 	return Config{
-		Cluster: "C", DataDir: "/d", Node: "a", Join: []string{"j:1"},
+		Cluster: "C", DataDir: "/d", Node: "a", Join: []string{"j:1"}, FeatureLevelMax: 12,
 		Namesrv: Namesrv{":1234", []string{"h:1", "i:2"}, "127.0.0.1:4", 2 * time.Second, 3 * time.Second, 4 * time.Second, 5 * time.Second, "", "a secret of the routes", 6 * time.Second, 1, 5000, 32, 3_000_000, 300_000, 500, 128 * KiB, 20_000},
 		Brokers: []Broker{b},
 		Admin:   Admin{"127.0.0.1:9", []string{"10.0.0.0/8"}, "/t", "the-token-0123456789", false},

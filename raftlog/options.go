@@ -68,6 +68,8 @@ type Options struct {
 	// Level is the highest feature level that this program knows (default 1), and GroupLevel returns the one that the group stands at.
 	Level      uint32
 	GroupLevel func() uint32
+	// LevelMax returns the feature level at which this member holds the group, or 0. It may be nil.
+	LevelMax func() uint32
 
 	// AfterRecovery returns the sub-records with which a restored or recovered group continues its log, and their number. They are applied before anything that
 	// a leader of the new group proposes, and may be written again after a crash. nil means none.

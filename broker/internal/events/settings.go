@@ -31,6 +31,7 @@ var reloadable = []struct {
 	{"limits.message_size", func(o *settings.Config) any { return o.MessageBytesMax }},
 	{"topic.dedup_window", func(o *settings.Config) any { return o.DedupWindow }},
 	{"store.retention", func(o *settings.Config) any { return o.Retention }},
+	{"feature_level_max", func(o *settings.Config) any { return o.FeatureLevelMax }},
 	{"store.retention_undo", func(o *settings.Config) any { return o.RetentionUndo }},
 	{"store.retention_size", func(o *settings.Config) any { return o.RetentionBytes }},
 	{"store.disk_free_min", func(o *settings.Config) any { return o.DiskFreeMin }},

@@ -43,6 +43,8 @@ type Config struct {
 	HasTier        bool          // Options.Tier.Store is set
 
 	CatalogAddresses []string // the Raft addresses of the broker group that holds the cluster catalog
+
+	FeatureLevelMax uint32
 }
 
 // SharesAddress reports whether several members all advertise the same address, such as that of a load balancer, which leads to any live member.

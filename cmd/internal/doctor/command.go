@@ -126,6 +126,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	running(cmd.Context(), &r, found, ports, away)
 	accessControl(cmd.Context(), &r, found)
 	reserveTimes(cmd.Context(), &r, found)
+	heldLevel(&r, uint32(c.FeatureLevelMax), found)
 	exposure(&r, &c.Config)
 	privateFiles(&r, vfs.OS(), &c.Config, file, nodes)
 	return r, nil

@@ -79,6 +79,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		BoundaryBytes:     int64(g.Store.BoundarySize),
 		Retention:         g.Store.KeepFor(),
 		DeleteAt:          deleteAt,
+		FeatureLevelMax:   uint32(c.FeatureLevelMax),
 		RetentionUndo:     g.Store.RetentionUndo,
 		RetentionBytes:    int64(g.Store.KeepBytes()),
 		DiskFreeMin:       int64(g.Store.DiskFreeMin),

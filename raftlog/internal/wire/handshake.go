@@ -135,7 +135,7 @@ func decodeHello(b []byte) (hello, error) {
 	h.from, h.to = raft.ServerID(s.string()), raft.ServerID(s.string())
 	h.address = s.string()
 	h.standing = decodeStanding(&s)
-	h.level = levelOf(h.nonce)
+	h.level, h.levelMax = levelOf(h.nonce), levelMaxOf(h.nonce)
 	if err := s.end(); err != nil {
 		return hello{}, fmt.Errorf("%w: hello: %w", errHandshake, err)
 	}
@@ -165,7 +165,7 @@ func decodeChallenge(b []byte) (challenge, error) {
 	copy(c.nonce[:], s.bytes(nonceBytes))
 	c.id = raft.ServerID(s.string())
 	c.standing = decodeStanding(&s)
-	c.level = levelOf(c.nonce)
+	c.level, c.levelMax = levelOf(c.nonce), levelMaxOf(c.nonce)
 	if err := s.end(); err != nil {
 		return challenge{}, fmt.Errorf("%w: challenge: %w", errHandshake, err)
 	}
@@ -185,7 +185,7 @@ func proof(secret []byte, role string, parts ...[]byte) []byte {
 // greet is the dialling side. It returns what the member that answered says of itself, also when it refuses: it has proved that it knows
 // the secret. Deadlines of conn are the caller's.
 func greet(conn net.Conn, secret []byte, h hello) (challenge, error) {
-	h.nonce = newNonce(h.level)
+	h.nonce = newNonce(h.standing)
 	said := h.encode()
 	if err := writeSized(conn, said); err != nil {
 		return challenge{}, err
@@ -237,7 +237,7 @@ func receive(conn net.Conn, secret []byte, introduce func(hello) (challenge, err
 	if err != nil {
 		return hello{}, err
 	}
-	self.nonce = newNonce(self.level)
+	self.nonce = newNonce(self.standing)
 	answered := self.encode()
 	if err := writeSized(conn, answered); err != nil {
 		return hello{}, err

@@ -22,9 +22,11 @@ type Peer struct {
 	asked wait.Bell // for a heartbeat at once
 
 	mu    sync.Mutex
-	good  string          // the address at which it answered last
-	level uint32          // the highest feature level that its program knows; 0: it was not met
-	idle  [purposes]*link // at most one a purpose
+	good  string // the address at which it answered last
+	level uint32 // the highest feature level that its program knows; 0: it was not met
+
+	levelMax uint32          // at which it holds the group, or 0
+	idle     [purposes]*link // at most one a purpose
 	// down is open while the last attempt to reach the peer failed, and nil while it can be reached.
 	down chan struct{}
 	term uint64 // the leadership in which the fields below were learned

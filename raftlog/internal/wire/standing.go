@@ -20,6 +20,8 @@ type standing struct {
 	term    uint64       // Raft's term then
 	commit  offset.Index // what it knows to be committed now
 	level   uint32       // the highest feature level that it knows; it travels in the nonce (level.go)
+
+	levelMax uint32 // at which it holds the group, or 0; in the nonce, too
 }
 
 func appendStanding(b []byte, s standing) []byte {
@@ -47,6 +49,9 @@ const twinWait = 300 * time.Millisecond
 // standing is what this process says of itself now.
 func (n *Network) standing() standing {
 	s := standing{process: n.process, level: n.conf.Level}
+	if n.conf.LevelMax != nil {
+		s.levelMax = n.conf.LevelMax()
+	}
 	s.held, s.term, s.commit = n.member.Standing()
 	return s
 }
@@ -93,6 +98,7 @@ func (p *Peer) adopt(s standing) {
 func (p *Peer) adoptLocked(s standing) {
 	k := &p.promised
 	k.process, k.complaint, p.level = s.process, nil, s.level
+	p.levelMax = s.levelMax
 	k.held, k.term = max(k.held, s.commit), max(k.term, s.term)
 }
 
