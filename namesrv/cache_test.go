@@ -149,7 +149,7 @@ func (h *history) register(broker, topic string, conn uint64) {
 	r, ok := h.last[broker+node]
 	if !ok {
 		r = *reg(broker+node+":1", int64(id), 0, historyTopics...)
-		r.broker, r.node, r.size, r.groupID, r.conn = broker, node, 3, "first", conn
+		r.broker, r.node, r.size, r.claim.Group, r.conn = broker, node, 3, "first", conn
 	}
 	h.term++
 	r.version.state, r.topics, r.scope, r.label = h.term, maps.Clone(r.topics), scopeFull, "v"
@@ -172,11 +172,11 @@ func (h *history) register(broker, topic string, conn uint64) {
 		r.conn = conn
 	case 10: // accepted only while the broker group is empty
 		if g := h.s.mu.table.groups[broker]; g != nil && len(g.members) == 0 {
-			r.cluster, r.groupID = pick(h, historyClusters...), pick(h, "first", "second")
+			r.cluster, r.claim.Group = pick(h, historyClusters...), pick(h, "first", "second")
 		}
 	}
 	if g := h.s.mu.table.groups[broker]; g != nil && len(g.members) > 0 {
-		r.cluster, r.groupID = g.cluster, g.groupID
+		r.cluster, r.claim.Group = g.cluster, g.claim.Group
 	}
 	h.last[broker+node] = r
 	if h.IntN(3) == 0 {

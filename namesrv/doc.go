@@ -20,7 +20,7 @@
 // # Invariants
 //
 //  1. A client never sees two addresses for one id or two ids for one address. Which address of a member it sees depends on its network (client_views.go).
-//  2. Once a leader with a term has registered, no leader with a lower term does, also after the former has expired.
+//  2. Once a leader with a term has registered, no leader of that history with a lower term does, also after the former has expired.
 //  3. While any member of a group is registered, the group's route has id 0: the leader, else its lowest follower, which forwards.
 //  4. Topics come from leaders; a follower only adds its address.
 //  5. "Not ready" is answered only after an empty start, for topics that are not known or may miss a group, and never again once it has ended.
@@ -29,6 +29,7 @@
 //  8. A cached response equals the one that a scan of the table would give. Whatever a route depends on is in cacheKey or cacheVersion, or advances a revision of routeIndex.
 //  9. Once a registration has named a broker group that stores the KV entries, a change is acknowledged only after it is replicated there and visible here, and no
 //     key is called unknown before the entries have arrived.
+//  10. Of the histories that claim a broker name, only members of the best one are registered, in whatever order they arrive (claims.go).
 //
 // # Concurrency
 //

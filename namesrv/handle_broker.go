@@ -55,6 +55,9 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 		}
 		return nil, fmt.Errorf("%s: %w", protocol.RemarkRegister, err)
 	}
+	if len(out.evicted) > 0 {
+		s.logger.Warn("brokers evicted by a better claim to their name", "brokerName", reg.broker, "addresses", out.evicted, "claim", reg.claim)
+	}
 	if out.changed {
 		s.logger.Info("broker registered", "brokerName", reg.broker, "brokerId", reg.id, "address", reg.addr, "term", reg.version.state, "topics", len(reg.topics))
 	}
@@ -66,7 +69,7 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 	if doors > 0 {
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
 	}
-	if reg.groupID != "" {
+	if reg.claim.Group != "" {
 		resp.Ext = resp.Ext.Set(statictopic.Field, "true")
 	}
 	resp.Ext = s.kv.appendStatus(resp.Ext, reg.broker, r.Conn)
@@ -98,7 +101,9 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 		topics:  make(map[string]queues, len(body.Topics)),
 		scope:   scopeOf(r.Ext),
 	}
-	reg.groupID, _ = r.Ext.Get(protocol.RegisterGroupField)
+	if reg.claim, err = claimOf(r.Ext); err != nil {
+		return nil, err
+	}
 	if size, ok := r.Ext.Get(protocol.RegisterMembersField); ok {
 		if reg.size, err = strconv.Atoi(size); err != nil || reg.size < 1 {
 			return nil, fmt.Errorf("%s %.64q is no number of members", protocol.RegisterMembersField, size)
@@ -163,7 +168,7 @@ func scopeOf(fields protocol.Fields) scope {
 
 // own copies the names that the table keeps out of the request's header, which would live as long as they do.
 func (r *registration) own() {
-	for _, name := range []*string{&r.cluster, &r.broker, &r.addr, &r.haAddr, &r.groupID, &r.label, &r.since, &r.node, &r.retired} {
+	for _, name := range []*string{&r.cluster, &r.broker, &r.addr, &r.haAddr, &r.claim.Group, &r.label, &r.since, &r.node, &r.retired} {
 		*name = strings.Clone(*name)
 	}
 }
@@ -199,8 +204,17 @@ func (s *Server) brokerHeartbeat(r *remoting.Request) (*remoting.Command, error)
 	if h.HeartbeatTimeoutMillis > 0 {
 		timeout = s.opts.timeoutOf(h.HeartbeatTimeoutMillis)
 	}
+	claim, err := claimOf(r.Ext)
+	if err != nil {
+		return nil, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if g := s.mu.table.groups[h.BrokerName]; g != nil { // the winner may have a member with the sender's key
+		if err := g.admitClaim(claim); err != nil {
+			return nil, err
+		}
+	}
 	if !s.mu.table.heartbeat(s.clock.Now(), h.BrokerName, senderOf(r, h.BrokerAddr), h.BrokerID, timeout, r.Conn.ID()) {
 		return nil, fmt.Errorf("%w: %s as id %d of %s", errUnknownMember, h.BrokerAddr, h.BrokerID, h.BrokerName)
 	}

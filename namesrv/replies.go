@@ -3,6 +3,7 @@ package namesrv
 import (
 	"errors"
 
+	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -47,6 +48,10 @@ func reply(err error) *remoting.Command {
 		if errors.Is(err, r.err) {
 			resp.Ext = protocol.Fields{{Key: protocol.RegisterRefusedField, Value: r.value}}
 		}
+	}
+	var outranked *outrankedError
+	if errors.As(err, &outranked) {
+		resp.Ext = resp.Ext.Set(identity.ClaimField, outranked.winner.Encode())
 	}
 	var older *olderError
 	if errors.As(err, &older) {

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 	"unique"
+
+	"github.com/raftmq/raftmq/internal/identity"
 )
 
 // table is everything the NameServer knows. It holds no clock, no lock and no socket: time and connection ids are
@@ -37,7 +39,7 @@ type table struct {
 // (design D19) and a follower that comes back first finds the routes of the leader.
 type group struct {
 	name, cluster string
-	groupID       string             // the Raft group's UUID, "" while no member has told it
+	claim         identity.Claim     // of its members, zero while none has told it
 	size          int                // members with an address of their own, dead ones included; 0 while none has told it
 	term          int64              // highest term with which id 0 registered
 	leader        string             // key of the member that registered as id 0 with term
@@ -103,7 +105,7 @@ type registration struct {
 	addr, haAddr    string
 	views           []view
 	id              int64
-	groupID         string
+	claim           identity.Claim
 	size            int // of the group, 0: not said
 	version         version
 	timeout         time.Duration
@@ -121,10 +123,11 @@ func (r *registration) key() string { return keyOf(r.node, r.addr) }
 
 // registered is what the table answers to a registration.
 type registered struct {
-	leaderAddr, leaderHA string // of the live leader, "" if there is none or it is the sender
-	changed              bool   // a member, an id, a term or a set of names changed
-	refusedTopics        int    // new names over the caps
-	full                 error  // the cap that refused them
+	leaderAddr, leaderHA string   // of the live leader, "" if there is none or it is the sender
+	changed              bool     // a member, an id, a term or a set of names changed
+	refusedTopics        int      // new names over the caps
+	evicted              []string // addresses of the members of a history that has lost the name
+	full                 error    // the cap that refused them
 }
 
 var (
@@ -154,13 +157,14 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 	if err := t.admit(g, r); err != nil {
 		return registered{}, err
 	}
+	var evicted []string
 	if g == nil {
 		g = t.addGroup(r)
 	} else if g.another(r) {
-		t.dropGroup(g) // a new group under the name of a dead one: its terms begin anew
+		evicted = t.evict(g) // the terms begin anew
 		g = t.addGroup(r)
 	}
-	out := registered{changed: t.enter(now, g, r)}
+	out := registered{changed: t.enter(now, g, r), evicted: evicted}
 	if r.id == 0 || r.kvGroup != "" && g.byID(0) == nil { // a follower may lag, or run with an older cluster file
 		t.kvGroups.set(g, r.kvGroup)
 	}
@@ -190,7 +194,7 @@ func (t *table) admit(g *group, r *registration) error {
 		return err
 	}
 	if g.another(r) {
-		return r.admitFirst() // admitIdentity has seen that nobody of the old group lives
+		return r.admitFirst() // admitIdentity has seen that the old group is dead or outranked
 	}
 	if err := g.admitTerm(r); err != nil {
 		return err
@@ -232,21 +236,22 @@ func (r *registration) admitFirst() error {
 	return nil
 }
 
-// another reports whether r comes from another Raft group than the one known under its name.
+// another reports whether r comes from another Raft group than the one known under its name, or from a later history of it.
 func (g *group) another(r *registration) bool {
-	return g.groupID != "" && r.groupID != "" && g.groupID != r.groupID
+	return g.claim.Group != "" && r.claim.Group != "" && g.claim.Group != r.claim.Group || r.claim.Outranks(g.claim)
 }
 
-// admitIdentity refuses a broker of another cluster or Raft group while members of the known one live.
+// admitIdentity lets the claims decide. If neither wins, it refuses a broker of another cluster or Raft group while
+// members of the known one live.
 func (g *group) admitIdentity(r *registration) error {
-	if len(g.members) == 0 {
-		return nil
+	if err := g.admitClaim(r.claim); err != nil || len(g.members) == 0 || r.claim.Outranks(g.claim) {
+		return err
 	}
 	if g.cluster != r.cluster {
 		return fmt.Errorf("%w: %s belongs to cluster %s", errConflict, g.name, g.cluster)
 	}
 	if g.another(r) {
-		return fmt.Errorf("%w: %s is Raft group %s", errConflict, g.name, g.groupID)
+		return fmt.Errorf("%w: %s is Raft group %s", errConflict, g.name, g.claim.Group)
 	}
 	return nil
 }
@@ -282,9 +287,7 @@ func (g *group) admitTerm(r *registration) error {
 func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
 	routesChanged := r.size > 0 && g.size != r.size
 	g.cluster = r.cluster
-	if r.groupID != "" {
-		g.groupID = r.groupID
-	}
+	g.noteClaim(r)
 	if r.size > 0 {
 		g.size = r.size
 	}

@@ -46,7 +46,7 @@ func from(since, label string) func(*registration) {
 }
 
 func counted(n int64) func(*registration)     { return func(r *registration) { r.version.counter = n } }
-func ofGroup(uuid string) func(*registration) { return func(r *registration) { r.groupID = uuid } }
+func ofGroup(uuid string) func(*registration) { return func(r *registration) { r.claim.Group = uuid } }
 
 // shown prints the table as clients see it: "g{0:a 1:b} [topics]".
 func shown(t *table) string {

@@ -1,14 +1,41 @@
 package raftlog
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	ids "github.com/raftmq/raftmq/internal/identity"
 )
 
-// recoveredLineage returns the lineage of a group that is recovered from this member.
-func (id *identity) recoveredLineage() hexUUID {
-	return hexUUID(ids.Lineage(id.lineage()).Successor(ids.Recovered, time.Now()))
+// supersededError is ErrSuperseded with the lineage that has replaced the member's.
+type supersededError struct{ successor, reason string }
+
+func (e *supersededError) Error() string { return e.reason }
+func (e *supersededError) Unwrap() error { return ErrSuperseded }
+
+// Supersede quarantines the member and reports true if lineage has replaced its own (design D47). Run then ends with
+// ErrSuperseded. The caller must have proof that lineage is a history of this broker group; toldBy names the source.
+func (n *Node) Supersede(lineage, toldBy string) bool {
+	id, later := n.dir.identity(), ids.ParseLineage(lineage)
+	if !id.hasGroup() || !later.Supersedes(ids.Lineage(id.lineage())) {
+		return false
+	}
+	n.superseded.Do(func() {
+		if n.fate.failed.Err() == nil { // an earlier reason, such as damage, must stay on record
+			n.quarantine(&supersededError{lineage, fmt.Sprintf("%v: it was %s, as %s reports", ErrSuperseded, later.Describe(), toldBy)})
+		}
+	})
+	return true
+}
+
+// recoveredLineage returns a lineage above all that the survivor knows.
+func (s *Survivor) recoveredLineage() hexUUID {
+	origin := ids.Recovered
+	if s.Copy {
+		origin = ids.Copied
+	}
+	return hexUUID(ids.ParseLineage(cmp.Or(s.Successor, s.Lineage)).Successor(origin, time.Now()))
 }
 
 // restoredLineage returns the lineage of a group that is restored from a backup of the lineage source.

@@ -97,8 +97,9 @@ func newDirectory(fsys vfs.FS, dir string, id identity) *directory {
 	return d
 }
 
-// openDirectory locks o.Dir and reads its identity, or makes one if the directory is new.
-func openDirectory(o *Options) (*directory, error) {
+// openDirectory locks o.Dir and reads its identity, or makes one if the directory is new. If successor is not nil,
+// it also opens the directory of a superseded member, and stores there the lineage that has replaced it.
+func openDirectory(o *Options, successor *string) (*directory, error) {
 	if err := smallfile.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, err
 	}
@@ -110,7 +111,7 @@ func openDirectory(o *Options) (*directory, error) {
 	d.lock = lock
 	err = d.load(o)
 	if err == nil {
-		err = d.checkQuarantine()
+		err = d.checkQuarantine(successor)
 	}
 	if err != nil {
 		lock.Close()

@@ -18,6 +18,8 @@ const quarantineFile = "quarantined"
 type quarantineMark struct {
 	Since  time.Time
 	Reason string
+	// Successor is the lineage that has replaced the member's, if that is the reason.
+	Successor string `json:",omitempty"`
 }
 
 // quarantine writes down why the directory must not be used any more, and returns the error with which its member ends. It does not wait longer
@@ -25,7 +27,11 @@ type quarantineMark struct {
 func (d *directory) quarantine(why error, logger hclog.Logger) error {
 	written := make(chan error, 1)
 	go func() {
-		content, err := json.Marshal(quarantineMark{Since: time.Now().UTC().Truncate(time.Second), Reason: why.Error()})
+		mark := quarantineMark{Since: time.Now().UTC().Truncate(time.Second), Reason: why.Error()}
+		if superseded := (*supersededError)(nil); errors.As(why, &superseded) {
+			mark.Successor = superseded.successor
+		}
+		content, err := json.Marshal(mark)
 		if err == nil {
 			err = smallfile.Write(d.fs, path.Join(d.dir, quarantineFile), content)
 		}
@@ -43,8 +49,8 @@ func (d *directory) quarantine(why error, logger hclog.Logger) error {
 	return fmt.Errorf("%w: %w", ErrQuarantined, why)
 }
 
-// checkQuarantine refuses a directory that was quarantined while its member ran.
-func (d *directory) checkQuarantine() error {
+// checkQuarantine refuses a directory that was quarantined while its member ran. successor is that of openDirectory.
+func (d *directory) checkQuarantine(successor *string) error {
 	name := path.Join(d.dir, quarantineFile)
 	content, ok, err := smallfile.Read(d.fs, name)
 	switch {
@@ -57,5 +63,12 @@ func (d *directory) checkQuarantine() error {
 	if err := json.Unmarshal(content, &mark); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrQuarantined, name, err)
 	}
-	return fmt.Errorf("%w since %s: %s", ErrQuarantined, mark.Since.Format(time.RFC3339), mark.Reason)
+	why := errors.New(mark.Reason)
+	if mark.Successor != "" && successor != nil {
+		*successor = mark.Successor
+		return nil
+	} else if mark.Successor != "" {
+		why = &supersededError{mark.Successor, mark.Reason}
+	}
+	return fmt.Errorf("%w since %s: %w", ErrQuarantined, mark.Since.Format(time.RFC3339), why)
 }

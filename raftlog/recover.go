@@ -3,6 +3,7 @@ package raftlog
 import (
 	"errors"
 	"fmt"
+	"path"
 	"sync"
 	"time"
 
@@ -26,6 +27,10 @@ type Survivor struct {
 	LastIndex    offset.Index
 	LastTerm     offset.Term
 	LastAppended time.Time
+	// Lineage is the member's. Successor is the one that has replaced it, or "" (see Node.Supersede).
+	Lineage, Successor string
+	// Copy, set before Recover, is as in BackupReader.
+	Copy bool
 
 	dir   *directory
 	close sync.Once
@@ -38,11 +43,12 @@ func OpenSurvivor(o Options) (*Survivor, error) {
 	if _, err := o.FS.Stat(o.Dir); err != nil {
 		return nil, err
 	}
-	dir, err := openDirectory(&o)
+	var successor string
+	dir, err := openDirectory(&o, &successor)
 	if err != nil {
 		return nil, err
 	}
-	s := &Survivor{dir: dir}
+	s := &Survivor{dir: dir, Lineage: dir.lineage().String(), Successor: successor}
 	if err := s.look(&o); err != nil {
 		dir.Close()
 		return nil, err
@@ -84,11 +90,15 @@ func (s *Survivor) look(o *Options) error {
 // Recover has the member become the only one of its group when it starts next. All that its log holds counts as committed. The other
 // members can no longer talk to it with their present directories; they come back as new instances.
 func (s *Survivor) Recover() error {
-	return s.dir.update(func(id *identity) error {
-		id.Lineage, id.Recovering, id.KeepOffsets = id.recoveredLineage(), true, false
+	err := s.dir.update(func(id *identity) error {
+		id.Lineage, id.Recovering, id.KeepOffsets = s.recoveredLineage(), true, false
 		id.Founding, id.Founders = false, nil // a group that was about to be founded has this member alone, too
 		return nil
 	})
+	if err != nil || s.Successor == "" {
+		return err
+	}
+	return errors.Join(s.dir.fs.Remove(path.Join(s.dir.dir, quarantineFile)), s.dir.fs.SyncDir(s.dir.dir))
 }
 
 // Close releases the directory. It may be repeated.

@@ -50,8 +50,12 @@ func TestAGroupIsRecoveredFromOneMember(t *testing.T) {
 		want = append(want, c.sendTexts("b", 10)...)
 
 		given := []*testNode{c.start("n1"), c.start("n2")} // a majority of the old group
-		c.until("the others form the old group", 10*time.Second, func() bool { return given[0].node.LeaseValid() || given[1].node.LeaseValid() })
-		c.pass(5 * time.Second)
+		c.pass(10 * time.Second)
+		for _, old := range given {
+			if err := old.node.dir.checkQuarantine(nil); !errors.Is(err, ErrSuperseded) || !errors.Is(err, ErrQuarantined) || old.node.fate.failed.Err() == nil {
+				t.Errorf("%s has met the recovered member: %v", old.name, err)
+			}
+		}
 		if now := survivor.node.Status(); !survivor.node.LeaseValid() || now.Term != term {
 			t.Errorf("the old members disturbed it: %+v", now)
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/identity"
 )
 
 // Group has the facts about the nodes of one broker group.
@@ -58,9 +60,9 @@ func CheckNodes(groups []Group) (found []Finding) {
 func checkLeader(g *Group) []Finding {
 	switch l := g.Leader; {
 	case l == nil && g.LeaderHidden:
-	case l == nil || !l.Serving:
+	case l == nil || !l.Serving && !l.isOutranked():
 		return []Finding{NoLeader.Find("group", g.Name)}
-	case len(l.NameServers) > 0 && !l.isRegistered():
+	case len(l.NameServers) > 0 && !l.isRegistered(), l.isOutranked():
 		var reasons []string
 		for _, address := range slices.Sorted(maps.Keys(l.NameServers)) {
 			reasons = append(reasons, address+": "+l.NameServers[address])
@@ -82,6 +84,13 @@ func checkPlacement(g *Group) (found []Finding) {
 		found = append(found, GroupRetiring.Find("group", g.Name))
 	}
 	return found
+}
+
+// isOutranked reports whether a NameServer has given the member's broker name to another broker group.
+func (m *Member) isOutranked() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(m.NameServers)), func(result string) bool {
+		return strings.HasPrefix(result, identity.ErrOutranked.Error())
+	})
 }
 
 func (m *Member) isRegistered() bool {

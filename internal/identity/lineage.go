@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
@@ -62,4 +64,22 @@ func (l Lineage) Generation() uint64 {
 		return 0
 	}
 	return binary.BigEndian.Uint64(l[3:]) & (1<<48 - 1)
+}
+
+// Supersedes reports whether l replaces old, which is a history of the same broker group of the same cluster. A copy
+// replaces nothing.
+func (l Lineage) Supersedes(old Lineage) bool { return l.Origin() != Copied && l.after(old) }
+
+// after orders histories by generation, and by their bytes if they began in the same millisecond.
+func (l Lineage) after(old Lineage) bool {
+	return l.Generation() > 0 && cmp.Or(cmp.Compare(l.Generation(), old.Generation()), bytes.Compare(l[:], old[:])) > 0
+}
+
+// Describe says for people how and when the history began.
+func (l Lineage) Describe() string {
+	how, known := map[Origin]string{Emptied: "started empty", Recovered: "recovered", Restored: "restored", Copied: "copied"}[l.Origin()]
+	if !known {
+		return "founded"
+	}
+	return how + " at " + time.UnixMilli(int64(l.Generation())).UTC().Format(time.RFC3339)
 }

@@ -39,6 +39,7 @@ type Member struct {
 	Workers       *rpc.Workers
 	Auth          *auth.Authorizer
 	ConfirmLeader func(done func(leads bool)) // see raftlog.Node.ConfirmLeader
+	LostName      func() error                // why the member serves no clients: another broker group has won its name
 	Joining       func() bool                 // the broker group is new and has not got the cluster's users and settings yet
 	Audit         func(r *rpc.Request)        // arranges for the change that r makes to be written to the audit log
 }
@@ -155,6 +156,10 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 	}
 	if err := authorize(m.Auth, r); err != nil {
 		r.Fail(err)
+		return
+	}
+	if err := m.LostName(); err != nil && r.Rule.Class != protocol.Peer {
+		r.Fail(rpc.Refuse(rpc.ErrUnavailable, "%v", err))
 		return
 	}
 	now := d.roles.Load()

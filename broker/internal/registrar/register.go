@@ -50,6 +50,7 @@ type Registrar struct {
 	options   *settings.Config
 	Topics    *topicLog
 	KV        *KV
+	Claims    *Claims
 	status    func() raftlog.Status
 	hasLease  func() bool // this member leads, LeaderStart is applied and its lease is valid
 	roles     *replica.Roles
@@ -78,6 +79,7 @@ func New(o *settings.Config, client *Client, st *state.State, settings *settings
 		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lacksStatic: map[string]bool{}, lastID: -1,
 		Joining: func() bool { return false },
 	}
+	g.Claims = &Claims{name: o.Name, uuid: func() string { return status().UUID }, logger: logger, refusals: map[string]*outrankedError{}}
 	g.KV = &KV{registrar: g, state: st}
 	for _, a := range g.addresses {
 		g.wakes = append(g.wakes, wait.NewBell())
@@ -175,6 +177,7 @@ func (g *Registrar) keep(ctx context.Context, i int) {
 			g.barrier.tell(i, changes)
 		}
 		g.note(addr, err)
+		g.Claims.note(addr, err)
 		silent = g.hangUp(addr, silent, err)
 		var ended <-chan struct{} // of the connection
 		switch {
@@ -255,7 +258,7 @@ func (g *Registrar) tell(ctx context.Context, ns *nameServer) error {
 		return errNotYet
 	}
 	tell, limit := g.heartbeat, registerTimeout
-	if ns.registered.IsZero() || ns.kvGroup != g.KV.group() || time.Since(ns.registered) >= g.options.RegisterInterval {
+	if ns.registered.IsZero() || ns.kvGroup != g.KV.group() || ns.claim.Cluster != g.Claims.Cluster() || time.Since(ns.registered) >= g.options.RegisterInterval {
 		tell, limit = g.register, registerTimeout+time.Duration(g.Topics.state.TopicCount())*registerTopicTime
 	}
 	call, cancel := context.WithTimeout(ctx, limit)

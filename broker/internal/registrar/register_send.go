@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/internal/statictopic"
@@ -34,6 +35,8 @@ type nameServer struct {
 	withdrawn   bool      // this withdrawn member has unregistered there
 	lastContact time.Time // when a request from this member may last have reached it
 
+	claim identity.Claim // of the last registration
+
 	kvGroup   string // the namesrvkv.GroupField of the last registration
 	servesKV  bool   // it wants the key-value configuration from this broker group
 	hasKV     bool   // it was sent the key-value configuration in this term
@@ -45,7 +48,7 @@ func (n *nameServer) reset() { *n = nameServer{addr: n.addr, lastContact: n.last
 // register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since the version it has, whichever leader
 // sent that, and a follower sends none. Any other NameServer gets all topics.
 func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term uint64) error {
-	ns.kvGroup = g.KV.group()
+	ns.kvGroup, ns.claim = g.KV.group(), g.Claims.own()
 	if ns.term != term {
 		if err := g.queryVersion(ctx, ns, id, term); err != nil {
 			return err
@@ -107,7 +110,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	}
 	group := g.status()
 	ext := header.AppendFields(nil).Set(protocol.RegisterGroupField, group.UUID).Set(protocol.RegisterTopicsField, scope).
-		Set(protocol.RegisterMembersField, strconv.Itoa(len(group.Members)))
+		Set(protocol.RegisterMembersField, strconv.Itoa(len(group.Members))).Set(identity.ClaimField, ns.claim.Encode())
 	label := VersionLabel(version)
 	if ns.incremental && id == 0 {
 		ext = ext.Set(protocol.RegisterTableField, label)
@@ -163,7 +166,7 @@ func (g *Registrar) heartbeat(ctx context.Context, ns *nameServer, id int64, _ u
 	header := protocol.BrokerHeartbeatHeader{
 		ClusterName: o.Cluster, BrokerAddr: o.Advertise, BrokerName: o.Name, BrokerID: id, HeartbeatTimeoutMillis: g.expiry().Milliseconds(),
 	}
-	_, err := g.client.call(ctx, ns.addr, protocol.CodeBrokerHeartbeat, header.AppendFields(nil), nil)
+	_, err := g.client.call(ctx, ns.addr, protocol.CodeBrokerHeartbeat, header.AppendFields(nil).Set(identity.ClaimField, ns.claim.Encode()), nil)
 	return err
 }
 
@@ -211,6 +214,10 @@ var errNeedFull = errors.New("the whole table is needed")
 func responseError(resp *remoting.Command) error {
 	if why, _ := resp.Ext.Get(protocol.RegisterRefusedField); why == protocol.RefusedNeedFull {
 		return fmt.Errorf("%w: %s", errNeedFull, rpc.Truncate(resp.Remark))
+	}
+	text, _ := resp.Ext.Get(identity.ClaimField)
+	if winner, err := identity.ParseClaim(text); err == nil {
+		return &outrankedError{winner, time.Now()}
 	}
 	return fmt.Errorf("name server answered %d: %s", resp.Code, rpc.Truncate(resp.Remark))
 }

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,6 +130,9 @@ func (ms *members) advise(m *member, err error) error {
 		return err
 	}
 	g := m.currentGroup()
+	if errors.Is(err, raftlog.ErrSuperseded) {
+		return fmt.Errorf("%w\nits data is unchanged; set that aside and join the others with: %s --group %s", err, cmp.Or(ms.rejoin, "raftmq raft rejoin"), g.Name)
+	}
 	if ms.rejoin == "" || len(g.Peers) < 2 {
 		return fmt.Errorf("%w\nnothing was changed in %s, and this broker group has no other member to restore from: restore a backup, or move the directory away to start empty", err, ms.process.config.MemberDir(ms.node, g.Name))
 	}

@@ -131,7 +131,7 @@ func (n *Network) judge(h hello) (verdictCode, string) {
 	case lineage == (commitlog.UUID{}):
 		return verdictUnavailable, "this member waits to be added"
 	case h.lineage != lineage:
-		return verdictWrongLineage, "the groups have the same name and are not the same: one was founded or recovered without the other"
+		return verdictWrongLineage, "the groups have the same name and are not the same: one was founded or recovered without the other" + lineageLabel + lineage.String()
 	case n.refuses(h.purpose), h.purpose.raft() && n.current.Load() == nil:
 		return verdictUnavailable, "not ready"
 	}

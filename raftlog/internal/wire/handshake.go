@@ -217,6 +217,8 @@ func greet(conn net.Conn, secret []byte, h hello) (challenge, error) {
 		err := verdictErrors[code]
 		if err == nil {
 			err = errHandshake
+		} else if code == verdictWrongLineage {
+			err = withLineage(err, reason)
 		}
 		return c, fmt.Errorf("%s: %s: %w", c.id, reason, err)
 	}
