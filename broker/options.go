@@ -230,7 +230,7 @@ type TransactionTiming struct {
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
 // Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax and,
-// for the same Catalog.Group, Catalog.Addresses. It also learns the members that are new in Advertised.
+// for the same Catalog.Group, Catalog.Addresses. It also learns the other members' Advertised and ClientViews.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	next := b.options
@@ -242,9 +242,8 @@ func (b *Broker) Reload(o Options) error {
 	if o.Catalog.Group == next.Catalog.Group {
 		next.Catalog.Addresses = o.Catalog.Addresses
 	}
-	next.Advertised = map[string]string{}
-	maps.Copy(next.Advertised, o.Advertised)
-	maps.Copy(next.Advertised, b.live.Load().Advertised)
+	next.Advertised = withOthers(b.live.Load().Advertised, o.Advertised, next.Node)
+	next.ClientViews = withOthers(b.live.Load().ClientViews, o.ClientViews, next.Node)
 	next.EnsureDefaults()
 	if err := next.Validate(); err != nil {
 		return err
@@ -260,4 +259,15 @@ func (b *Broker) Reload(o Options) error {
 		m.events.RecordReload(before, after)
 	}
 	return nil
+}
+
+// withOthers returns known with the entries of told, but keeps a known entry of the member self.
+func withOthers[T any](known, told map[string]T, self string) map[string]T {
+	all := map[string]T{}
+	maps.Copy(all, known)
+	maps.Copy(all, told)
+	if own, ok := known[self]; ok {
+		all[self] = own
+	}
+	return all
 }

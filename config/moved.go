@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +14,7 @@ import (
 // moved is what a Config with a layout was made of.
 type moved struct {
 	file   Config
-	nodes  []string // of the file
+	nodes  []string // those whose addresses come from the file
 	layout *layout.Layout
 }
 
@@ -71,9 +72,25 @@ func (l *Loaded) WithLayout(next *layout.Layout) *Loaded {
 	return &with
 }
 
+// WithRegistered is WithLayout for the layout of a running cluster: the addresses that nodes have registered replace
+// those of the file, except for the node self. It is for the raftmq program only.
+func (l *Loaded) WithRegistered(next *layout.Layout, self string) *Loaded {
+	with := *l
+	with.Config = l.arrange(next, func(node string) bool {
+		n := next.Node(node)
+		return node != self && n != nil && n.Registered
+	})
+	return &with
+}
+
 // withLayout lets the layout say which members run where. The file still has all settings, the addresses of the peers that it lists, and what the layout does
 // not know. A broker group that is only in the layout has the settings of the first one.
 func (c Config) withLayout(l *layout.Layout) Config {
+	return c.arrange(l, func(string) bool { return false })
+}
+
+// arrange is withLayout, but ignores the file's addresses of the registered nodes.
+func (c Config) arrange(l *layout.Layout, isRegistered func(node string) bool) Config {
 	if c.moved != nil {
 		c = c.moved.file
 	}
@@ -81,7 +98,7 @@ func (c Config) withLayout(l *layout.Layout) Config {
 		return c
 	}
 	file := c
-	c.moved, c.Brokers = &moved{file, file.Nodes(), l}, slices.Clone(file.Brokers)
+	c.moved, c.Brokers = &moved{file, slices.DeleteFunc(file.Nodes(), isRegistered), l}, slices.Clone(file.Brokers)
 	for i := range l.Groups {
 		g := &l.Groups[i]
 		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.Name == g.Name })
@@ -93,20 +110,16 @@ func (c Config) withLayout(l *layout.Layout) Config {
 		if g.Retired && at > 0 {
 			c.Brokers = slices.Delete(c.Brokers, at, at+1)
 		} else {
-			c.Brokers[at].place(g)
+			c.Brokers[at].place(g, c.moved)
 		}
 	}
 	return c
 }
 
-func (b *Broker) place(g *layout.Group) {
+func (b *Broker) place(g *layout.Group, from *moved) {
 	var peers []Peer
 	for _, m := range g.Running() {
-		if listed := b.Peer(m.Node); listed != nil {
-			peers = append(peers, *listed)
-		} else {
-			peers = append(peers, Peer{ID: m.Node, Raft: m.Raft, Client: m.Client, Listen: m.Listen})
-		}
+		peers = append(peers, from.peer(m, b.Peer(m.Node)))
 	}
 	for _, p := range b.Peers {
 		if g.Member(p.ID) == nil {
@@ -118,6 +131,60 @@ func (b *Broker) place(g *layout.Group) {
 	}
 }
 
+// peer returns the peer block of a member. listed is the one in the file, or nil.
+func (from *moved) peer(m layout.Member, listed *Peer) Peer {
+	p := Peer{ID: m.Node}
+	switch n := from.layout.Node(m.Node); {
+	case !slices.Contains(from.nodes, m.Node):
+	case listed != nil:
+		p = *listed
+		m.Raft, m.Client, m.Listen, m.Views = p.Raft, p.Client, p.Listen, layout.ViewsOf(maps.Collect(p.Views.All()))
+	case n != nil:
+		host, raftHost := from.file.NodeHosts(m.Node)
+		m.Rehost(n, host, raftHost)
+	}
+	p.Raft, p.Client, p.Listen, p.Views = m.Raft, m.Client, m.Listen, TableOf(from.layout.MemberViews(&m))
+	return p
+}
+
+// NodeHosts returns the hosts at which clients and other nodes reach a node's first member, if it has one.
+func (c *Config) NodeHosts(node string) (host, raftHost string) {
+	for i := range c.Brokers {
+		if p := c.Brokers[i].Peer(node); p != nil {
+			raftHost, _, _ = SplitAddress(p.Raft) // validated
+			if host, _, _ = SplitAddress(p.Client); c.Brokers[i].OneAddress() {
+				host = raftHost
+			}
+			break
+		}
+	}
+	return host, raftHost
+}
+
+// RaftAddresses returns where the members of a broker group may be. Where the file and the layout differ it has both
+// addresses, because the file may be stale, or a node may not have registered its new address yet.
+func (c *Config) RaftAddresses(group string) (all []string) {
+	add := func(address string) {
+		if !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	l := c.Layout()
+	for _, brokers := range [][]Broker{c.Brokers, c.withLayout(l).Brokers} {
+		if at := slices.IndexFunc(brokers, func(b Broker) bool { return b.Name == group }); at >= 0 {
+			for _, p := range brokers[at].Peers {
+				add(p.Raft)
+			}
+		}
+	}
+	if l != nil && l.Group(group) != nil {
+		for _, m := range l.Group(group).Running() {
+			add(m.Raft)
+		}
+	}
+	return all
+}
+
 // placed says where the addresses of a node come from if there is a layout: from the file, or from the node's entry in the layout. They must not depend on
 // which members the node has.
 func (c *Config) placed(node string) (file *Config, added *layout.Node) {
@@ -127,7 +194,12 @@ func (c *Config) placed(node string) (file *Config, added *layout.Node) {
 	case slices.Contains(c.moved.nodes, node):
 		return &c.moved.file, nil
 	}
-	return nil, c.moved.layout.Node(node)
+	added = c.moved.layout.Node(node)
+	if slices.ContainsFunc(c.moved.file.Groups(node), func(g *Broker) bool { return g.Peer(node).Listen != "" }) {
+		added = new(*added)
+		added.Host = added.RaftHost // see hostOf
+	}
+	return nil, added
 }
 
 // layoutNodes returns the nodes of the layout, including those without a member.

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"runtime/pprof"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
 
 // nodeHandler serves the status of this node and of the others, and draining.
@@ -21,6 +23,7 @@ type nodeHandler struct {
 	started    time.Time
 	nameServer string
 	admins     func() []string
+	layout     func() *layout.Layout
 }
 
 func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {

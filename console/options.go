@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -59,4 +60,6 @@ type Options struct {
 	Pprof   bool
 	Version string
 	Logger  hclog.Logger // nil: none
+	// Layout returns the node's copy of the cluster's layout, or nil. It is for the raftmq program only.
+	Layout func() *layout.Layout
 }

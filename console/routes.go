@@ -30,6 +30,7 @@ func (h *handlers) api() []route {
 		{method: get, path: "/v1/session", requires: anyUser(), serve: h.session.getSession, summary: "Verify the token and the user of the request", answer: Session{}},
 		{method: get, path: "/v1/cluster", requires: view.diagnose(), serve: h.nodes.getProcess, summary: "List the members that this node runs", answer: Process{}},
 		{method: get, path: nodesPath, requires: view.diagnose(), serve: h.nodes.getNodes, summary: "The members of all processes whose admin ports answer", answer: Nodes{}},
+		{method: get, path: layoutPath, requires: view.diagnose(), serve: h.nodes.getLayout, summary: "Get this node's copy of the layout, in an internal format"},
 		{method: get, path: healthPath, requires: view.diagnose(), serve: h.findings.getHealth, summary: "List the problems of the nodes and of all broker groups; parameters override thresholds. With consumer= only those of a consumer group; with merge=true one finding for all broker groups that share it", answer: health.Report{}, query: append([]string{"consumer", "merge"}, thresholdParameters...)},
 		{method: get, path: "/v1/summary", requires: filtered(), serve: h.summary.getSummary, summary: "Count the topics and consumer groups of all broker groups, and list the busiest and those with the largest lag", answer: summary{}},
 		{method: get, path: "/v1/nameservers", requires: view.diagnose(), serve: h.nameServers.getNameServers, summary: "Compare the routes of all NameServers, for a topic or for all broker groups", answer: NameServers{}, query: []string{"topic"}},

@@ -40,13 +40,13 @@ const resolveInterval = time.Minute
 
 // ResolveClientViews keeps the member addresses for each network of config.ClientViews up to date until ctx ends. Requests never wait for it, because a
 // DNS server may not respond.
-func (d *Dispatcher) ResolveClientViews(ctx context.Context, config *settings.Config) {
-	if len(config.ClientViews) == 0 {
+func (d *Dispatcher) ResolveClientViews(ctx context.Context, config func() *settings.Config) {
+	if len(config().ClientViews) == 0 {
 		return
 	}
 	tick := time.NewTicker(resolveInterval)
 	defer tick.Stop()
-	for known := d.resolveViews(ctx, config, nil); ; known = d.resolveViews(ctx, config, known) {
+	for known := d.resolveViews(ctx, config(), nil); ; known = d.resolveViews(ctx, config(), known) {
 		d.hosts.Store(&known)
 		select {
 		case <-ctx.Done():

@@ -58,6 +58,8 @@ type Options struct {
 	// Identify completes each report with the node's identity. Accept may refuse an answer. Both are optional.
 	Identify func(*layout.Report)
 	Accept   func(*layout.Answer) error
+
+	Own *layout.Registration // the addresses with which the node has started; optional
 }
 
 // Agent follows the layout on one node.
@@ -73,6 +75,8 @@ type Agent struct {
 	unsaved atomic.Value  // a string: layout.Report.Problem
 	applied atomic.Uint64 // layout.Report.Applied
 	drained sync.Map      // by broker group, layout.MemberReport.Drained
+
+	registered atomic.Pointer[time.Time] // when the layout last had Options.Own
 }
 
 // New returns an agent. It starts nothing.
@@ -142,6 +146,7 @@ func (a *Agent) report() *layout.Report {
 	if a.host == nil {
 		return r
 	}
+	r.Own = a.registration()
 	if room, known := a.Room(); known {
 		r.Room = &room
 	}

@@ -40,7 +40,9 @@ type Admin struct {
 	localOnly  bool
 	tokenFile  string
 	needsToken bool
-	skipped    error // why a source of credentials was not used
+	skipped    error          // why a source of credentials was not used
+	current    *config.Loaded // see Current
+	ports      []string       // of current
 }
 
 // Add adds the flags of AddPorts and --group.
@@ -163,6 +165,10 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 	if a.discovers() {
 		return a.discover(cmd.Context(), credentials)
 	}
+	_, c, _ := a.Current(cmd.Context()) // known has reported an error that matters
+	if a.current != nil {
+		start = a.ports
+	}
 	f := credentials.LookAt(cmd.Context(), start)
 	if len(f.Members) == 0 && len(f.Retired) > 0 {
 		return nil, fmt.Errorf("the nodes that answer have only retired broker groups: %s", strings.Join(f.Retired, ", "))
@@ -171,14 +177,12 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 		return nil, a.unanswered(f)
 	}
 	if len(f.Retired) > 0 && len(f.Silent) > 0 && len(a.Addresses) == 0 { // the file may list nodes that only retired broker groups had
-		if _, c, _ := a.Configuration(); c != nil {
+		if c != nil {
 			f = credentials.LookAt(cmd.Context(), AdminAddresses(WithoutRetired(&c.Config, f)))
 		}
 	}
-	if a.Settings.File != "" || a.Dir != "" { // the file may have broker groups that the nodes do not know yet
-		if _, c, err := a.Configuration(); err == nil {
-			f.Known = append(f.Known, groupNames(&c.Config)...)
-		}
+	if c != nil && (a.Settings.File != "" || a.Dir != "") { // the file may have broker groups that the nodes do not know yet
+		f.Known = append(f.Known, groupNames(&c.Config)...)
 	}
 	return f, nil
 }

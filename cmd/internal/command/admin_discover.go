@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console"
@@ -16,13 +17,30 @@ import (
 
 // discover is Look for -n. The admin ports are not trusted with the token, because the user has not named them.
 func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) (*console.Nodes, error) {
-	ports, groups, err := a.registeredPorts(ctx)
+	ports, groups, err := registeredPorts(ctx, &Client{Env: a.Settings.Env, Namesrv: a.Namesrv, credentials: a.User}, "", ClientTimeout)
 	if err != nil {
 		return nil, err
 	}
-	// A loopback or default address may be the admin port of another cluster, so a port counts only if it serves the broker that it was found for.
+	confirmed, failures := confirmPorts(ctx, ports, credentials)
+	if len(confirmed) == 0 {
+		return nil, errors.Join(fmt.Errorf("no admin port was found through NameServer %s:\n  %s\nspecify one with --admin HOST:PORT, or a cluster file with -c",
+			a.Namesrv, strings.Join(failures, "\n  ")), a.skipped)
+	}
+	found := credentials.LookAt(ctx, confirmed)
+	if len(found.Members) == 0 {
+		return nil, a.unanswered(found)
+	}
+	found.Known = append(found.Known, groups...)
+	for _, group := range found.Unseen() {
+		found.Silent = append(found.Silent, fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.Namesrv))
+	}
+	return found, nil
+}
+
+// confirmPorts returns the admin ports that serve the broker that they were found for. A loopback or default address
+// may be the admin port of another cluster.
+func confirmPorts(ctx context.Context, ports map[string]adminPort, credentials *console.Credentials) (confirmed, failures []string) {
 	var mu sync.Mutex
-	var confirmed, failures []string
 	var wg sync.WaitGroup
 	for broker, port := range ports {
 		wg.Go(func() {
@@ -39,33 +57,20 @@ func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) 
 	wg.Wait()
 	slices.Sort(confirmed)
 	slices.Sort(failures)
-	if len(confirmed) == 0 {
-		return nil, errors.Join(fmt.Errorf("no admin port was found through NameServer %s:\n  %s\nspecify one with --admin HOST:PORT, or a cluster file with -c",
-			a.Namesrv, strings.Join(failures, "\n  ")), a.skipped)
-	}
-	found := credentials.LookAt(ctx, slices.Compact(confirmed))
-	if len(found.Members) == 0 {
-		return nil, a.unanswered(found)
-	}
-	found.Known = append(found.Known, groups...)
-	for _, group := range found.Unseen() {
-		found.Silent = append(found.Silent, fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.Namesrv))
-	}
-	return found, nil
+	return slices.Compact(confirmed), failures
 }
 
 // registeredPorts maps the client address of every registered broker to its admin port. names are the broker groups that are registered or expected.
-func (a *Admin) registeredPorts(ctx context.Context) (ports map[string]adminPort, names []string, err error) {
+func registeredPorts(ctx context.Context, f *Client, cluster string, timeout time.Duration) (ports map[string]adminPort, names []string, err error) {
 	ports = map[string]adminPort{}
-	f := Client{Env: a.Settings.Env, Namesrv: a.Namesrv, credentials: a.User}
 	err = f.Connect(func(c *client.Client) error {
-		listCtx, cancel := WithTimeout(ctx, ClientTimeout)
+		listCtx, cancel := WithTimeout(ctx, timeout)
 		defer cancel()
-		groups, err := c.Admin().Cluster(listCtx, "")
+		groups, err := c.Admin().Cluster(listCtx, cluster)
 		if err != nil {
 			return err
 		}
-		if names, err = c.Admin().Absent(listCtx, ""); err != nil {
+		if names, err = c.Admin().Absent(listCtx, cluster); err != nil {
 			return err
 		}
 		var brokers []string

@@ -32,6 +32,7 @@ type Client struct {
 	context     contextFlag
 	settings    Settings
 	credentials Credentials
+	login       *Login // replaces credentials
 }
 
 // Add adds the flags of AddCluster and --timeout.
@@ -81,6 +82,9 @@ func (f *Client) AddBroker(cmd *cobra.Command) {
 
 // Login is the user who sends the requests.
 func (f *Client) Login() (Login, error) {
+	if f.login != nil {
+		return *f.login, nil
+	}
 	c, err := f.activeContext()
 	if err != nil {
 		return Login{}, err

@@ -68,7 +68,7 @@ The exit code is 3 if a check fails. Warnings do not affect it.`,
 // examine looks at the machine, if there is a cluster file, and at the members that run.
 func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, node string) (report, error) {
 	r := report{}
-	file, c, err := admin.Configuration()
+	file, c, err := admin.Current(cmd.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ func newList(env command.Environment) *cobra.Command {
 
 func newAdd(env command.Environment) *cobra.Command {
 	f, node := &flags{}, &layout.Node{}
+	var views []string
 	cmd := &cobra.Command{
 		Use:   "add NODE",
 		Short: "Add a node to the cluster, or set the zone of a node",
@@ -46,7 +47,11 @@ func newAdd(env command.Environment) *cobra.Command {
 other nodes. raftmq cluster balance then moves members to it.
 
 A member gets the ports that its broker group has on the other nodes, or the next free ones in steps of 10.
-For a node that is in the cluster already, the command sets the zone.`,
+For a node that is in the cluster already, the command sets the zone and the client views.
+
+If the members of a broker group have client_views, a node needs a --client-view for each of those networks
+before it gets a member. Without PORT, those clients use the members' own ports. PORT is for a member of the
+first broker group, and the other members' ports keep their distance from it. NETWORK= deletes a view.`,
 		Example: "  raftmq node add n3 --host 10.0.0.13 --zone b -c cluster.hcl\n  raftmq node add n0 --zone a -c cluster.hcl",
 		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,7 +61,14 @@ For a node that is in the cluster already, the command sets the zone.`,
 					return err
 				}
 			}
+			var err error
+			if node.Views, err = layout.ParseViews(views); err != nil {
+				return command.Usagef("--client-view: %w", err)
+			}
 			return f.run(cmd, layout.Command{AddNode: node}, func(_ *session, status *layout.Status) error {
+				if err := confirmViews(cmd, node, status); err != nil {
+					return err
+				}
 				printNodes(cmd.OutOrStdout(), status.Nodes)
 				if node.Host != "" {
 					fmt.Fprintf(cmd.OutOrStdout(), "\nstart it with: raftmq broker -c FILE --node %s --join %s\nthen run: raftmq cluster balance\n", node.Name, strings.Join(status.Join, ","))
@@ -68,8 +80,27 @@ For a node that is in the cluster already, the command sets the zone.`,
 	cmd.Flags().StringVar(&node.Host, "host", "", "`HOST` at which clients and other nodes reach the node")
 	cmd.Flags().StringVar(&node.RaftHost, "raft-host", "", "`HOST` for Raft, if it differs from --host")
 	cmd.Flags().StringVar(&node.Zone, "zone", "", "failure `ZONE`, such as a rack; the members of a broker group are spread over the zones")
+	cmd.Flags().StringSliceVar(&views, "client-view", nil, "address of the node for the clients in a network, as `NETWORK=HOST[:PORT]`; can be repeated")
 	cmd.Flags().IntVar(&node.Port, "port", 0, "use the ports from `PORT` on, 10 for each member, instead of the usual ones")
 	return f.add(cmd, env)
+}
+
+// confirmViews returns an error if the catalog's leader has ignored the client views of a node.
+func confirmViews(cmd *cobra.Command, asked *layout.Node, status *layout.Status) error {
+	for _, n := range status.Nodes {
+		if n.Name != asked.Name || asked.Views == "" {
+			continue
+		}
+		for network, address := range asked.Views.Map() {
+			if n.Views[network] != address {
+				return fmt.Errorf("%s has no client views: --client-view needs release 0.8 on all nodes; run the command again after the upgrade", n.Name)
+			}
+		}
+		if len(n.Groups) > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "the members that already run on %s get changed client views when the node restarts\n", n.Name)
+		}
+	}
+	return nil
 }
 
 func newRemove(env command.Environment) *cobra.Command {

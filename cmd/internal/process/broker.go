@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
 
 // RunBroker serves as the members of node until ctx ends, a signal asks for it or all members have failed. rejoin is the command that brings a damaged member back.
@@ -212,6 +213,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.AdminOf = func(group, other string) string { return p.configOf(group).AdminFrom(node, other) }
 	o.Groups, o.PeersOf, o.AddressesOf = p.groups, p.peersOf, m.addressesOf
 	o.Admins = func() []string { return adminPorts(p.current(), node) }
+	o.Layout = func() *layout.Layout { return p.current().Layout() }
 	o.Placed = func(group, node string) bool { return isPlaced(p.current().Layout(), group, node) }
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil

@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"errors"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -26,7 +27,7 @@ func (p *process) current() *config.Loaded {
 // withLayout returns c with the newest layout. A process without an agent has the one that c was loaded with.
 func (p *process) withLayout(c *config.Loaded) *config.Loaded {
 	if moved := p.moved.Load(); moved != nil {
-		return c.WithLayout(moved.Layout())
+		return c.WithRegistered(moved.Layout(), moved.Node)
 	}
 	return c
 }
@@ -86,18 +87,15 @@ func (m *member) isMovingAway() bool {
 func fileLayout(c *config.Loaded) *layout.Layout {
 	l := &layout.Layout{NameServers: c.Namesrv.Addrs}
 	for _, name := range c.Nodes() {
-		g := c.Groups(name)[0]
-		peer, n := g.Peer(name), layout.Node{Name: name, Admin: c.AdminAddress(name), GRPC: c.GRPCAddress(name), State: layout.Active}
-		n.RaftHost, _, _ = config.SplitAddress(peer.Raft) // validated
-		if n.Host, _, _ = config.SplitAddress(peer.Client); g.OneAddress() {
-			n.Host = n.RaftHost
-		}
+		n := layout.Node{Name: name, Admin: c.AdminAddress(name), GRPC: c.GRPCAddress(name), State: layout.Active}
+		n.Host, n.RaftHost = c.NodeHosts(name)
 		l.Nodes = append(l.Nodes, n)
 	}
 	for _, g := range c.Brokers {
 		group := layout.Group{Name: g.Name}
 		for _, p := range g.Peers {
-			group.Members = append(group.Members, layout.Member{Node: p.ID, Raft: p.Raft, Client: p.Client, Listen: p.Listen})
+			views := layout.ViewsOf(maps.Collect(p.Views.All()))
+			group.Members = append(group.Members, layout.Member{Node: p.ID, Raft: p.Raft, Client: p.Client, Listen: p.Listen, Views: views})
 		}
 		l.Groups = append(l.Groups, group)
 	}
@@ -120,15 +118,11 @@ func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 	first := catalogOptions(&p.config.Config)
 	client := broker.NewCatalogClient(func() broker.CatalogOptions {
 		now, c := first, p.withLayout(p.lastRead())
-		now.Addresses = slices.Clone(c.Join)
-		if g := groupOf(c, first.Group); g != nil {
-			for _, peer := range slices.Backward(g.Peers) {
-				now.Addresses = slices.Insert(now.Addresses, 0, peer.Raft)
-			}
-		}
+		now.Addresses = append(c.RaftAddresses(first.Group), c.Join...)
 		return now
 	}, p.dial())
 	o.Exchange = client.Report
+	o.Own = layout.RegistrationOf(fileLayout(p.config.WithLayout(nil)), node)
 	o.Disks = &p.disks
 	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
 	a = agent.New(o)
@@ -197,7 +191,9 @@ func (h *addedMembers) Update(l *layout.Layout) {
 	if old := p.current().Layout(); old != nil && old.Has(h.node) && !l.Has(h.node) {
 		p.logger.Info("this node has been removed from the cluster, and can be stopped")
 	}
-	p.moved.Store(p.config.WithLayout(l))
+	next := p.config.WithRegistered(l, h.node)
+	next.Node = h.node
+	p.moved.Store(next)
 	placements := placementsOf(p)
 	for _, m := range h.list() {
 		m.setPlacement(placements[m.group.Name])

@@ -93,9 +93,7 @@ func catalogOptions(c *config.Config) broker.CatalogOptions {
 	first := &c.Brokers[0]
 	o := broker.CatalogOptions{Group: first.Name}
 	o.Secret, _ = first.Raft.LoadSecret()
-	for _, p := range first.Peers {
-		o.Addresses = append(o.Addresses, p.Raft)
-	}
+	o.Addresses = c.RaftAddresses(first.Name)
 	return o
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -87,15 +88,25 @@ func (o *memberFlags) resolveNode(cmd *cobra.Command, args []string) (*localMemb
 	if err := r.cluster(o); err != nil {
 		return nil, err
 	}
+	var err error
+	if r.credentials, err = o.admin.Credentials(); err != nil {
+		return nil, err
+	}
+	own := &config.Loaded{Config: *r.config}
+	own.Node = r.node // whose addresses in the file may be new
+	current, ports := command.Locate(cmd.Context(), own, r.credentials, o.admin.Settings.Env)
+	r.config = &current.Config
 	if r.node == "" {
 		return nil, command.Usagef("no node specified; available: %s", strings.Join(r.config.Nodes(), ", "))
 	}
 	if len(r.addresses) == 0 {
-		r.addresses = command.AdminAddresses(r.config)
+		r.addresses = ports
 	}
-	var err error
-	if r.credentials, err = o.admin.Credentials(); err != nil || r.dev == nil || r.credentials.Token != "" {
-		return r, err
+	if r.config.Layout() != nil && !slices.Contains(own.Nodes(), r.node) {
+		r.start += " --join " + strings.Join(r.config.RaftAddresses(r.config.Brokers[0].Name), ",")
+	}
+	if r.dev == nil || r.credentials.Token != "" {
+		return r, nil
 	}
 	if err := r.dev.EnsureToken(); err != nil { // a node that this command starts gets it
 		return nil, err

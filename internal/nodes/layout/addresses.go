@@ -112,7 +112,7 @@ func (l *Layout) newMember(g *Group, n *Node) Member {
 	for used[raft] || raft == client || raft == client-vipOffset {
 		raft += portStride
 	}
-	m := Member{Node: n.Name, Raft: join(n.RaftHost, raft), Client: join(n.Host, client)}
+	m := Member{Node: n.Name, Raft: join(n.RaftHost, raft), Client: join(n.Host, client), Views: g.sharedViews()}
 	if running := g.Running(); len(running) > 1 && running[0].Client == running[1].Client {
 		m.Client, m.Listen = running[0].Client, join("", client)
 	}

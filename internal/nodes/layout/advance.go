@@ -15,6 +15,7 @@ func Advance(l *Layout, o *Observed) *Layout {
 }
 
 func (l *Layout) advance(o *Observed) {
+	l.register(o)
 	l.retire(o)
 	for i := range l.Groups {
 		if g := &l.Groups[i]; g.Move != nil {

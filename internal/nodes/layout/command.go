@@ -164,7 +164,9 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	var err error
 	switch {
 	case c.AddNode != nil:
-		err = next.addNode(*c.AddNode)
+		if err = next.addNode(*c.AddNode); err == nil {
+			err = next.setViews(next.Node(c.AddNode.Name), c.AddNode.Views)
+		}
 	case len(c.RemoveNodes) > 0:
 		err = next.removeNodes(c.RemoveNodes, o)
 	case len(c.KeepNodes) > 0:
@@ -191,7 +193,7 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 		return nil, err
 	}
 	next.finish()
-	if err := next.checkPorts(); err != nil {
+	if err := cmp.Or(next.checkPorts(), next.checkViews(l)); err != nil {
 		return nil, err
 	}
 	changed := next.ifChanged(l)

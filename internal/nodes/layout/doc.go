@@ -9,6 +9,8 @@
 //
 //	layout.go     the layout, and how a cluster file is merged into it
 //	addresses.go  the ports of new nodes and members
+//	register.go   the addresses that nodes report for themselves
+//	views.go      the addresses for clients in other networks
 //	plan.go       the moves that empty a node or balance the cluster
 //	space.go      which moves the disks can take
 //	command.go    what the raftmq commands do to the layout

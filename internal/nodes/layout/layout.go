@@ -53,6 +53,12 @@ type Node struct {
 	Port     int       `json:"port,omitempty"` // the lowest port of its members; 0: each broker group's usual ports
 	State    NodeState `json:"state"`
 	ID       string    `json:"id,omitempty"` // of its directory; a wiped disk has another
+
+	// Registered says that the node has confirmed its addresses and those of its members. No other node's file changes them.
+	Registered bool `json:"registered,omitempty"`
+	// Views apply to all its members. A port in them stands for the client port ViewPort, and the others keep their distance.
+	Views    Views `json:"views,omitempty"`
+	ViewPort int   `json:"viewPort,omitempty"`
 }
 
 // NodeState says whether a node may have members.
@@ -84,6 +90,7 @@ type Member struct {
 	Raft   string `json:"raft"`
 	Client string `json:"client"`
 	Listen string `json:"listen,omitempty"`
+	Views  Views  `json:"views,omitempty"`
 	// Removed is the version of the layout since which the member is out of the broker group, or 0.
 	Removed uint64 `json:"removed,omitempty"`
 	// Lineage is that of the Raft log from which it was removed. A restore or a recovery begins another one.
@@ -230,10 +237,10 @@ func (l *Layout) Final() *Layout {
 func (l *Layout) Merge(file *Layout) (grown []string) {
 	l.NameServers = file.NameServers
 	for _, n := range file.Nodes {
-		if known := l.Node(n.Name); known != nil {
-			known.Host, known.RaftHost, known.Admin, known.GRPC = n.Host, n.RaftHost, n.Admin, n.GRPC
-		} else {
+		if known := l.Node(n.Name); known == nil {
 			l.Nodes = append(l.Nodes, n)
+		} else if !known.Registered {
+			known.Host, known.RaftHost, known.Admin, known.GRPC = n.Host, n.RaftHost, n.Admin, n.GRPC
 		}
 	}
 	for _, listed := range file.Groups {
@@ -242,10 +249,10 @@ func (l *Layout) Merge(file *Layout) (grown []string) {
 		}
 		g := l.Group(listed.Name)
 		for _, m := range listed.Members {
-			if known := g.Member(m.Node); known != nil {
-				known.Raft, known.Client, known.Listen = m.Raft, m.Client, m.Listen
-			} else {
+			if known := g.Member(m.Node); known == nil {
 				g.Members, grown = append(g.Members, m), append(grown, g.Name)
+			} else if !l.Node(m.Node).Registered {
+				known.Raft, known.Client, known.Listen, known.Views = m.Raft, m.Client, m.Listen, m.Views
 			}
 		}
 	}

@@ -33,6 +33,8 @@ type Report struct {
 	// Every node sends its cached layout if the catalog has none.
 	File   *Layout `json:"file,omitempty"`
 	Cached *Layout `json:"cached,omitempty"`
+	// Own is sent until the layout has it.
+	Own *Registration `json:"own,omitempty"`
 }
 
 // MemberReport is the state of one member.

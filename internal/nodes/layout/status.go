@@ -56,6 +56,8 @@ type NodeStatus struct {
 	Leads   []string  `json:"leads"`
 	Problem string    `json:"problem,omitempty"`    // of the node, or of one of its members
 	Room    *int64    `json:"room_bytes,omitempty"` // free disk space above store.disk_free_min
+
+	Views map[string]string `json:"client_views,omitempty"` // of raftmq node add
 }
 
 // MoveStatus describes a move.
@@ -91,6 +93,7 @@ func Describe(l *Layout, o *Observed) *Status {
 			}
 		}
 		ns.Problem = cmp.Or(o.problem(name), ns.Problem)
+		ns.Views = n.Views.Map()
 		if ns.Up {
 			ns.Room = o.Reports[name].Room
 		}
