@@ -3,9 +3,15 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"net/http"
+	"slices"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 const layoutPath = "/v1/layout"
@@ -24,4 +30,118 @@ func (h *nodeHandler) getLayout(w http.ResponseWriter, _ *http.Request) {
 func Layout(ctx context.Context, c Client) (*layout.Layout, error) {
 	l := &layout.Layout{}
 	return l, c.call(ctx, http.MethodGet, layoutPath, nil, l)
+}
+
+const (
+	// wishTimeout limits the waits for the catalog, without which most membership changes work too.
+	wishTimeout = 3 * time.Second
+	// memberStartTimeout is how long a node may take to start a member that the layout has given it.
+	memberStartTimeout = 15 * time.Second
+)
+
+// wishes keeps the layout in step with the membership routes. Those change Raft themselves, and the layout follows.
+// The catalog is asked only for what it cannot see in Raft. Both functions may be nil.
+type wishes struct {
+	layout  func() *layout.Layout
+	request func(context.Context, layout.Command) error
+}
+
+// group returns the layout and its entry for the broker group that n leads, or nils.
+func (w wishes) group(n *raftlog.Node) (*layout.Layout, *layout.Group) {
+	if w.layout == nil || w.request == nil {
+		return nil, nil
+	}
+	if l, st := w.layout(), n.Status(); l != nil && l.Cluster != "" && st.State == "leader" {
+		return l, l.Group(st.Group)
+	}
+	return nil, nil
+}
+
+// send repeats a command for a moment, since the catalog may have a new leader or lack a report.
+func (w wishes) send(ctx context.Context, c layout.Command) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, wishTimeout)
+	defer cancel()
+	for err = w.request(ctx, c); err != nil && wait.Sleep(ctx, 2*electionPoll); {
+		if again := w.request(ctx, c); again == nil || ctx.Err() == nil {
+			err = again
+		}
+	}
+	return err
+}
+
+// add calls change, which adds a member in Raft. Before that it has the node start the member, if the layout keeps it
+// from running, and passes the limits to the repair that copies to it.
+func (w wishes) add(ctx context.Context, n *raftlog.Node, asked NewMember, change func() error) error {
+	l, g := w.group(n)
+	if g == nil || !needsWish(l, g, asked, hasInstance(n, asked.Node)) {
+		return change()
+	}
+	c := layout.Command{AddMember: &layout.MemberChange{Group: g.Name, Node: asked.Node, Raft: asked.Address, NonVoter: !asked.Voter}}
+	if c.IgnoreSpace = asked.IgnoreSpace; asked.Rate > 0 {
+		c.Rate = &asked.Rate
+	}
+	unsent, isRemoved := w.send(ctx, c), g.Member(asked.Node) != nil && !g.RunsOn(asked.Node)
+	switch {
+	case unsent != nil && isRemoved:
+		return fmt.Errorf("%s was removed, and the catalog has not taken it back: %w", asked.Node, unsent)
+	case unsent != nil:
+		return change()
+	}
+	starting, cancel := context.WithTimeout(ctx, memberStartTimeout)
+	defer cancel()
+	_ = wait.Until(starting, func() bool { return hasInstance(n, asked.Node) || n.Status().State != "leader" }) // change says what is missing
+	if err := change(); err != nil {
+		return fmt.Errorf("%w; the cluster keeps trying, see raftmq cluster moves", err)
+	}
+	return nil
+}
+
+func needsWish(l *layout.Layout, g *layout.Group, asked NewMember, isInRaft bool) bool {
+	m := g.Member(asked.Node)
+	if m == nil { // a node of raftmq node add has no peer block from which to start the member
+		host, _, _ := net.SplitHostPort(asked.Address)
+		return l.Has(asked.Node) && l.Node(asked.Node).RaftHost == host
+	}
+	wasRemoved := !slices.Contains(g.Wanted(), m.Node) || m.Established && !isInRaft
+	return wasRemoved || m.Held != "" || m.NonVoter && asked.Voter && m.Step != 0 || asked.Rate > 0 || asked.IgnoreSpace
+}
+
+func hasInstance(n *raftlog.Node, node string) bool { return len(instancesOn(n.Status(), node)) > 0 }
+
+func instancesOn(st raftlog.Status, node string) []raftlog.Member {
+	return slices.DeleteFunc(slices.Clone(st.Members), func(m raftlog.Member) bool { return m.ID.Name() != node })
+}
+
+// isAwaited reports whether the layout still has to add the member on a node, and would undo its removal or demotion.
+func (w wishes) isAwaited(n *raftlog.Node, node string) bool {
+	_, g := w.group(n)
+	if g == nil || g.Provisional || !slices.Contains(g.Wanted(), node) {
+		return false
+	}
+	m := g.Member(node)
+	return !m.Established || m.Step != 0 || m.Wish != ""
+}
+
+// settle gives the layout a moment to learn that a node's only instance has become a voter.
+func (w wishes) settle(ctx context.Context, n *raftlog.Node, member string) {
+	node := nodeOf(member)
+	if all := instancesOn(n.Status(), node); len(all) == 1 && all[0].Voter && (member == node || member == string(all[0].ID)) {
+		ctx, cancel := context.WithTimeout(ctx, wishTimeout)
+		defer cancel()
+		_ = wait.Until(ctx, func() bool { return !w.isAwaited(n, node) }) // the catalog may have no leader
+	}
+}
+
+// remove removes a member from Raft, and from the layout if that awaits it, as it does after a recovery.
+func (w wishes) remove(ctx context.Context, n *raftlog.Node, member string) error {
+	w.settle(ctx, n, member)
+	node, err := nodeOf(member), n.RemoveMember(ctx, member)
+	isGone := err == nil || errors.Is(err, raftlog.ErrNoMember) && member == node
+	if !isGone || hasInstance(n, node) || !w.isAwaited(n, node) {
+		return err
+	}
+	if err := w.send(ctx, layout.Command{RemoveMember: &layout.MemberChange{Group: n.Status().Group, Node: node}}); err != nil {
+		return fmt.Errorf("%s is no Raft member, but the cluster will add it again unless you repeat this request: %w", node, err)
+	}
+	return nil
 }

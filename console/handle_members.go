@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -21,6 +20,7 @@ type memberHandler struct {
 	topology   *topology
 	router     *router
 	placed     func(group, node string) bool
+	wishes     wishes
 	logger     hclog.Logger
 	reachCache reachCache
 }
@@ -68,7 +68,12 @@ func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 			return errNegativeRate
 		}
 		n.LimitCopy(body.Node, raftlog.CopyLimits{Rate: body.Rate, IgnoreSpace: body.IgnoreSpace, Joining: body.Voter})
-		err := n.AddMember(ctx, body.Node, body.Address, body.Voter)
+		err := h.wishes.add(ctx, n, body, func() error {
+			if st := n.Status(); st.State == "leader" && st.Self.Name() == body.Node { // a repaired member may lead already
+				return nil
+			}
+			return n.AddMember(ctx, body.Node, body.Address, body.Voter)
+		})
 		if err == nil && body.Voter { // the limits must not return if the member is demoted
 			n.LimitCopy(body.Node, raftlog.CopyLimits{})
 		}
@@ -82,7 +87,7 @@ func (h *memberHandler) removeMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		return h.local.auditMembership(r, requestRemoveMember, member, n.RemoveMember(ctx, member))
+		return h.local.auditMembership(r, requestRemoveMember, member, h.wishes.remove(ctx, n, member))
 	})
 }
 
@@ -92,6 +97,7 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
+		h.wishes.settle(ctx, n, member)
 		return h.local.auditMembership(r, requestDemoteMember, member, n.DemoteMember(ctx, member))
 	})
 }
@@ -102,7 +108,7 @@ var errPlaced = errors.New("the cluster's layout decides where members run")
 // checkNotPlaced refuses to take the vote from a node on which the layout has a member. A further instance on that node, as after a rejoin, may go.
 func (h *memberHandler) checkNotPlaced(st raftlog.Status, member string) error {
 	node := nodeOf(member)
-	instances := slices.DeleteFunc(slices.Clone(st.Members), func(m raftlog.Member) bool { return m.ID.Name() != node })
+	instances := instancesOn(st, node)
 	if h.placed == nil || !h.placed(st.Group, node) || len(instances) != 1 || member != node && member != string(instances[0].ID) {
 		return nil
 	}

@@ -36,7 +36,7 @@ type Options struct {
 	Groups func() []string
 	// Admins returns admin ports that the cluster file may lack, so that commands find their nodes. Optional.
 	Admins func() []string
-	// Placed reports whether the cluster's layout has a member of a group on a node. Such a member cannot be removed or demoted by hand. Optional.
+	// Placed reports whether the cluster's layout insists on a member of a group on a node. Such a member cannot be removed or demoted by hand. Optional.
 	Placed func(group, node string) bool
 	// PeersOf returns the nodes that the cluster file gives a group. Optional.
 	PeersOf func(group string) []string
@@ -62,4 +62,6 @@ type Options struct {
 	Logger  hclog.Logger // nil: none
 	// Layout returns the node's copy of the cluster's layout, or nil. It is for the raftmq program only.
 	Layout func() *layout.Layout
+	// ChangeLayout sends a command to the catalog's leader. It is for the raftmq program only.
+	ChangeLayout func(context.Context, layout.Command) error
 }

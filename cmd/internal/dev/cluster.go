@@ -85,6 +85,9 @@ func (d *Cluster) load() error {
 	if err != nil {
 		return err
 	}
+	if l := c.Layout(); l != nil && l.Seeded { // a node that raft remove-peer has taken out still has a process
+		c = c.WithLayout(nil)
+	}
 	c.UseListedNamesrvPort(config.IsLoopback)
 	d.Config = &c.Config
 	d.findToken()

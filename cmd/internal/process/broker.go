@@ -214,7 +214,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Groups, o.PeersOf, o.AddressesOf = p.groups, p.peersOf, m.addressesOf
 	o.Admins = func() []string { return adminPorts(p.current(), node) }
 	o.Layout = func() *layout.Layout { return p.current().Layout() }
-	o.Placed = func(group, node string) bool { return isPlaced(p.current().Layout(), group, node) }
+	o.Placed, o.ChangeLayout = m.isPlaced, p.changeLayout
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil
 }
@@ -229,12 +229,20 @@ func (m *members) addressesOf(group, node string) (raft, client string) {
 	return "", ""
 }
 
-// peersOf are the nodes that the cluster file gives a group.
+// peersOf are the nodes that a broker group should have. Below three, a peer of the file that was removed by hand
+// still counts, so that the health rules report the missing copy.
 func (p *process) peersOf(group string) (nodes []string) {
 	c := p.configOf(group)
 	for i := range c.Brokers {
 		if g := &c.Brokers[i]; g.Name == group {
 			for _, peer := range g.Peers {
+				nodes = append(nodes, peer.ID)
+			}
+		}
+	}
+	if listed := groupOf(c.WithLayout(nil), group); listed != nil {
+		for _, peer := range listed.Peers {
+			if len(nodes) < 3 && c.Layout().HasForgotten(group, peer.ID) && !slices.Contains(nodes, peer.ID) {
 				nodes = append(nodes, peer.ID)
 			}
 		}

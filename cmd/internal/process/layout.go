@@ -68,9 +68,17 @@ func adminPorts(c *config.Loaded, node string) (ports []string) {
 	return ports
 }
 
-// isPlaced reports whether a layout, which may be nil, runs a member of a broker group on a node.
-func isPlaced(l *layout.Layout, group, node string) bool {
-	return l != nil && l.Group(group) != nil && l.Group(group).RunsOn(node)
+// isPlaced reports whether the layout would not follow if a member were removed or demoted in Raft: it is being moved,
+// or commands have placed it in a broker group that is not reconciled yet.
+func (ms *members) isPlaced(group, node string) bool {
+	l, local := ms.process.current().Layout(), ms.of(group)
+	if l == nil || local == nil || l.Group(group) == nil || !l.Group(group).RunsOn(node) {
+		return false
+	}
+	if m := l.Group(group).Move; m != nil && m.To != "" && (m.From == node || m.To == node) {
+		return true
+	}
+	return !l.Seeded && (l.Cluster == "" || local.Status().Level < layout.ReconcileLevel)
 }
 
 // isMovingAway reports whether clients should leave a member for good.
@@ -126,7 +134,7 @@ func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 	o.Disks = &p.disks
 	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
 	a = agent.New(o)
-	p.room = a.Room
+	p.room, p.changeLayout = a.Room, a.Request
 	return a, client.Close
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/machine"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -46,6 +47,8 @@ type process struct {
 	disks diskspace.Accounts
 	// room is agent.Agent.Room; nil in a process without an agent.
 	room func() (int64, bool)
+	// changeLayout is agent.Agent.Request, or nil.
+	changeLayout func(context.Context, layout.Command) error
 	// moved is config with the newest layout; nil until that differs from the one of the start.
 	moved atomic.Pointer[config.Loaded]
 }

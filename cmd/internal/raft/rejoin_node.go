@@ -19,12 +19,12 @@ func rejoinNode(ctx context.Context, cmd *cobra.Command, members []*localMember)
 			fmt.Fprintf(m.out, "skipped: %v\n", err)
 			continue
 		}
-		all = append(all, &rejoining{m})
+		all = append(all, &rejoining{localMember: m})
 	}
 	if len(all) == 0 {
 		return command.Usagef("no broker group of %s has a peer to restore it from", members[0].node)
 	}
-	if all[0].self(all[0].look(ctx)) == nil {
+	if first := all[0]; first.self(first.look(ctx)) == nil && !first.config.Layout().HasForgotten(first.group.Name, first.node) {
 		if err := renewNode(ctx, all); err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ type rejoinResult struct {
 func renewNode(ctx context.Context, all []*rejoining) error {
 	for _, r := range all {
 		f, err := r.lookForLeader(ctx)
-		if err == nil {
+		if r.before = f; err == nil {
 			err = r.spared(ctx, newChanges(f, r.group.Name))
 		}
 		if err != nil {

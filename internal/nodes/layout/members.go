@@ -266,3 +266,12 @@ func (l draft) shrink(g *Group, count int, p *planner, o *Observed) error {
 	}
 	return o.checkMajority(g)
 }
+
+// HasForgotten reports whether an operator has removed the member on a node from Raft. l may be nil.
+func (l *Layout) HasForgotten(group, node string) bool {
+	if l == nil || l.Group(group) == nil || l.Group(group).Retired {
+		return false
+	}
+	m := l.Group(group).Member(node)
+	return m != nil && (m.Wish == Forget || m.Removed != 0 && m.Lineage == "")
+}

@@ -18,6 +18,7 @@ export function MemberActions(props: { row: MemberRow; nodes: Nodes }) {
     await request("POST", members(), { node, voter: true });
     for (const old of (props.nodes.raft[group]?.members ?? []).filter((p) => p.node === node && p.id !== member?.id))
       await request("DELETE", members(old.id)).catch((e) => {
+        if (e.status === 404) return; // the cluster has removed it by itself
         throw new Error(t("rejoinedPartly", { node, old: old.id, why: translate(e.message, e.sentence) }));
       });
   };
