@@ -77,7 +77,7 @@ var features = []feature{
 	newFeature(nodes.Feature, func(m *member) nodes.Deps {
 		return nodes.Deps{
 			Replicated: m.Replicated, Config: m.config, Catalog: m.catalog, CatalogGroup: m.options.Catalog.Group, ConfirmLeader: m.node.ConfirmLeader,
-			Events: m.events, Logger: m.logger, Lineage: m.node.Lineage,
+			Events: m.events, Logger: m.logger, Lineage: m.node.Lineage, AccessControl: m.auth.AuthenticationEnabled, AccessChanged: m.accessBell,
 		}
 	}),
 	newFeature(admin.Feature, func(m *member) admin.Deps {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
@@ -33,8 +32,9 @@ type Inspector struct {
 	lagHistory     *offsets.LagHistory
 	groupClock     *clock.Group
 	delayLevels    message.DelayLevels
-	auth           *auth.Authorizer
 	settings       *settings.Settings
+
+	Authority
 }
 
 // Inspector returns an Inspector for this member, or nil until the member has recovered.
@@ -43,7 +43,7 @@ func (b *Broker) Inspector() *Inspector {
 		return &Inspector{
 			state: m.State, initialOffsets: m.initialOffsets, clients: m.clients,
 			groups:     groupInspector{m.State, m.initialOffsets, m.clients.Consumers, m.queueOwners},
-			lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, auth: m.auth, settings: m.settings,
+			lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
 			LightQueues: m.lightQueues.Inspector(),
 		}
 	}

@@ -74,7 +74,7 @@ func decidingRules(a *users.Account, on access.Resource, action access.Action) [
 }
 
 // Checks reports whether access rules are enforced, that is, whether both authentication and authorization are enabled.
-func (i *Inspector) Checks() bool {
+func (i *Authority) Checks() bool {
 	return i.auth.AuthenticationEnabled() && i.auth.AuthorizationEnabled()
 }
 

@@ -89,6 +89,8 @@ type Options struct {
 
 	Metrics prometheus.Registerer // nil: none
 	Logger  hclog.Logger
+
+	Host HostOptions
 }
 
 // CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.

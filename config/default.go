@@ -5,10 +5,11 @@ import "time"
 // Default returns a configuration without broker groups in which every other setting has its default.
 func Default() Config {
 	return Config{
-		Cluster: "DefaultCluster",
-		DataDir: "raftmq-data",
-		Join:    []string{},
-		Linger:  35 * time.Second,
+		Cluster:   "DefaultCluster",
+		DataDir:   "raftmq-data",
+		Bootstrap: true,
+		Join:      []string{},
+		Linger:    35 * time.Second,
 		Namesrv: Namesrv{
 			Listen:            ":9876",
 			Addrs:             []string{"127.0.0.1:9876"},

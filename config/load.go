@@ -22,6 +22,8 @@ type Source struct {
 	Env []string
 	// Flags are settings from the command line by dotted key: "data_dir".
 	Flags map[string]Flag
+	// AnyNode accepts a node that the file does not list, because the cluster may know it.
+	AnyNode bool
 }
 
 // Flag is a setting from the command line.
@@ -85,7 +87,7 @@ func (l *loader) load() (*Loaded, error) {
 	l.resolvePaths(&c)
 	cached := l.cachedLayout(&c)
 	if !l.variables.failed { // otherwise validation would report the values of those variables as missing from the file
-		l.validate(&c, cached != nil)
+		l.validate(&c, cached != nil || l.source.AnyNode)
 	}
 	if err := l.problems.asError(); err != nil {
 		return nil, err

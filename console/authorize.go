@@ -10,10 +10,11 @@ import (
 
 // authorizer identifies the caller of each request and checks its permissions.
 type authorizer struct {
-	local       localMembers
-	token       string
-	peerSecrets [][]byte
-	hostname    string
+	local        localMembers
+	token        string
+	peerSecrets  [][]byte
+	hostname     string
+	clusterUsers func() (*broker.Authority, bool) // may be nil
 }
 
 var (
@@ -55,11 +56,14 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	case c.admin:
 		return nil
 	}
-	locked := a.local.requiresLogin()
+	all, locked := a.authorities()
 	if locked && hasBearer(r) && !c.token {
 		return errWrongToken
 	}
 	groups, recovering := a.local.authorities(r.PathValue("group"))
+	if len(groups) == 0 {
+		groups = all
+	}
 	enforced := len(groups) > 0 // rules decide in all of them
 	for _, i := range groups {
 		enforced = enforced && i.Checks()
@@ -73,7 +77,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 		c.logins = append(c.logins, logins...)
 	}
 	if locked && len(c.logins) == 0 {
-		if _, refusal := a.local.logInAnywhere(c); refusal != nil {
+		if _, refusal := c.logInAnywhere(all, locked); refusal != nil {
 			return refusal
 		}
 	}
@@ -93,15 +97,28 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	return nil
 }
 
-// requiresLogin reports whether authentication is on for any member of the process.
-func (l localMembers) requiresLogin() bool {
-	groups, _ := l.authorities("")
-	return slices.ContainsFunc(groups, (*broker.Inspector).RequiresLogin)
+// authorities returns the users of the local members or, if none of those knows them, of another node. locked reports
+// whether authentication is on, which the node may know without knowing any user.
+func (a *authorizer) authorities() (all []*broker.Authority, locked bool) {
+	if all, _ = a.local.authorities(""); len(all) > 0 || a.clusterUsers == nil {
+		return all, slices.ContainsFunc(all, (*broker.Authority).RequiresLogin)
+	}
+	users, locked := a.clusterUsers()
+	if users != nil {
+		all = append(all, users)
+	}
+	return all, locked
+}
+
+func (a *authorizer) requiresLogin() bool {
+	_, locked := a.authorities()
+	return locked
 }
 
 // authorities returns the members whose users and rules decide a request: the local member of the named broker group, or all local members if that group has
-// none that runs. recovering reports whether a member is left out because it has not loaded its state. A member that waits to join its group has no state to protect.
-func (l localMembers) authorities(group string) (groups []*broker.Inspector, recovering bool) {
+// none that runs. recovering reports whether a member is left out because it has not loaded its state. A member that waits to join its group, or does
+// not know the users yet, is left out too.
+func (l localMembers) authorities(group string) (groups []*broker.Authority, recovering bool) {
 	members := l
 	if group != "" {
 		if at := slices.IndexFunc(members, func(m Member) bool { return m.Status().Name == group && failureOf(m) == "" }); at >= 0 {
@@ -113,9 +130,9 @@ func (l localMembers) authorities(group string) (groups []*broker.Inspector, rec
 		if !can {
 			continue
 		}
-		if i := b.Inspector(); i != nil {
-			groups = append(groups, i)
-		} else if m.Status().Raft.State != "waiting" {
+		if b.KnowsUsers() {
+			groups = append(groups, &b.Inspector().Authority)
+		} else if b.Inspector() == nil && m.Status().Raft.State != "waiting" {
 			recovering = true
 		}
 	}
@@ -124,9 +141,11 @@ func (l localMembers) authorities(group string) (groups []*broker.Inspector, rec
 
 // logInAnywhere verifies the caller's user at the first broker group of the process that accepts it. While authentication is on, groups without it do not
 // count: anybody who may administer those can create users there.
-func (l localMembers) logInAnywhere(c *caller) (*broker.Login, *Sentence) {
-	groups, _ := l.authorities("")
-	locked, refusal := l.requiresLogin(), errRecovering
+func (c *caller) logInAnywhere(groups []*broker.Authority, locked bool) (*broker.Login, *Sentence) {
+	refusal := errRecovering
+	if c.user == "" {
+		refusal = errNeedsLogin
+	}
 	for _, i := range groups {
 		if locked && !i.RequiresLogin() {
 			continue

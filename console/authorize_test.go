@@ -53,6 +53,7 @@ func TestProbesAndMetricsAreServedUnderAnyHostName(t *testing.T) {
 // recoveringMember has not loaded its state, so its users are unknown.
 type recoveringMember struct{ member }
 
+func (*recoveringMember) KnowsUsers() bool                          { return false }
 func (*recoveringMember) Inspector() *broker.Inspector              { return nil }
 func (*recoveringMember) ServeConn(context.Context, net.Conn) error { return net.ErrClosed }
 

@@ -106,7 +106,7 @@ func parseHost(address string) netip.Addr {
 }
 
 // logIn verifies the caller's user at one broker group, and returns a login for each of the caller's addresses.
-func (c *caller) logIn(i *broker.Inspector) ([]*broker.Login, *Sentence) {
+func (c *caller) logIn(i *broker.Authority) ([]*broker.Login, *Sentence) {
 	switch {
 	case c.signatures.expired:
 		return nil, say("signature_expired", "the request was signed at a time that differs from this node's clock by more than {window}; set the clocks", "window", signatureWindow.String())

@@ -13,7 +13,7 @@ import (
 // With authentication on the name does not matter, because such a page has no credentials.
 func (a *authorizer) known(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isLoopback(r.RemoteAddr) && !callerOf(r).token && !a.isOwnName(r.Host) && !a.local.requiresLogin() {
+		if isLoopback(r.RemoteAddr) && !callerOf(r).token && !a.isOwnName(r.Host) && !a.requiresLogin() {
 			reply(w, http.StatusForbidden, failure(say("not_this_host", "this machine is not known as {host}; ask by address, as localhost, or with the admin token", "host", r.Host)))
 			return
 		}

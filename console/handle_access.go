@@ -177,6 +177,7 @@ func deleteRule(r *http.Request, _ struct{}) accessChange {
 type sessionHandler struct {
 	local    localMembers
 	topology *topology
+	auth     *authorizer
 }
 
 // Session is the answer of GET /v1/session: the verified credentials of the request, and what the console needs before it shows a page.
@@ -196,9 +197,10 @@ func (h *sessionHandler) getSession(w http.ResponseWriter, r *http.Request) {
 		reply(w, http.StatusForbidden, failure(errWrongToken))
 		return
 	}
-	session := Session{Required: h.local.requiresLogin(), Token: c.admin, Cluster: h.local.cluster(), Groups: append([]string{}, h.topology.groups()...)}
+	all, locked := h.auth.authorities()
+	session := Session{Required: locked, Token: c.admin, Cluster: h.local.cluster(), Groups: append([]string{}, h.topology.groups()...)}
 	if c.user != "" {
-		switch login, refusal := h.local.logInAnywhere(c); refusal {
+		switch login, refusal := c.logInAnywhere(all, locked); refusal {
 		case nil:
 			session.User, session.Super = login.User(), login.Super()
 		case errRecovering:

@@ -45,7 +45,7 @@ func newHandlers(o Options) *handlers {
 	local, secrets := localMembers(o.Brokers), peerSecrets(o)
 	topo := &topology{local: local, listener: o.Listener, adminAddress: o.AdminOf, groupNames: o.Groups, nodeNames: o.PeersOf, addresses: o.AddressesOf}
 	others := &peers{topology: topo, secrets: secrets, token: o.Token}
-	auth := &authorizer{local: local, token: o.Token, peerSecrets: secrets, hostname: hostname}
+	auth := &authorizer{local: local, token: o.Token, peerSecrets: secrets, hostname: hostname, clusterUsers: o.ClusterUsers}
 	rt := &router{local: local, topology: topo, peers: others, logger: o.Logger}
 	all, histories := &leaders{local: local, topology: topo, dial: o.Dial, logger: o.Logger}, newRecorders(local)
 	return &handlers{
@@ -59,7 +59,7 @@ func newHandlers(o Options) *handlers {
 		search:      &searchHandler{local: local, router: rt},
 		summary:     &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
 		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady},
-		session:     &sessionHandler{local: local, topology: topo},
+		session:     &sessionHandler{auth: auth, local: local, topology: topo},
 		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},
 		nameServers: &nameServerHandler{local: local, slots: make(chan struct{}, nameServerQueriesMax), dial: o.Dial},

@@ -15,6 +15,7 @@ type localMembers []Member
 type inspectable interface {
 	Member
 	Inspector() *broker.Inspector
+	KnowsUsers() bool
 	ServeConn(ctx context.Context, conn net.Conn) error
 }
 

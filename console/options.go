@@ -64,4 +64,7 @@ type Options struct {
 	Layout func() *layout.Layout
 	// ChangeLayout sends a command to the catalog's leader. It is for the raftmq program only.
 	ChangeLayout func(context.Context, layout.Command) error
+	// ClusterUsers is called while no local member knows the users. It returns those of another node, or nil, and
+	// whether the cluster requires a login. Optional.
+	ClusterUsers func() (users *broker.Authority, required bool)
 }

@@ -124,6 +124,9 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 	if reg.node != "" {
 		reg.size = 1 // one address is one way in, whoever is behind it
 	}
+	if contact, _ := r.Ext.Get(protocol.RegisterContactField); len(contact) <= contactMax {
+		reg.contact = strings.Clone(contact)
+	}
 	views, _ := r.Ext.Get(protocol.RegisterViewsField)
 	if reg.views, err = parseViews(views); err != nil {
 		return nil, err

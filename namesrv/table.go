@@ -62,6 +62,7 @@ type member struct {
 	key          string // see keyOf
 	addr, haAddr string
 	views        []view
+	contact      string // see protocol.RegisterContactField
 	id           int64
 	term         int64
 	version      version
@@ -104,6 +105,7 @@ type registration struct {
 	node            string // "" if its address is its own
 	addr, haAddr    string
 	views           []view
+	contact         string
 	id              int64
 	claim           identity.Claim
 	size            int // of the group, 0: not said
@@ -306,6 +308,7 @@ func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
 	// A new member differs in its address, and one that displaced another in its id. The cluster changes only with the first member.
 	routesChanged = routesChanged || m.id != r.id || m.addr != r.addr || !slices.Equal(m.views, r.views)
 	changed = changed || m.id != r.id || m.term != r.version.state
+	m.contact = r.contact
 	m.addr, m.haAddr, m.views, m.id, m.term, m.version, m.timeout = r.addr, r.haAddr, r.views, r.id, r.version.state, r.version, r.timeout
 	t.liveness.renew(now, m, r.conn)
 	if routesChanged {

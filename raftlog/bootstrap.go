@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	ids "github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -22,6 +24,17 @@ const (
 	joinQuiet    = time.Second            // so long a wait is not worth a line: the members of a new group need some of it to start
 	joinLog      = 10 * time.Second       // between two lines that say what a member waits for
 )
+
+// Founder tells an empty member what its cluster knows about the group (design D47).
+type Founder interface {
+	// Peers returns the members with which the group would be bootstrapped now. It replaces Options.Peers for that.
+	Peers() []Peer
+	// Permit is called, one call at a time, when this member is the first of peers and all of them are empty. It returns
+	// the new group's lineage, "" for a random one, or the reason to wait.
+	Permit(ctx context.Context, peers []Peer) (lineage string, err error)
+	// Newest returns the group's newest known lineage, or "". The member joins no history that this one supersedes.
+	Newest() string
+}
 
 // joining is how a member gets its group: it founds it, or is handed it. It is also what hands it on.
 type joining struct {
@@ -42,11 +55,18 @@ func newJoining(o *Options, dir *directory, store *storage, book *addressBook, f
 	return &joining{opts: o, dir: dir, store: store, book: book, fate: fate, logger: o.Logger, assigns: wait.NewBell()}
 }
 
+func (j *joining) peers() []Peer {
+	if j.opts.Founder != nil {
+		return j.opts.Founder.Peers()
+	}
+	return j.opts.Peers
+}
+
 // existing reports whether this member has a group, and founds that of a group of one.
 func (j *joining) existing() (bool, error) {
 	id := j.dir.identity()
-	if alone := len(j.opts.Peers) == 1 && j.opts.Peers[0].Name == j.opts.Name; alone && !id.hasGroup() {
-		return true, j.dir.update(j.foundGroup)
+	if alone := len(j.opts.Peers) == 1 && j.opts.Peers[0].Name == j.opts.Name; alone && !id.hasGroup() && j.opts.Founder == nil {
+		return true, j.dir.update(func(i *identity) error { return i.foundGroup(j.opts.Peers, "") })
 	}
 	return id.hasGroup() && (!id.Founding || len(id.Founders) > 0), nil
 }
@@ -55,13 +75,12 @@ func (j *joining) existing() (bool, error) {
 // one (design D14). Exactly one member of a list founds: the first, when all others are reachable, empty and agree on the
 // list. Everyone else waits. It returns nil without a group only if ctx has ended.
 func (j *joining) join(ctx context.Context) error {
-	first := len(j.opts.Peers) > 0 && j.opts.Peers[0].Name == j.opts.Name
 	tick := time.NewTicker(joinInterval)
 	defer tick.Stop()
 	var reason string
 	var next time.Time // when the log says it
 	for {
-		founded, why, err := j.tryJoin(ctx, first)
+		founded, why, err := j.tryJoin(ctx, j.peers())
 		if err != nil || founded {
 			j.waiting.Store(nil)
 			return err
@@ -86,29 +105,35 @@ func (j *joining) join(ctx context.Context) error {
 }
 
 // tryJoin makes one attempt. why says what is missing.
-func (j *joining) tryJoin(ctx context.Context, first bool) (joined bool, why string, err error) {
+func (j *joining) tryJoin(ctx context.Context, peers []Peer) (joined bool, why string, err error) {
 	id := j.dir.identity()
 	if id.hasGroup() && !id.Founding {
 		return true, "", nil
 	}
-	seen, why := j.probeList(ctx)
+	seen, why := j.probeList(ctx, peers)
 	if why != "" {
 		return false, why, nil
 	}
-	if !first {
+	if peers[0].Name != j.opts.Name {
 		return false, "the first peer in the list bootstraps the broker group", nil
 	}
-	if err := j.handOut(ctx, seen); err != nil {
+	var lineage string
+	if j.opts.Founder != nil && !id.hasGroup() {
+		if lineage, err = j.opts.Founder.Permit(ctx, peers); err != nil {
+			return false, err.Error(), nil
+		}
+	}
+	if err := j.handOut(ctx, peers, seen, lineage); err != nil {
 		return false, err.Error(), ctx.Err()
 	}
 	return true, "", nil
 }
 
 // probeList asks every other listed member. why is not empty unless all are reachable, empty and agree on the list.
-func (j *joining) probeList(ctx context.Context) (seen map[string]wire.Stranger, why string) {
-	own := listHash(j.opts.Peers)
+func (j *joining) probeList(ctx context.Context, peers []Peer) (seen map[string]wire.Stranger, why string) {
+	own := listHash(peers)
 	seen = map[string]wire.Stranger{}
-	for _, p := range j.opts.Peers {
+	for _, p := range peers {
 		if p.Name == j.opts.Name {
 			continue
 		}
@@ -126,7 +151,7 @@ func (j *joining) probeList(ctx context.Context) (seen map[string]wire.Stranger,
 			seen[p.Name] = a
 		}
 	}
-	if why == "" && len(j.opts.Peers) == 0 {
+	if why == "" && len(peers) == 0 {
 		why = "no members are listed; it waits to be added"
 	}
 	return seen, why
@@ -134,13 +159,13 @@ func (j *joining) probeList(ctx context.Context) (seen map[string]wire.Stranger,
 
 // handOut makes the group's identity durable here and then on every other member, which remembers it before its raft starts.
 // Interrupted, it is repeated with the same identity.
-func (j *joining) handOut(ctx context.Context, seen map[string]wire.Stranger) error {
-	if err := j.dir.update(j.foundGroup); err != nil {
+func (j *joining) handOut(ctx context.Context, peers []Peer, seen map[string]wire.Stranger, lineage string) error {
+	if err := j.dir.update(func(i *identity) error { return i.foundGroup(peers, lineage) }); err != nil {
 		return err
 	}
 	id := j.dir.identity()
 	var ids []ServerID
-	for _, p := range j.opts.Peers {
+	for _, p := range peers {
 		if p.Name == j.opts.Name {
 			continue
 		}
@@ -156,15 +181,16 @@ func (j *joining) handOut(ctx context.Context, seen map[string]wire.Stranger) er
 }
 
 // foundGroup gives an identity a new group, which it is to bootstrap, unless it is founding one already.
-func (j *joining) foundGroup(id *identity) error {
+func (id *identity) foundGroup(peers []Peer, lineage string) error {
 	if id.hasGroup() {
 		if !id.Founding {
 			return errors.New("this member has meanwhile received a bootstrap configuration")
 		}
 		return nil
 	}
-	id.UUID, id.ListHash, id.Founding = newUUID(), listHash(j.opts.Peers), true
-	if len(j.opts.Peers) == 1 {
+	id.UUID, id.ListHash, id.Founding = newUUID(), listHash(peers), true
+	id.Lineage = hexUUID(ids.ParseLineage(lineage))
+	if len(peers) == 1 {
 		id.Founders = []ServerID{id.serverID()}
 	}
 	return nil
@@ -216,7 +242,7 @@ func (j *joining) probe() wire.Probe {
 	id := j.dir.identity()
 	// One that has been handed a group may hold nothing of it yet.
 	empty := !id.hasGroup() || id.Founding || j.store.isOpen() && j.store.log.LastIndex() == 0
-	return wire.Probe{Empty: empty, Lineage: id.lineage(), ListHash: listHash(j.opts.Peers)}
+	return wire.Probe{Empty: empty, Lineage: id.lineage(), ListHash: listHash(j.peers())}
 }
 
 // assign takes the group that another member hands out (wire.Member).
@@ -233,6 +259,9 @@ func (j *joining) assign(from raft.ServerID, a wire.Assignment) error {
 func (j *joining) accept(a wire.Assignment) error {
 	if id := j.dir.identity(); id.hasGroup() && id.lineage() == a.Lineage {
 		return nil
+	}
+	if f := j.opts.Founder; f != nil && ids.ParseLineage(f.Newest()).Supersedes(ids.Lineage(a.Lineage)) {
+		return errors.New("the cluster has replaced this history of the broker group by a newer one")
 	}
 	err := j.dir.update(func(i *identity) error {
 		if i.hasGroup() {
@@ -265,4 +294,11 @@ func (j *joining) recruit(ctx context.Context, name, addr string) (ServerID, err
 		}
 	}
 	return ServerID(found.ID), j.book.Learn(found.ID, addr)
+}
+
+// HasJoined reports whether this member is in the configuration that it has applied. Before that, the state of a new
+// member is from the group's past. It may be called once Recovered is closed.
+func (n *Node) HasJoined() bool {
+	c, _ := n.store.history.at(n.engine.appliedIndex())
+	return slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return ServerID(s.ID) == n.ID() })
 }

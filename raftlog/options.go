@@ -83,6 +83,9 @@ type Options struct {
 	// OnNotice hears what people may ask about later. It may be called from any goroutine. Only for damage may it take a while, as the member leaves the group then.
 	OnNotice func(Notice)
 	Logger   hclog.Logger
+
+	// Founder is asked before this member bootstraps or joins a group. If it is nil, Peers alone decide.
+	Founder Founder
 }
 
 // EnsureDefaults fills zero values in place.

@@ -25,7 +25,7 @@ var arrows = map[string][]string{
 	"cmd/internal/topic":         {"internal/admin/lightadmin", "remoting/protocol", "internal/litetopic", "internal/priority", "cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "broker/state/compacted"},
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
-	"cmd/internal/process":       {"raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
+	"cmd/internal/process":       {"cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
 	"cmd/internal/command":       {"internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
 	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
@@ -126,6 +126,7 @@ var arrows = map[string][]string{
 	"internal/simcluster":          {"*"},
 	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},
 
+	"cmd/internal/founding":   {"broker", "config", "raftlog", "remoting", "remoting/protocol", "internal/nodes/*", "internal/vfs"},
 	"internal/nodes/nodefile": {"internal/vfs"},
 
 	"internal/priority": {},

@@ -172,10 +172,8 @@ func (c *Catalog) SyncAfterOutage(ctx context.Context) {
 	}
 }
 
-// ServeGuest serves a connection from the leader of another broker group until it ends.
-func (c *Catalog) ServeGuest(conn net.Conn) { catalogserver.ServeConn(conn, c.answer) }
-
-func (c *Catalog) answer(req *catalogserver.Request) *catalogserver.Response {
+// Answer answers a request from outside the broker group.
+func (c *Catalog) Answer(req *catalogserver.Request) *catalogserver.Response {
 	if !c.holdsCatalog() {
 		return &catalogserver.Response{
 			Failure: catalogserver.Unavailable,

@@ -40,7 +40,7 @@ type Member struct {
 	Auth          *auth.Authorizer
 	ConfirmLeader func(done func(leads bool)) // see raftlog.Node.ConfirmLeader
 	LostName      func() error                // why the member serves no clients: another broker group has won its name
-	Joining       func() bool                 // the broker group is new and has not got the cluster's users and settings yet
+	Joining       func() bool                 // the member has not got the cluster's users and settings yet
 	Audit         func(r *rpc.Request)        // arranges for the change that r makes to be written to the audit log
 }
 
@@ -182,7 +182,7 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 	}
 }
 
-var errJoining = rpc.Refuse(rpc.ErrUnavailable, "the broker group is new and waits for the cluster catalog")
+var errJoining = rpc.Refuse(rpc.ErrUnavailable, "this member is catching up, or the broker group is new and waits for the cluster catalog")
 
 // authorize returns an error if the client may not send r. A request that was forwarded, or authorized before it waited, is checked again.
 func authorize(authorizer *auth.Authorizer, r *rpc.Request) error {

@@ -36,6 +36,7 @@ type coordinator struct {
 	began    time.Time
 	requests sync.WaitGroup
 	reported wait.Bell
+	claims   claims
 	writing  wait.Lock // held while a change of the layout is computed and stored
 
 	mu      sync.Mutex
@@ -66,6 +67,7 @@ func (c *coordinator) run() {
 		case <-c.term.Done():
 			return
 		case <-heard:
+		case <-c.AccessChanged:
 		case <-c.reported:
 		}
 		if err := c.advance(); err != nil && c.term.Err() == nil {
@@ -151,6 +153,7 @@ func (c *coordinator) releasePolls() {
 
 func (c *coordinator) observe() *layout.Observed {
 	o := &layout.Observed{Reports: map[string]*layout.Report{}, Retired: map[string]bool{}, Complete: time.Since(c.began) > layout.DownAfter}
+	o.AccessControl = c.AccessControl()
 	o.Heard, o.Reconciles = time.Since(c.began) >= firstReportsTime, c.reconciles()
 	o.Cluster, o.Origin = c.Catalog.ClusterID(), identity.ParseLineage(c.Lineage()).Origin()
 	for _, rec := range c.State.Catalog().Records(catalogserver.KindBrokerGroup) {

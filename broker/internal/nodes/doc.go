@@ -7,6 +7,7 @@
 // # Flow
 //
 //	coordinator.go  one leader term: collects the nodes' reports, advances the moves, and answers with the layout
+//	claims.go       refuses a node of another cluster, and a second node of one name
 //	handler.go      the requests of raftmq node add, node remove, cluster balance and the like
 //
 // # Invariants

@@ -36,6 +36,8 @@ type Deps struct {
 	ConfirmLeader func(done func(leads bool))
 	Logger        hclog.Logger
 	Lineage       func() string
+	AccessControl func() bool // authentication is on
+	AccessChanged <-chan struct{}
 }
 
 // Feature serves layout.CodeShow and layout.CodeChange, and the reports of the nodes.
@@ -100,7 +102,7 @@ func (h *handler) serveReport(body []byte) ([]byte, error) {
 		return nil, errDeposed
 	}
 	defer c.requests.Done()
-	answer, err := c.answer(&r)
+	answer, err := c.answerIfAdmitted(&r)
 	if asked := r.Command; err == nil && asked != nil {
 		_, err = c.execute(&layout.Command{
 			AddMember: asked.AddMember, RemoveMember: asked.RemoveMember, RepairMember: asked.RepairMember, Rate: asked.Rate, IgnoreSpace: asked.IgnoreSpace,

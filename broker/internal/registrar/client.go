@@ -46,6 +46,9 @@ func (c *Client) invoke(ctx context.Context, addr string, code int32, ext protoc
 
 // Client sends this member's requests to NameServers. It signs the registration requests and adds the fields that identify the member.
 type Client struct {
+	// Contact is the value of protocol.RegisterContactField. Set it before the first request.
+	Contact string
+
 	options   *settings.Config
 	transport *remoting.Client
 	signer    *signer
@@ -82,6 +85,9 @@ func (c *Client) Go(addr string, req *remoting.Command, timeout time.Duration, d
 func (c *Client) withMemberFields(code int32, ext protocol.Fields) protocol.Fields {
 	if c.options.SharesAddress() {
 		ext = ext.Set(protocol.RegisterNodeField, c.options.Node)
+	}
+	if c.Contact != "" && code == protocol.CodeRegisterBroker {
+		ext = ext.Set(protocol.RegisterContactField, c.Contact)
 	}
 	if views := c.options.ClientViews[c.options.Node]; len(views) > 0 && code == protocol.CodeRegisterBroker {
 		var entries []string

@@ -50,7 +50,6 @@ func TestUsageErrors(t *testing.T) {
 		{"no message at all", []string{"topic", "produce", "orders", "-m", "x", "--count", "0"}, "must be at least 1"},
 		{"broker without a file", []string{"broker"}, "-c"},
 		{"broker without a node", []string{"broker", "-c", "../../../config/testdata/three-node.hcl"}, "--node n0|n1|n2"},
-		{"broker of a wrong node", []string{"broker", "-c", "../../../config/testdata/three-node.hcl", "--node", "n7"}, `--node: node "n7" is not a peer of any broker group`},
 		{"level that is none", []string{"server", "--log-level", "loud"}, "write one of: trace, debug, info, warn, error"},
 		{"server without a port", []string{"server", "--port", "0"}, "--port 0: use a port from 1 to 65535"},
 		{"server on a host for nobody", []string{"server", "--host", "0.0.0.0"}, `--host: "0.0.0.0" is not a host that other machines can connect to`},

@@ -12,6 +12,8 @@ type Settings struct {
 	File  string
 	Flags map[string]*string // dotted key → flag of that key
 	names map[string]string  // dotted key → name of the flag
+
+	AnyNode bool // see config.Source
 }
 
 // AddFile adds -c.
@@ -36,5 +38,5 @@ func (s *Settings) Load(cmd *cobra.Command, base *config.Config) (*config.Loaded
 			given[key] = config.Flag{Name: "--" + s.names[key], Value: *value}
 		}
 	}
-	return config.Load(config.Source{Base: base, File: s.File, Env: s.Env.Environ, Flags: given})
+	return config.Load(config.Source{Base: base, File: s.File, Env: s.Env.Environ, Flags: given, AnyNode: s.AnyNode})
 }

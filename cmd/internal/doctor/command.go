@@ -127,6 +127,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	accessControl(cmd.Context(), &r, found)
 	reserveTimes(cmd.Context(), &r, found)
 	heldLevel(&r, uint32(c.FeatureLevelMax), found)
+	bootstrap(&r, &c.Config)
 	exposure(&r, &c.Config)
 	privateFiles(&r, vfs.OS(), &c.Config, file, nodes)
 	return r, nil

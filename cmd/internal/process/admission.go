@@ -1,44 +1,81 @@
 package process
 
 import (
+	"cmp"
 	"context"
-	"os"
+	"path/filepath"
 	"slices"
-	"time"
+	"sync"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/agent"
-	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/cmd/internal/founding"
+	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
-// askTime limits how long a start waits for the catalog. A new cluster has none yet.
-const askTime = 5 * time.Second
-
-// mayHaveLostLayout reports whether node is about to bootstrap a broker group on the word of the cluster file alone, although another node may hold the
-// catalog. After a lost disk, that broker group may have moved to other nodes, and would then exist twice.
-func mayHaveLostLayout(c *config.Loaded, node string) bool {
-	return c.Layout() == nil && slices.ContainsFunc(c.Groups(node), func(g *config.Broker) bool {
-		_, err := os.Stat(c.MemberDir(node, g.Name))
-		return err != nil && g.Peers[0].ID == node && (len(c.Join) > 0 || g.Name != c.Brokers[0].Name)
+func newFounding(p *process, node string) *founding.Node {
+	return founding.New(founding.Options{
+		Name: node, FS: vfs.OS(), Dir: filepath.ToSlash(p.config.NodeDir(node)), Config: p.lastRead, Dial: p.dial(), Logger: p.logger.Named("node"),
+		Secret: func(group string) []byte {
+			secret, _ := cmp.Or(groupOf(p.config, group), &p.config.Brokers[0]).Raft.LoadSecret() // it may be only on other machines
+			if p.config.Tier.Rehearsal {
+				return rehearsalSecret(secret)
+			}
+			return secret
+		},
+		Members: func() (all []broker.CatalogStatus) {
+			if ms := p.members.Load(); ms != nil {
+				for _, b := range ms.running() {
+					all = append(all, b.Status().Catalog)
+				}
+			}
+			return all
+		},
 	})
 }
 
-// awaitAdmission returns when node is in the cluster, or with the error of ctx. Until then the node does not know its ports.
-func (p *process) awaitAdmission(ctx context.Context, a *agent.Agent, node string) error {
-	if mayHaveLostLayout(p.config, node) {
-		asking, cancel := context.WithTimeout(ctx, askTime)
-		defer cancel()
-		if a.Ask(asking) == nil && a.Layout() != nil {
-			p.config = p.config.WithLayout(a.Layout())
-		}
+// awaitAdmission returns when node is in the cluster or ctx has ended. Until then the node does not know its ports.
+// unlisted is Options.Unlisted.
+func (p *process) awaitAdmission(ctx context.Context, a *agent.Agent, node string, unlisted error) error {
+	if err := p.founding.Start(ctx); err != nil {
+		return err
 	}
-	if slices.Contains(p.config.Nodes(), node) {
-		return ctx.Err()
+	if p.config = p.config.WithLayout(a.Layout()); slices.Contains(p.config.Nodes(), node) {
+		return nil
+	}
+	if unlisted != nil && a.Layout() == nil {
+		return unlisted
 	}
 	p.logger.Info("this node is not in the cluster yet; waiting for raftmq node add", "node", node)
 	p.notifier.ready()
-	if err := a.AwaitAdmission(ctx); err != nil {
-		return err
-	}
+	searching, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { p.founding.Run(searching) })
+	_ = a.AwaitAdmission(ctx) // the caller looks at ctx
+	stop()
+	wg.Wait()
 	p.config = p.config.WithLayout(a.Layout())
 	return nil
+}
+
+// searching is the service that finds the cluster again after its catalog has moved.
+func (p *process) searching() service {
+	return service{"cluster search", func(ctx context.Context) error {
+		p.founding.Run(ctx)
+		return nil
+	}}
+}
+
+func (m *member) raftPeers() (peers []raftlog.Peer) {
+	for _, p := range m.currentGroup().Peers {
+		peers = append(peers, raftlog.Peer{Name: p.ID, Address: p.Raft})
+	}
+	return peers
+}
+
+// knowsUsers reports whether the member runs, and can check credentials.
+func (m *member) knowsUsers() bool {
+	b, _ := m.Broker()
+	return b != nil && b.KnowsUsers()
 }

@@ -32,20 +32,21 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	}
 	layouts, closeClient := newAgent(p, node)
 	defer closeClient()
-	if p.awaitAdmission(asked, layouts, node) != nil {
-		return nil
+	if err := p.awaitAdmission(asked, layouts, node, o.Unlisted); err != nil || asked.Err() != nil {
+		return err
 	}
 	members, err := p.brokers(node)
 	if err != nil {
 		return err
 	}
 	members.rejoin = rejoin
+	p.members.Store(members)
 	grpc, err := members.grpc(asked)
 	if err != nil {
 		return err
 	}
 	added := &addedMembers{members: members}
-	services := slices.Concat([]service{added.following(layouts)}, grpc, members.services(), []service{{"added members", added.run}})
+	services := slices.Concat([]service{p.searching(), added.following(layouts)}, grpc, members.services(), []service{{"added members", added.run}})
 	admin, err := p.adminOf(node, members, "")
 	if err != nil {
 		return err
@@ -215,6 +216,9 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Admins = func() []string { return adminPorts(p.current(), node) }
 	o.Layout = func() *layout.Layout { return p.current().Layout() }
 	o.Placed, o.ChangeLayout = m.isPlaced, p.changeLayout
+	if p.founding != nil {
+		o.ClusterUsers = p.founding.Users
+	}
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil
 }

@@ -125,7 +125,10 @@ func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 	}
 	first := catalogOptions(&p.config.Config)
 	client := broker.NewCatalogClient(func() broker.CatalogOptions {
-		now, c := first, p.withLayout(p.lastRead())
+		now, c := first, p.lastRead()
+		if a != nil {
+			c = c.WithLayout(a.Layout())
+		}
 		now.Addresses = append(c.RaftAddresses(first.Group), c.Join...)
 		return now
 	}, p.dial())
@@ -133,7 +136,10 @@ func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 	o.Own = layout.RegistrationOf(fileLayout(p.config.WithLayout(nil)), node)
 	o.Disks = &p.disks
 	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
+	p.founding = newFounding(p, node)
+	o.Identify, o.Accept = p.founding.Identify, p.founding.Accept
 	a = agent.New(o)
+	p.founding.Agent = a
 	p.room, p.changeLayout = a.Room, a.Request
 	return a, client.Close
 }

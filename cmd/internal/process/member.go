@@ -119,6 +119,9 @@ func (m *member) open() (err error) {
 		}
 		return "", false
 	}
+	if p.founding != nil {
+		p.founding.Attach(&o, m.raftPeers)
+	}
 	o.Logger, o.Metrics = p.logger.Named(g.Name), m.metrics()
 	if in.broker, err = broker.New(o); err != nil {
 		return err

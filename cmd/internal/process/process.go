@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/founding"
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/machine"
@@ -45,6 +46,10 @@ type process struct {
 	tierStore objectstore.Store
 	// disks has the accounts of the file systems that the members share.
 	disks diskspace.Accounts
+	// founding finds the cluster; nil in a process without an agent.
+	founding *founding.Node
+	// members is nil until the node is admitted.
+	members atomic.Pointer[members]
 	// room is agent.Agent.Room; nil in a process without an agent.
 	room func() (int64, bool)
 	// changeLayout is agent.Agent.Request, or nil.

@@ -42,7 +42,7 @@ other members keep serving. When none is left, the broker exits, with code 4 if 
 	o.settings.AddFile(cmd)
 	o.settings.Add(cmd, "node", "node", "", "this machine's `NODE` in the cluster file")
 	o.settings.Add(cmd, "namesrv.addrs", "namesrv", "n", "NameServer `ADDRESSES`, separated by ;")
-	o.settings.Add(cmd, "join", "join", "", "Raft `ADDRESSES` that raftmq node add has printed, for the first start of a node that is not in the cluster file")
+	o.settings.Add(cmd, "join", "join", "", "Raft `ADDRESSES` that raftmq node add has printed, for a node that is not in the cluster file and may start while the cluster is down")
 	o.settings.Add(cmd, "data_dir", "data", "", "data `DIRECTORY`, with one subdirectory per node")
 	o.settings.Add(cmd, "log.level", "log-level", "", "log `LEVEL`")
 	command.CompleteFlag(cmd, "log-level", command.LogLevels...)
@@ -56,9 +56,12 @@ func (o *brokerCommand) run(cmd *cobra.Command) error {
 		return command.Usagef("no cluster file; specify one with -c (raftmq config init FILE creates one), or try raftmq server, which needs none")
 	}
 	load := func() (*config.Loaded, error) { return o.settings.Load(cmd, nil) }
-	c, err := load()
-	if err != nil {
-		return err
+	c, unlisted := load()
+	if o.settings.AnyNode = true; unlisted != nil {
+		var err error
+		if c, err = load(); err != nil {
+			return unlisted
+		}
 	}
 	self, err := node(c)
 	if err != nil {
@@ -67,7 +70,7 @@ func (o *brokerCommand) run(cmd *cobra.Command) error {
 	if err := c.OneDataDir(); err != nil {
 		return err
 	}
-	run := process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile}
+	run := process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile, Unlisted: unlisted}
 	if o.supervise {
 		return process.SuperviseBroker(cmd.Context(), run, self)
 	}

@@ -37,6 +37,7 @@ func Reconcile(l *Layout, o *Observed) *Layout {
 		next.repair(g, peers, o)
 		next.beginRemoval(g, o)
 	}
+	next.recordIdentities(o)
 	next.advance(o)
 	return next.ifChanged(l)
 }

@@ -15,6 +15,7 @@ type Report struct {
 	// Cluster and NodeID are those in the node's directory.
 	Cluster identity.ClusterID `json:"cluster,omitempty"`
 	NodeID  string             `json:"nodeID,omitempty"`
+	Started int64              `json:"started,omitempty"` // when its process did, in Unix nanoseconds
 	// ID and Version are those of the layout that the node has.
 	ID      string `json:"id,omitempty"`
 	Version uint64 `json:"version,omitempty"`
@@ -84,6 +85,8 @@ type Step struct {
 type Answer struct {
 	Stored bool    `json:"stored,omitempty"` // the catalog has a layout
 	Layout *Layout `json:"layout,omitempty"` // nil if the node has it
+	// Refused says why the node has no place in this cluster. Nothing else is set then.
+	Refused string `json:"refused,omitempty"`
 }
 
 // Observed is what the catalog's leader knows about the cluster.
@@ -99,6 +102,8 @@ type Observed struct {
 	Cluster    identity.ClusterID
 	Origin     identity.Origin // of the catalog group's lineage
 	File       *Layout         // what the leader's cluster file says; nil until its node has reported
+
+	AccessControl bool // authentication is on
 }
 
 func (o *Observed) isUp(node string) bool { return o.Reports[node] != nil }

@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"errors"
+	"net"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/raftlog"
+)
+
+// HostOptions connect a member to the node that runs it. The raftmq program sets them; all are optional.
+type HostOptions struct {
+	// Describe returns the answer to Guest.DescribeNode.
+	Describe func() []byte
+	// Contact is registered at the NameServers, from which an empty node learns how to reach this member.
+	Contact string
+	// AccessControl reports whether the node knows that the cluster requires a login.
+	AccessControl func() bool
+}
+
+// Guest asks one member at its Raft port. The member needs no leader. A request that the member cannot answer, for
+// instance because its release is too old, fails with errors.ErrUnsupported.
+type Guest struct {
+	Group, Address string
+	Secret         []byte
+	Dial           func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
+}
+
+func (g Guest) ask(ctx context.Context, op catalogserver.Op) ([]byte, error) {
+	conn, err := raftlog.DialGuest(ctx, g.Address, raftlog.Options{Group: g.Group, Secret: g.Secret, Dial: g.Dial, Level: state.Level()})
+	if err != nil {
+		return nil, err
+	}
+	resp, err := catalogserver.Ask(ctx, conn, op)
+	if err == nil && resp.Failure != "" {
+		err = errors.ErrUnsupported
+	}
+	return resp.Body, err
+}
+
+// DescribeNode returns the result of the member's HostOptions.Describe. An empty member answers too.
+func (g Guest) DescribeNode(ctx context.Context) ([]byte, error) {
+	return g.ask(ctx, catalogserver.OpDescribeNode)
+}
+
+// Authority returns a copy of the member's users and access rules. current reports whether the member follows a leader.
+func (g Guest) Authority(ctx context.Context) (a *Authority, current bool, err error) {
+	body, err := g.ask(ctx, catalogserver.OpUsers)
+	var u copiedUsers
+	if err == nil {
+		err = gob.NewDecoder(bytes.NewReader(body)).Decode(&u)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	return &Authority{auth.New(func() *state.Access { return &u.Access }, &u, hclog.NewNullLogger())}, u.Current, nil
+}
+
+// copiedUsers is the answer to catalogserver.OpUsers.
+type copiedUsers struct {
+	Access   state.Access
+	Switches map[string]bool
+	Current  bool
+}
+
+func (u *copiedUsers) Bool(key string, _ bool) bool { return u.Switches[key] }
+
+// answerGuest answers a request from outside the broker group.
+func (b *Broker) answerGuest(req *catalogserver.Request) *catalogserver.Response {
+	switch m := b.member.Load(); {
+	case req.Op == catalogserver.OpDescribeNode && b.options.Host.Describe != nil:
+		return &catalogserver.Response{Body: b.options.Host.Describe()}
+	case m == nil, req.Op == catalogserver.OpDescribeNode, req.Op == catalogserver.OpUsers && m.lacksUsers():
+		return &catalogserver.Response{Failure: catalogserver.NotLeader} // the guest asks the next member
+	case req.Op == catalogserver.OpUsers:
+		switches := map[string]bool{settings.KeyAuthentication: m.auth.AuthenticationEnabled(), settings.KeyAuthorization: m.auth.AuthorizationEnabled()}
+		var body bytes.Buffer
+		_ = gob.NewEncoder(&body).Encode(copiedUsers{*m.State.Access(), switches, m.isServing()}) // plain structs always encode
+		return &catalogserver.Response{Body: body.Bytes()}
+	default:
+		return m.catalog.Answer(req)
+	}
+}

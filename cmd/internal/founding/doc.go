@@ -1,0 +1,24 @@
+// Package founding finds the cluster of a node, and decides whether the node may bootstrap a broker group (design D47).
+//
+// # What it is not
+//
+// Package raftlog bootstraps a broker group once it is permitted. Package agent follows the layout that was found.
+//
+// # Flow
+//
+//	node.go    the node's identity, and its start
+//	survey.go  asks the other nodes and the NameServers what they know
+//	permit.go  decides from the answers whether a broker group may be bootstrapped, and with which lineage
+//	users.go   gets the users for an admin port whose own members do not know them
+//
+// # Invariants
+//
+//  1. A broker group is bootstrapped only after a survey that began when all its members were known to be empty.
+//  2. A layout comes only from a node that has proved the Raft secret. A NameServer can delay a bootstrap, and pass on
+//     addresses that were signed with that secret, but nothing else.
+//  3. A node's cluster id changes only when the data of its members has another one, as after a restore.
+//
+// # Concurrency
+//
+// All methods of Node may be called from any goroutine. Concurrent callers share one survey.
+package founding
