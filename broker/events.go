@@ -60,6 +60,9 @@ const (
 	EventBackup = events.Backup
 	// EventObjectDamaged means that a read found the archived object named in "object" damaged or missing. "text" has the details.
 	EventObjectDamaged = events.ObjectDamaged
+	// EventRepairing means that the cluster has begun to replace the empty or missing "member" of the broker group named
+	// in "group". The catalog group records it.
+	EventRepairing = events.Repairing
 )
 
 // Values of the "cause" field of an EventElection. The new leader records a raftlog.Cause; History replaces it with one of these when an event of the

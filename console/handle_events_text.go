@@ -44,6 +44,8 @@ func describeEvent(e *state.Event) string {
 		return e.Node + " cannot read the archived object " + f["object"] + ": " + f["text"]
 	case broker.EventRepaired:
 		return e.Node + " repaired a file with a copy from " + f["from"] + ": " + f["text"]
+	case broker.EventRepairing:
+		return "the member of " + f["group"] + " on " + f["member"] + " is empty or missing, and is being repaired"
 	case broker.EventAdded:
 		return f["member"] + " was added as a non-voter"
 	case broker.EventPromoted:

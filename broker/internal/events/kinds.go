@@ -25,6 +25,7 @@ const (
 	Promoted        = "member_promoted"
 	Demoted         = "member_demoted"
 	Removed         = "member_removed"
+	Repairing       = "member_repair"
 	Level           = "level"
 	SettingsChanged = "settings"
 	Unread          = "unread"

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -117,7 +118,22 @@ func (c *coordinator) reconcile(o *layout.Observed) (epoch string, l *layout.Lay
 	if l = cmp.Or(layout.Reconcile(l, o), l); l == stored {
 		return epoch, l, nil
 	}
-	return epoch, l, c.store(epoch, l)
+	if err = c.store(epoch, l); err == nil {
+		c.recordRepairs(l)
+	}
+	return epoch, l, err
+}
+
+// recordRepairs tells the operator of the repairs that begin with l.
+func (c *coordinator) recordRepairs(l *layout.Layout) {
+	for _, g := range l.Groups {
+		for _, m := range g.Members {
+			if m.Step == l.Version && m.Wish == "" {
+				c.Logger.Warn("a member is empty or missing; copying its data from the others", "group", g.Name, "member", m.Node)
+				c.Events.Record(events.Repairing, "group", g.Name, "member", m.Node)
+			}
+		}
+	}
 }
 
 // stored returns the epoch of the catalog, or "" if there is no valid one, and its layout, or nil.

@@ -6,13 +6,13 @@
 //
 // # Flow
 //
-//	coordinator.go  one leader term: collects the nodes' reports, advances the moves, and answers with the layout
+//	coordinator.go  one leader term: collects the nodes' reports, reconciles, and answers with the layout
 //	claims.go       refuses a node of another cluster, and a second node of one name
 //	handler.go      the requests of raftmq node add, node remove, cluster balance and the like
 //
 // # Invariants
 //
-//  1. The layout is one catalog record, so each change is atomic. No broker group copies it, and an adoption into a new catalog drops it.
+//  1. The layout is one catalog record, so each change is atomic. No broker group copies it, and a new catalog gets it from the nodes.
 //  2. A layout is handed out, and a step answered, only after a quorum has confirmed the leader.
 //  3. Reports are kept in memory only. The nodes repeat them to the next leader.
 //

@@ -169,7 +169,7 @@ func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Sta
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	observed := c.observe()
-	if !observed.Reconciles || c.Catalog.Epoch() == "" {
+	if !observed.Reconciles || c.Catalog.Epoch() == "" && command.IsZero() {
 		observed.Reconciles = false
 		return c.executeOnDemand(command, dryRun, observed)
 	}

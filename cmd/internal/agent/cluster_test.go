@@ -231,7 +231,7 @@ func remove(nodes ...string) layout.Command { return layout.Command{RemoveNodes:
 func (c *cluster) settle() (l *layout.Layout) {
 	c.t.Helper()
 	c.until(func() string {
-		if l = c.layout(); l == nil || len(l.Moves()) > 0 {
+		if l = c.layout(); l == nil || l.IsBusy() {
 			return "there are moves"
 		}
 		for _, g := range l.Groups {

@@ -77,18 +77,15 @@ func TestAMoveKeepsTheOldMemberWhileAnotherVoterIsMissing(t *testing.T) {
 	simulate(t, 1, 3, 4, func(c *cluster) {
 		c.start()
 		c.add(c.nodes[3])
+		c.whole()
+		for _, n := range c.nodes[:3] {
+			n.crash()
+		}
+		c.nodes[0].recover("g0")
+		c.voters = 1
+		c.nodes[0].boot()
 		c.command(remove("n0"))
-		c.reach("draining", "g0")
-		var other *node // an operator removes it meanwhile
-		c.until(func() string {
-			leader, _ := c.leader("g0")
-			if other = c.nodes[1]; leader == other {
-				other = c.nodes[2]
-			}
-			return unless(leader != nil && leader.broker("g0").Node().RemoveMember(c.ctx, other.name) == nil, "the member is not removed")
-		})
-		c.waitsFor("the member on " + other.name + " is not a voter")
-		c.run(5 * time.Second)
+		c.waitsFor("the member on n1 is not a voter")
 	})
 }
 
@@ -128,9 +125,10 @@ func TestTheNewNodeLosesItsDiskDuringAMove(t *testing.T) {
 	})
 }
 
-// The adoption drops the layout from the catalog, and the next command stores it again.
+// Below layout.ReconcileLevel the adoption drops the layout from the catalog, and the next command stores it again.
 func TestLostNodesAreReplacedAfterARecovery(t *testing.T) {
 	simulate(t, 1, 3, 5, func(c *cluster) {
+		c.nodes[0].level = layout.ReconcileLevel - 1
 		c.start()
 		c.add(c.nodes[3:]...)
 		c.run(time.Second)
@@ -157,9 +155,10 @@ func TestLostNodesAreReplacedAfterARecovery(t *testing.T) {
 func TestBadCommandsChangeNothing(t *testing.T) {
 	simulate(t, 2, 3, 4, func(c *cluster) {
 		c.start()
+		c.whole()
 		c.refused(remove("n9"), `no node "n9"`)
 		c.refused(remove("n0"), "too few nodes")
-		if _, err := c.send(layout.CodeShow, layout.Command{AddNode: &layout.Node{Name: "n3", Host: "10.0.0.4"}}); err != nil || c.stored() != "" {
+		if _, err := c.send(layout.CodeShow, layout.Command{AddNode: &layout.Node{Name: "n3", Host: "10.0.0.4"}}); err != nil || c.layout().Has("n3") {
 			t.Fatalf("a dry run: %v, and the layout %q", err, c.stored())
 		}
 		c.add(c.nodes[3])
@@ -172,7 +171,7 @@ func TestBadCommandsChangeNothing(t *testing.T) {
 
 func TestAnUnadoptedClusterIsRefused(t *testing.T) {
 	simulate(t, 2, 1, 1, func(c *cluster) {
-		c.alone = true
+		c.alone, c.nodes[0].level = true, layout.ReconcileLevel-1
 		c.start()
 		c.refused(layout.Command{AddNode: &layout.Node{Name: "n1", Host: "10.0.0.2"}}, "run raftmq cluster adopt")
 	})

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -95,19 +94,23 @@ func TestTheNewestCopyOfTheLayoutIsStoredAgain(t *testing.T) {
 		n0.recover("g0")
 		c.voters = 1
 		n0.boot()
-		c.refused(remove("n1", "n2"), "run raftmq cluster adopt")
-		adoption, err := admin.PlanAdoption(c.ctx, []admin.Leader{c.at("g0")}, "")
-		c.must(err)
-		c.must(adoption.Run(c.ctx))
-		c.command(layout.Command{Cancel: true})
-		if l := c.layout(); !l.Has("n4") {
-			t.Fatalf("n4 is forgotten: %s", l.Encode())
-		}
+		c.untilLayout("n4 is forgotten", func(l *layout.Layout) bool { return l.Has("n4") })
+	})
+}
+
+func TestACatalogThatIsBehindANodeTakesItsCopy(t *testing.T) {
+	simulateLong(t, 1, 1, 2, func(c *cluster) {
+		c.nodes[1].crash()
+		ahead := c.layout()
+		ahead.Version, ahead.Nodes[0].Zone = ahead.Version+5, "a"
+		c.nodes[1].bootWith(ahead)
+		c.untilLayout("the zone is lost", func(l *layout.Layout) bool { return l.Nodes[0].Zone == "a" && l.ID != ahead.ID })
 	})
 }
 
 func TestACatalogThatIsBehindANodeChangesNothing(t *testing.T) {
 	simulate(t, 1, 1, 2, func(c *cluster) {
+		c.nodes[0].level = layout.ReconcileLevel - 1
 		c.start()
 		c.add(c.nodes[1])
 		c.nodes[1].crash()

@@ -26,6 +26,7 @@ var actions = map[string]action{
 	"remove-node":      {do: func(h *history) { h.removeNodes(h.anyNode()) }},
 	"replace-machines": {do: func(h *history) { h.removeNodes(h.nodes...) }},
 	"add-group":        {do: (*history).addGroup},
+	"five-members":     {do: (*history).fiveMembers},
 	"retire-group":     {do: (*history).retireGroup},
 	"expand":           {do: (*history).expand, after: "placed"},
 	"resize":           {do: (*history).resize, after: "ordered"},
@@ -38,6 +39,7 @@ var actions = map[string]action{
 	"pause-consumer":   {do: (*history).pauseConsumer},
 
 	"wipe-disk":             {disaster: true, do: (*history).wipeDisk},
+	"wipe-and-start":        {disaster: true, do: (*history).wipeAndStart},
 	"lose-group":            {disaster: true, do: func(h *history) { h.loseGroup(h.otherGroup()) }},
 	"lose-catalog":          {disaster: true, do: func(h *history) { h.loseGroup(h.groups[0]) }},
 	"recover":               {disaster: true, do: func(h *history) { h.rejoin(h.recover()...) }},
@@ -95,6 +97,19 @@ func (h *history) balance() {
 		next := oneOf(h.Rand, []string{"cluster balance", "cluster moves --cancel"})
 		h.later(func() error { return h.try("%s", next) })
 	}
+}
+
+// fiveMembers raises the number of members, and lowers it again. The fault strikes during one of the two.
+func (h *history) fiveMembers() {
+	h.growTo(6) // one may die
+	if h.Rand.IntN(2) == 0 {
+		h.must("cluster members 5")
+		_ = h.operate("cluster members 3")
+	} else if h.operate("cluster members 5") != nil {
+		h.must("cluster moves --cancel")
+	}
+	h.replaceDeadNodes()
+	h.must("cluster members 3")
 }
 
 func namesOf(nodes []*node) (list string) {

@@ -16,6 +16,16 @@ func (h *history) wipeDisk() {
 	h.rejoin(n)
 }
 
+// wipeAndStart starts a node with an empty disk, and leaves the rest to the cluster.
+func (h *history) wipeAndStart() {
+	n := oneOf(h.Rand, h.placement()[oneOf(h.Rand, h.groups)])
+	h.crash(n)
+	h.note("%s starts with an empty disk", n.Name)
+	n.Wipe()
+	n.Boot()
+	h.Pass(20 * time.Second)
+}
+
 // rejoin gives stopped nodes empty disks, and follows "Rejoin a member" in docs/operations.md.
 func (h *history) rejoin(nodes ...*node) {
 	h.nodes = without(h.nodes, nodes...)

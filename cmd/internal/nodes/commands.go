@@ -18,7 +18,7 @@ func NodeCommands(env command.Environment) []*cobra.Command {
 
 // ClusterCommands returns the subcommands of "raftmq cluster".
 func ClusterCommands(env command.Environment) []*cobra.Command {
-	return []*cobra.Command{newBalance(env), newMoves(env), newAddGroup(env)}
+	return []*cobra.Command{newBalance(env), newMoves(env), newMembers(env), newAddGroup(env)}
 }
 
 func newList(env command.Environment) *cobra.Command {
@@ -111,8 +111,9 @@ func newRemove(env command.Environment) *cobra.Command {
 		Long: `Move the members of the nodes to the other nodes, and wait until that is done. Stop the nodes afterwards.
 Each new member votes before the old one is removed, and clients keep working.
 
-A node that is down for good can be removed, as long as each of its broker groups has a leader. The command
-changes nothing if too few nodes or zones would be left, or if their disks cannot take the members.`,
+A node that is down for good can be removed too. If one of its broker groups has lost its majority, the others
+are moved, and the command exits with 1. It changes nothing if too few nodes or zones would be left, or if
+their disks cannot take the members.`,
 		Example: "  raftmq node remove n0 --dry-run -c cluster.hcl\n  raftmq node remove n3 n4 n5 -c cluster.hcl",
 		Args:    command.Usage(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -121,6 +122,7 @@ changes nothing if too few nodes or zones would be left, or if their disks canno
 				change = layout.Command{KeepNodes: args}
 			}
 			return f.run(cmd, change, func(s *session, status *layout.Status) error {
+				s.concerns = func(m layout.MoveStatus) bool { return m.From != "" && slices.Contains(args, m.From) != keep }
 				if err := s.follow(status); err != nil || f.dryRun || f.noWait {
 					return err
 				}
@@ -160,7 +162,8 @@ func newMoves(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "moves",
 		Short: "Show the progress of member moves, or cancel them",
-		Long: `Show each move with its phase, the bytes left to copy, and what it waits for.
+		Long: `Show each move with its phase, the bytes left to copy, and what it waits for. The list includes members that
+are being added, removed or repaired, and broker groups that are being created; --cancel ends those too.
 
 --cancel drops the queued moves, turns back those that are copying or draining, and keeps the nodes that were
 being removed. Completed moves stay. --rate and --ignore-space change the moves that are queued or under way.`,

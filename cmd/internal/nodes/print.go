@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -33,16 +34,18 @@ func printMoves(w io.Writer, moves []layout.MoveStatus) {
 	}
 	rows := [][]string{{"GROUP", "FROM", "TO", "PHASE", "LEFT", "WAITING"}}
 	for _, m := range moves {
-		rows = append(rows, []string{m.Group, m.From, destination(m.Move), string(m.Phase), command.RoundSize(m.BytesLeft), command.OrDash(m.Waiting)})
+		rows = append(rows, []string{m.Group, origin(m), destination(m), string(m.Phase), command.RoundSize(m.BytesLeft), command.OrDash(m.Waiting)})
 	}
 	command.Table(w, rows)
 }
 
-func destination(m layout.Move) string {
-	if m.To == "" {
-		return "(cancelled)"
+func origin(m layout.MoveStatus) string { return cmp.Or(m.From, "("+string(m.Kind)+")") }
+
+func destination(m layout.MoveStatus) string {
+	if m.Kind != "" {
+		return cmp.Or(m.To, "(remove)")
 	}
-	return m.To
+	return cmp.Or(m.To, "(cancelled)")
 }
 
 // repeatAfter is how often the line of a move that is still copying is printed again.
@@ -59,7 +62,7 @@ type printed struct {
 // update prints a line for each move whose phase or reason for waiting has changed.
 func (p progress) update(w io.Writer, moves []layout.MoveStatus) {
 	for _, m := range moves {
-		name, text := fmt.Sprintf("%s %s -> %s", m.Group, m.From, destination(m.Move)), strings.TrimSuffix(fmt.Sprintf("%s: %s", m.Phase, m.Waiting), ": ")
+		name, text := fmt.Sprintf("%s %s -> %s", m.Group, origin(m), destination(m)), strings.TrimSuffix(fmt.Sprintf("%s: %s", m.Phase, m.Waiting), ": ")
 		last, known := p[name]
 		if last.text == text && (m.Phase != layout.Copying || time.Since(last.at) < repeatAfter) {
 			continue

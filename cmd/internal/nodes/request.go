@@ -67,7 +67,8 @@ type session struct {
 	*flags
 	cmd          *cobra.Command
 	client       *client.Client
-	catalogGroup string // once it is known
+	catalogGroup string                       // once it is known
+	concerns     func(layout.MoveStatus) bool // if set, the command fails if such a move is blocked
 }
 
 // send repeats a command until it is carried out or refused, or --timeout has passed.
@@ -138,6 +139,17 @@ func (s *session) sendOnce(ctx context.Context, change *layout.Command) (*layout
 	return &status, err
 }
 
+// leaveBlocked ends the waiting when all moves that are left need the operator.
+func (s *session) leaveBlocked(moves []layout.MoveStatus) error {
+	for _, m := range moves {
+		if s.concerns != nil && s.concerns(m) {
+			return fmt.Errorf("the member of %s on %s cannot move yet, and stays queued: %s", m.Group, m.From, m.Waiting)
+		}
+	}
+	fmt.Fprintf(s.cmd.ErrOrStderr(), "warning: the moves of %s stay queued: %s\n", moves[0].Group, moves[0].Waiting)
+	return nil
+}
+
 // follow prints the moves of status and, unless the flags say otherwise, their progress until none is left. It leaves the last status in status.
 func (s *session) follow(status *layout.Status) error {
 	out := s.cmd.OutOrStdout()
@@ -149,8 +161,14 @@ func (s *session) follow(status *layout.Status) error {
 	ctx, cancel := command.WithSignals(s.cmd.Context())
 	defer cancel()
 	s.cmd.SetContext(ctx)
-	shown := progress{}
+	shown, blocked := progress{}, map[string]bool{}
+	for _, m := range status.Moves {
+		blocked[m.Group] = m.Blocked && !s.watch // an outage that begins later is waited out
+	}
 	for shown.update(out, status.Moves); len(status.Moves) > 0; {
+		if !slices.ContainsFunc(status.Moves, func(m layout.MoveStatus) bool { return !m.Blocked || !blocked[m.Group] }) {
+			return s.leaveBlocked(status.Moves)
+		}
 		if err := command.OutputErr(ctx); err != nil && s.watch {
 			return err
 		}

@@ -188,7 +188,18 @@ func (o *Observed) hasMajority(g *Group, nodes []string) bool {
 // isLost reports whether a broker group has no leader, and too few voters with data to elect one.
 func (o *Observed) isLost(g *Group) bool {
 	known := o.Reconciles && (o.Complete || o.Heard && g.Lineage != "")
-	return known && g.Creation == nil && o.leader(g).Term == 0 && !o.hasMajority(g, g.voters())
+	if !known || g.Creation != nil || o.leader(g).Term != 0 {
+		return false
+	}
+	var sure, possible []string // without a leader, nobody tells which new members have got their vote
+	for _, m := range g.Running() {
+		if !m.NonVoter {
+			if possible = append(possible, m.Node); m.Established {
+				sure = append(sure, m.Node)
+			}
+		}
+	}
+	return !o.hasMajority(g, possible) || len(sure) > 0 && !o.hasMajority(g, sure)
 }
 
 // IsOutdated reports whether a lineage, which may be "", is from before the broker group's last recovery or restore.

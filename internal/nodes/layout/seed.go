@@ -122,8 +122,8 @@ func (l *Layout) withLateCopy(late *Layout) *Layout {
 	return l
 }
 
-// admitGroups adds the broker groups that were founded from a new block of a cluster file. It forgets those that have
-// left the file without ever running.
+// admitGroups adds the broker groups that were founded from a new block of a cluster file. It forgets those whose
+// block was changed or deleted before they ever ran.
 func (l draft) admitGroups(o *Observed) {
 	for _, node := range slices.Sorted(maps.Keys(o.Reports)) {
 		r := o.Reports[node]
@@ -138,7 +138,10 @@ func (l draft) admitGroups(o *Observed) {
 	}
 	for i := len(l.Groups) - 1; i > 0 && o.File != nil; i-- {
 		g := l.Groups[i]
-		if _, follows := o.Retired[g.Name]; g.Provisional && g.Lineage == "" && !follows && o.File.Group(g.Name) == nil && o.leader(&g).Term == 0 {
+		if !g.Provisional || g.Lineage != "" || o.isFounded(&g) {
+			continue
+		}
+		if listed := o.File.Group(g.Name); listed == nil || !slices.Equal(listed.Wanted(), g.Wanted()) {
 			l.Groups = slices.Delete(l.Groups, i, i+1)
 			l.dropPending(func(m Move) bool { return m.Group == g.Name })
 			l.forgetNodes(g.Members, o)

@@ -68,6 +68,7 @@ const categories: Record<string, [TextKey, Tone?] | undefined> = {
   election: ["election", "info"], transferred: ["election", "info"], started: ["node"], stopped: ["node"], drained: ["node"], undrained: ["node"],
   disk_stalled: ["storage", "critical"], disk_full: ["storage", "critical"], damaged: ["storage", "critical"], disk_free: ["storage", "ok"], repaired: ["storage", "ok"],
   object_damaged: ["storage", "critical"],
+  member_repair: ["membership"],
   member_added: ["membership"], member_promoted: ["membership"], member_demoted: ["membership"], member_removed: ["membership"],
   level: ["upgrade"], settings: ["change"], change: ["change"], backup: ["backup", "ok"], unread: ["retention", "warning"],
 };

@@ -27,6 +27,7 @@ export function eventInChinese(e: Event): string {
     object_damaged: `${e.node} 无法读取归档对象 ${f.object}：${f.text}`,
     repaired: `${e.node} 用 ${f.from} 的副本修复了文件：${f.text}`,
     member_added: `${f.member} 已加入，暂无投票权`,
+    member_repair: `${f.group} 在 ${f.member} 上的成员为空或缺失，正在修复`,
     member_promoted: `${f.member} 获得投票权`,
     member_demoted: `${f.member} 失去投票权`,
     member_removed: `${f.member} 已移出该组`,

@@ -1,0 +1,288 @@
+package layout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/raftmq/raftmq/internal/identity"
+)
+
+const firstLineage = "00112233445566778899aabbccddeeff"
+
+// world is a layout with a model of the Raft members and the nodes.
+type world struct {
+	l, file *Layout
+	raft    map[string][]Peer // by broker group
+	lineage string
+	down    map[string]bool
+	disks   map[string]int // by node, how often it was wiped
+	steps   map[string]Step
+}
+
+func newWorld(nodes int, groups ...[]int) *world {
+	w := &world{
+		l: build(make([]string, nodes), groups...), lineage: firstLineage,
+		raft: map[string][]Peer{}, down: map[string]bool{}, disks: map[string]int{}, steps: map[string]Step{},
+	}
+	w.file = w.l.Clone()
+	for _, g := range w.l.Groups {
+		w.found(g.Name, g.Wanted()...)
+	}
+	return w
+}
+
+func (w *world) peer(node string) Peer {
+	return Peer{Node: node, Instance: fmt.Sprint(node, "@", w.disks[node]), Voter: true}
+}
+
+func (w *world) found(group string, nodes ...string) {
+	w.raft[group] = nil
+	for _, node := range nodes {
+		w.raft[group] = append(w.raft[group], w.peer(node))
+	}
+}
+
+// leader returns the first running member, or "" without a majority.
+func (w *world) leader(peers []Peer) string {
+	if alive := slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return w.down[p.Node] || p != w.peer(p.Node) }); len(alive) > len(peers)/2 {
+		return alive[0].Node
+	}
+	return ""
+}
+
+func (w *world) observe() *Observed {
+	o := &Observed{Reports: map[string]*Report{}, Steps: w.steps, Retired: map[string]bool{}, Complete: true, Heard: true, Reconciles: true, File: w.file}
+	for _, n := range w.file.Nodes {
+		r := &Report{Node: n.Name, ID: w.l.ID, Version: w.l.Version, Applied: w.l.Version}
+		for group, peers := range w.raft {
+			o.Retired[group] = false
+			m := MemberReport{Group: group, Instance: w.peer(n.Name).Instance}
+			if slices.Contains(peers, w.peer(n.Name)) {
+				m.Lineage, m.LogEnd = w.lineage, 1
+			} else if g := w.l.Group(group); g == nil || !g.RunsOn(n.Name) {
+				continue
+			}
+			if w.leader(peers) == n.Name {
+				m.Term, m.Level, m.Peers = 1, ReconcileLevel, peers
+				for _, p := range peers {
+					m.Voters = append(m.Voters, p.Node)
+				}
+			}
+			r.Members = append(r.Members, m)
+		}
+		if !w.down[n.Name] {
+			o.Reports[n.Name] = r
+		}
+	}
+	return o
+}
+
+// work does what the agents do for the present layout.
+func (w *world) work() {
+	for _, g := range w.l.Groups {
+		if w.raft[g.Name] == nil && g.Creation != nil && !g.Retired && !slices.ContainsFunc(g.Wanted(), func(node string) bool { return w.down[node] }) {
+			w.found(g.Name, g.Wanted()...)
+		}
+		for _, m := range g.Work() {
+			peers, adds := slices.Clone(w.raft[g.Name]), m.To != "" && m.Phase != Removing
+			if adds {
+				peers = append(slices.DeleteFunc(peers, func(p Peer) bool { return p.Node == m.To }), w.peer(m.To))
+			} else if m.Phase == Removing {
+				peers = slices.DeleteFunc(peers, func(p Peer) bool { return p.Node == m.From })
+			}
+			if w.leader(w.raft[g.Name]) != "" && w.leader(peers) != "" && !(adds && w.down[m.To]) {
+				w.raft[g.Name], w.steps[m.StepKey()] = peers, Step{Move: m, Done: true, Lineage: w.lineage}
+			}
+		}
+	}
+}
+
+func (w *world) reconcile() (changed bool) {
+	o := w.observe()
+	for _, g := range w.l.Groups {
+		if m := g.Move; m != nil && m.Phase == Draining && o.isUp(m.From) {
+			find(o.Reports[m.From].Members, func(r *MemberReport) bool { return r.Group == g.Name }).Drained = m.ID
+		}
+	}
+	next := Reconcile(w.l, o)
+	w.l = cmp.Or(next, w.l)
+	return next != nil
+}
+
+func (w *world) settle() {
+	for range 500 {
+		if w.work(); !w.reconcile() {
+			return
+		}
+	}
+	panic("the layout keeps changing: " + string(w.l.Encode()))
+}
+
+func (w *world) apply(c Command) error {
+	next, err := Apply(w.l, &c, w.observe())
+	w.l = cmp.Or(next, w.l)
+	return err
+}
+
+func (w *world) wanted(group string) string {
+	return strings.Join(slices.Sorted(slices.Values(w.l.Group(group).Wanted())), " ")
+}
+
+// check requires invariants 2 and 7.
+func (w *world) check(t *rapid.T) {
+	Describe(w.l, w.observe())
+	for _, m := range w.l.Moves() {
+		if !w.l.Group(m.Group).RunsOn(m.From) || m.Phase == Queued && !w.l.Has(m.To) {
+			t.Fatalf("release 0.7 would misread %+v in %s", m, w.l.Encode())
+		}
+	}
+	for group, peers := range w.raft {
+		for _, p := range peers {
+			if !w.l.Group(group).RunsOn(p.Node) || !w.l.Has(p.Node) {
+				t.Fatalf("%s votes in %s, and is dropped from %s", p.Node, group, w.l.Encode())
+			}
+		}
+	}
+}
+
+func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(6, []int{0, 1, 2}, []int{1, 2, 3})
+		w.settle()
+		for range 40 {
+			node := fmt.Sprint("n", rapid.IntRange(0, 5).Draw(t, "node"))
+			member := &MemberChange{Group: fmt.Sprint("g", rapid.IntRange(0, 2).Draw(t, "group")), Node: node}
+			switch rapid.SampledFrom([]string{"command", "work", "reconcile", "command", "reconcile", "switch", "wipe"}).Draw(t, "action") {
+			case "command":
+				_ = w.apply(rapid.SampledFrom([]Command{ // a refusal is as good as any other result
+					{RemoveNodes: []string{node}}, {Cancel: true}, {Balance: true}, {AddNode: &Node{Name: node}}, {AddGroup: &NewGroup{Name: "g2"}},
+					{Members: &MemberCount{Count: 1}}, {Members: &MemberCount{Count: 3}}, {Members: &MemberCount{Count: 5}},
+					{AddMember: member}, {RemoveMember: member}, {RepairMember: member},
+				}).Draw(t, "command"))
+			case "work":
+				w.work()
+			case "reconcile":
+				w.reconcile()
+			case "switch":
+				w.down = map[string]bool{node: !w.down[node]}
+			case "wipe":
+				w.disks = map[string]int{"n1": w.disks["n1"] + 1}
+			}
+			w.check(t)
+		}
+		clear(w.down)
+		w.settle()
+		w.check(t)
+		status := Describe(w.l, w.observe())
+		for _, s := range status.Groups {
+			if g := w.l.Group(s.Name); w.leader(w.raft[s.Name]) == "" && g.Creation == nil || slices.ContainsFunc(g.Members, func(m Member) bool { return m.Held != "" }) {
+				return
+			}
+		}
+		for _, g := range status.Groups {
+			if len(g.Missing) > 0 || len(g.Wanted) != len(w.raft[g.Name]) || w.l.IsBusy() ||
+				slices.ContainsFunc(w.l.Nodes, func(n Node) bool { return n.State == Leaving }) {
+				t.Fatalf("%+v\nRaft has %v\n%s", status.Moves, w.raft, w.l.Encode())
+			}
+		}
+	})
+}
+
+func TestTheFirstLayoutHasTheMembersOfRaft(t *testing.T) {
+	recovered := identity.Lineage{}.Successor(identity.Recovered, time.Unix(1, 0)).String()
+	for _, tt := range []struct{ name, lineage, raft, want string }{
+		{"a peer is only in the file", firstLineage, "n0 n1", "n0 n1"},
+		{"a member is only in its own file", firstLineage, "n3 n0 n1", "n0 n1 n3"},
+		{"members are missing after a recovery", recovered, "n0", "n0 n1 n2"},
+	} {
+		w := newWorld(4, []int{0, 1, 2})
+		w.l, w.lineage = &Layout{}, tt.lineage
+		w.found("g0", strings.Fields(tt.raft)...)
+		w.l, _ = Restore(nil, "first", w.observe())
+		o := w.observe()
+		o.Reports["n3"].File = build(make([]string, 4), []int{0, 1, 3})
+		w.l = Reconcile(w.l, o)
+		if w.settle(); w.wanted("g0") != tt.want || len(w.raft["g0"]) != len(strings.Fields(tt.want)) || !w.l.Seeded {
+			t.Errorf("%s: Raft has %v, and the layout is %s", tt.name, w.raft, w.l.Encode())
+		}
+	}
+}
+
+func TestTheFileAddsBrokerGroupsButNoMembers(t *testing.T) {
+	w := newWorld(3, []int{0, 1, 2})
+	w.file = build(make([]string, 5), []int{0, 1, 2, 4}, []int{1, 2, 3})
+	w.found("g1", "n1", "n2", "n3")
+	if w.settle(); w.wanted("g0") != "n0 n1 n2" || w.wanted("g1") != "n1 n2 n3" || w.l.Has("n4") {
+		t.Fatalf("%s", w.l.Encode())
+	}
+}
+
+func TestTheFileOfABrokerGroupThatNeverRanCanBeCorrected(t *testing.T) {
+	w := newWorld(3, []int{0}, []int{0, 1, 2})
+	delete(w.raft, "g1")
+	w.l.Groups[1].Provisional, w.file = true, build(make([]string, 1), []int{0}, []int{0})
+	if w.settle(); w.l.Group("g1") != nil || w.l.Has("n1") {
+		t.Fatalf("%s", w.l.Encode())
+	}
+}
+
+func TestALostBrokerGroupBlocksNoOther(t *testing.T) {
+	w := newWorld(6, []int{0, 1, 2}, []int{1, 2, 3}, []int{0, 1, 3})
+	w.settle()
+	w.down["n2"], w.down["n3"] = true, true
+	if err := w.apply(Command{RemoveNodes: []string{"n2", "n3"}}); err != nil {
+		t.Fatal(err)
+	}
+	w.settle()
+	o := w.observe()
+	if moves := Describe(w.l, o).Moves; len(moves) != 2 || slices.ContainsFunc(moves, func(m MoveStatus) bool { return m.Group != "g1" || !m.Blocked }) {
+		t.Fatalf("%+v", moves)
+	}
+	o.Retired["g1"] = true
+	if l := Reconcile(w.l, o); l.IsBusy() || l.Has("n2") || l.Has("n3") {
+		t.Fatalf("after it is given up: %s", l.Encode())
+	}
+}
+
+func TestALateCopyOfTheLayoutIsMerged(t *testing.T) {
+	w := newWorld(4, []int{0, 1, 2}, []int{0, 1, 2})
+	w.settle()
+	restore := func(stored, cached *Layout) *Layout {
+		o := w.observe()
+		o.Reports = map[string]*Report{"n1": {ID: cached.ID, Version: cached.Version, Cached: cached}}
+		l, err := Restore(stored, "second", o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l
+	}
+	early := restore(nil, w.l)
+	if err := w.apply(Command{RemoveNodes: []string{"n0"}}); err != nil {
+		t.Fatal(err)
+	}
+	w.settle()
+	late := w.l
+	w.l = restore(early, late)
+	if w.settle(); w.wanted("g1") != "n1 n2 n3" || w.l.Has("n0") || w.l.ID != "second" || restore(w.l, late) != nil {
+		t.Fatalf("%s", w.l.Encode())
+	}
+}
+
+// BenchmarkReconcile is the cost of a report that changes nothing, with 100 broker groups on 30 nodes.
+func BenchmarkReconcile(b *testing.B) {
+	var groups [][]int
+	for i := range 100 {
+		groups = append(groups, []int{i % 30, (i + 1) % 30, (i + 2) % 30})
+	}
+	w := newWorld(30, groups...)
+	w.settle()
+	for o := w.observe(); b.Loop(); {
+		Reconcile(w.l, o)
+	}
+}
