@@ -13,9 +13,7 @@ import (
 
 // simulateLong is simulate on a started cluster whose layout is confirmed. It skips under -short.
 func simulateLong(t *testing.T, groups, size, nodes int, test func(c *cluster)) {
-	if testing.Short() {
-		t.Skip("runs in the stage scenarios")
-	}
+	skipIfShort(t)
 	simulate(t, groups, size, nodes, func(c *cluster) {
 		c.start()
 		c.add(c.nodes[size:]...)
@@ -124,7 +122,8 @@ func TestACancelledChangeOfTheNumberIsTurnedBack(t *testing.T) {
 func TestACancelledRepairWaitsForTheOperator(t *testing.T) {
 	simulateLong(t, 1, 3, 3, func(c *cluster) {
 		n := c.follower("g0")
-		c.must(c.sendMessage("g0", string(make([]byte, 1<<20))))
+		c.fill(64 << 10)
+		c.run(2 * time.Second) // only older entries are paced
 		repair := layout.Command{RepairMember: &layout.MemberChange{Group: "g0", Node: n.name}, Rate: new(int64(1))}
 		n.wipe()
 		c.command(repair)

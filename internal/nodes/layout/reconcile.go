@@ -53,7 +53,7 @@ func (o *Observed) peers(l *Layout, g *Group) []Peer {
 }
 
 func supersedes(lineage, old string) bool {
-	return lineage != old && identity.ParseLineage(lineage).Generation() > identity.ParseLineage(old).Generation()
+	return lineage != old && identity.ParseLineage(lineage).Supersedes(identity.ParseLineage(old))
 }
 
 // followLineage records the newest history of a broker group. What the layout knew of the earlier one no longer holds.
@@ -166,8 +166,13 @@ func (l draft) beginRemoval(g *Group, o *Observed) {
 	m := cmp.Or(
 		find(g.Members, func(m *Member) bool { return m.Wish == Forget || m.Wish == Remove && !o.hasData(g, m.Node) }),
 		find(g.Members, func(m *Member) bool { return m.Wish == Remove }))
-	if m == nil || g.Move != nil {
+	if m == nil {
 		return
+	}
+	if now := g.Move; now != nil {
+		if overtakes := o.Heard && !o.hasData(g, m.Node) && g.Member(now.From).Wish == Remove && o.hasData(g, now.From); !overtakes {
+			return
+		}
 	}
 	if g.Move = (&Move{Group: g.Name, From: m.Node, Phase: Draining, ID: l.Version}); m.Wish == Forget {
 		g.Move.Phase = Removing

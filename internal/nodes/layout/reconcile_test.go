@@ -152,6 +152,9 @@ func (w *world) check(t *rapid.T) {
 }
 
 func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes about a second")
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(6, []int{0, 1, 2}, []int{1, 2, 3})
 		w.settle()
