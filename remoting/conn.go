@@ -58,6 +58,8 @@ type Conn struct {
 	sender requestSender
 	idle   idleState
 
+	resetsOnDeath atomic.Bool // see resetOnDeath
+
 	draining   atomic.Bool
 	unwritable atomic.Pointer[error] // why; nil: it can be written
 	closing    chan struct{}         // closed by shut
@@ -113,6 +115,7 @@ func (c *Conn) Close() error {
 
 // Abort closes the connection like Close. What has not reached the peer never will, also when a link that is broken now heals.
 func (c *Conn) Abort() {
+	c.resetsOnDeath.Store(false)
 	if nc, ok := c.nc.(interface{ SetLinger(sec int) error }); ok {
 		_ = nc.SetLinger(0) // else the kernel goes on sending for minutes
 	}
@@ -141,7 +144,7 @@ func (c *Conn) shut(reason error) {
 		c.reason = reason
 		c.writer.queue.close(ErrConnClosed)
 		close(c.closing)
-		c.nc.Close()
+		c.closeSocket()
 		c.idle.wake()
 	})
 }

@@ -1,7 +1,6 @@
 package remoting
 
 import (
-	"crypto/tls"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -85,10 +84,7 @@ func (l *listening) close() {
 
 // socketOf is the socket of a TCP connection, also below TLS; nil if there is none. What a reader could not take comes through it.
 func socketOf(nc net.Conn) syscall.RawConn {
-	if t, ok := nc.(*tls.Conn); ok {
-		nc = t.NetConn()
-	}
-	if t, ok := nc.(*net.TCPConn); ok {
+	if t := tcpOf(nc); t != nil {
 		if raw, err := t.SyscallConn(); err == nil {
 			return raw
 		}

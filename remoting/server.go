@@ -169,8 +169,9 @@ func (s *Server) ServeConnWith(ctx context.Context, nc net.Conn, value any) erro
 func (s *Server) open(nc net.Conn, host netip.Addr, at *listening) (*Conn, error) {
 	c := newConn(nc, &s.o)
 	c.idle.at = at
+	c.resetOnDeath()
 	if err := s.addConn(c, host); err != nil {
-		nc.Close()
+		c.closeSocket()
 		s.o.stats.Refused.Add(1)
 		s.o.log.warn("connection refused", "remote", c.RemoteAddr().String(), "reason", err)
 		return nil, err
