@@ -30,6 +30,7 @@ type Status struct {
 	RetiredGroups       []string   // the retired broker groups of the cluster
 	Tier                TierStatus // zero until the member has recovered
 	LogHolder           LogHolder
+	Leaving             bool // the member is withdrawn or about to stop: it serves the clients that it has, and wants no new ones
 }
 
 // CatalogStatus is a member's view of the cluster catalog. It is zero in a broker group that neither follows a catalog nor waits for one.
@@ -57,6 +58,7 @@ func (b *Broker) Status() Status {
 		return s
 	}
 	s.Recovered, s.Serving = true, m.isServing()
+	s.Leaving = m.node.Declines() || b.dispatcher.Draining.Load()
 	s.Catalog = CatalogStatus(m.catalog.Status())
 	s.Tier = TierStatus(m.archiver.Status())
 	s.BrokerID = replica.BrokerID(s.Raft.Members, b.roles.Load().Leader, s.Raft.Self)

@@ -166,6 +166,8 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 	confirmed := r.LeaderConfirmed
 	r.LeaderConfirmed = false
 	switch {
+	case r.IsLongPoll() && !r.Forwarded && d.Draining.Load():
+		r.Fail(rpc.ErrStopping)
 	case r.Rule.Follower == rpc.FollowerServes:
 		d.handle(m.Workers, r)
 	case now.Ready && r.Rule.ConfirmLeader && !confirmed:

@@ -38,6 +38,7 @@ type Forwarder struct {
 	limits     remoting.Limits // apply to both ends of a stream
 	clientIDOf func(conn uint64) string
 	budget     time.Duration // the wait budget; also how long a stream to a former leader stays open for pending responses
+	polls      forwardedPolls
 
 	mu    sync.Mutex
 	links map[raftlog.ServerID]*leaderLink // nil once Run has returned
@@ -294,12 +295,20 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 			f.releaseSlot(l)
 			return
 		}
+		poll := mayBeParked(r)
+		if poll && !f.polls.add(r) {
+			f.releaseSlot(l)
+			r.Fail(rpc.ErrStopping)
+			return
+		}
 		sent := time.Now()
 		stream.Go(req, left, func(resp *remoting.Command, err error) {
 			defer r.Recover()
 			f.releaseSlot(l)
 			f.abortIfUnresponsive(l, stream, sent, err)
-			f.relay(l, stream, r, resp, err)
+			if !poll || f.polls.remove(r) {
+				f.relay(l, stream, r, resp, err)
+			}
 		})
 		return
 	}

@@ -60,6 +60,7 @@ type puller struct {
 	quotas     *quota.Limiter
 	units      sync.Pool // *[]consumequeue.Unit
 	buffers    bufferPool
+	turnedAway sync.Map // set of pullLoop, see turnAway
 
 	lightQueues *lightqueue.Queues
 }
@@ -115,6 +116,9 @@ func (p *puller) serve(r *rpc.Request) error {
 	q := &pull{}
 	if err := q.decode(r); err != nil {
 		return err
+	}
+	if p.turnAway(r, q) {
+		return nil
 	}
 	q.leads = p.leads()
 	q.pinned = p.isPinned(r)
