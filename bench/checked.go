@@ -14,7 +14,6 @@ type checkedSender struct {
 	payload *payload
 	size    int
 	ledger  *Ledger
-	gaps    *gapTracker
 	clock   func() time.Duration
 	id      uint64 // of the run, in each mark
 	by      func(l *lane, body []byte, done func(client.SendResult, error))
@@ -29,7 +28,7 @@ func newCheckedSender(r *running, by func(*lane, []byte, func(client.SendResult,
 		return nil, err
 	}
 	n := r.settings.Concurrency
-	return &checkedSender{links: r.links, payload: body, size: r.settings.Size, ledger: NewLedger(), gaps: &gapTracker{}, clock: r.clock, id: rand.Uint64(), by: by,
+	return &checkedSender{links: r.links, payload: body, size: r.settings.Size, ledger: NewLedger(), clock: r.clock, id: rand.Uint64(), by: by,
 		bodies: make([][]byte, n), done: make([]func(client.SendResult, error), n)}, nil
 }
 
@@ -48,7 +47,6 @@ func (c *checkedSender) send(l *lane) {
 func (c *checkedSender) answered(l *lane, r client.SendResult, err error) {
 	if err == nil && r.Code == 0 {
 		now := c.clock()
-		c.gaps.acked(now)
 		c.ledger.Acked(l.seq, now, c.links.index[r.Queue], int64(r.QueueOffset))
 	}
 	l.done(r, err)

@@ -366,6 +366,9 @@ func TestFailoverLosesNothingAndMeasuresTheGap(t *testing.T) {
 		if g := r.Faults[0].Gap; g.Millis < 15 || g.Millis > 5000 || g.From < 2.9 || g != *r.Gap {
 			t.Errorf("gap %+v, longest %+v", g, *r.Gap)
 		}
+		if g := r.Faults[0].DeliveryGap; g.Millis < 15 || g.Millis > 5000 || g.From < 2.9 || g != *r.DeliveryGap {
+			t.Errorf("delivery gap %+v, longest %+v", g, *r.DeliveryGap)
+		}
 	})
 }
 

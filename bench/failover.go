@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -25,8 +26,10 @@ type Mark struct {
 	Error  string  `json:"error,omitempty"`
 	From   float64 `json:"from"` // seconds since the start of the run
 	To     float64 `json:"to"`   // when Do returned
-	// Gap is the longest time without an acknowledgement from the fault until the next one.
+	// Gap is the longest gap in the acknowledgements of any queue, from the fault until the next one.
 	Gap Gap `json:"gap"`
+	// DeliveryGap is the same for deliveries.
+	DeliveryGap Gap `json:"delivery_gap,omitzero"`
 }
 
 // TookMillis is how long making the fault took.
@@ -38,7 +41,18 @@ const retryFor = 30 * time.Second
 // failover sends messages until each is acknowledged, makes faults meanwhile, and reads everything back.
 func (r *running) failover(ctx context.Context) error {
 	p := newProducers(r.links, r.settings, client.ProducerOptions{Group: "raftmq-bench", RetryFor: retryFor})
-	c, err := newCheckedSender(r, p.send)
+	sends, deliveries := newGapTracker(len(r.links.queues)), newGapTracker(len(r.links.queues))
+	c, err := newCheckedSender(r, func(l *lane, body []byte, done func(client.SendResult, error)) {
+		queue := r.links.index[r.links.queue(l.seq)]
+		sends.expect(queue, l.intended)
+		deliveries.expect(queue, l.intended)
+		p.send(l, body, func(result client.SendResult, err error) {
+			if err == nil && result.Code == 0 {
+				sends.progress(queue, l.intended, r.clock())
+			}
+			done(result, err)
+		})
+	})
 	if err != nil {
 		return err
 	}
@@ -48,11 +62,17 @@ func (r *running) failover(ctx context.Context) error {
 	}
 	acks := NewRecorder("acked", r.settings, len(r.links.clients))
 	r.begin(acks)
+	// These readers have no ledger: a message that they saw could still be lost in a later fault.
+	live := &readers{r: r, id: c.id, next: slices.Clone(start), arrived: func(m mark, _ int, now time.Duration) {
+		deliveries.progress(r.links.index[r.links.queue(m.number)], m.intended, now)
+	}}
+	reading := r.goBeside(ctx, live.follow)
 	faulty := r.goBeside(ctx, r.makeFaults)
 	r.generate(ctx, c, acks)
 	faulty.stop()
+	reading.stop()
 
-	r.measureGaps(c.gaps)
+	r.measureGaps(sends, deliveries)
 	rd := &readers{r: r, ledger: c.ledger, id: c.id, next: start}
 	rd.verify(context.WithoutCancel(ctx))
 	return nil
@@ -88,15 +108,15 @@ func (r *running) makeFaults(ctx context.Context) {
 	}
 }
 
-func (r *running) measureGaps(gaps *gapTracker) {
-	longest := gaps.longest(0, r.ended).gap()
-	r.run.Gap = &longest
+func (r *running) measureGaps(sends, deliveries *gapTracker) {
+	r.run.Gap, r.run.DeliveryGap = new(sends.longest(0, r.ended).gap()), new(deliveries.longest(0, r.ended).gap())
 	for i := range r.run.Faults {
 		m := &r.run.Faults[i]
 		until := r.ended
 		if i+1 < len(r.run.Faults) {
 			until = min(until, time.Duration(r.run.Faults[i+1].From*float64(time.Second)))
 		}
-		m.Gap = gaps.longest(time.Duration(m.From*float64(time.Second)), until).gap()
+		from := time.Duration(m.From * float64(time.Second))
+		m.Gap, m.DeliveryGap = sends.longest(from, until).gap(), deliveries.longest(from, until).gap()
 	}
 }

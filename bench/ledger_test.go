@@ -119,38 +119,31 @@ func TestMark(t *testing.T) {
 }
 
 func TestGaps(t *testing.T) {
-	var g gapTracker
-	for _, ms := range []int{1, 2, 3, 103, 104, 102, 600, 601} { // 102 comes late from another goroutine
-		g.acked(at(ms))
-	}
-	tests := []struct {
+	const failed = -1
+	type message struct{ queue, due, done int }
+	for _, tt := range []struct {
 		name     string
+		messages []message
 		from, to int
 		want     Gap
 	}{
-		{"of all", 0, 602, Gap{.104, 496}},
-		{"of a range that touches the first", 50, 104, Gap{.003, 100}},
-		{"of a range within a gap", 200, 300, Gap{.104, 496}},
-		{"without one", 2, 3, Gap{.002, 0}},
-		{"that the end closes", 601, 2000, Gap{.601, 1399}},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			if got := g.longest(at(tt.from), at(tt.to)).gap(); got != tt.want {
-				t.Errorf("got %+v, want %+v", got, tt.want)
+		{"other queues do not end a gap", []message{{1, 200, 201}, {1, 400, 401}, {0, 100, 600}}, 0, 700, Gap{.1, 500}},
+		{"an idle queue has none", []message{{0, 0, 1}, {0, 900, 901}}, 0, 2000, Gap{}},
+		{"a backlog that moves is none", []message{{0, 0, 10}, {0, 0, 30}, {0, 0, 40}}, 0, 50, Gap{.01, 20}},
+		{"a failure does not end a gap", []message{{0, 100, failed}, {0, 800, 801}}, 0, 900, Gap{.1, 701}},
+		{"the end of the run closes a gap", []message{{0, 100, failed}, {1, 800, 801}}, 0, 900, Gap{.1, 800}},
+		{"a range within a gap", []message{{0, 100, 600}}, 200, 300, Gap{.1, 500}},
+		{"a range before the longest gap", []message{{0, 3, 103}, {0, 104, 600}}, 50, 104, Gap{.003, 100}},
+		{"a late call from another goroutine", []message{{0, 100, 104}, {0, 100, 102}, {0, 100, 600}}, 0, 700, Gap{.104, 496}},
+	} {
+		g := newGapTracker(2)
+		for _, m := range tt.messages {
+			if g.expect(m.queue, at(m.due)); m.done != failed {
+				g.progress(m.queue, at(m.due), at(m.done))
 			}
-		})
-	}
-	var long gapTracker
-	for i := range 100_001 {
-		long.acked(at(10 * i))
-	}
-	long.acked(at(1_002_000))
-	if got := long.longest(at(999_000), at(1_002_000)).gap(); got.Millis != 2000 {
-		t.Errorf("after a thousand seconds of single messages: %+v", got)
-	}
-	var none gapTracker
-	if got := none.longest(0, at(500)).gap(); got != (Gap{0, 500}) {
-		t.Errorf("without any acknowledgement: %+v", got)
+		}
+		if got := g.longest(at(tt.from), at(tt.to)).gap(); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
+		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 // not lost.
 type readers struct {
 	r      *running
-	ledger *Ledger
-	id     uint64 // of the run, in each mark
+	ledger *Ledger // if nil, only follow may be called, and every copy counts as the first
+	id     uint64  // of the run, in each mark
 	next   []offset.Queue
 	// arrived, if not nil, is called for the first copy of each message.
 	arrived func(m mark, bytes int, now time.Duration)
@@ -49,11 +49,10 @@ func (rd *readers) pull(ctx context.Context, reader *client.PullConsumer, i int,
 	now := rd.r.clock()
 	for _, m := range got.Messages {
 		mk, ok := readMark(m.Body, rd.id)
-		if !ok {
+		if !ok && rd.ledger != nil {
 			rd.ledger.Foreign()
-			continue
 		}
-		if rd.ledger.Found(mk.number, i, int64(m.QueueOffset)) && rd.arrived != nil {
+		if ok && (rd.ledger == nil || rd.ledger.Found(mk.number, i, int64(m.QueueOffset))) && rd.arrived != nil {
 			rd.arrived(mk, len(m.Body), now)
 		}
 	}

@@ -24,6 +24,8 @@ type Run struct {
 	Notes  []string `json:"notes,omitempty"`
 	// Interrupted: the run was ended early by its user.
 	Interrupted bool `json:"interrupted,omitempty"`
+	// DeliveryGap is the longest gap in the deliveries of any queue, as Gap is in its acknowledgements.
+	DeliveryGap *Gap `json:"longest_delivery_gap,omitempty"`
 }
 
 // Tool is what the tool itself cost.

@@ -92,6 +92,9 @@ func (r *Run) findings() []string {
 	if r.Gap != nil {
 		say("longest gap between acknowledgements %.1f ms, from %.2fs on", r.Gap.Millis, r.Gap.From)
 	}
+	if g := r.DeliveryGap; g != nil {
+		say("longest gap between deliveries %.1f ms, from %.2fs on; each gap is that of the slowest queue", g.Millis, g.From)
+	}
 	if c := r.Checks; c != nil {
 		say("sent %s, acked %s, found %s: lost %d, unread %d, misplaced %d, out of order %d, duplicates %d, stored without an acknowledgement %d, foreign %d",
 			count(c.Sent), count(c.Acked), count(c.Found), c.Lost, c.Unread, c.Misplaced, c.OutOfOrder, c.Duplicates, c.StoredUnacked, c.Foreign)

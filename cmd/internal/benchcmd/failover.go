@@ -121,8 +121,8 @@ func newBenchFailover(env command.Environment) *cobra.Command {
 		Use:   "failover",
 		Short: "Measure downtime and message loss during a fail-over",
 		Long: `Send numbered messages, retrying each until it is acknowledged, inject faults during the run, and then read
-everything back. The report shows the longest time without an acknowledgement and the number of lost,
-duplicated and reordered messages.
+everything back. The report shows the longest pause of any queue, for sends and for delivery, and the number of
+lost, duplicated and reordered messages.
 
 Faults are injected into the nodes of a dev cluster (--dir) or by your own --fault-command. The exit code is 1
 if an acknowledged message is lost, at the wrong offset or out of order.`,
