@@ -19,6 +19,7 @@ require (
 	github.com/klauspost/compress v1.21.0
 	github.com/minio/minio-go/v7 v7.1.0 // later versions require the modules of their linter, which would raise many of ours
 	github.com/pierrec/lz4/v4 v4.1.35
+	github.com/pires/go-proxyproto v0.15.0 // v0.16.0 would raise the go line
 	github.com/prometheus/client_golang v1.24.1
 	github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/procfs v0.21.1

@@ -83,6 +83,9 @@ func (c *Config) adminOnHost(node string) string {
 	return c.DialAdmin(node)
 }
 
+// DialClient returns the address at which a load balancer reaches the client port of a member.
+func (b *Broker) DialClient(p *Peer) string { return b.clientOnHost(p) }
+
 // clientOnHost is the port on which a member listens for clients, with its host.
 func (b *Broker) clientOnHost(p *Peer) string {
 	host, port, err := SplitAddress(b.ClientListen(p))

@@ -32,6 +32,8 @@ func Default() Config {
 		GRPC:  GRPC{Listen: grpcListen},
 		Tier:  Tier{Addressing: "auto", LocalRetention: 6 * time.Hour, Interval: 15 * time.Minute, UploadRate: 128 * MiB, CacheSize: 256 * MiB, DeleteDelay: Day},
 		Log:   Log{Level: "info"},
+
+		ProxyProtocol: ProxyProtocol{From: []string{}},
 	}
 }
 

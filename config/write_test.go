@@ -31,6 +31,8 @@ func everything() Config {
 		TLS:     TLS{"/node.pem", "/node.key", "/ca.pem", "enforcing", "require", true},
 		Tier:    Tier{Directory: "/archive", Prefix: "p", Addressing: "auto", LocalRetention: time.Hour, Interval: time.Minute, UploadRate: MiB, CacheSize: GiB, DeleteDelay: 2 * Day, Backup: true},
 		Log:     Log{"debug", true},
+
+		ProxyProtocol: ProxyProtocol{[]string{"10.0.0.5/32"}},
 	}
 }
 

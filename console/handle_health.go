@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
@@ -17,6 +18,7 @@ type healthHandler struct {
 	local           localMembers
 	nameServer      string
 	nameServerReady func() error
+	lastWorking     sync.Map // broker group → time.Time at which a load balancer's check last found the member working
 }
 
 // stalledMax is the age of a storage call from which on a member counts as not ready (design D12).
@@ -74,6 +76,10 @@ func (h *healthHandler) startupz(w http.ResponseWriter, r *http.Request) {
 func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 	var checks []check
 	group := r.URL.Query().Get("group")
+	if r.URL.Query().Has("balancer") && len(h.local) > 0 {
+		h.answerBalancer(w, group)
+		return
+	}
 	for _, m := range h.local {
 		switch st, why := m.Status(), failureOf(m); {
 		case group != "" && group != st.Name:
@@ -96,6 +102,38 @@ func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 		checks = append(checks, c)
 	}
 	answer(w, r, checks)
+}
+
+// electionGrace is how long a member that has stopped working keeps its place in a load balancer. All members are
+// without a leader during an election, and hold their clients' requests meanwhile.
+const electionGrace = 2 * time.Second
+
+// answerBalancer serves /readyz?balancer, for a load balancer that resets the sessions of a failed member. 200 invites
+// new clients, 404 only keeps the present ones (HAProxy's disable-on-404), and 503 sends them away. Without a broker
+// group the best member counts, because the gRPC port serves all of them.
+func (h *healthHandler) answerBalancer(w http.ResponseWriter, group string) {
+	status, text := http.StatusServiceUnavailable, "not serving"
+	for _, m := range h.local {
+		switch st := m.Status(); {
+		case group != "" && group != st.Name, failureOf(m) != "", !h.worksOrJustDid(st):
+		case !st.Leaving:
+			status, text = http.StatusOK, "ok"
+		case status != http.StatusOK:
+			status, text = http.StatusNotFound, "leaving"
+		}
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.WriteHeader(status)
+	fmt.Fprintln(w, text)
+}
+
+// worksOrJustDid ignores the NameServers: clients that have the route need none.
+func (h *healthHandler) worksOrJustDid(st broker.Status) bool {
+	if st.Serving && st.Raft.Damage == "" && st.Raft.Stalled < stalledMax {
+		h.lastWorking.Store(st.Name, time.Now())
+	}
+	last, ok := h.lastWorking.Load(st.Name)
+	return ok && time.Since(last.(time.Time)) < electionGrace
 }
 
 func readiness(st broker.Status, role string) []check {

@@ -8,9 +8,10 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/boards"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/haproxy"
 )
 
-// newGenerate returns raftmq generate, with -o on its commands. Each of them prints one document, in YAML or JSON.
+// newGenerate returns raftmq generate, with -o on its commands. Each of them prints one document.
 func newGenerate(env command.Environment) *cobra.Command {
 	generate := boards.New(env)
 	for _, cmd := range generate.Commands() {
@@ -41,5 +42,6 @@ func newGenerate(env command.Environment) *cobra.Command {
 			return command.PrintJSON(cmd, document)
 		}
 	}
+	generate.AddCommand(haproxy.New(env))
 	return generate
 }

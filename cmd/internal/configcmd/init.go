@@ -25,6 +25,8 @@ const (
 )
 
 type configInitCommand struct {
+	balancer string
+
 	hosts  []string
 	name   string
 	groups int
@@ -71,6 +73,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 	cmd.Flags().StringSliceVar(&o.hosts, "hosts", []string{"10.0.0.10", "10.0.0.11", "10.0.0.12"}, "`HOSTS`, one for each node")
 	cmd.Flags().StringVar(&o.name, "name", "RaftNode00", "`NAME` of the first broker group; the others count up from it")
 	cmd.Flags().IntVar(&o.groups, "groups", 3, "`N` broker groups, each with a member on every node; 1 for a single host")
+	cmd.Flags().StringVar(&o.balancer, "balancer", "", "`IP` address of a load balancer that clients connect to, and that sends the PROXY protocol")
 	cmd.Flags().StringVar(&o.format, "format", "hcl", "`FORMAT` when printing to standard output: hcl or yaml")
 	cmd.Flags().BoolVar(&o.tls, "tls", false, "also create certificates for the nodes and one for clients")
 	cmd.Flags().BoolVar(&o.full, "full", false, "include every key with its default value")
@@ -90,6 +93,9 @@ func (o *configInitCommand) check() error {
 		if err := command.CheckHost("--hosts", o.hosts[i]); err != nil {
 			return err
 		}
+	}
+	if err := o.checkBalancer(); err != nil {
+		return err
 	}
 	if n := len(o.hosts); n%2 == 0 && n > 0 { // a cluster file may have an even number temporarily, during raft add-peer
 		return command.Usagef("--hosts: %d voters tolerate no more failures than %d: use 1, 3, 5 or 7", n, n-1)
@@ -154,6 +160,7 @@ func (o *configInitCommand) cluster() config.Config {
 			c.Brokers[g].Peers = append(c.Brokers[g].Peers, peer)
 		}
 	}
+	o.useBalancer(&c)
 	return c
 }
 

@@ -41,6 +41,9 @@ func (o *configInitCommand) writeCertificates(cmd *cobra.Command, dir string) er
 		hosts[fmt.Sprintf("n%d", i)] = []string{host}
 	}
 	for name, at := range hosts {
+		if o.balancer != "" && at != nil {
+			at = append([]string{o.balancer}, at...)
+		}
 		if err := writeCertificate(dir, authority, name, at); err != nil {
 			return err
 		}

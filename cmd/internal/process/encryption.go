@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/cmd/internal/preamble"
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 )
 
@@ -77,6 +78,9 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 	if err == nil && name != "admin" && !strings.HasPrefix(name, "raft.") { // a member that cannot tell how it is may be restarted
 		ln = spare(ln, p.logger)
 	}
+	if err == nil && !strings.HasPrefix(name, "raft.") {
+		ln = p.behindBalancer(ln)
+	}
 	if err != nil || p.certificates == nil {
 		return ln, err
 	}
@@ -85,6 +89,16 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 		mode = tlsport.Enforcing
 	}
 	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
+}
+
+// behindBalancer lets the configured load balancers tell the addresses of their clients on ln.
+func (p *process) behindBalancer(ln net.Listener) net.Listener {
+	seldom := every(5 * time.Second)
+	return preamble.ListenProxied(ln, p.config.ProxyProtocol.Networks(), func(balancer net.Addr, err error) {
+		if seldom() {
+			p.logger.Warn("malformed PROXY protocol header", "from", balancer.String(), "error", err)
+		}
+	})
 }
 
 // dialForClients returns how this node reaches brokers on behalf of the clients of RocketMQ 5.

@@ -1,15 +1,14 @@
 //go:build unix
 
-package tlsport
+package preamble
 
 import (
 	"io"
-	"net"
 	"syscall"
 )
 
 // peekSocket waits for the first byte and leaves it where it is. known is false if the socket cannot be asked.
-func peekSocket(c *net.TCPConn) (first byte, known bool, err error) {
+func peekSocket(c syscall.Conn) (first byte, known bool, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return 0, false, err
