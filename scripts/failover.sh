@@ -15,6 +15,9 @@
 #   dead-node       the same of one node among three broker groups on three nodes, without follower aliases. Runs alone
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
+# The mode "table" runs alone, as root on Linux, and prints the table of docs/failover.md; see failover-table.sh. Its options and defaults:
+#   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=5  queues=3
+#   clients=java-4.9.8,java-5.5.0,go,grpc-java; and dir, raftmq, journals and latency as below
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
 #   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
@@ -32,13 +35,15 @@
 set -euo pipefail
 
 count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 window=0s clients=go,java-5.5.0 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
+setups=floating,haproxy,neither faults=kill,freeze,power,partition,rolling
+[[ " $* " != *" table "* ]] || count=3 last=40 rate=5 queues=3 clients=java-4.9.8,java-5.5.0,go,grpc-java
 modes=()
 for argument in "$@"; do
   case $argument in
-  count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | window=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
+  setups=* | faults=* | count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | window=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
     printf -v "${argument%%=*}" %s "${argument#*=}"
     ;;
-  kill | crash | term | transfer | stop | dead-leader | dead-follower | dead-node | frozen | rolling) modes+=("$argument") ;;
+  kill | crash | term | transfer | stop | dead-leader | dead-follower | dead-node | frozen | rolling | table) modes+=("$argument") ;;
   *)
     sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
     exit 2
@@ -46,6 +51,7 @@ for argument in "$@"; do
   esac
 done
 [ ${#modes[@]} -gt 0 ] || modes=(kill crash term transfer stop)
+[[ " ${modes[*]} " != *" table "* || ${#modes[@]} = 1 ]] || { echo "table needs clusters of its own: run it without other modes" >&2; exit 2; }
 layout=()
 if [[ " ${modes[*]} " == *" dead-node "* ]]; then
   [ ${#modes[@]} = 1 ] || { echo "dead-node needs a cluster of its own: run it without other modes" >&2; exit 2; }
@@ -77,10 +83,6 @@ if [ -z "$raftmq" ]; then
 fi
 judge=$root/test/compat/target/pair
 for client in go ${clients//,/ }; do "$root/scripts/compat-pair.sh" "$client" build; done
-
-"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" "${layout[@]}" --timeout "${patience}s" >"$work/up" || { cat "$work/up" >&2; exit 1; }
-namesrv=$(sed -n 's/^export NAMESRV_ADDR=//p' "$work/up")
-endpoints=$(sed -n 's/^The gRPC endpoints .* are //p' "$work/up")
 
 # nodes prints id, group, alive and role of each node.
 nodes() {
@@ -121,12 +123,12 @@ create_topic() {
   done
 }
 
-# start CLIENT MODE runs a pair in the background until it is told to end.
+# start CLIENT MODE [option=value...] runs a pair in the background until it is told to end.
 start() {
   local server=$namesrv
   [[ $1 != grpc-* ]] || server=$endpoints
   "$root/scripts/compat-pair.sh" "$1" "$server" topic="$2-${1//[^a-z0-9]/-}" journal="$journals/$2-$1.jsonl" rate="$rate" duration=86400 \
-    lanes="$lanes" drain=$((2 * patience)) \
+    lanes="$lanes" drain=$((2 * patience)) "${@:3}" \
     >>"$journals/$1.log" 2>&1 &
   pids[$1]=$!
 }
@@ -347,6 +349,17 @@ disturb() {
       -row "$mode $client" $(promise "$mode" "$client" "$elections") || failed=1
   done
 }
+
+if [ "${modes[0]}" = table ]; then
+  # shellcheck source=scripts/failover-table.sh
+  . "$root/scripts/failover-table.sh"
+  table "$@"
+  exit $failed
+fi
+
+"$raftmq" dev up --dir "$dir" --port-base "$port" --groups "$groups" "${layout[@]}" --timeout "${patience}s" >"$work/up" || { cat "$work/up" >&2; exit 1; }
+namesrv=$(sed -n 's/^export NAMESRV_ADDR=//p' "$work/up")
+endpoints=$(sed -n 's/^The gRPC endpoints .* are //p' "$work/up")
 
 printf '%-28s %6s %7s %6s %5s %5s %5s %7s %7s %7s %9s\n' "mode client" faults sent failed lost twice again median p99 worst delivery
 for mode in "${modes[@]}"; do disturb "$mode"; done

@@ -50,6 +50,9 @@ func main() {
 	flag.StringVar(&o.journal, "journal", "pair.jsonl", "file for the journal")
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to send")
 	flag.DurationVar(&o.drain, "drain", 90*time.Second, "how long to wait afterwards for what was acknowledged")
+	flag.Int64Var(&o.epoch, "epoch", 0, "seconds since 1970; delays the start so that route polls are in step with this time")
+	table := flag.String("table", "", "directory with the journals of scripts/failover.sh table, to print as a table instead of running")
+	goals := flag.Bool("goals", false, "with -table, fail if a time is above its goal")
 	flag.IntVar(&o.rate, "rate", 200, "messages a second, over all lanes")
 	flag.IntVar(&o.lanes, "lanes", 16, "goroutines that send, each waiting for its answer")
 	flag.IntVar(&o.retry, "producer.retry", 0, "retries of a send (producer.WithRetry); 0: the client's default, 2")
@@ -60,6 +63,12 @@ func main() {
 	flag.Parse()
 	rlog.SetLogLevel("fatal") // errors are in the journal
 
+	if *table != "" {
+		if err := printTable(*table, *goals); err != nil {
+			fail(err)
+		}
+		return
+	}
 	journals := strings.Split(*check, ",")
 	if *check == "" {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -22,8 +22,12 @@ type options struct {
 	driver, driverClient    string // see driver.go
 	duration, drain         time.Duration
 	rate, lanes             int
-	retry                   int // 0: the default
+	retry                   int   // 0: the default
+	epoch                   int64 // seconds since 1970
 }
+
+// routePoll is the time between the route polls of the Go client.
+const routePoll = 30 * time.Second
 
 // run sends and consumes until ctx or the duration ends, then until everything acknowledged has been delivered.
 func run(ctx context.Context, o options) error {
@@ -39,6 +43,9 @@ func run(ctx context.Context, o options) error {
 	start := startRemoting
 	if o.driver != "" {
 		start = startDriver
+	}
+	if o.epoch > 0 {
+		pause(ctx, routePoll-time.Since(time.Unix(o.epoch, 0))%routePoll)
 	}
 	c, err := start(o, name, open)
 	if err != nil {
@@ -89,7 +96,7 @@ func startRemoting(o options, name string, open *ledger) (clients, error) {
 // sent before its first rebalance is passed over.
 func startConsumer(servers []string, name, topic string, open *ledger) (rocketmq.PushConsumer, error) {
 	c, err := rocketmq.NewPushConsumer(consumer.WithNameServer(servers), consumer.WithGroupName(name+"_c"),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
+		consumer.WithCredentials(credentials()), consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +112,13 @@ func startConsumer(servers []string, name, topic string, open *ledger) (rocketmq
 	return c, c.Start()
 }
 
+// credentials are empty, and the client then signs nothing, unless the environment has some.
+func credentials() primitive.Credentials {
+	return primitive.Credentials{AccessKey: os.Getenv("ROCKETMQ_ACCESS_KEY"), SecretKey: os.Getenv("ROCKETMQ_SECRET_KEY")}
+}
+
 func startProducer(servers []string, name string, retry int) (rocketmq.Producer, error) {
-	settings := []producer.Option{producer.WithNameServer(servers), producer.WithGroupName(name + "_p")}
+	settings := []producer.Option{producer.WithNameServer(servers), producer.WithGroupName(name + "_p"), producer.WithCredentials(credentials())}
 	if retry > 0 {
 		settings = append(settings, producer.WithRetry(retry))
 	}

@@ -8,7 +8,8 @@
 // # Flow
 //
 // A Journal (journal.go) appends events as JSON lines while the programs run. Read merges journals, Judge (report.go)
-// turns the events into a Report, gaps.go measures how long the acknowledgements stopped around each fault.
+// turns the events into a Report, gaps.go measures how long the acknowledgements stopped around each fault, and
+// effects.go what each fault cost the application.
 //
 // # Invariants
 //

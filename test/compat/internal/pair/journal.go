@@ -17,6 +17,8 @@ const (
 	Delivered = "delivered" // a consumer was given a message
 	Fault     = "fault"     // something was killed, stopped or handed over
 	End       = "end"       // nothing is sent after this
+	Poll      = "poll"      // the consumer polled its route
+	Orderly   = "orderly"   // the consumer must get the messages of each queue in order
 )
 
 // Event is one line of a journal. Fields that a kind does not use are left out.

@@ -18,7 +18,7 @@ type Report struct {
 
 	Missing     int `json:"missing"`      // acked, never delivered
 	Misplaced   int `json:"misplaced"`    // a position holds something else than was acked or delivered there before
-	OutOfOrder  int `json:"out_of_order"` // acked by one lane later, stored in the same queue earlier
+	OutOfOrder  int `json:"out_of_order"` // acked by one lane later, stored in the same queue earlier; or given to an orderly consumer after a later one
 	StoredTwice int `json:"stored_twice"` // an id at a second position: the client sent it again, since the first fault
 	Redelivered int `json:"redelivered"`  // a position delivered again
 	Unknown     int `json:"unknown"`      // delivered, though its send failed
@@ -30,6 +30,7 @@ type Report struct {
 
 	Faults  []FaultGap `json:"faults,omitempty"`
 	Gaps    Summary    `json:"gaps"` // of the acks, over all faults
+	Effects []Effect   `json:"effects,omitempty"`
 	Samples []string   `json:"samples,omitempty"`
 }
 
@@ -67,6 +68,7 @@ type judge struct {
 	holds     map[position]string   // what was delivered at a position
 	at        map[string][]position // where an id was delivered
 	first     map[string]int64      // when it was first
+	reached   map[position]int64    // the highest offset delivered in each queue; nil unless the consumer is orderly
 }
 
 // Judge reads the events of one or more journals, in any order, and reports.
@@ -98,6 +100,8 @@ func Judge(events []Event) Report {
 		case Fault:
 			faults = append(faults, e)
 			calm = false
+		case Orderly:
+			j.reached = map[position]int64{}
 		case End:
 			end = max(end, e.At)
 		}
@@ -105,6 +109,7 @@ func Judge(events []Event) Report {
 	j.Sent = j.Acked + j.Failed
 	j.compare()
 	j.measure(faults, end)
+	j.Effects = effects(events, j.first)
 	return j.Report
 }
 
@@ -124,6 +129,7 @@ func (j *judge) delivered(e Event) {
 	switch {
 	case !seen:
 		j.holds[p] = e.ID
+		j.checkDeliveryOrder(p)
 		if len(j.at[e.ID]) == 0 {
 			j.Delivered++
 			j.first[e.ID] = e.At
@@ -134,6 +140,18 @@ func (j *judge) delivered(e Event) {
 	default:
 		j.Misplaced++
 		j.sample("%v was delivered as %s and as %s", p, held, e.ID)
+	}
+}
+
+// checkDeliveryOrder is called for the first delivery of each position.
+func (j *judge) checkDeliveryOrder(p position) {
+	switch queue := (position{broker: p.broker, queue: p.queue}); {
+	case j.reached == nil:
+	case p.offset < j.reached[queue]:
+		j.OutOfOrder++
+		j.sample("%v was delivered after offset %d", p, j.reached[queue])
+	default:
+		j.reached[queue] = p.offset
 	}
 }
 

@@ -32,8 +32,8 @@ final class Journal implements AutoCloseable {
             Json.text(id), Json.text(broker), queue, offset));
     }
 
-    void end() throws IOException {
-        add("\"event\":\"end\"");
+    void note(String event) throws IOException {
+        add("\"event\":" + Json.text(event));
     }
 
     private synchronized void add(String fields) throws IOException {

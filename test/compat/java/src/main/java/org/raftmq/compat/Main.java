@@ -34,7 +34,7 @@ public final class Main {
         }
         List<String> rest = Arrays.asList(args).subList(2, args.length);
         if (args[0].equals("pair")) {
-            new StockPair(args[1], Pair.options(rest)).runAndExit();
+            StockPair.runAll(args[1], Pair.options(rest));
         }
         if (args[0].equals("backlog")) {
             OrderedLoad.run(args[1], rest.get(0), rest.get(1), rest.get(2), rest.get(3));

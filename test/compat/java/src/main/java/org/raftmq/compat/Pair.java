@@ -45,7 +45,21 @@ abstract class Pair {
 
     abstract SendResult send(String body) throws Exception;
 
+    /** Sends the next message of a lane; lanes count from 1. */
+    SendResult send(String body, int lane) throws Exception {
+        return send(body);
+    }
+
     abstract void shutdown();
+
+    /** Writes an event without details to the journal. */
+    final void note(String event) {
+        try {
+            journal.note(event);
+        } catch (java.io.IOException e) {
+            throw new IllegalStateException(e);
+        }
+    }
 
     /** Gives the producer what the options name: producer.sendLatencyFaultEnable=true. */
     final void configure(DefaultMQProducer producer) throws Exception {
@@ -83,7 +97,7 @@ abstract class Pair {
         System.exit(ok ? 0 : 1);
     }
 
-    private boolean run() throws Exception {
+    final boolean run() throws Exception {
         Thread main = Thread.currentThread();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             stopped = true;
@@ -95,7 +109,7 @@ abstract class Pair {
             journal = opened;
             start();
             sendAll();
-            journal.end();
+            note("end");
             drain();
             shutdown();
             System.out.printf("{\"acked\":%d,\"failed\":%d,\"open\":%d}%n", open.size(), failed.get(), missing());
@@ -149,7 +163,7 @@ abstract class Pair {
         long begin = System.nanoTime();
         try {
             try {
-                SendResult r = send(id);
+                SendResult r = send(id, lane);
                 open.add(id);
                 journal.acked(id, lane, seq, r.getMessageQueue().getBrokerName(), r.getMessageQueue().getQueueId(),
                     r.getQueueOffset(), (System.nanoTime() - begin) / 1_000_000, r.getSendStatus().name());
@@ -171,7 +185,7 @@ abstract class Pair {
         }
     }
 
-    private static void pause(long millis) {
+    static void pause(long millis) {
         if (millis <= 0) {
             return;
         }
