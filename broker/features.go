@@ -85,7 +85,7 @@ var features = []feature{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Roles: m.roles, Node: m.node, Started: m.started,
 			Now: m.wallClock.Now, Workers: m.workers, Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients,
 			Topics: m.topics, Scheduled: m.scheduled, InitialOffsets: m.initialOffsets, Committer: m.committer, LongPollCount: m.longPolls.Count,
-			AfterRegistered: m.registrar.AfterRegistered, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
+			ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
 			WithoutStaticTopics: func() []string { return registrar.WithoutStaticTopics(m.registrar) },
 		}

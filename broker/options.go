@@ -98,6 +98,11 @@ type CatalogOptions struct {
 	Group     string
 	Addresses []string // of its members' Raft listeners, which are dialled with Raft.Dial
 	Secret    []byte   // its Raft secret
+
+	// The rest is optional. It is what the node knows of the cluster, and guides a member that has lost its data.
+	Groups        []string // all broker groups; a catalog group without a valid catalog waits for their copies
+	ClusterID     string   // if set, an empty catalog group continues this cluster instead of founding one
+	AccessControl bool     // the cluster asks for credentials, so an empty catalog group must not start without users
 }
 
 // TierOptions configure the second tier. They should be the same on all members of a broker group.
@@ -211,6 +216,7 @@ func (o *Options) config() *settings.Config {
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
 		KeepUnread: o.KeepUnread, DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
+		BrokerGroups: o.Catalog.Groups, ClusterID: o.Catalog.ClusterID, AccessControl: o.Catalog.AccessControl,
 		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
 		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo, FeatureLevelMax: o.FeatureLevelMax,
 	}
@@ -232,7 +238,7 @@ type TransactionTiming struct {
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
 // Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax and,
-// for the same Catalog.Group, Catalog.Addresses. It also learns the other members' Advertised and ClientViews.
+// for the same Catalog.Group, all of Catalog but its Secret. It also learns the other members' Advertised and ClientViews.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	next := b.options
@@ -242,7 +248,8 @@ func (b *Broker) Reload(o Options) error {
 	next.Retention, next.RetentionBytes, next.DiskFreeMin, next.DeleteAt = o.Retention, o.RetentionBytes, o.DiskFreeMin, o.DeleteAt
 	next.KeepUnread = o.KeepUnread
 	if o.Catalog.Group == next.Catalog.Group {
-		next.Catalog.Addresses = o.Catalog.Addresses
+		o.Catalog.Secret = next.Catalog.Secret
+		next.Catalog = o.Catalog
 	}
 	next.Advertised = withOthers(b.live.Load().Advertised, o.Advertised, next.Node)
 	next.ClientViews = withOthers(b.live.Load().ClientViews, o.ClientViews, next.Node)

@@ -12,11 +12,12 @@ import (
 )
 
 // The cluster catalog is a table of opaque records in the state of one broker group. Every broker group that follows the catalog, that one included, has a
-// second table with its copy of the records that concern it. Apply does not interpret a record: the commands in the span of syncCatalog put it into effect.
+// second table with its copy of the records. Apply does not interpret a record: the commands in the span of syncCatalog put it into effect.
 
 const (
 	kindPutCatalog  Kind = 28
 	kindSyncCatalog Kind = 29
+	kindSeedCatalog Kind = 62
 
 	tableCatalog     uint8 = 18
 	tableCatalogCopy uint8 = 19
@@ -31,6 +32,8 @@ func init() {
 			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
 		commandSpec{kind: kindSyncCatalog, name: "syncCatalog", level: LevelCatalog, apply: (*machine).applySyncCatalog,
 			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the copy's", otherwise: "3"},
+		commandSpec{kind: kindSeedCatalog, name: "seedCatalog", level: LevelSafeguards, apply: (*machine).applySeedCatalog,
+			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
 	)
 }
 
@@ -146,6 +149,23 @@ func AppendPutCatalog(dst []byte, p CatalogPosition, records []*CatalogRecord) [
 // emptied first. From feature level 10.
 func AppendSyncCatalog(dst []byte, p CatalogPosition, records []*CatalogRecord, span uint16) []byte {
 	return appendCatalogCommand(dst, kindSyncCatalog, span, p, records)
+}
+
+// AppendSeedCatalog is AppendPutCatalog for a catalog that continues a copy. The records keep their Revision and
+// Created, and must come oldest first. p.Revision becomes the catalog's revision and horizon. From feature level 13.
+func AppendSeedCatalog(dst []byte, p CatalogPosition, records []*CatalogRecord) []byte {
+	return appendCatalogCommand(dst, kindSeedCatalog, 0, p, records)
+}
+
+func (m *machine) applySeedCatalog(_ entry, payload []byte, r *raftlog.Result) {
+	t := catalogOf(m)
+	t.apply(m, payload, r, func(p CatalogPosition, records []*CatalogRecord) {
+		t.position.Revision, t.position.Horizon = p.Revision, p.Revision
+		for _, rec := range records {
+			t.put(m, rec)
+		}
+		t.history = append(t.history, records...)
+	})
 }
 
 func (m *machine) applyPutCatalog(_ entry, payload []byte, r *raftlog.Result) {
@@ -300,7 +320,7 @@ type CatalogTable struct {
 // Catalog returns the cluster catalog, which is empty unless this broker group holds it.
 func (s *State) Catalog() CatalogTable { return CatalogTable{s, catalogOf} }
 
-// CatalogCopy returns this broker group's copy of the records that concern it. It has no tombstones.
+// CatalogCopy returns this broker group's copy of the catalog. It has no tombstones.
 func (s *State) CatalogCopy() CatalogTable { return CatalogTable{s, catalogCopyOf} }
 
 func (c CatalogTable) read(do func(*recordTable)) {

@@ -167,6 +167,7 @@ var brokerLayers = [][]string{
 	{"rpc"},
 	{"settings", "selector"},
 	{"stats", "topics", "catalogserver"},
+	{"migration"},
 	{"quota", "catalog"},
 	{"auth", "ingest", "registrar"},
 	{"clients", "dispatch"},

@@ -27,17 +27,17 @@ var uncharged = map[string]string{
 	"rebalance.releaseLocked": "at most once for each lock request",
 	"topics.Create":           "at most once for each consumer group",
 
-	"catalog":               "Catalog.Submit has charged it",
-	"admin":                 "Catalog.Submit has charged it",
-	"offsets.DeleteGroup":   "Catalog.Submit has charged it",
-	"rebalance.proposeMode": "Catalog.Submit has charged it",
-	"offsets.flushLocked":   "Committer.flush has charged it",
-	"produce.serve":         "Limiter.AdmitSend has charged it",
-	"produce.store":         "Limiter.AdmitSend has charged it",
-	"schedule.advance":      "the send has paid in advance",
-	"schedule.release":      "the send has paid in advance",
-	"txn.discard":           "the send has paid in advance",
-	"txn.proposeEnd":        "the send has paid in advance",
+	"catalog":             "Catalog.Submit has charged it",
+	"admin":               "Catalog.Submit has charged it",
+	"offsets.DeleteGroup": "Catalog.Submit has charged it",
+	"migration":           "Catalog.Submit has charged it",
+	"offsets.flushLocked": "Committer.flush has charged it",
+	"produce.serve":       "Limiter.AdmitSend has charged it",
+	"produce.store":       "Limiter.AdmitSend has charged it",
+	"schedule.advance":    "the send has paid in advance",
+	"schedule.release":    "the send has paid in advance",
+	"txn.discard":         "the send has paid in advance",
+	"txn.proposeEnd":      "the send has paid in advance",
 }
 
 var (

@@ -39,7 +39,6 @@ type Deps struct {
 	InitialOffsets      *offsets.Initial
 	Committer           *offsets.Committer
 	LongPollCount       func() int
-	AfterRegistered     func(then func())       // calls then once the NameServers know all topics
 	ViaAlias            func(*rpc.Request) bool // reports whether the request may have come through a follower alias
 	HasAliases          func() bool             // reports whether routes list follower aliases
 	WithoutStaticTopics func() []string         // returns the NameServers that know no static topics

@@ -14,7 +14,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -82,20 +81,7 @@ func (a *brokerAdmin) updateConfig(r *rpc.Request) error {
 			return err
 		}
 	}
-	subs, count := state.AppendPutSettings(nil, changed), 1
-	if changed[settings.KeyAutoTopic] == "true" { // there may be no template yet
-		subs, count = state.AppendPutTopic(subs, topics.Template(a.options), true), 2
-	}
-	return a.catalog.Submit(r, catalog.Change{
-		Settings: changed, Reserved: true,
-		Standalone: func() error {
-			return a.Proposer.ProposeReserved(subs, count, &rpc.Responder{Request: r, Gate: a.Gate, BeforeReply: func(then func()) {
-				a.events.RecordSettings(changed, r)
-				then()
-			}})
-		},
-		Succeeded: func() { a.events.RecordSettings(changed, r) },
-	})
+	return a.catalog.Submit(r, catalog.Change{Settings: changed, Reserved: true, Succeeded: func() { a.events.RecordSettings(changed, r) }})
 }
 
 // parseSettings reads lines of name=value. One that may not be set, or not to this value, refuses all.

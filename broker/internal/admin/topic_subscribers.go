@@ -13,8 +13,6 @@ import (
 // With protocol.SubscribersField, the body of UPDATE_AND_CREATE_TOPIC lists the consumer groups that subscribe to the topic in other broker groups. They
 // become subscribers here in the same Raft entry that creates the topic, and so read its queues from the first message.
 
-const subscribersPerRecord = 512
-
 // subscribedGroups returns the consumer groups of this broker group that subscribe to a topic, including those that have no offset yet.
 func subscribedGroups(st *state.State, topic string) (names []string) {
 	groups, _ := st.Groups()
@@ -50,14 +48,6 @@ func subscribersOf(r *rpc.Request, topic string, featureLevel uint32) ([]state.O
 		all = append(all, state.OffsetCommit{Group: group, Topic: topic, Queue: state.WholeTopic, Offset: state.Undecided})
 	}
 	return all, nil
-}
-
-// appendSubscribers appends the commands that record subscriptions, and returns their number.
-func appendSubscribers(subs []byte, subscriptions []state.OffsetCommit) (_ []byte, count int) {
-	for part := range slices.Chunk(subscriptions, subscribersPerRecord) {
-		subs, count = state.AppendStartOffsets(subs, part), count+1
-	}
-	return subs, count
 }
 
 // subscriberPermissions requires permission for each consumer group in the body.

@@ -3,23 +3,17 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"fmt"
-	"slices"
+	"errors"
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
-
-// inventoryPage is the number of items in one response, which keeps it well below the frame limit.
-const inventoryPage = 20_000
 
 // Feature serves the two requests of raftmq cluster adopt (admin.Adoption), and runs the leader task.
 var Feature = rpc.Feature[*Catalog]{rpc.Factory(func(c **Catalog) *Catalog { return *c })}
@@ -33,7 +27,7 @@ func (c *Catalog) Rules() []rpc.Rule {
 }
 
 // onSession returns a handler that admits super users only, and answers with what serve returns, as JSON.
-func (c *Catalog) onSession(serve func(*session, *admin.AdoptRequest) (any, error)) func(*rpc.Request) error {
+func (c *Catalog) onSession(serve func(*session, context.Context, *admin.AdoptRequest) (any, error)) func(*rpc.Request) error {
 	return func(r *rpc.Request) error {
 		if err := cmp.Or(r.RequireSuperUser("adopt a cluster"), c.checkLevel()); err != nil {
 			return err
@@ -44,9 +38,12 @@ func (c *Catalog) onSession(serve func(*session, *admin.AdoptRequest) (any, erro
 		}
 		c.mu.RLock()
 		defer c.mu.RUnlock()
-		c.goLocked(r, func(_ context.Context, s *session) {
-			result, err := serve(s, &req)
-			if err != nil {
+		c.goLocked(r, func(ctx context.Context, s *session) {
+			result, err := serve(s, ctx, &req)
+			if errors.Is(err, rpc.ErrUnavailable) {
+				c.deps.Gate.Park(r, err)
+				return
+			} else if err != nil {
 				r.Fail(rpc.Refuse(rpc.ErrSystem, "%s", err))
 				return
 			}
@@ -64,39 +61,29 @@ func (c *Catalog) checkLevel() error {
 	return nil
 }
 
-// inventory lists the cluster-wide records of this broker group. Their digests are keyed with the catalog group's secret, so that they can be compared
-// but give no means to guess a password.
-func (s *session) inventory(req *admin.AdoptRequest) (any, error) {
-	inv := admin.Inventory{CatalogGroup: s.deps.Group, Epoch: s.position().Epoch, Revision: s.position().Revision}
+// inventory lists the cluster-wide records of this broker group, after what happens by itself has had its chance.
+func (s *session) inventory(ctx context.Context, req *admin.AdoptRequest) (any, error) {
+	if s.hasIdentity() && req.Skip == 0 {
+		if err := s.sync(ctx); err != nil && s.server != nil {
+			return nil, rpc.Refuse(rpc.ErrUnavailable, "%s", err)
+		}
+	}
+	inv := migration.Inventory(ownRecords(s.deps.State, s.deps.Config), req.Skip, s.deps.Secret)
+	inv.CatalogGroup, inv.Epoch, inv.Revision = s.deps.Group, s.position().Epoch, s.position().Revision
 	if s.server != nil {
 		inv.Epoch, inv.Revision = s.server.Epoch(), s.deps.State.Catalog().Position().Revision
-	} else if s.isRenamed() {
+	} else if s.isRenamed() || s.isDetached() {
 		inv.Epoch = ""
-	}
-	records := slices.DeleteFunc(ownRecords(s.deps.State, s.deps.Config), func(rec *state.CatalogRecord) bool {
-		return rec.Scope != "" || rec.Kind == catalogserver.KindSetting && rec.Value == "false" // a switch that is off equals one that was never set
-	})
-	slices.SortFunc(records, func(a, b *state.CatalogRecord) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
-	})
-	records = records[min(max(req.Skip, 0), len(records)):]
-	inv.More = len(records) > inventoryPage
-	for _, rec := range records[:min(len(records), inventoryPage)] {
-		mac := hmac.New(sha256.New, s.deps.Secret)
-		fmt.Fprintf(mac, "catalog inventory %s %q %s", rec.Kind, rec.Name, rec.Value)
-		inv.Items = append(inv.Items, admin.InventoryItem{
-			Kind: rec.Kind, Name: rec.Name, Digest: hex.EncodeToString(mac.Sum(nil)[:12]), Everywhere: catalogserver.IsAccessControl(rec.CatalogKey),
-		})
 	}
 	return inv, nil
 }
 
 // adopt makes the catalog group found a catalog if it has no valid one, and permit the adoption of the others. Any other broker group hands in its records.
-func (s *session) adopt(req *admin.AdoptRequest) (any, error) {
+func (s *session) adopt(_ context.Context, req *admin.AdoptRequest) (any, error) {
 	if s.server != nil {
-		err := s.importTables(func() bool { return s.server.Epoch() == "" }, s.server.Found)
+		err := s.importTables(func() bool { return s.server.Epoch() == "" && !s.hasIdentity() }, s.server.Found)
 		if err == nil {
-			s.server.Permit(req.Groups, req.Prefer)
+			s.migration.Permit(req.Groups, req.Prefer)
 		}
 		return struct{}{}, err
 	}
@@ -112,12 +99,15 @@ func (s *session) adopt(req *admin.AdoptRequest) (any, error) {
 	})
 }
 
-// foundFirst founds a catalog for a new broker group that wants to join, unless this broker group has ever followed one.
+// foundFirst founds a catalog below feature level 13, unless this broker group has ever followed one.
 func (s *session) foundFirst() error {
 	if err := s.checkLevel(); err != nil {
 		return err
 	}
-	return s.importTables(func() bool { return s.position().Epoch == "" }, s.server.Found)
+	if s.IsNew() {
+		return errors.New("the catalog group is starting")
+	}
+	return s.importTables(func() bool { return s.position().Epoch == "" && !s.hasIdentity() }, s.server.Found)
 }
 
 // importTables passes the broker group's records to store, if needed says so, and makes it follow the catalog of the epoch that store returns. Admin changes
@@ -131,12 +121,6 @@ func (s *session) importTables(needed func() bool, store func([]*state.CatalogRe
 	if !needed() {
 		return nil
 	}
-	s.setAdopting(true)
-	defer s.setAdopting(false)
-	// This command has no effect. It is applied after every change that was proposed before it.
-	if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendFeatureLevel(nil, state.LevelCatalog), 1); err != nil {
-		return err
-	}
 	epoch, err := store(ownRecords(s.deps.State, s.deps.Config))
 	if err == nil {
 		err = s.startCopy(epoch)
@@ -145,10 +129,4 @@ func (s *session) importTables(needed func() bool, store func([]*state.CatalogRe
 		return err
 	}
 	return s.catchUp(s.ctx)
-}
-
-func (c *Catalog) setAdopting(on bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.adopting = on
 }

@@ -21,11 +21,16 @@ var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, c
 
 // apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position that the fetch started at.
 func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Response) error {
-	to := state.CatalogPosition{Epoch: from.Epoch, Lineage: s.deps.Node.Lineage(), Revision: fetched.Revision, Version: from.Version}
-	if to == from {
+	to := state.CatalogPosition{Epoch: fetched.Epoch, Lineage: s.deps.Node.Lineage(), Revision: fetched.Revision, Version: from.Version}
+	if to == from && !fetched.Complete {
 		return nil
 	}
-	u := &update{state: s.deps.State, config: s.deps.Config, held: s.deps.State.CatalogCopy().Get, keepTopics: from.Lineage != to.Lineage, fetched: map[state.CatalogKey]*state.CatalogRecord{}}
+	u := s.newUpdate()
+	u.keepTopics = from.Lineage != to.Lineage || fetched.KeepTopics
+	if fetched.Replace { // the first entry may empty the copy
+		u.held = catalogserver.Index(s.deps.State.CatalogCopy().Records("")).Get
+		from.Epoch, from.Lineage, from.Revision = to.Epoch, to.Lineage, 0
+	}
 	rest := u.differences(fetched)
 	for p := from; ; p.Version++ {
 		var batch []*state.CatalogRecord
@@ -66,12 +71,24 @@ type update struct {
 	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
 }
 
+func (s *session) newUpdate() *update {
+	return &update{state: s.deps.State, config: s.deps.Config, held: s.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{}}
+}
+
+// rank orders the records of a sync. Those that describe the copy as a whole change with its revision, in the last entry.
+func rank(rec *state.CatalogRecord) int {
+	if rec.CatalogKey == catalogserver.HistoryKey || rec.CatalogKey == catalogserver.OwnerKey {
+		return len(applyOrder)
+	}
+	return slices.Index(applyOrder, rec.Kind)
+}
+
 // differences returns the records and tombstones that the broker group has not applied yet, in the order in which to apply them.
 func (u *update) differences(resp *catalogserver.Response) (records []*state.CatalogRecord) {
 	for _, rec := range resp.Records {
 		u.fetched[rec.CatalogKey] = rec
 		held := u.held(rec.CatalogKey)
-		if held == nil && rec.Value != "" || held != nil && held.Revision != rec.Revision {
+		if resp.Replace || held == nil && rec.Value != "" || held != nil && held.Revision != rec.Revision {
 			records = append(records, rec)
 		}
 	}
@@ -85,7 +102,7 @@ func (u *update) differences(resp *catalogserver.Response) (records []*state.Cat
 		}
 	}
 	slices.SortFunc(records, func(a, b *state.CatalogRecord) int {
-		return cmp.Or(cmp.Compare(slices.Index(applyOrder, a.Kind), slices.Index(applyOrder, b.Kind)),
+		return cmp.Or(cmp.Compare(rank(a), rank(b)),
 			cmp.Compare(min(len(a.Value), 1), min(len(b.Value), 1)), // deletions first: they make room, and take permissions away
 			cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Name, b.Name))
 	})
@@ -101,11 +118,14 @@ type commandList struct {
 
 func (l *commandList) add(command []byte) { l.bytes, l.count = append(l.bytes, command...), l.count+1 }
 
-// commands returns the commands that put records into effect. Records of unknown kinds have none.
+// commands returns the commands that put records into effect. Records of unknown kinds and of other broker groups have none.
 func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
 	var head, tail commandList // users and settings change in one command each, ahead of the rest
 	texts, values := map[string]string{}, map[string]string{}
 	for _, rec := range records {
+		if !catalogserver.Concerns(rec.CatalogKey, u.config.Name) {
+			continue
+		}
 		var err error
 		switch rec.Kind {
 		case catalogserver.KindAccess:
@@ -158,7 +178,7 @@ func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 // subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the subscription (invariant 3). For an
 // older topic the consumer group's own heartbeat decides where it starts.
 func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
-	if rec.Value == "" {
+	if held := u.held(rec.CatalogKey); rec.Value == "" || held != nil && *held == *rec {
 		return nil
 	}
 	since, err := strconv.ParseUint(rec.Value, 10, 64)

@@ -11,12 +11,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
-	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // Deps holds what the catalog needs from the member.
@@ -27,6 +27,9 @@ type Deps struct {
 	Group           string          // the broker group that holds the catalog; it may be this one
 	Addresses       func() []string // the Raft addresses of that group's members
 	Secret          []byte          // that group's Raft secret
+	Surroundings    func() catalogserver.Surroundings
+	RaiseLevel      func(context.Context) // raises the feature level as far as is possible now
+	Now             func() time.Time
 	AfterRegistered func(then func())
 	Logger          hclog.Logger
 }
@@ -37,13 +40,14 @@ type Catalog struct {
 	OnNodeReport func(body []byte) ([]byte, error)
 
 	deps          Deps
-	joined        atomic.Bool // caches that Joining is false, which it then stays
-	subscriptions atomic.Bool // there may be subscriptions that the catalog lacks
+	joined        atomic.Bool   // caches that IsNew is false, which it then stays
+	catchingUp    atomic.Bool   // this member may not know the users yet
+	catchUpTo     atomic.Uint64 // the index at which it does; 0 until a leader has told it
+	subscriptions atomic.Bool   // there may be subscriptions that the catalog lacks
 	failure       atomic.Pointer[failure]
 
-	mu       sync.RWMutex
-	session  *session // nil unless this member leads
-	adopting bool     // admin changes wait, because the broker group's tables are being imported, or a standalone one changes a placement
+	mu      sync.RWMutex
+	session *session // nil unless this member leads
 }
 
 // failure says why, and since when, the leader has not synced.
@@ -55,56 +59,56 @@ type failure struct {
 // session is the state of one leader term.
 type session struct {
 	*Catalog
-	ctx    context.Context       // ends with the term
-	server *catalogserver.Server // nil unless this broker group holds the catalog
-	call   func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
-	tasks  sync.WaitGroup
-	copied wait.Bell // the broker group has got a copy
+	ctx       context.Context       // ends with the term
+	server    *catalogserver.Server // nil unless this broker group holds the catalog
+	migration *migration.Server     // the same
+	call      func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
+	tasks     sync.WaitGroup
+	copied    wait.Bell // the broker group has got a copy
 
-	turn    chan struct{} // holds a token during a sync or an adoption
+	turn    chan struct{} // holds a token during a sync, an adoption or a standalone change
 	begun   atomic.Uint64 // counts the syncs that have begun
 	done    uint64        // the number of the last sync that succeeded; guarded by turn
 	applied atomic.Uint64 // the copy's revision, stored once the commands of that revision are applied
+
+	refusals int     // how many offers in a row have failed; guarded by turn
+	refusal  failure // the last of them
 }
 
 // New returns the catalog service of a member. It starts nothing.
-func New(d Deps) *Catalog {
-	c := &Catalog{deps: d}
-	c.joined.Store(c.holdsCatalog())
-	return c
-}
+func New(d Deps) *Catalog { return &Catalog{deps: d} }
 
 func (c *Catalog) holdsCatalog() bool { return c.deps.Group == c.deps.Config.Name }
 
 func (c *Catalog) position() state.CatalogPosition { return c.deps.State.CatalogCopy().Position() }
 
-// Joining reports whether the broker group is new and has yet to complete its first sync, as far as this member has applied.
-func (c *Catalog) Joining() bool {
-	if !c.joined.Load() && c.deps.State.Topic(message.SelfTestTopic) != nil {
-		c.joined.Store(true)
-	}
-	return !c.joined.Load()
-}
-
 // SubscriptionsChanged makes the next sync look for subscriptions that the catalog lacks. It does not block.
 func (c *Catalog) SubscriptionsChanged() { c.subscriptions.Store(true) }
 
-// newSession returns the session of the term that ends with ctx. The caller must call end after that.
+// newSession begins a session, which lasts until ctx ends or end is called. The caller must call end. A leader has one
+// for each step before it serves, and one for the rest of its term.
 func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
-	d := &c.deps
+	d, closeClient := &c.deps, func() {}
+	ctx, cancel := context.WithCancel(ctx)
 	s = &session{Catalog: c, ctx: ctx, copied: wait.NewBell(), turn: make(chan struct{}, 1)}
 	c.SubscriptionsChanged()
+	c.catchingUp.Store(false) // a leader has applied its whole log
 	if c.holdsCatalog() {
-		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.foundFirst)
+		s.migration = migration.NewServer(d.Group, d.State, s.foundFirst)
+		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.migration)
 		s.call = s.server.Call
-		return s, func() { c.failure.Store(nil) }
+	} else {
+		client := catalogserver.NewClient(d.Group, d.Addresses, func(ctx context.Context, addr string) (net.Conn, error) {
+			return d.Node.DialGuest(ctx, addr, d.Group, d.Secret)
+		})
+		s.call, closeClient = client.Call, client.Close
 	}
-	client := catalogserver.NewClient(d.Group, d.Addresses, func(ctx context.Context, addr string) (net.Conn, error) {
-		return d.Node.DialGuest(ctx, addr, d.Group, d.Secret)
-	})
-	s.call = client.Call
+	c.setSession(s)
 	return s, func() {
-		client.Close()
+		cancel()
+		c.setSession(nil)
+		s.tasks.Wait()
+		closeClient()
 		c.failure.Store(nil)
 	}
 }
@@ -113,63 +117,33 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 func (c *Catalog) Lead(ctx context.Context) {
 	s, end := c.newSession(ctx)
 	defer end()
-	c.setSession(s)
-	if c.holdsCatalog() {
-		s.tasks.Go(s.establish)
-	}
-	if c.position().Epoch == "" {
-		select {
-		case <-s.copied:
-		case <-ctx.Done():
+	if !c.hasIdentity() {
+		s.tasks.Go(s.syncAfterUpgrade)
+		if c.position().Epoch == "" {
+			select {
+			case <-s.copied:
+			case <-ctx.Done():
+			}
 		}
 	}
 	s.follow()
-	c.setSession(nil)
-	s.tasks.Wait()
+}
+
+// syncAfterUpgrade syncs as soon as the broker group reaches feature level 13.
+func (s *session) syncAfterUpgrade() {
+	for !s.hasIdentity() {
+		if s.pause(5 * retryMin); s.ctx.Err() != nil {
+			return
+		}
+	}
+	s.retry(func() error { return s.sync(s.ctx) })
+	s.copied.Ring()
 }
 
 func (c *Catalog) setSession(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.session = s
-}
-
-// Join does the first sync of a joining broker group. Its leader calls it before it serves. raiseLevel must return once the broker group has the feature
-// level of this release. Join returns when the sync is complete or ctx has ended.
-func (c *Catalog) Join(ctx context.Context, raiseLevel func(context.Context)) {
-	s, end := c.newSession(ctx)
-	defer end()
-	c.failure.Store(&failure{"waiting until all members of this broker group are running release 0.5 or later", time.Now()})
-	raiseLevel(ctx)
-	c.failure.Store(nil)
-	s.retry(func() error {
-		resp, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpJoin})
-		if err == nil && resp.Epoch != c.position().Epoch {
-			err = s.startCopy(resp.Epoch)
-		}
-		if err != nil {
-			return err
-		}
-		return s.sync(ctx)
-	})
-}
-
-// outageSyncWait is how long a broker group that returns from an outage waits for the catalog.
-const outageSyncWait = 2 * time.Second
-
-// SyncAfterOutage syncs once, so that the first requests after an outage do not see users and topics that were deleted meanwhile. A leader calls it before
-// it serves. It gives up if the catalog has not answered within outageSyncWait.
-func (c *Catalog) SyncAfterOutage(ctx context.Context) {
-	if c.holdsCatalog() || c.position().Epoch == "" {
-		return
-	}
-	s, end := c.newSession(ctx)
-	defer end()
-	patience, cancel := context.WithTimeout(ctx, outageSyncWait)
-	defer cancel()
-	for s.sync(patience) != nil && patience.Err() == nil {
-		s.pause(5 * retryMin)
-	}
 }
 
 // Answer answers a request from outside the broker group.
@@ -216,7 +190,9 @@ func (c *Catalog) Status() Status {
 	p := c.position()
 	s := Status{Joining: c.Joining(), Following: p.Epoch != "", Revision: p.Revision, Cluster: string(c.ClusterID())}
 	if f := c.failure.Load(); f != nil {
-		s.Problem, s.Failing = f.cause, time.Since(f.since)
+		if s.Problem = f.cause; s.Joining || s.Following { // a standalone broker group refuses nothing
+			s.Failing = time.Since(f.since)
+		}
 	}
 	return s
 }

@@ -3,11 +3,13 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
@@ -64,15 +66,14 @@ type Change struct {
 	DeleteGroup string
 	Reserved    bool // the change is accepted on a full disk
 
-	// Standalone proposes the change directly and answers the request. It is called if the broker group does not follow a catalog, and must not block.
-	Standalone func() error
 	// Cleanup must be set for a deletion. It proposes to delete what the catalog does not know of, once the deletion has come back from the catalog.
 	Cleanup func(done raftlog.Completion) error
-	// Succeeded, if set, is called before the answer to a change that went through the catalog.
+	// Succeeded, if set, is called before the answer.
 	Succeeded func()
 
 	access        map[string]string
 	accessVersion uint64
+	independent   bool                   // access was derived from no version
 	special       *catalogserver.Request // replaces the request that the other fields describe
 }
 
@@ -80,22 +81,13 @@ type Change struct {
 func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	switch {
-	case c.adopting:
-		c.deps.Gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "broker group %s is being adopted into the cluster catalog, or is resizing a topic; try again", c.deps.Config.Name))
-	case overwritesPlacement(c.deps.State, change.Topics):
-		c.deps.Gate.Park(r, errPlacementChanged)
-	case c.position().Epoch == "":
-		return payerOf(&c.deps.Replicated, r).Pay(costOf(r), change.Standalone)
-	default:
-		if full := c.deps.Node.Status().SendsRefused; full != "" && !change.Reserved {
-			return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, full)
-		}
-		if err := payerOf(&c.deps.Replicated, r).Charge(costOf(r)); err != nil {
-			return err
-		}
-		c.goLocked(r, func(ctx context.Context, s *session) { s.submit(ctx, r, &change) })
+	if full := c.deps.Node.Status().SendsRefused; full != "" && !change.Reserved {
+		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, full)
 	}
+	if err := payerOf(&c.deps.Replicated, r).Charge(costOf(r)); err != nil {
+		return err
+	}
+	c.goLocked(r, func(ctx context.Context, s *session) { s.submit(ctx, r, &change) })
 	return nil
 }
 
@@ -119,15 +111,7 @@ func costOf(r *rpc.Request) rpc.Cost {
 // PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or Texts.Store. An empty text deletes its name. The
 // caller derived the texts from the given version of the table; if any text has changed since, anywhere in the cluster, r is served again.
 func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]string) error {
-	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true, Standalone: func() error {
-		return c.deps.Proposer.ProposeReserved(state.AppendPutAccess(nil, version, texts), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
-			if o.Err == nil && o.Results[0].Code == state.Stale {
-				c.deps.Gate.Retry(r)
-				return
-			}
-			(&rpc.Responder{Request: r, Gate: c.deps.Gate}).Done(o)
-		}))
-	}})
+	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true})
 }
 
 // Texts is the part of the catalog service that stores the NameServers' key-value entries.
@@ -149,23 +133,8 @@ func (c Texts) Store(ctx context.Context, texts map[string]string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	if err := s.takeTurn(ctx); err != nil { // no adoption reads the table meanwhile
-		return err
-	}
-	defer s.endTurn()
-	if epoch := s.position().Epoch; epoch != "" {
-		req := (&Change{access: texts}).request(c.deps.Config.Name)
-		req.Epoch, req.Revision = epoch, s.applied.Load()
-		if _, err := s.request(ctx, req); err != nil {
-			return err
-		}
-		return s.catchUp(ctx)
-	}
-	results, err := rpc.ProposeAndWait(s.ctx, c.deps.Proposer.ProposeReserved, state.AppendPutAccess(nil, c.deps.State.Access().Version, texts), 1)
-	if err != nil {
-		return err
-	}
-	return rpc.ResultError(results[0])
+	_, err := s.write(ctx, &Change{access: texts, independent: true})
+	return err
 }
 
 func (change *Change) request(brokerGroup string) *catalogserver.Request {
@@ -202,38 +171,22 @@ const subscribersPerEntry = 1000
 
 // submit writes a change to the catalog, waits until this broker group has applied it, and answers r.
 func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
-	gate, req := s.deps.Gate, change.request(s.deps.Config.Name)
-	// The revision is read before the version is compared, so the texts were derived from at least that revision.
-	req.Epoch, req.Revision = s.position().Epoch, s.applied.Load()
-	for _, rec := range req.Records {
-		if held := s.deps.State.CatalogCopy().Get(rec.CatalogKey); held != nil && rec.Kind == catalogserver.KindTopic {
-			rec.Created = held.Created
-		}
-	}
-	if change.access != nil && s.deps.State.Access().Version != change.accessVersion {
-		gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "users or rules were changed at the same time; try again"))
-		return
-	}
-	for starts := range slices.Chunk(change.Subscribers, subscribersPerEntry) {
-		if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendStartOffsets(nil, starts), 1); err != nil {
-			gate.RetryOrFail(r, err)
-			return
-		}
-	}
-	resp, err := s.write(ctx, req, change)
+	resp, err := s.write(ctx, change)
 	if err != nil {
-		switch catalogserver.FailureOf(err) {
-		case catalogserver.Invalid:
+		switch refusal := (*catalogserver.Error)(nil); {
+		case !errors.As(err, &refusal):
+			s.deps.Gate.RetryOrFail(r, err)
+		case refusal.Failure == catalogserver.Invalid:
 			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "%s", err))
-		case catalogserver.Unknown:
+		case refusal.Failure == catalogserver.Unknown:
 			r.Fail(rpc.Refuse(rpc.ErrOutcomeUnknown, "%s", err))
 		default:
-			gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "%s", err))
+			s.deps.Gate.Park(r, rpc.Refuse(rpc.ErrUnavailable, "%s", err))
 		}
 		return
 	}
 	var ext protocol.Fields
-	if change.access != nil {
+	if change.access != nil && len(resp.Groups) > 0 {
 		ext = ext.Set(admin.FieldCatalogGroups, strings.Join(resp.Groups, ","))
 	}
 	s.deps.AfterRegistered(func() {
@@ -247,18 +200,29 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 
 // write sends a change to the catalog, syncs, and runs its Cleanup if it has one. No other sync comes between the steps of a deletion: it would report the
 // subscriptions of a consumer group again that the catalog has deleted and this broker group still has.
-func (s *session) write(ctx context.Context, req *catalogserver.Request, change *Change) (*catalogserver.Response, error) {
+func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Response, error) {
 	sync := s.sync
-	if change.Cleanup != nil {
+	if change.Cleanup != nil || s.position().Epoch == "" {
 		if err := s.takeTurn(ctx); err != nil {
-			return nil, err
+			return nil, &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: err.Error()}
 		}
 		defer s.endTurn()
 		sync = s.catchUp
 	}
-	resp, err := s.request(ctx, req)
+	req, err := s.begin(change)
 	if err != nil {
 		return nil, err
+	}
+	if req.Epoch == "" {
+		alone := migration.Standalone{State: s.deps.State, Group: s.deps.Config.Name, Effect: s.effect, Propose: s.deps.Proposer.ProposeReserved}
+		if err = alone.Write(s.ctx, req); err == nil && change.Cleanup != nil {
+			err = s.cleanUp(change)
+		}
+		return &catalogserver.Response{}, err
+	}
+	resp, err := s.request(ctx, req)
+	if err != nil {
+		return nil, &catalogserver.Error{Failure: catalogserver.FailureOf(err), Remark: err.Error()}
 	}
 	if err = sync(ctx); err == nil && change.Cleanup != nil {
 		err = s.cleanUp(change)
@@ -268,6 +232,36 @@ func (s *session) write(ctx context.Context, req *catalogserver.Request, change 
 		return nil, &catalogserver.Error{Failure: catalogserver.Unknown, Remark: remark}
 	}
 	return resp, nil
+}
+
+// begin checks that a change was derived from the present state, records its Subscribers, and returns its request.
+func (s *session) begin(change *Change) (*catalogserver.Request, error) {
+	req := change.request(s.deps.Config.Name)
+	// The revision is read before the version is compared, so the texts were derived from at least that revision.
+	req.Epoch, req.Revision = s.position().Epoch, s.applied.Load()
+	for _, rec := range req.Records {
+		if held := s.deps.State.CatalogCopy().Get(rec.CatalogKey); held != nil && rec.Kind == catalogserver.KindTopic {
+			rec.Created = held.Created
+		}
+	}
+	if change.access != nil && !change.independent && s.deps.State.Access().Version != change.accessVersion {
+		return nil, &catalogserver.Error{Failure: catalogserver.Conflict, Remark: "users or rules were changed at the same time; try again"}
+	}
+	if overwritesPlacement(s.deps.State, change.Topics) {
+		return nil, catalogserver.ErrPlacementChanged
+	}
+	for starts := range slices.Chunk(change.Subscribers, subscribersPerEntry) {
+		if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendStartOffsets(nil, starts), 1); err != nil {
+			return nil, err
+		}
+	}
+	return req, nil
+}
+
+// effect returns the commands that put records into effect outside a sync.
+func (s *session) effect(records []*state.CatalogRecord) ([]byte, int, error) {
+	list, err := s.newUpdate().commands(records)
+	return list.bytes, list.count, err
 }
 
 // cleanUp runs the Cleanup of a deletion. If the same sync has brought a new topic or consumer group of that name, Cleanup deletes that too, so its record is
@@ -281,10 +275,9 @@ func (s *session) cleanUp(change *Change) error {
 	if rec == nil {
 		return nil
 	}
-	u := &update{state: s.deps.State, config: s.deps.Config, held: held}
-	list, err := u.commands([]*state.CatalogRecord{rec})
+	commands, count, err := s.effect([]*state.CatalogRecord{rec})
 	if err == nil {
-		_, err = rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, list.bytes, list.count)
+		_, err = rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, commands, count)
 	}
 	return err
 }

@@ -1,7 +1,9 @@
 package catalog
 
 import (
-	"encoding/json"
+	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
@@ -9,27 +11,94 @@ import (
 	"github.com/raftmq/raftmq/internal/identity"
 )
 
-// ClusterID returns the id of the cluster as far as this member has applied, or "" if it knows none.
+// ClusterID returns the id of the cluster as far as this member has applied, or "" if it knows none. A broker group
+// that was restored as a copy knows none until its new cluster has admitted it.
 func (c *Catalog) ClusterID() identity.ClusterID {
-	var cluster identity.Cluster
-	if rec := c.deps.State.CatalogCopy().Get(state.CatalogKey{Kind: identity.ClusterRecord, Name: identity.ClusterRecord}); rec != nil {
-		json.Unmarshal([]byte(rec.Value), &cluster) // a record that does not decode names no cluster
+	if c.isDetached() {
+		return ""
 	}
-	return cluster.ID
+	return catalogserver.ClusterIn(c.deps.State.CatalogCopy()).ID
 }
 
-// establish gives the cluster a catalog and an id once the catalog group has the feature level for that.
-func (s *session) establish() {
-	for ; s.ctx.Err() == nil; s.pause(retryMin) {
-		if s.deps.State.FeatureLevel() < state.LevelSafeguards || s.foundFirst() != nil {
-			continue
-		}
-		key := state.CatalogKey{Kind: identity.ClusterRecord, Name: identity.ClusterRecord}
-		if s.deps.State.Catalog().Get(key) != nil {
-			return
-		}
-		value, _ := json.Marshal(identity.Cluster{ID: identity.NewClusterID(time.Now()), NameServers: s.deps.Config.NameServers})
-		records := []*state.CatalogRecord{{CatalogKey: key, Value: string(value)}}
-		s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpChange, Epoch: s.Epoch(), Records: records})
+// hasIdentity reports whether the broker group has the feature level for a cluster id and a full copy.
+func (c *Catalog) hasIdentity() bool { return c.deps.State.FeatureLevel() >= state.LevelSafeguards }
+
+func (c *Catalog) origin() identity.Origin {
+	return identity.ParseLineage(c.deps.Node.Lineage()).Origin()
+}
+
+// isDetached reports whether the broker group was restored as a copy, and has followed no catalog since.
+func (c *Catalog) isDetached() bool {
+	if c.position().Lineage == c.deps.Node.Lineage() {
+		return false
 	}
+	return c.origin() == identity.Copied || c.origin() == identity.Recovered && c.deps.State.CatalogCopy().Get(catalogserver.DetachedKey) != nil
+}
+
+// isRenamed reports whether the copy was made by a broker group of another name, whose backup this one was restored from.
+func (c *Catalog) isRenamed() bool {
+	held := c.deps.State.CatalogCopy()
+	if owner := held.Get(catalogserver.OwnerKey); owner != nil {
+		return owner.Value != c.deps.Config.Name
+	}
+	return c.position().Revision > 0 && held.Get(catalogserver.BrokerGroupKey(c.deps.Config.Name)) == nil
+}
+
+// prepare does what must precede a fetch. Above all, it makes sure that the catalog group has a catalog with an id.
+func (s *session) prepare(ctx context.Context) error {
+	if p := s.position(); s.hasIdentity() && p.Epoch != "" && s.isDetached() && s.deps.State.CatalogCopy().Get(catalogserver.DetachedKey) == nil {
+		mark := []*state.CatalogRecord{{CatalogKey: catalogserver.DetachedKey, Value: "true"}} // it outlasts a recovery
+		if err := s.propose(state.AppendSyncCatalog(nil, p, mark, 0), 1); err != nil {
+			return err
+		}
+	}
+	switch holds := s.server != nil && s.hasIdentity(); {
+	case holds && s.server.Epoch() == "":
+		return s.replaceCopy(s.server.Resume(catalogserver.Holder{
+			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.IsNew(), Renamed: s.isRenamed(),
+		}))
+	case holds:
+		return s.server.Identify(ctx, s.deps.Surroundings())
+	case s.isRenamed():
+		return fmt.Errorf("broker group %s was restored from the backup of another one; run raftmq cluster adopt", s.deps.Config.Name)
+	}
+	return nil
+}
+
+func (s *session) offer() *catalogserver.Request {
+	p := s.position()
+	return &catalogserver.Request{
+		Op: catalogserver.OpOffer, Epoch: p.Epoch, Revision: p.Revision,
+		Copy: s.deps.State.CatalogCopy().Records(""), Records: ownRecords(s.deps.State, s.deps.Config),
+	}
+}
+
+// A broker group whose offers keep failing, as in a conflict, sends one in each offerPause after the first offersFree.
+const (
+	offersFree = 3
+	offerPause = 5 * time.Second
+)
+
+// offerCopy hands in a copy that the catalog does not continue, and replaces it.
+func (s *session) offerCopy(ctx context.Context) error {
+	if s.refusals >= offersFree && time.Since(s.refusal.since) < offerPause {
+		return errors.New(s.refusal.cause)
+	}
+	if err := s.replaceCopy(s.request(ctx, s.offer())); err != nil {
+		s.refusals, s.refusal = s.refusals+1, failure{err.Error(), time.Now()}
+		return err
+	}
+	s.refusals = 0
+	return nil
+}
+
+func (s *session) replaceCopy(resp *catalogserver.Response, err error) error {
+	if err == nil && resp.Emptied {
+		err = s.renumber()
+	}
+	if err != nil {
+		return err
+	}
+	s.switchTo(resp.Epoch)
+	return s.apply(s.position(), resp)
 }

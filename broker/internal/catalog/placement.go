@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"context"
 	"slices"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
@@ -42,59 +41,12 @@ func (c Placements) FixLayout(r *rpc.Request, alone placement.Change, topic stat
 }
 
 func (c Placements) submitPlacement(r *rpc.Request, op catalogserver.Op, p *catalogserver.Placement) error {
-	return c.Submit(r, Change{special: &catalogserver.Request{Op: op, Placement: p}, Reserved: true, Standalone: func() error {
-		if _, own := p.Groups[c.deps.Config.Name]; !own || len(p.Names()) > 1 {
-			return c.errStandalone()
-		}
-		c.goLocked(r, func(ctx context.Context, s *session) {
-			if err := s.placeStandalone(ctx, p); err != nil {
-				c.deps.Gate.RetryOrFail(r, err)
-				return
-			}
-			c.deps.AfterRegistered(func() {
-				defer r.Recover()
-				r.Succeed(nil, nil)
-			})
-		})
-		return nil
-	}})
+	return c.Submit(r, Change{special: &catalogserver.Request{Op: op, Placement: p}, Reserved: true})
 }
 
 // SetState changes the state of any broker group on behalf of r, as Submit does.
 func (c Placements) SetState(r *rpc.Request, change placement.StateChange) error {
-	return c.Submit(r, Change{special: &catalogserver.Request{Op: catalogserver.OpSetState, StateChange: &change}, Reserved: true, Standalone: c.errStandalone})
-}
-
-func (c Placements) errStandalone() error {
-	return rpc.Refuse(rpc.ErrBadParameter, "broker group %s does not follow a cluster catalog; run raftmq cluster adopt", c.deps.Config.Name)
-}
-
-var errPlacementChanged = rpc.Refuse(rpc.ErrUnavailable, "%s", catalogserver.ErrPlacementChanged)
-
-// placeStandalone compares and replaces the placement of a topic while no other admin change is under way.
-func (s *session) placeStandalone(ctx context.Context, p *catalogserver.Placement) error {
-	if err := s.takeTurn(ctx); err != nil {
-		return errPlacementChanged
-	}
-	defer s.endTurn()
-	s.setAdopting(true)
-	defer s.setAdopting(false)
-	// This command has no effect. It is applied after every change that was proposed before it.
-	if _, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendFeatureLevel(nil, state.LevelResize), 1); err != nil {
-		return err
-	}
-	t := s.deps.State.Topic(p.Topic.Name)
-	if t == nil || t.ID != p.Topic.ID || s.position().Epoch != "" {
-		return errPlacementChanged
-	}
-	if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version != p.Expected {
-		return errPlacementChanged
-	}
-	results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendPutTopic(nil, p.Apply(s.deps.Config.Name, *t), false), 1)
-	if err != nil {
-		return err
-	}
-	return rpc.ResultError(results[0])
+	return c.Submit(r, Change{special: &catalogserver.Request{Op: catalogserver.OpSetState, StateChange: &change}, Reserved: true})
 }
 
 // overwritesPlacement reports whether one of topics was derived from an earlier placement or static mapping than the present one.

@@ -19,9 +19,30 @@ const (
 	retryMax = 500 * time.Millisecond
 )
 
+// signed adds to req who sends it.
+func (s *session) signed(req *catalogserver.Request) *catalogserver.Request {
+	held := s.deps.State.CatalogCopy()
+	req.Group, req.Lineage, req.Detached = s.deps.Config.Name, s.deps.Node.Lineage(), s.isDetached()
+	req.Cluster, req.CatalogLineage = catalogserver.ClusterIn(held).ID, catalogserver.LineageIn(held, s.deps.Group)
+	req.Branch = catalogserver.HistoryIn(held, req.Epoch).Head().ID
+	req.Full, req.Partial = s.hasIdentity(), held.Get(catalogserver.OwnerKey) == nil
+	if req.Op == catalogserver.OpJoin {
+		req.Cluster = s.deps.Surroundings().Cluster
+	}
+	return req
+}
+
 func (s *session) request(ctx context.Context, req *catalogserver.Request) (*catalogserver.Response, error) {
-	req.Group = s.deps.Config.Name
-	return s.call(ctx, req)
+	if s.signed(req).Detached && req.Op != catalogserver.OpOffer && req.Op != catalogserver.OpAdopt {
+		probe := *req // a catalog of an earlier release would take this broker group for the original
+		probe.Op, req = catalogserver.OpProbe, &probe
+	}
+	resp, err := s.call(ctx, req)
+	if err == nil && resp.SupersededBy != "" {
+		s.deps.Node.Supersede(resp.SupersededBy, "the cluster catalog")
+		return nil, fmt.Errorf("broker group %s was restored or recovered without this member", req.Group)
+	}
+	return resp, err
 }
 
 // follow syncs whenever the catalog has changed or there are subscriptions to report, until the term ends.
@@ -85,6 +106,11 @@ func (s *session) endTurn() { <-s.turn }
 
 // sync returns once the broker group has applied every change that the catalog had acknowledged before the call. Concurrent calls share one fetch.
 func (s *session) sync(ctx context.Context) error {
+	if s.server == nil && s.position().Epoch == "" { // its admin changes must not wait for a catalog that is down
+		if _, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpProbe}); catalogserver.FailureOf(err) != catalogserver.Diverged {
+			return err
+		}
+	}
 	before := s.begun.Load()
 	if err := s.takeTurn(ctx); err != nil {
 		return err
@@ -104,33 +130,47 @@ func (s *session) sync(ctx context.Context) error {
 // startCopy gives the broker group an empty copy of the catalog of an epoch. From then on it follows that catalog.
 func (s *session) startCopy(epoch string) error {
 	p := state.CatalogPosition{Epoch: epoch, Lineage: s.deps.Node.Lineage(), Version: s.position().Version}
-	results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, state.AppendSyncCatalog(nil, p, nil, 0), 1)
-	if err == nil {
-		err = rpc.ResultError(results[0])
-	}
-	if err != nil {
+	if err := s.propose(state.AppendSyncCatalog(nil, p, nil, 0), 1); err != nil {
 		return err
 	}
+	s.switchTo(epoch)
+	return nil
+}
+
+// switchTo forgets what the session knows of the previous catalog.
+func (s *session) switchTo(epoch string) {
 	s.deps.Logger.Info("following the cluster catalog", "catalogGroup", s.deps.Group, "epoch", epoch)
 	s.applied.Store(0)
 	s.SubscriptionsChanged()
 	s.copied.Ring()
-	return nil
 }
 
-// isRenamed reports whether the copy was made by a broker group of another name, whose backup this one was restored from.
-func (s *session) isRenamed() bool {
-	return s.position().Revision > 0 && s.deps.State.CatalogCopy().Get(catalogserver.BrokerGroupKey(s.deps.Config.Name)) == nil
+// propose waits until commands are applied, and returns an error unless the last one had its effect.
+func (s *session) propose(commands []byte, count int) error {
+	results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, commands, count)
+	if err != nil {
+		return err
+	}
+	return rpc.ResultError(results[count-1])
 }
 
 // catchUp brings the copy up to date. ctx limits the requests to the catalog, but not the proposals.
-//
-// The order of the steps gives invariant 3: a subscription that the report misses is made after the fetch, so the revision that is applied next, and that a
-// later report names, is older than the subscription.
 func (s *session) catchUp(ctx context.Context) error {
-	if s.isRenamed() {
-		return fmt.Errorf("broker group %s was restored from the backup of another one; run raftmq cluster adopt", s.deps.Config.Name)
+	if err := s.prepare(ctx); err != nil {
+		return err
 	}
+	err := s.fetch(ctx)
+	if catalogserver.FailureOf(err) == catalogserver.Diverged {
+		if err = s.offerCopy(ctx); err == nil {
+			err = s.fetch(ctx)
+		}
+	}
+	return err
+}
+
+// fetch applies the catalog's changes. The order of its steps gives invariant 3: a subscription that the report misses
+// is made after the fetch, so the revision that is applied next, and that a later report names, is older.
+func (s *session) fetch(ctx context.Context) error {
 	from := s.position()
 	fetched, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpFetch, Epoch: from.Epoch, Revision: from.Revision})
 	if err != nil {

@@ -54,7 +54,7 @@ func timeoutOf(op Op) time.Duration {
 	switch op {
 	case OpWatch, OpNodeReport:
 		return WatchTime + responseTime
-	case OpAdopt:
+	case OpAdopt, OpOffer:
 		return importTime
 	}
 	return responseTime

@@ -3,12 +3,11 @@ package catalogserver
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
-	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 )
 
@@ -32,11 +31,15 @@ func IsAccessControl(k state.CatalogKey) bool {
 type Op string
 
 const (
-	// OpJoin admits a broker group that has never served. If there is no catalog yet, the catalog group founds one.
+	// OpJoin admits a broker group that has never served.
 	OpJoin Op = "join"
 	// OpAdopt admits a broker group that has a permit, and merges its Records into the catalog.
 	OpAdopt Op = "adopt"
-	// OpFetch returns the records that concern the broker group and have changed after Revision.
+	// OpProbe asks whether the catalog wants an OpOffer from a broker group that does not follow it. Diverged means yes.
+	OpProbe Op = "probe"
+	// OpOffer hands in a broker group's Copy and the Records of its tables, and returns what replaces the copy.
+	OpOffer Op = "offer"
+	// OpFetch returns the records that have changed after Revision.
 	OpFetch Op = "fetch"
 	// OpWatch waits until a fetch would return records, or for WatchTime, and returns the catalog's revision.
 	OpWatch Op = "watch"
@@ -61,6 +64,16 @@ type Request struct {
 	// Records of topics have the Created of the sender's copy in an OpChange, or 0 if it lacks them.
 	Records []*state.CatalogRecord
 
+	// Releases before 0.8 send none of these.
+	Cluster        identity.ClusterID // that its copy names
+	Lineage        string
+	CatalogLineage string                 // of the catalog group, as far as its copy knows
+	Branch         string                 // the newest in its copy's History
+	Detached       bool                   // it was restored as a copy of Cluster, and has followed no catalog since
+	Full           bool                   // it copies the records of all broker groups
+	Partial        bool                   // its copy does not have those yet
+	Copy           []*state.CatalogRecord // for OpOffer
+
 	// For OpChange.
 	DeleteTopic         string // delete this topic in every broker group
 	DeleteSubscriptions string // delete the subscriptions of this consumer group
@@ -76,10 +89,15 @@ type Response struct {
 	Remark  string // explains Failure
 	Leader  string // with NotLeader: the Raft address of the leader, if it is known
 
+	SupersededBy string // the request had no effect, because this lineage has replaced the sender's
+	Emptied      bool   // the broker group has lost its data, and so may have issued queue offsets before
+	Replace      bool   // Records do not continue the sender's copy, but replace it
+	KeepTopics   bool   // with Replace: they must not delete a topic
+
 	Epoch    string
 	Revision uint64
 	Records  []*state.CatalogRecord
-	Complete bool     // Records are all that concern the broker group, without tombstones: what is missing was deleted
+	Complete bool     // Records are all that the broker group copies, without tombstones: what is missing was deleted
 	Groups   []string // after OpChange: the broker groups that follow the catalog
 	Body     []byte   // after OpNodeReport
 }
@@ -93,6 +111,7 @@ const (
 	Conflict    Failure = "conflict"
 	Invalid     Failure = "invalid"
 	Unknown     Failure = "unknown"
+	Diverged    Failure = "diverged" // the sender's copy is no earlier state of this catalog; it must send OpOffer
 )
 
 // Error is a request that was not served.
@@ -130,9 +149,7 @@ const (
 // UserFirst moves a record that writes a user, if there is one, to the front. A broker group without users allows every request, so a change of several
 // entries must not delete the last old user before it has added a new one.
 func UserFirst(records []*state.CatalogRecord) {
-	at := slices.IndexFunc(records, func(rec *state.CatalogRecord) bool {
-		return rec.Kind == KindAccess && rec.Value != "" && strings.HasPrefix(rec.Name, users.UserPrefix)
-	})
+	at := slices.IndexFunc(records, isUser)
 	if at > 0 {
 		user := records[at]
 		copy(records[1:], records[:at])

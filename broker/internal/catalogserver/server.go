@@ -18,6 +18,16 @@ type Node interface {
 	ProposeReserved(commands []byte, count int, done raftlog.Completion) error
 	ConfirmLeader(done func(leads bool))
 	Lineage() string
+	Supersede(lineage, toldBy string) bool
+}
+
+// Migration decides about broker groups and catalogs from before feature level 13. Package migration implements it.
+type Migration interface {
+	Found() error
+	Check(epoch string, req *Request) error
+	IsBehind(req *Request) bool
+	CheckConflicts(req *Request) error
+	PlanAdoption(req *Request) ([]*state.CatalogRecord, error)
 }
 
 // Server serves the catalog during one term of the catalog group's leader.
@@ -26,18 +36,20 @@ type Server struct {
 	group string
 	state *state.State
 	node  Node
-	found func() error
+
+	migration  Migration
+	collection collection
 
 	writing chan struct{} // holds a token while a change is planned and proposed
+	branch  string        // of the History, in which this server issues revisions; guarded by writing
 
 	mu      sync.Mutex
-	changed chan struct{}   // closed after each write
-	permits map[string]bool // the broker groups that may be adopted; true for the one whose records replace the catalog's
+	changed chan struct{} // closed after each write
 }
 
-// New returns a server that works until term ends. It calls found when a new broker group asks to join and there has never been a catalog.
-func New(term context.Context, group string, s *state.State, node Node, found func() error) *Server {
-	return &Server{term: term, group: group, state: s, node: node, found: found, writing: make(chan struct{}, 1), changed: make(chan struct{})}
+// New returns a server that works until term ends.
+func New(term context.Context, group string, s *state.State, node Node, m Migration) *Server {
+	return &Server{term: term, group: group, state: s, node: node, migration: m, writing: make(chan struct{}, 1), changed: make(chan struct{})}
 }
 
 // ServeConn passes the requests on a connection to answer, one at a time, until the connection ends.
@@ -64,13 +76,11 @@ var errNotLeader = &Error{NotLeader, "the leader of the catalog group has change
 
 // Call answers a request. ctx must end no later than the term. It limits waiting, but does not interrupt a write.
 func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
-	if req.Op == OpJoin && s.state.CatalogCopy().Position().Epoch == "" {
-		if err := s.found(); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.invalidateIfBehind(ctx, req); err != nil {
+	if err := s.migrate(ctx, req); err != nil {
 		return nil, err
+	}
+	if successor, err := s.checkLineages(req); err != nil || successor != "" {
+		return &Response{SupersededBy: successor}, err
 	}
 	if err := s.check(req); err != nil {
 		return nil, err
@@ -89,9 +99,11 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	case OpSetState:
 		return s.write(ctx, req, placements{s.state, s.group}.planState)
 	case OpJoin:
-		return s.write(ctx, req, s.planJoin)
+		return s.join(ctx, req)
+	case OpOffer:
+		return s.serveOffer(ctx, req)
 	case OpAdopt:
-		return s.write(ctx, req, s.planAdoption)
+		return s.write(ctx, req, s.migration.PlanAdoption)
 	}
 	return nil, &Error{Invalid, fmt.Sprintf("the catalog in broker group %s does not know the request %q; upgrade its nodes", s.group, req.Op)}
 }
@@ -105,66 +117,104 @@ func (s *Server) Epoch() string {
 	return ""
 }
 
-// check enforces invariant 3.
-func (s *Server) check(req *Request) error {
-	p := s.state.Catalog().Position()
-	var why string
+// migrate founds or invalidates a catalog for a request, if the catalog group or the sender is from before release 0.8.
+func (s *Server) migrate(ctx context.Context, req *Request) (err error) {
 	switch {
-	case s.Epoch() == "":
-		why = "broker group %[1]s has no valid catalog: it was restored, recovered or replaced, or has lost changes"
-	case req.Op == OpJoin || req.Op == OpAdopt:
-		return nil
-	case req.Epoch != p.Epoch || req.Revision > p.Revision:
-		why = "broker group %[2]s followed another catalog than the one in %[1]s"
-	default:
-		return nil
+	case req.Op == OpJoin && !s.hasIdentity():
+		err = s.migration.Found()
+	case (req.Lineage == "" || !s.hasIdentity()) && s.migration.IsBehind(req):
+		_, err = s.write(ctx, &Request{Epoch: req.Epoch}, func(*Request) ([]*state.CatalogRecord, error) {
+			return nil, s.invalidate() // which fails on a deposed leader, who may merely not know the changes
+		})
 	}
-	return &Error{Unavailable, fmt.Sprintf(why+"; run raftmq cluster adopt", s.group, req.Group)}
+	return err
 }
 
-func concerns(rec *state.CatalogRecord, group string) bool {
-	return rec.Scope == "" || rec.Scope == group
+// Concerns reports whether a record has an effect in a broker group.
+func Concerns(k state.CatalogKey, group string) bool { return k.Scope == "" || k.Scope == group }
+
+// copiedBy returns a function that reports whether the sender of req copies a record.
+func (s *Server) copiedBy(req *Request) func(*state.CatalogRecord) bool {
+	full := req.Full && s.hasIdentity()
+	return func(rec *state.CatalogRecord) bool {
+		return Concerns(rec.CatalogKey, req.Group) || full && rec.Scope != localScope
+	}
 }
 
-func (s *Server) fetch(ctx context.Context, req *Request) (*Response, error) {
+func ownerRecord(group string) *state.CatalogRecord {
+	return &state.CatalogRecord{CatalogKey: OwnerKey, Value: group}
+}
+
+func (s *Server) confirmLeader(ctx context.Context) error {
 	confirmed := make(chan bool, 1)
 	s.node.ConfirmLeader(func(leads bool) { confirmed <- leads })
 	select {
 	case leads := <-confirmed:
-		if !leads {
-			return nil, errNotLeader
+		if leads {
+			return nil
 		}
 	case <-ctx.Done():
-		return nil, errNotLeader
 	}
-	p, changes := s.state.Catalog().Changes(req.Revision)
-	resp := &Response{Complete: req.Revision == 0 || req.Revision < p.Horizon}
+	return errNotLeader
+}
+
+func (s *Server) fetch(ctx context.Context, req *Request) (*Response, error) {
+	if news, _ := s.planLineage(req); news != nil {
+		if _, err := s.write(ctx, req, s.planLineage); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.confirmLeader(ctx); err != nil {
+		return nil, err
+	}
+	resp := s.changesAfter(req.Revision, req)
+	if resp.Epoch != req.Epoch {
+		return nil, errBusy
+	}
+	return resp, nil
+}
+
+func (s *Server) changesAfter(revision uint64, req *Request) *Response {
+	full := req.Full && s.hasIdentity()
+	p, changes := s.state.Catalog().Changes(revision)
+	resp := &Response{Complete: revision == 0 || revision < p.Horizon || full && req.Partial}
 	if resp.Complete {
 		p, changes = s.state.Catalog().Changes(0)
 	}
+	if resp.Complete && full {
+		resp.Records = append(resp.Records, ownerRecord(req.Group))
+	}
 	resp.Epoch, resp.Revision = p.Epoch, p.Revision
-	seen := map[state.CatalogKey]bool{}
+	seen, copied := map[state.CatalogKey]bool{}, s.copiedBy(req)
 	for _, rec := range slices.Backward(changes) {
-		if concerns(rec, req.Group) && !seen[rec.CatalogKey] {
+		if copied(rec) && !seen[rec.CatalogKey] {
 			if seen[rec.CatalogKey] = true; rec.Value != "" || !resp.Complete {
 				resp.Records = append(resp.Records, rec)
 			}
 		}
 	}
-	return resp, nil
+	return resp
 }
+
+// copyDelay is how long a watch gathers the changes that its broker group only copies. Otherwise a topic that is
+// created in n broker groups would take n entries in the log of each.
+const copyDelay = 200 * time.Millisecond
 
 func (s *Server) watch(ctx context.Context, req *Request) (*Response, error) {
 	timeout := time.NewTimer(WatchTime)
 	defer timeout.Stop()
-	for after := req.Revision; ; {
+	for after, gathering := req.Revision, false; ; {
 		s.mu.Lock()
 		changed := s.changed
 		s.mu.Unlock()
 		p, changes := s.state.Catalog().Changes(after)
 		resp := &Response{Epoch: p.Epoch, Revision: p.Revision}
-		if after < p.Horizon || slices.ContainsFunc(changes, func(rec *state.CatalogRecord) bool { return concerns(rec, req.Group) }) {
+		if after < p.Horizon || slices.ContainsFunc(changes, func(rec *state.CatalogRecord) bool { return Concerns(rec.CatalogKey, req.Group) }) {
 			return resp, nil
+		}
+		if !gathering && slices.ContainsFunc(changes, s.copiedBy(req)) {
+			gathering = true
+			timeout.Reset(copyDelay)
 		}
 		after = p.Revision
 		select {

@@ -87,20 +87,45 @@ func (s *Server) store(p state.CatalogPosition, records []*state.CatalogRecord) 
 	if len(records) == 0 {
 		return nil
 	}
+	return s.storeWith(p, records, nil)
+}
+
+// storeWith is store. This server's first entry also begins its branch of the history. amend, if not nil, changes the
+// history in the last entry, and is given that entry's revision.
+func (s *Server) storeWith(p state.CatalogPosition, records []*state.CatalogRecord, amend func(*History, uint64)) error {
 	defer s.wakeWatchers()
-	for wrote := false; len(records) > 0; wrote = true {
+	h := History{Root: p.Epoch, Branches: []Branch{{ID: p.Epoch}}}
+	if p.Epoch == s.state.Catalog().Position().Epoch {
+		h = s.point().History
+	}
+	for wrote := false; !wrote || len(records) > 0; wrote = true {
 		var batch []*state.CatalogRecord
 		batch, records = NextBatch(records)
-		results, err := rpc.ProposeAndWait(s.term, s.node.ProposeReserved, state.AppendPutCatalog(nil, p, batch), 1)
-		if err == nil {
-			err = rpc.ResultError(results[0])
+		branches, amends := s.hasIdentity() && h.Head().ID != s.branch, amend != nil && len(records) == 0
+		if branches {
+			h = h.branched(p.Revision)
+			s.branch = h.Head().ID
 		}
-		if err != nil {
+		if amends {
+			amend(&h, p.Revision+1)
+		}
+		if branches || amends {
+			batch = append(slices.Clip(batch), encode(HistoryKey, h))
+		}
+		if err := s.propose(state.AppendPutCatalog(nil, p, batch)); err != nil {
 			return proposalError(err, wrote)
 		}
-		p.Version++
+		p.Version, p.Revision = p.Version+1, p.Revision+1
 	}
 	return nil
+}
+
+func (s *Server) propose(command []byte) error {
+	results, err := rpc.ProposeAndWait(s.term, s.node.ProposeReserved, command, 1)
+	if err != nil {
+		return err
+	}
+	return rpc.ResultError(results[0])
 }
 
 func (s *Server) wakeWatchers() {
@@ -146,6 +171,16 @@ func (s *Server) planChange(req *Request) ([]*state.CatalogRecord, error) {
 	return records, nil
 }
 
+// join admits a broker group that has never served. The lineage of one that has lost its data is recorded only with
+// its first fetch, so that a repeated request gets the same answer.
+func (s *Server) join(ctx context.Context, req *Request) (*Response, error) {
+	resp, err := s.write(ctx, req, s.planJoin)
+	if err == nil {
+		resp.Emptied = s.hasIdentity() && LineageIn(s.state.Catalog(), req.Group) != req.Lineage
+	}
+	return resp, err
+}
+
 // planJoin gives a new broker group the settings of the catalog group, except brokerPermission, which takes a single broker group out of service. A broker
 // group that the catalog knows by name has lost its data, or asks again; it keeps its records.
 func (s *Server) planJoin(req *Request) (records []*state.CatalogRecord, _ error) {
@@ -153,6 +188,7 @@ func (s *Server) planJoin(req *Request) (records []*state.CatalogRecord, _ error
 	if s.state.Catalog().Get(member.CatalogKey) != nil {
 		return nil, nil
 	}
+	records, _ = s.planLineage(req)
 	for _, rec := range s.state.Catalog().Records(KindSetting) {
 		if rec.Scope == s.group && rec.Name != settings.KeyPermission && rec.Name != settings.KeyRetirement {
 			inherited := *rec
@@ -163,50 +199,17 @@ func (s *Server) planJoin(req *Request) (records []*state.CatalogRecord, _ error
 	return append(records, member), nil
 }
 
-// Permit lets groups be adopted during this term, and withdraws earlier permits. The records of preferred, if it is one of them, replace the catalog's.
-func (s *Server) Permit(groups []string, preferred string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.permits = map[string]bool{}
-	for _, g := range groups {
-		s.permits[g] = g == preferred
-	}
-}
-
-// planAdoption merges the records of a broker group into the catalog. Its own records replace those of its scope. Of the cluster-wide ones it adds those
-// that the catalog lacks, except for access control. If the group is the preferred one, its values win and its access control replaces the catalog's.
-func (s *Server) planAdoption(req *Request) (records []*state.CatalogRecord, _ error) {
-	s.mu.Lock()
-	preferred, permitted := s.permits[req.Group]
-	delete(s.permits, req.Group)
-	s.mu.Unlock()
-	if !permitted {
-		return nil, &Error{Unavailable, fmt.Sprintf("the leader of %s has no permit to adopt broker group %s; run raftmq cluster adopt again", s.group, req.Group)}
-	}
-	member := membershipIn(req.Group, offeredState(req))
-	offered := map[state.CatalogKey]bool{member.CatalogKey: true}
-	for _, rec := range req.Records {
-		offered[rec.CatalogKey] = true
-	}
-	for _, rec := range s.state.Catalog().Records("") {
-		if !offered[rec.CatalogKey] && (rec.Scope == req.Group || preferred && IsAccessControl(rec.CatalogKey)) {
-			records = append(records, tombstone(rec.CatalogKey))
-		}
-	}
-	for _, rec := range req.Records {
-		if rec.Scope == req.Group || preferred || !IsAccessControl(rec.CatalogKey) && s.state.Catalog().Get(rec.CatalogKey) == nil {
-			records = append(records, rec)
-		}
-	}
-	return append(records, member), nil
+// OfferedMembership returns the record with which a broker group that brings its tables follows the catalog.
+func OfferedMembership(req *Request) *state.CatalogRecord {
+	return membershipIn(req.Group, offeredState(req))
 }
 
 // Found replaces the catalog by a new one that has the catalog group's records, and returns its epoch. The catalog is served once the catalog group
-// has begun to copy it.
+// has begun to copy it. From feature level 13 on, Resume does this.
 func (s *Server) Found(records []*state.CatalogRecord) (epoch string, err error) {
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()
 	p := s.state.Catalog().Position()
-	p.Epoch, p.Lineage = rand.Text(), s.node.Lineage()
+	p.Epoch, p.Lineage, p.Revision = rand.Text(), s.node.Lineage(), 0
 	return p.Epoch, s.store(p, append(slices.Clip(records), membership(s.group)))
 }

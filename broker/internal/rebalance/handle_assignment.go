@@ -13,9 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/priority"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -79,17 +77,7 @@ func (a *assignments) setMode(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "the mode %q is neither %s nor %s", rpc.Truncate(q.Mode), protocol.ModePull, protocol.ModePop)
 	}
 	mode := map[string]string{modeKey(q.Topic, q.ConsumerGroup): fmt.Sprintf("%s %d", q.Mode, q.ShareQueues)}
-	return a.catalog.Submit(r, catalog.Change{Settings: mode, Standalone: func() error { return a.proposeMode(r, mode) }})
-}
-
-func (a *assignments) proposeMode(r *rpc.Request, mode map[string]string) error {
-	return a.Proposer.ProposeReserved(state.AppendPutSettings(nil, mode), 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
-		if o.Err == nil && o.Results[0].Code == state.Invalid {
-			r.Fail(rpc.Refuse(rpc.ErrBadParameter, "the broker group has reached its limit of stored settings"))
-			return
-		}
-		(&rpc.Responder{Request: r, Gate: a.Gate}).Done(o)
-	}))
+	return a.catalog.Submit(r, catalog.Change{Settings: mode, Reserved: true})
 }
 
 func (a *assignments) modes(r *rpc.Request) error {

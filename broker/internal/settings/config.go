@@ -45,6 +45,9 @@ type Config struct {
 	CatalogAddresses []string // the Raft addresses of the broker group that holds the cluster catalog
 
 	FeatureLevelMax uint32
+	BrokerGroups    []string // this and the next two are what the node knows of the cluster; see broker.CatalogOptions
+	ClusterID       string
+	AccessControl   bool
 }
 
 // SharesAddress reports whether several members all advertise the same address, such as that of a load balancer, which leads to any live member.

@@ -94,6 +94,15 @@ func catalogOptions(c *config.Config) broker.CatalogOptions {
 	o := broker.CatalogOptions{Group: first.Name}
 	o.Secret, _ = first.Raft.LoadSecret()
 	o.Addresses = c.RaftAddresses(first.Name)
+	l := c.Layout()
+	if l != nil {
+		o.ClusterID, o.AccessControl = string(l.Cluster), l.AccessControl
+	}
+	for _, g := range c.Brokers {
+		if l == nil || l.Group(g.Name) == nil || !l.Group(g.Name).Retired {
+			o.Groups = append(o.Groups, g.Name)
+		}
+	}
 	return o
 }
 

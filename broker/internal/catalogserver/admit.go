@@ -1,0 +1,207 @@
+package catalogserver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/identity"
+)
+
+var errDiverged = &Error{Diverged, "the catalog has lost changes or has moved, and needs this broker group's copy"}
+
+func unavailable(format string, args ...any) error {
+	return &Error{Unavailable, fmt.Sprintf(format, args...)}
+}
+
+func supersedes(lineage, old string) bool {
+	return identity.ParseLineage(lineage).Supersedes(identity.ParseLineage(old))
+}
+
+// hasIdentity reports whether the catalog group has the feature level for ids, histories and full copies.
+func (s *Server) hasIdentity() bool { return s.state.FeatureLevel() >= state.LevelSafeguards }
+
+func (s *Server) point() point {
+	p := s.state.Catalog().Position()
+	return point{HistoryIn(s.state.Catalog(), p.Epoch), p.Revision}
+}
+
+// check enforces invariants 3 and 4.
+func (s *Server) check(req *Request) error {
+	p := s.state.Catalog().Position()
+	switch {
+	case !s.hasIdentity() || req.Lineage == "":
+		return s.migration.Check(s.Epoch(), req)
+	case s.Epoch() == "":
+		return s.collection.add(req)
+	case req.Op == OpAdopt: // it needs a permit
+		return nil
+	}
+	if err := s.checkCluster(req); err != nil && (req.Op == OpJoin || !s.mayYield(req)) {
+		return err
+	}
+	if req.Op != OpJoin && req.Op != OpOffer && (req.Op == OpProbe || req.Epoch != p.Epoch || req.Revision > s.point().end(req.Branch)) {
+		return errDiverged
+	}
+	return nil
+}
+
+// checkCluster refuses a broker group of another cluster. One that was restored as a copy belongs to the cluster that
+// began as a copy of the same original, unless that has a broker group of its name.
+func (s *Server) checkCluster(req *Request) error {
+	cluster, known := ClusterIn(s.state.Catalog()), LineageIn(s.state.Catalog(), req.Group)
+	switch {
+	case req.Detached && !(s.point().Copied && req.Cluster == cluster.CopyOf && (known == "" || known == req.Lineage)):
+		return unavailable("broker group %s was restored as a copy, and is no part of cluster %s; "+
+			"begin its cluster file with a broker group of the copy, or restore it with --take-over", req.Group, cluster.ID)
+	case !req.Detached && req.Cluster != "" && req.Cluster != cluster.ID:
+		return unavailable("broker group %s belongs to cluster %s, but the catalog in %s to cluster %s; "+
+			"correct the cluster file, or merge them with raftmq cluster adopt", req.Group, req.Cluster, s.group, cluster.ID)
+	}
+	return nil
+}
+
+// mayYield reports whether the catalog may have been founded for want of the sender's copy, and can give way to it: it
+// has no users, and either it has the sender's cluster id, or it is younger and nobody follows it.
+func (s *Server) mayYield(req *Request) bool {
+	catalog := s.state.Catalog()
+	id := ClusterIn(catalog).ID
+	if req.Detached || req.Cluster == "" || req.CatalogLineage == "" || s.point().Copied || slices.ContainsFunc(catalog.Records(KindAccess), isUser) {
+		return false
+	}
+	return req.Cluster == id || req.Cluster < id && len(catalog.Records(KindBrokerGroup)) == 1
+}
+
+// checkLineages returns the lineage that has replaced the sender's, if there is one. If the sender knows that the
+// catalog group's own was replaced, this member stops.
+func (s *Server) checkLineages(req *Request) (successor string, _ error) {
+	if req.Lineage == "" || req.Detached || s.Epoch() == "" || s.checkCluster(req) != nil {
+		return "", nil
+	}
+	if supersedes(req.CatalogLineage, s.node.Lineage()) && s.point().end(req.Branch) == 0 {
+		s.node.Supersede(req.CatalogLineage, "broker group "+req.Group)
+		return "", errNotLeader
+	}
+	if known := LineageIn(s.state.Catalog(), req.Group); req.Group != s.group && supersedes(known, req.Lineage) {
+		return known, nil
+	}
+	return "", nil
+}
+
+// planLineage records the sender's lineage if that is news. Of two without a generation, the one that began its copy
+// last counts.
+func (s *Server) planLineage(req *Request) ([]*state.CatalogRecord, error) {
+	known := LineageIn(s.state.Catalog(), req.Group)
+	isNewer := known == "" || req.Group == s.group || supersedes(req.Lineage, known) || req.Revision == 0 && !supersedes(known, req.Lineage)
+	if !s.hasIdentity() || req.Lineage == "" || req.Lineage == known || !isNewer {
+		return nil, nil
+	}
+	return []*state.CatalogRecord{{CatalogKey: lineageKey(req.Group), Value: req.Lineage}}, nil
+}
+
+// serveOffer takes what the catalog lacks from a broker group's copy, and returns the records that replace the copy.
+func (s *Server) serveOffer(ctx context.Context, req *Request) (*Response, error) {
+	o := offerIn(req)
+	_, err := s.write(ctx, req, func(*Request) ([]*state.CatalogRecord, error) {
+		if at := s.point(); o.revision == 0 || o.Root != at.Root {
+			if o.revision > 0 && o.Founded < at.Founded && s.mayYield(req) {
+				s.collection.prefer(o)
+				return nil, s.invalidate()
+			}
+			if err := s.checkStranger(req); err != nil {
+				return nil, err
+			}
+		} else if err := s.checkCluster(req); err != nil {
+			return nil, err
+		}
+		return nil, s.admit(req, o)
+	})
+	if err == nil {
+		err = s.confirmLeader(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.replacement(req, o), nil
+}
+
+// checkStranger returns why a broker group that has never followed this catalog needs raftmq cluster adopt, or nil.
+func (s *Server) checkStranger(req *Request) error {
+	if err := s.checkCluster(req); err != nil {
+		return err
+	}
+	if known := LineageIn(s.state.Catalog(), req.Group); known != "" && known != req.Lineage && !supersedes(req.Lineage, known) {
+		return unavailable("the catalog knows another broker group with the name %s; run raftmq cluster adopt to replace it", req.Group)
+	}
+	if req.Cluster != "" && !slices.ContainsFunc(req.Records, isUser) { // it followed a catalog that has given way
+		return nil
+	}
+	return s.migration.CheckConflicts(req)
+}
+
+// admit writes what a broker group adds to the catalog. The caller must hold s.writing.
+func (s *Server) admit(req *Request, o *offer) error {
+	catalog, at := s.state.Catalog(), s.point()
+	related := o.revision > 0 && o.Root == at.Root
+	if related && at.seen(o.point) < o.revision {
+		if err := s.merge(at, o); err != nil {
+			return err
+		}
+	}
+	var records []*state.CatalogRecord
+	if isNew := catalog.Get(BrokerGroupKey(req.Group)) == nil; isNew || !related {
+		for _, rec := range req.Records {
+			if rec.Scope == req.Group || !related && !IsAccessControl(rec.CatalogKey) && catalog.Get(rec.CatalogKey) == nil {
+				records = append(records, rec)
+			}
+		}
+		if isNew {
+			records = append(records, OfferedMembership(req))
+		}
+	}
+	if err := s.checkLimits(records); err != nil {
+		return err
+	}
+	lineage, _ := s.planLineage(req)
+	return s.store(catalog.Position(), append(records, lineage...))
+}
+
+// merge repeats the changes that only a copy has, and notes that in the history.
+func (s *Server) merge(at point, o *offer) error {
+	p, all := s.state.Catalog().Changes(0)
+	changes := slices.DeleteFunc(lostChanges(at, Index(all), o), s.changesNothing)
+	if err := s.checkLimits(changes); err != nil {
+		return err
+	}
+	UserFirst(changes)
+	return s.storeWith(p, changes, func(h *History, last uint64) {
+		for _, b := range o.Branches {
+			if end := o.end(b.ID); end > at.seen(o.point) {
+				h.Merges = appendBounded(h.Merges, Merge{Branch: b.ID, Revision: end, First: p.Revision + 1, Last: last})
+			}
+		}
+	})
+}
+
+// replacement returns the records that replace a copy. They may delete topics only if the copy is an earlier state of
+// this catalog, which has had the broker group's records ever since.
+func (s *Server) replacement(req *Request, o *offer) *Response {
+	resp := s.changesAfter(0, req)
+	ours, theirs := s.state.Catalog().Get(BrokerGroupKey(req.Group)), o.Get(BrokerGroupKey(req.Group))
+	resp.Replace = true
+	resp.KeepTopics = ours == nil || theirs == nil || ours.Created != theirs.Created || o.revision > s.point().end(o.Head().ID) ||
+		slices.ContainsFunc(req.Copy, func(rec *state.CatalogRecord) bool { return rec.Revision > o.revision })
+	return resp
+}
+
+// invalidate ends the catalog's epoch, and returns the error for the request that caused it. The caller must hold
+// s.writing.
+func (s *Server) invalidate() error {
+	p := s.state.Catalog().Position()
+	p.Lineage = ""
+	if s.store(p, []*state.CatalogRecord{membership(s.group)}) != nil {
+		return errNotLeader // the request has had no effect, and may be sent again
+	}
+	return s.migration.Check("", nil)
+}

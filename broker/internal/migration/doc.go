@@ -1,0 +1,24 @@
+// Package migration has the code for clusters below feature level 13, and for bringing their broker groups into the
+// catalog. Such a cluster may have no catalog, one that some broker groups do not follow, or one that only raftmq
+// cluster adopt repairs.
+//
+// # What it is not
+//
+// It has nothing to do with raftmq migrate, which moves messages between clusters.
+//
+// # Flow
+//
+//	standalone.go  the admin changes of a broker group that follows no catalog
+//	server.go      a catalog without a history: its checks, and the adoption of broker groups
+//	inventory.go   what raftmq cluster adopt compares
+//
+// # Invariants
+//
+//  1. It stores nothing that release 0.7.5 would misread.
+//  2. A broker group that conflicts with the catalog gets in only with a permit, which an administrator of the catalog
+//     group has given.
+//
+// # Concurrency
+//
+// The methods of Server may be called from any goroutine. The callers of Standalone take turns.
+package migration
