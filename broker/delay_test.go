@@ -90,7 +90,7 @@ func TestAQueueGoesWhileItsDelayedMessageIsReleased(t *testing.T) {
 			}
 			return nil
 		})
-		g.pass(time.Until(sent.Add(985 * time.Millisecond)))
+		g.pass(time.Until(sent.Add(955 * time.Millisecond))) // the catalog takes one fsync, and the release falls into the next
 		if resp := g.administer(0, protocol.CodeUpdateAndCreateTopic, topicFields("T", 1, 1, 6)); resp.Code != protocol.Success {
 			t.Fatal(resp.Code, resp.Remark)
 		}

@@ -71,6 +71,8 @@ type MemberView struct {
 	RetiredGroups  []string `json:"retired_groups,omitempty"` // the retired broker groups of the cluster
 	// Tier is nil if the member has no tier and its broker group no archive.
 	Tier *TierView `json:"tier,omitempty"`
+	// ClusterID is empty below feature level 13.
+	ClusterID string `json:"cluster_id,omitempty"`
 }
 
 // Scrub is what the background check of the sealed segments has done since the start.
@@ -167,6 +169,7 @@ func viewMember(s broker.Status) MemberView {
 		ParkedPulls: s.ParkedPulls, Connections: s.Connections, Level: s.Level, Drained: s.Withdrawn, Disk: r.DiskFull, StalledMS: r.Stalled.Milliseconds(),
 		Damage: r.Damage, Scrub: Scrub{BytesPerSecond: r.Scrub.Rate, Bytes: r.Scrub.Bytes, Passes: r.Scrub.Passes, LastPass: r.Scrub.LastPass},
 		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
+		ClusterID: s.Catalog.Cluster,
 		ResizingTopics: s.ResizingTopics, Retirement: s.Retirement, RetiredGroups: s.RetiredGroups,
 		Tier: viewTier(s.Tier), LogHolder: s.LogHolder,
 	}

@@ -7,11 +7,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
 )
 
-// upgrade starts the broker groups as release 0.4 does, calls fill, and restarts them with a catalog group.
+// holdLevel keeps all broker groups below the feature level from which on the catalog looks after itself.
+func (c *cluster) holdLevel() {
+	for _, g := range c.groups {
+		g.level = state.LevelSafeguards - 1
+	}
+}
+
+// upgrade starts the broker groups without a catalog, calls fill, and restarts them with a catalog group.
 func (c *cluster) upgrade(fill func()) {
+	level := c.groups[0].level
+	c.holdLevel()
 	for _, g := range c.groups {
 		g.alone = true
 	}
@@ -19,13 +29,58 @@ func (c *cluster) upgrade(fill func()) {
 	fill()
 	for _, g := range c.groups {
 		g.crash()
-		g.alone = false
+		g.alone, g.level = false, level
 	}
 	c.start(c.groups...)
 }
 
+func TestGroupsThatAgreeAreAdoptedByThemselves(t *testing.T) {
+	simulate(t, []int{1, 1, 1}, func(c *cluster) {
+		g0, g1, g2 := c.groups[0], c.groups[1], c.groups[2]
+		c.upgrade(func() {
+			for _, g := range c.groups {
+				c.must(errors.Join(g.at().putUser("admin", "password"), g.at().putTopic("orders", 0), g.at().send("orders"), g.at().putGroup("of-"+g.name, 1)))
+			}
+			c.must(errors.Join(g1.at().set("authenticationEnabled=false"), g2.at().putUser("revoked", "password")))
+		})
+		c.run(10 * time.Second)
+		if !g1.status().Following || g2.status().Following || g0.hasUser("revoked") {
+			c.t.Fatalf("%+v and %+v", g1.status(), g2.status())
+		}
+		c.refused(errors.New(g2.status().Problem), "disagree")
+		c.must(g2.at().deleteUser("revoked"))
+		c.converge()
+		for _, g := range c.groups {
+			if g.messages("orders") != 1 || g.state().Group("of-g2") == nil || g.status().Cluster == "" {
+				c.t.Errorf("%s has %d messages, %+v", g.name, g.messages("orders"), g.status())
+			}
+		}
+	})
+}
+
+func TestACatalogGetsAnIDAndFullCopiesWithTheFeatureLevel(t *testing.T) {
+	for first := range 2 {
+		simulate(t, []int{1, 1}, func(c *cluster) {
+			c.holdLevel()
+			c.start(c.groups...)
+			for _, g := range []*group{c.groups[first], c.groups[1-first]} {
+				c.must(errors.Join(g.at().putTopic("orders", 0), g.at().send("orders")))
+				g.crash()
+				g.level = 0
+				c.start(g)
+				c.run(10 * time.Second)
+				c.converge()
+				if hasID := c.groups[1].status().Cluster != ""; hasID != (c.groups[0].level == 0) || g.messages("orders") != 1 {
+					c.t.Errorf("%+v, %d messages", c.groups[1].status(), g.messages("orders"))
+				}
+			}
+		})
+	}
+}
+
 func TestAnUpgradedClusterStaysAsItIsUntilItIsAdopted(t *testing.T) {
 	simulate(t, []int{1, 1, 1}, func(c *cluster) {
+		c.holdLevel()
 		g0, g1, g2 := c.groups[0], c.groups[1], c.groups[2]
 		c.upgrade(func() {
 			for _, g := range c.groups {
@@ -88,6 +143,7 @@ func TestALostCatalogIsNotFollowedUntilItIsAdopted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, []int{1, 1}, func(c *cluster) {
 				g0, g1 := c.groups[0], c.groups[1]
+				c.holdLevel()
 				c.start(g0, g1)
 				c.must(errors.Join(g0.at().putUser("revoked", "password"), g1.at().putTopic("orders", 0), g1.at().send("orders")))
 				g0.crash()

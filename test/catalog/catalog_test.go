@@ -22,16 +22,26 @@ var (
 	manyTopics = flag.Int("topics", 1500, "topics in TestALargeCatalogIsCopiedInBoundedEntries")
 )
 
-func TestASingleGroupHasNoCatalog(t *testing.T) {
-	simulate(t, []int{1}, func(c *cluster) {
-		g := c.groups[0]
-		c.start(g)
-		c.must(errors.Join(g.at().putTopic("orders", 0), g.at().putUser("shop", "password"), g.at().subscribe("billing", "orders")))
-		c.run(10 * time.Second)
-		if s := g.state(); s.Catalog().Position().Version+s.CatalogCopy().Position().Version != 0 || g.status().Following {
-			c.t.Errorf("catalog %+v, copy %+v", s.Catalog().Position(), s.CatalogCopy().Position())
-		}
-	})
+func TestASingleGroupHasACatalogUnlessItsLevelIsHeld(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		simulate(t, []int{1}, func(c *cluster) {
+			g := c.groups[0]
+			if held {
+				c.holdLevel()
+			}
+			c.start(g)
+			if s := g.status(); (s.Cluster == "") != held {
+				c.t.Errorf("held %v: it serves with %+v", held, s)
+			}
+			c.must(errors.Join(g.at().putUser("admin", "password"), g.at().putTopic("orders", 0), g.at().putGroup("billing", 1), g.at().subscribe("billing", "orders")))
+			c.must(errors.Join(g.at().deleteTopic("orders", true), g.at().deleteGroup("billing")))
+			c.run(10 * time.Second)
+			s := g.state()
+			if untouched := s.Catalog().Position().Version+s.CatalogCopy().Position().Version == 0; untouched != held || s.Topic("orders") != nil || !g.hasUser("admin") {
+				c.t.Errorf("held %v: catalog %+v, topic %v", held, s.Catalog().Position(), s.Topic("orders"))
+			}
+		})
+	}
 }
 
 func TestANewGroupWaitsForTheCatalog(t *testing.T) {

@@ -29,9 +29,12 @@ func describe(table state.CatalogTable, keep func(*state.CatalogRecord) bool) st
 }
 
 // tablesMatchCopy returns how the tables of a member differ from its copy of the catalog (invariant 1), or "".
-func tablesMatchCopy(s *state.State) string {
+func tablesMatchCopy(s *state.State, group string) string {
 	texts := map[string]map[string]string{"access": {}, "setting": {}}
 	for _, rec := range s.CatalogCopy().Records("") {
+		if rec.Scope != "" && rec.Scope != group {
+			continue
+		}
 		var held any
 		switch rec.Kind {
 		case "access", "setting":
@@ -76,7 +79,7 @@ func (c *cluster) checkInvariants() {
 				}
 				continue
 			}
-			if why := tablesMatchCopy(s); why != "" {
+			if why := tablesMatchCopy(s, g.name); why != "" {
 				c.t.Fatalf("invariant 1: %s of %s at revision %d: %s", m.name, g.name, p.Revision, why)
 			}
 			key, shared := fmt.Sprint(p.Epoch, p.Revision), describe(s.CatalogCopy(), func(rec *state.CatalogRecord) bool { return rec.Scope == "" })
@@ -106,11 +109,12 @@ func (c *cluster) converge() {
 				if p := s.CatalogCopy().Position(); want.Epoch == "" || p.Epoch != want.Epoch || p.Revision != want.Revision {
 					return fmt.Sprintf("%s of %s is at %+v, the catalog at %+v; %+v", m.name, g.name, p, want, g.status())
 				}
-				mine := describe(catalog, func(rec *state.CatalogRecord) bool { return rec.Scope == "" || rec.Scope == g.name })
-				if copied := describe(s.CatalogCopy(), func(*state.CatalogRecord) bool { return true }); copied != mine {
+				full := min(s.FeatureLevel(), c.groups[0].state().FeatureLevel()) >= state.LevelSafeguards
+				mine := describe(catalog, func(rec *state.CatalogRecord) bool { return full || rec.Scope == "" || rec.Scope == g.name })
+				if copied := describe(s.CatalogCopy(), func(rec *state.CatalogRecord) bool { return rec.Scope != "/" }); copied != mine {
 					return fmt.Sprintf("invariant 1: %s of %s has copied\n%.2000sbut the catalog has\n%.2000s", m.name, g.name, copied, mine)
 				}
-				if why := tablesMatchCopy(s); why != "" {
+				if why := tablesMatchCopy(s, g.name); why != "" {
 					return fmt.Sprintf("invariant 1: %s of %s: %s", m.name, g.name, why)
 				}
 			}

@@ -38,6 +38,7 @@ type cluster struct {
 	groups  []*group
 	client  *client.Client // the one that requests use
 	checker checker
+	cached  broker.CatalogOptions // its ClusterID and AccessControl are what the nodes know from their layouts
 }
 
 type group struct {
@@ -76,6 +77,10 @@ func simulate(t *testing.T, sizes []int, test func(c *cluster)) {
 func (c *cluster) configureMember(o *broker.Options) {
 	g := c.groups[slices.IndexFunc(c.groups, func(g *group) bool { return g.name == o.Name })]
 	o.Retention, o.Raft.Level, o.Catalog.Secret = 0, g.level, append(o.Catalog.Secret, g.secret...)
+	o.Catalog.ClusterID, o.Catalog.AccessControl = c.cached.ClusterID, c.cached.AccessControl
+	for _, g := range c.groups {
+		o.Catalog.Groups = append(o.Catalog.Groups, g.name)
+	}
 	if g.alone {
 		o.Catalog = broker.CatalogOptions{}
 	}

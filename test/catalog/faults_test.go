@@ -19,6 +19,7 @@ func TestACatalogThatLostChangesDeletesNoTopic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, []int{1, 1}, func(c *cluster) {
 				g0, g1 := c.groups[0], c.groups[1]
+				c.holdLevel()
 				c.start(g0, g1)
 				c.must(g0.at().putUser("revoked", "password"))
 				g0.crash()

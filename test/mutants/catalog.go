@@ -16,7 +16,7 @@ var catalogMutants = []mutant{
 	},
 	{
 		name: "collected-tombstones-are-missed", what: "a broker group that was down for long keeps what was deleted",
-		file: "broker/internal/catalogserver/server.go", is: "req.Revision == 0 || req.Revision < p.Horizon}", becomes: "req.Revision == 0}",
+		file: "broker/internal/catalogserver/server.go", is: "revision == 0 || revision < p.Horizon", becomes: "revision == 0",
 		pkg: catalogTests, test: "TestAGroupThatMissedCollectedTombstonesCatchesUp",
 	},
 	{
@@ -26,7 +26,7 @@ var catalogMutants = []mutant{
 	},
 	{
 		name: "restored-topic-is-deleted-again", what: "the catalog deletes a topic that was restored from a backup",
-		file: "broker/internal/catalog/apply.go", is: "keepTopics: from.Lineage != to.Lineage", becomes: "keepTopics: false",
+		file: "broker/internal/catalog/apply.go", is: "from.Lineage != to.Lineage || ", becomes: "",
 		pkg: catalogTests, test: "TestARecoveredGroupKeepsADeletedTopicButNoRevokedUser",
 	},
 	{
@@ -73,5 +73,15 @@ var catalogMutants = []mutant{
 		name: "no-users-between-entries", what: "a broker group allows every request in the middle of a large sync",
 		file: "broker/internal/catalog/apply.go", is: "\tcatalogserver.UserFirst(records)\n", becomes: "",
 		pkg: catalogTests, test: "TestUsersAreReplacedWithoutAMomentOfNone",
+	},
+	{
+		name: "merge-deletes-topics", what: "a broker group whose lost changes are merged loses the messages of its new topics",
+		file: "broker/internal/catalog/apply.go", is: " || fetched.KeepTopics", becomes: "",
+		pkg: catalogTests, test: "TestTheChangesOfLatecomersAreMerged",
+	},
+	{
+		name: "merge-revives-users", what: "a user from one late copy stays although a later copy has revoked it",
+		file: "broker/internal/catalogserver/merge.go", is: " || at.repeats(revision, o.point)", becomes: "",
+		pkg: catalogTests, test: "TestTheChangesOfLatecomersAreMerged",
 	},
 }

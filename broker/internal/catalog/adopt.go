@@ -83,6 +83,9 @@ func (s *session) adopt(_ context.Context, req *admin.AdoptRequest) (any, error)
 	if s.server != nil {
 		err := s.importTables(func() bool { return s.server.Epoch() == "" && !s.hasIdentity() }, s.server.Found)
 		if err == nil {
+			err = s.sync(s.ctx)
+		}
+		if err == nil {
 			s.migration.Permit(req.Groups, req.Prefer)
 		}
 		return struct{}{}, err

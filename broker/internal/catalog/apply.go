@@ -71,8 +71,8 @@ type update struct {
 	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
 }
 
-func (s *session) newUpdate() *update {
-	return &update{state: s.deps.State, config: s.deps.Config, held: s.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{}}
+func (c *Catalog) newUpdate() *update {
+	return &update{state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{}}
 }
 
 // rank orders the records of a sync. Those that describe the copy as a whole change with its revision, in the last entry.

@@ -28,7 +28,7 @@ type Deps struct {
 	Addresses       func() []string // the Raft addresses of that group's members
 	Secret          []byte          // that group's Raft secret
 	Surroundings    func() catalogserver.Surroundings
-	RaiseLevel      func(context.Context) // raises the feature level as far as is possible now
+	RaiseLevel      func(context.Context) bool // as far as is possible now; false if a member did not answer
 	Now             func() time.Time
 	AfterRegistered func(then func())
 	Logger          hclog.Logger

@@ -55,7 +55,7 @@ func (c *Catalog) goLocked(r *rpc.Request, serve func(context.Context, *session)
 	})
 }
 
-// Change is a validated admin change. The caller must have made sure that it can be encoded as commands, because every broker group will do that.
+// Change is a validated admin change.
 type Change struct {
 	Topics      []state.Topic        // to create or update in this broker group
 	Subscribers []state.OffsetCommit // subscriptions that the request names, which this broker group records before it gets Topics
@@ -79,6 +79,10 @@ type Change struct {
 
 // Submit makes a change on behalf of r, whose rule should have ChangesCatalog. It returns as a handler does: unless it returns an error, r gets its answer.
 func (c *Catalog) Submit(r *rpc.Request, change Change) error {
+	// Every broker group will encode the change. If that is impossible, only this request must fail.
+	if _, _, err := c.effect(change.request(c.deps.Config.Name).Records); err != nil {
+		return err
+	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if full := c.deps.Node.Status().SendsRefused; full != "" && !change.Reserved {
@@ -259,8 +263,8 @@ func (s *session) begin(change *Change) (*catalogserver.Request, error) {
 }
 
 // effect returns the commands that put records into effect outside a sync.
-func (s *session) effect(records []*state.CatalogRecord) ([]byte, int, error) {
-	list, err := s.newUpdate().commands(records)
+func (c *Catalog) effect(records []*state.CatalogRecord) ([]byte, int, error) {
+	list, err := c.newUpdate().commands(records)
 	return list.bytes, list.count, err
 }
 

@@ -87,8 +87,8 @@ func (s *session) awaitLevel() {
 	}
 	defer s.failure.Store(nil)
 	for began, pause := time.Now(), time.Millisecond; s.ctx.Err() == nil; pause = min(2*pause, 5*retryMin) {
-		heard := s.deps.Node.KnownLevel() > 0 || time.Since(began) >= levelWait
-		if s.deps.RaiseLevel(s.ctx); heard && s.deps.State.FeatureLevel() >= needed {
+		heard := s.deps.RaiseLevel(s.ctx) || time.Since(began) >= levelWait
+		if heard && s.deps.State.FeatureLevel() >= needed {
 			return
 		}
 		s.failure.Store(&failure{"waiting until all members of this broker group are running release " + release + " or later", began})

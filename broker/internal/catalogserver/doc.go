@@ -10,18 +10,23 @@
 //	client.go      finds the catalog's leader, and keeps connections to its Raft port
 //	conn.go        the encoding and the timeouts of a connection
 //	server.go      answers requests: reads, and the long poll
-//	write.go       turns a change, a new broker group or an adoption into records, and proposes them
+//	write.go       turns a change or a new broker group into records, and proposes them
 //	placement.go   does the same for the placement of a topic and the retirement of a broker group
 //	static_topic.go  checks the mappings of a static topic across its broker groups
-//	invalidate.go  notices that the catalog has lost changes
+//	admit.go       checks who asks, and takes in an offered copy
+//	copy.go        reads such a copy
+//	history.go     says what a copy and the catalog have in common
+//	merge.go       finds the changes that only the copy has
+//	resume.go      collects copies, and makes a catalog from the newest
 //
 // # Invariants
 //
 //  1. Changes are planned and proposed one at a time, each on the version of the catalog that it was planned on.
 //  2. A fetch is answered after a quorum has confirmed the leader, so it includes every change that was acknowledged before it.
-//  3. A catalog is served only in the lineage in which it was founded, and a broker group only in the epoch that it has joined. So a revision never
-//     names two different states, also after a restore or a recovery.
-//  4. A broker group that has data of its own gets in only with a permit, which an administrator of the catalog group has given.
+//  3. A catalog is served only in the lineage in which it began, and only to a broker group whose copy is an earlier
+//     state of it. Any other copy is merged and replaced first.
+//  4. A broker group of another cluster, or one that conflicts with the catalog, gets in only with a permit. A lineage
+//     that was replaced does not get in.
 //
 // # Concurrency
 //

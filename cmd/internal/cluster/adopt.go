@@ -33,9 +33,9 @@ func newClusterAdopt(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt",
 		Short: "Make all broker groups follow the cluster catalog",
-		Long: `Build the cluster catalog from what the broker groups hold, and make them follow it. Run it once after
-upgrading a cluster of several broker groups to release 0.5, and after restoring or recovering the first broker
-group of the cluster file. A new cluster does not need it. The command can be repeated, and traffic continues.
+		Long: `Make broker groups follow the cluster catalog that cannot do so by themselves: they conflict with it, come
+from another cluster, were restored under another name, or are below feature level 13. Otherwise there is
+nothing to adopt, and the command succeeds. It can be repeated, and traffic continues.
 
 If the broker groups disagree about users, rules, consumer groups or the access control switches, the command
 lists the conflicts, changes nothing and exits with 1. Settle them with the usual commands, or name the broker

@@ -119,23 +119,25 @@ func statusTable(f *console.Nodes) [][]string {
 		}
 		out = append(out, []string{m.Group, m.Node, m.Role, "-", "-", "-", command.OrDash(m.Admin), "-", "-", "-", "-", "-", "-", "-", "-", note})
 	}
-	return withCatalog(out, f.Members)
+	if slices.ContainsFunc(f.Members, func(m console.NodeMember) bool { return m.Catalog != "" }) {
+		addColumn(out, "CATALOG", f.Members, catalogCell)
+	}
+	if slices.ContainsFunc(f.Members, func(m console.NodeMember) bool { return m.ClusterID != "" }) {
+		addColumn(out, "CLUSTER", f.Members, func(m console.NodeMember) string { return command.OrDash(m.ClusterID) })
+	}
+	return out
 }
 
-// withCatalog appends the column CATALOG to a table whose first rows are members, if any of them follows the cluster catalog or waits for it.
-func withCatalog(table [][]string, members []console.NodeMember) [][]string {
-	if !slices.ContainsFunc(members, func(m console.NodeMember) bool { return m.Catalog != "" }) {
-		return table
-	}
-	table[0] = append(table[0], "CATALOG")
+// addColumn appends a column to a table whose first rows are members.
+func addColumn(table [][]string, title string, members []console.NodeMember, cellOf func(console.NodeMember) string) {
+	table[0] = append(table[0], title)
 	for i := range table[1:] {
 		cell := "-"
 		if i < len(members) && members[i].Recovered {
-			cell = catalogCell(members[i])
+			cell = cellOf(members[i])
 		}
 		table[i+1] = append(table[i+1], cell)
 	}
-	return table
 }
 
 func catalogCell(m console.NodeMember) string {

@@ -70,14 +70,6 @@ func (h *history) loseGroup(group string) {
 	h.lose(time.Time{}, group)
 	h.boot()
 	h.Pass(20 * time.Second)
-	if group == h.groups[0] {
-		h.adopt()
-		for _, t := range h.topics { // the catalog group's topics are lost with it
-			h.insist(func() error { return unlessGone(h.try("topic delete %s --yes", t.name)) })
-			t.allow(everything)
-			h.must("%s", t.createCommand())
-		}
-	}
 }
 
 // recover stops two nodes of a broker group and returns them, after "Recover from the loss of a majority" in
