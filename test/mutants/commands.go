@@ -59,7 +59,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "recovered-after-the-question", what: "a group is recovered although its other members came back while the command asked",
-		file: "cmd/internal/raft/recover.go", is: "err := r.ended(cmd.Context()); err != nil { //", becomes: "err := r.ended(cmd.Context()); false { //",
+		file: "cmd/internal/raft/recover.go", is: "err = chosen[i].ended(f)", becomes: "_ = chosen[i].ended(f)",
 		pkg: "cmd/internal/cli", test: "TestRecoverNeedsASecondWordForSilentMembers",
 	},
 	{

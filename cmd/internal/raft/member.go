@@ -48,22 +48,6 @@ type localMember struct {
 	limits      command.CopyLimits // of a rejoin
 }
 
-// resolve finds out which member of which cluster is meant.
-func (o *memberFlags) resolve(cmd *cobra.Command, args []string) (*localMember, error) {
-	all, err := o.resolveAll(cmd, args)
-	if err != nil {
-		return nil, err
-	}
-	if len(all) > 1 {
-		var names []string
-		for _, m := range all {
-			names = append(names, m.group.Name)
-		}
-		return nil, command.Usagef("%s is a peer of several broker groups; add --group %s", all[0].node, strings.Join(names, "|"))
-	}
-	return all[0], all[0].hasPeers()
-}
-
 // resolveAll returns the node's member of the broker group of --group, or else all its members.
 func (o *memberFlags) resolveAll(cmd *cobra.Command, args []string) ([]*localMember, error) {
 	r, err := o.resolveNode(cmd, args)
