@@ -6,13 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 // backupHandler serves backups.
@@ -70,6 +75,7 @@ func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 			b.Manifest.Archive = string(archive.Name)
 		}
 	}
+	recordPlace(&b.Manifest, m.Status())
 	logger := h.logger.With("brokerName", m.Status().Name, "to", r.RemoteAddr)
 	logger.Info("backup begins", "from", b.Manifest.FirstIndex, "through", b.Manifest.LastIndex)
 	w.Header().Set("Content-Type", "application/x-tar")
@@ -179,4 +185,13 @@ func (c *backupReader) Close() error {
 	c.stall.Stop()
 	c.cancel(nil)
 	return c.body.Close()
+}
+
+// recordPlace notes where the broker group runs, so that a restore can tell whether it replaces the original.
+func recordPlace(m *raftlog.BackupManifest, s broker.Status) {
+	var members []string
+	for _, member := range s.Raft.Members {
+		members = append(members, member.ID.Name()+"="+member.Address)
+	}
+	m.Cluster, m.NameServers, m.Members = s.Catalog.Cluster, strings.Join(slices.Sorted(maps.Keys(s.NameServers)), " "), strings.Join(members, " ")
 }

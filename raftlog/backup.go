@@ -45,6 +45,11 @@ type BackupManifest struct {
 	Archive string `json:"archive,omitempty"`
 	// Lineage is the group's Node.Lineage. Backups of releases before 0.8 have none.
 	Lineage string `json:"lineage,omitempty"`
+	// Where the group ran: the id of its cluster, its NameServers, and its members as NODE=RAFT-ADDRESS. The lists are
+	// separated by spaces. The caller sets them before Write.
+	Cluster     string `json:"cluster,omitempty"`
+	NameServers string `json:"name_servers,omitempty"`
+	Members     string `json:"members,omitempty"`
 }
 
 // Backup is what a member holds up to an entry, ready to be written. It keeps the log from being cut until Close.

@@ -188,6 +188,10 @@ func (w *writer) putManifest(ctx context.Context, m *backup.Manifest) error {
 		}
 	}
 	m.Level, m.Version, m.NameServers = w.deps.State.FeatureLevel(), release.Version(), w.deps.NameServers
+	m.Members = map[string]string{}
+	for _, member := range w.deps.Node.Status().Members {
+		m.Members[member.ID.Name()] = member.Address
+	}
 	m.Created, m.GroupTime = w.deps.Now().UTC().Truncate(time.Second), w.deps.GroupTime()
 	if err := w.history.PutManifest(ctx, m); err != nil {
 		return err

@@ -13,6 +13,8 @@
 //	content.go   what a copy holds, as verify.go shows it and create.go does
 //	restore.go   from a cluster file to the directory of the first member
 //	restore_bucket.go  the same from the object store, for all broker groups
+//	original.go  whether a restore replaces the original, and whether that still runs
+//	place.go     whether this is the machine that reads the restored directory
 //	rehearsal.go  checks that a read-only restore cannot disturb a running cluster
 //
 // # Invariants

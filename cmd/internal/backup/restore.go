@@ -38,9 +38,12 @@ func newRestore(env command.Environment) *cobra.Command {
 the first node, before any node of the broker group has been started. Then start all nodes: the others
 replicate from the first, and clients are served as soon as a majority has the data.
 
-The cluster file may give the broker group a different name, nodes and addresses. The restored broker group
-has a new identity, so the original may keep running: their members cannot mix. Topics and messages are
+The cluster file may give the broker group a different name, nodes and addresses. Topics and messages are
 preserved, and consumers resume from their stored offsets.
+
+On a node of the original cluster, or with one of its NameServers, the restored broker group replaces the
+original, whose members stop serving. While the original runs, that needs --take-over. Anywhere else it is a
+copy in a new cluster, and cannot affect the original.
 
 Queue offsets are renumbered, so that no new message gets an offset that a running consumer has already
 passed. Brokers translate old offsets.
@@ -53,8 +56,9 @@ replace the original, or use a cluster file with rehearsal = true in its tier bl
 
 With --from-bucket, give no file. The command restores every broker group whose first node is this one from
 the object store of the cluster file, and says up to which time. It takes the archives over, so the old
-cluster can no longer write to them. If it is interrupted, run it again. --read-only rehearses this while the
-old cluster keeps running, with a cluster file that has rehearsal = true in its tier block.`,
+cluster can no longer write to them; while that cluster runs, this needs --take-over. If the command is
+interrupted, run it again. --read-only rehearses this while the old cluster keeps running, with a cluster file
+that has rehearsal = true in its tier block.`,
 		Example: `  raftmq backup restore RaftNode00-20260102T030405Z.tar -c cluster.hcl
   raftmq backup restore /backups/*-20260102T030405Z.tar -c cluster.hcl
   zstd -dc RaftNode00.tar.zst | raftmq backup restore - -c cluster.hcl --group RaftNode01
@@ -62,8 +66,8 @@ old cluster keeps running, with a cluster file that has rehearsal = true in its 
   raftmq backup restore --from-bucket --read-only -c rehearsal.hcl`,
 		Args: o.bucket.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.bucket.on && o.takeOver {
-				return command.Usagef("--take-over is for files; --from-bucket takes the archives over unless you add --read-only")
+			if o.bucket.readOnly && o.takeOver {
+				return command.Usagef("--take-over replaces the original, and --read-only leaves it alone; give only one of them")
 			}
 			if o.bucket.on {
 				return o.runFromBucket(cmd)
@@ -77,7 +81,7 @@ old cluster keeps running, with a cluster file that has rehearsal = true in its 
 	cmd.Flags().StringVar(&o.node, "node", "", "this machine's `NODE`; must be the first node of the broker group")
 	cmd.Flags().StringVar(&o.data, "data", "", "data `DIRECTORY`, if the nodes are started with --data")
 	cmd.Flags().BoolVar(&o.keepOffsets, "keep-offsets", false, "do not renumber queue offsets; a consumer that holds an offset from after the backup then skips new messages")
-	cmd.Flags().BoolVar(&o.takeOver, "take-over", false, "let the restored broker group take over the archive that its backup file names, which fences off the original")
+	cmd.Flags().BoolVar(&o.takeOver, "take-over", false, "replace the original broker group, even if it is running, and take over its archive")
 	o.bucket.add(cmd)
 	return command.WithJSON(cmd)
 }
@@ -100,6 +104,7 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 	ctx, stop := command.WithSignals(cmd.Context()) // nothing half-made stays
 	defer stop()
 	var all []restoration
+	var groups []*config.Broker
 	for _, name := range files { // nothing is written before all are checked
 		in, err := openSource(ctx, name, o.settings.Env.Stdin)
 		if err != nil {
@@ -120,10 +125,15 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 		if err := o.checkTakeOver(c, name, b.Manifest.Archive); err != nil {
 			return err
 		}
-		if err := o.vacant(cmd, c, g); err != nil {
+		all, groups = append(all, restoration{name, b, g}), append(groups, g)
+	}
+	if err := o.checkMachine(c, groups, files); err != nil {
+		return err
+	}
+	for _, r := range all {
+		if err := o.decide(cmd, c, r); err != nil {
 			return err
 		}
-		all = append(all, restoration{name, b, g})
 	}
 	var results []restoreResult
 	for i, r := range all {
@@ -146,6 +156,19 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 	return command.PrintJSON(cmd, restoreResults{results})
 }
 
+// decide returns nil if r may be restored, and marks it if it is a copy.
+func (o *restoreCommand) decide(cmd *cobra.Command, c *config.Config, r restoration) error {
+	if err := o.vacant(cmd, c, r.group); err != nil {
+		return err
+	}
+	from := originalOf(&r.backup.Manifest)
+	takesOver, err := o.takesOver(cmd.Context(), c, r.group, from)
+	if r.backup.Copy = !takesOver; err != nil || !takesOver {
+		return err
+	}
+	return o.checkMoved(cmd, c, r.group, from)
+}
+
 func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restoration) (restoreResult, error) {
 	g, b := r.group, r.backup
 	first := g.Peers[0].ID
@@ -161,17 +184,22 @@ func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restora
 	m := &b.Manifest
 	fmt.Fprintf(cmd.OutOrStdout(), "restored %s as %s: %s has entries %d to %d, the last written at %s, in %s\n",
 		command.Plain(m.Group), g.Name, id, m.FirstIndex, m.LastIndex, m.LastAppended.Format(time.RFC3339), dir)
+	if b.Copy {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s is a copy, and not part of the original's cluster\n", g.Name)
+	} else {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s continues in the original's cluster\n", g.Name)
+	}
 	if m.Archive != "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", g.Name, archiveWarning(c, m.Archive))
 	}
-	return restoreResult{g.Name, dir, uint64(m.FirstIndex), uint64(m.LastIndex), nodesOf(g)}, nil
+	return restoreResult{g.Name, dir, uint64(m.FirstIndex), uint64(m.LastIndex), nodesOf(g), b.Copy}, nil
 }
 
 // checkTakeOver returns nil unless the restore of a file that names an archive would fence off the original without being asked to, or cannot although it is.
 func (o *restoreCommand) checkTakeOver(c *config.Config, file, archive string) error {
 	writes := c.Tier.Enabled() && !c.Tier.Rehearsal
 	switch {
-	case o.takeOver && !writes:
+	case o.takeOver && (c.Tier.Rehearsal || archive != "" && !writes):
 		return command.Usagef("--take-over needs a cluster file with a tier block that lacks rehearsal = true. Nothing was changed")
 	case archive != "" && writes && !o.takeOver:
 		return command.Usagef("%s would take over archive %s; the original broker group could then no longer archive, and its disks would fill. Nothing was changed\n"+
@@ -260,9 +288,6 @@ func (o *restoreCommand) pick(c *config.Config, copied string) (*config.Broker, 
 		if names = append(names, g.Name); wanted != "" && g.Name != wanted {
 			continue
 		}
-		if first := g.Peers[0].ID; o.node != "" && o.node != first {
-			return nil, command.Usagef("a broker group must be restored on its first node: run the command on the machine of %s, not %s", first, o.node)
-		}
 		return g, nil
 	}
 	return nil, command.Usagef("the cluster file has no broker group %q; add --group %s", wanted, strings.Join(names, "|"))
@@ -323,6 +348,7 @@ type restoreResult struct {
 	FirstIndex uint64   `json:"first_index"`
 	LastIndex  uint64   `json:"last_index"`
 	Nodes      []string `json:"nodes"`
+	Copy       bool     `json:"copy,omitempty"`
 }
 
 // restoreResults is the JSON output for several backups.

@@ -118,7 +118,10 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 func (o *restoreCommand) bucketGroups(c *config.Config) ([]*config.Broker, error) {
 	if o.group != "" || len(c.Brokers) == 1 && o.node == "" {
 		g, err := o.pick(c, "")
-		return []*config.Broker{g}, err
+		if err != nil {
+			return nil, err
+		}
+		return []*config.Broker{g}, o.checkMachine(c, []*config.Broker{g}, []string{"--from-bucket"})
 	}
 	if o.bucket.archive != "" && len(c.Brokers) > 1 {
 		return nil, command.Usagef("--archive names the archive of one broker group; add --group")
@@ -131,13 +134,17 @@ func (o *restoreCommand) bucketGroups(c *config.Config) ([]*config.Broker, error
 		g := &c.Brokers[i]
 		first := g.Peers[0].ID
 		if o.node == "" && first != c.Brokers[0].Peers[0].ID && devClusterOf(o.settings.File, c.DataDir) == nil {
-			return nil, command.Usagef("the broker groups begin with different nodes; run the command on each machine, with --node")
+			return nil, command.Usagef("the broker groups begin with different nodes, such as %s and %s; run the command on each machine, with --node",
+				c.Brokers[0].Peers[0].ID, first)
 		}
 		if o.node == "" || o.node == first {
 			groups = append(groups, g)
 		}
 	}
-	return groups, nil
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	return groups, o.checkMachine(c, groups[:1], []string{"--from-bucket"})
 }
 
 func (o *restoreCommand) openBucket(ctx context.Context, c *config.Config) (objectstore.Store, error) {
@@ -173,7 +180,17 @@ func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store obj
 	r.prepared, err = restore.Prepare(cmd.Context(), restore.Options{
 		Store: store, Archive: archive, Member: r.member, ReadOnly: o.bucket.readOnly, KeepOffsets: o.keepOffsets, SkipDamaged: o.bucket.skipDamaged,
 	})
-	return r, err
+	if err != nil || o.bucket.readOnly {
+		return r, err
+	}
+	from := original{nameServers: r.prepared.NameServers(), members: r.prepared.Members()}
+	from.name, _, _ = strings.Cut(string(archive), "/")
+	if !o.takeOver {
+		if err := o.checkEnded(cmd.Context(), c, g, from, "for a test, add --read-only and set rehearsal = true in the tier block"); err != nil {
+			return nil, err
+		}
+	}
+	return r, o.checkMoved(cmd, c, g, from)
 }
 
 // checkFinished returns nil if the directory that an earlier run has left is what this run asks for, and still owns its archive.
@@ -246,6 +263,6 @@ func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, re
 		fmt.Fprintf(out, "start all nodes of %s now: %s\n", g.Name, strings.Join(nodesOf(g), ", "))
 	}
 	if len(restored) > 0 && len(c.Brokers) > 1 {
-		fmt.Fprintln(out, "then run raftmq cluster adopt; until then, admin changes may be refused")
+		fmt.Fprintln(out, "if raftmq cluster status then asks for it, run raftmq cluster adopt")
 	}
 }

@@ -177,7 +177,7 @@ func TestRestoreOfAFileTakesTheArchiveOverOnlyOnRequest(t *testing.T) {
 	c.backUp("g0")
 	file := filepath.Join(c.dir, "g0.tar")
 	c.restore(file, 2, "would take over archive g0/", "--take-over", "rehearsal = true")
-	c.restore("--from-bucket --take-over", 2, "is for files")
+	c.restore("--from-bucket --read-only --take-over", 2, "only one of them")
 	c.restore(file+" --take-over", 0, "restored g0", "fences off the original")
 	c.wipe()
 	c.write("rehearsal = true")

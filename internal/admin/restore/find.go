@@ -90,6 +90,9 @@ func Prepare(ctx context.Context, o Options) (*Restore, error) {
 // NameServers returns the addresses at which the broker group registered.
 func (r *Restore) NameServers() []string { return r.point.manifest.NameServers }
 
+// Members returns the Raft addresses of the broker group by node.
+func (r *Restore) Members() map[string]string { return r.point.manifest.Members }
+
 func (r *Restore) selectPoint(ctx context.Context) error {
 	histories, err := backup.Histories(ctx, r.opts.Store, r.opts.Archive)
 	if err != nil {

@@ -22,6 +22,8 @@ type Manifest struct {
 
 	// NameServers are the addresses at which the broker group registers. A rehearsal must not use them.
 	NameServers []string `json:"name_servers"`
+	// Members has the Raft addresses by node. A restore asks them whether the broker group still runs.
+	Members map[string]string `json:"members,omitempty"`
 }
 
 func decodeManifest(snapshot offset.Index, payload []byte) (*Manifest, error) {
