@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	ids "github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -107,5 +108,37 @@ func again(s *Survivor) error {
 	return s.dir.update(func(id *identity) error {
 		id.Recovering = true
 		return nil
+	})
+}
+
+// The operator may prefer the data of a member that a recovery has superseded, whatever the clocks say.
+func TestASupersededMemberCanBeRecovered(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		want := c.sendTexts("a", 5)
+		c.converged(time.Second)
+		n := c.nodes["n1"].node
+		own, tomorrow := ids.ParseLineage(n.Lineage()), time.Now().Add(24*time.Hour)
+		later := own.Successor(ids.Recovered, tomorrow)
+		for _, l := range []ids.Lineage{own, {0xff}, own.Successor(ids.Copied, tomorrow), later} {
+			if got := n.Supersede(l.String(), "the test"); got != (l == later) {
+				t.Fatalf("%s supersedes it: %v", l, got)
+			}
+		}
+		for _, p := range c.peers {
+			c.kill(p.Name)
+		}
+		s, err := openSurvivor(c.nodes["n1"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(s.Recover(), s.Close()); err != nil {
+			t.Fatal(err)
+		}
+		survivor := c.start("n1")
+		c.until("it leads alone", time.Second, survivor.node.LeaseValid)
+		contains(t, survivor.state.all(), want)
+		if now := ids.ParseLineage(survivor.node.Lineage()); !now.Supersedes(later) {
+			t.Errorf("%s does not supersede %s", now, later)
+		}
 	})
 }

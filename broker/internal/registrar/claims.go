@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/identity"
 )
 
-// RefusalLifetime is how long a refusal counts while its NameServer neither repeats it nor accepts the member.
-const RefusalLifetime = 30 * time.Second
+// refusalLifetime is how long a refusal counts while its NameServer neither repeats it nor accepts the member.
+const refusalLifetime = 30 * time.Second
 
 // History is the part of a raftlog.Node that Claims needs.
 type History interface {
@@ -80,7 +80,7 @@ func (c *Claims) update(addr string, refusal *outrankedError, accepted bool) (be
 	defer c.mu.Unlock()
 	if last := c.refusals[addr]; refusal != nil {
 		c.refusals[addr] = refusal
-	} else if last != nil && (accepted || time.Since(last.at) >= RefusalLifetime) {
+	} else if last != nil && (accepted || time.Since(last.at) >= refusalLifetime) {
 		delete(c.refusals, addr)
 	}
 	for _, e := range c.refusals {

@@ -72,7 +72,7 @@ func (c *bucketCluster) backUp(group string) {
 		host := netsim.New().Host("10.0.0.1")
 		o := broker.Options{
 			Name: group, Node: "old", Advertise: "10.0.0.1:1", NameServers: []string{c.address(99)}, Dial: host.Dial, FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t),
-			Raft: raftlog.Options{Peers: []raftlog.Peer{{Name: "old", Address: "10.0.0.1:2"}}, Insecure: true, Dial: host.Dial, SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10},
+			Raft: raftlog.Options{Peers: []raftlog.Peer{{Name: "old", Address: c.address(98)}}, Insecure: true, Dial: host.Dial, SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10},
 			Tier: broker.TierOptions{Store: dirstore.New(vfs.OS(), filepath.ToSlash(c.objects)), Backup: true},
 		}
 		o.Listener, _ = host.Listen("10.0.0.1:1") // New reports a missing listener

@@ -3,10 +3,12 @@ package histories
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -81,11 +83,19 @@ func (h *history) recover() (lost []*node) {
 	since := time.Now().Add(-time.Second) // a healthy follower lags by less
 	h.crash(lost...)
 	h.nodes = without(h.nodes, lost...)
+	var survivors []*node
 	for _, group := range h.groups {
 		if left := without(placement[group], lost...); len(left) == 1 {
 			h.crash(left[0])
-			h.mustOn(left[0], "raft recover --node %s --group %s --yes", left[0].Name, group)
 			h.lose(since, group)
+			survivors = append(without(survivors, left[0]), left[0])
+		}
+	}
+	for _, n := range survivors { // W2 fails if this recovers any other broker group
+		if len(survivors) == 1 {
+			h.mustOn(n, "raft recover --node %s --yes", n.Name)
+		} else {
+			h.mustOn(n, "raft recover --node %s --yes --lost %s,%s", n.Name, lost[0].Name, lost[1].Name)
 		}
 	}
 	h.boot()
@@ -151,10 +161,23 @@ func (h *history) restoreFiles() {
 	if h.plan.has(tier) {
 		line += " --take-over"
 	}
-	h.mustOn(slices.MinFunc(h.nodes, func(a, b *node) int { return strings.Compare(a.Host, b.Host) }), "%s", line)
+	h.insist(func() error { return h.restoreAsTold(h.try("%s", line)) })
 	h.lose(since, h.groups...)
 	h.boot()
 	h.adopt()
+}
+
+var restoreAdvice = regexp.MustCompile(`on the machine of \S+ \((\S+)\): raftmq backup restore -c \S+(.*)`)
+
+// restoreAsTold runs the commands that a refused restore names. It returns any other error.
+func (h *history) restoreAsTold(refusal error) error {
+	if refusal == nil || !restoreAdvice.MatchString(refusal.Error()) {
+		return refusal
+	}
+	for _, advice := range restoreAdvice.FindAllStringSubmatch(refusal.Error(), -1) {
+		h.mustOn(h.machineAt(advice[1]), "backup restore%s", advice[2])
+	}
+	return nil
 }
 
 // restoreBucket loses all machines, and follows "Restore from the bucket" in docs/backup.md on new ones.
@@ -203,6 +226,10 @@ func (h *history) useCopy(s *site, restore string) {
 	} else if s.start(s.nodes[0], "backup restore %s", restore).wait() != nil {
 		return
 	}
+	h.runCopy(s)
+}
+
+func (h *history) runCopy(s *site) {
 	s.boot()
 	h.Pass(20 * time.Second)
 	_ = s.try("cluster adopt")
@@ -217,6 +244,22 @@ func (h *history) copyFromFiles() {
 		list += " " + files[g.Name]
 	}
 	h.useCopy(s, list)
+}
+
+// copyOfOneGroup restores a broker group on spare machines, with a file that still has production's catalog group.
+func (h *history) copyOfOneGroup() {
+	group := h.otherGroup()
+	s, catalog := h.spareSite(), h.config.Brokers[0]
+	catalog.Peers = slices.Clone(catalog.Peers)
+	for i := range catalog.Peers {
+		catalog.Peers[i].ID = "production-" + catalog.Peers[i].ID
+	}
+	copied := s.config.Brokers[0]
+	copied.Name, catalog.Raft.PreferredLeader = group, ""
+	s.config.Brokers = []config.Broker{catalog, copied}
+	s.config.Tier = config.Default().Tier
+	s.mustOn(s.nodes[0], "backup restore %s", h.backUp()[group])
+	h.runCopy(s)
 }
 
 func (h *history) copyFromBucket(rehearsal bool) {

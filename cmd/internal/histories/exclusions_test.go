@@ -7,19 +7,16 @@ type exclusion struct{ pattern, symptom string }
 var exclusions = []exclusion{
 	{"auth admin-visitor add-node|" + moves, "the admin port of a node without members asks local clients for no login"},
 	{"auth admin-visitor wipe-disk|recover|restore-files|restore-bucket|" + moves, "the admin port asks nobody for a login until a new member has caught up"},
-	{"old-majority-returns", "members from before a recovery get into the routes"},
 	{"start-before-restore", "nodes without data found an empty cluster beside their backup"},
-	{"copy-from-bucket", "a restore from the bucket fences the running cluster without asking"},
 	{"add-group|" + moves + " wipe-disk|recover", "raft rejoin knows only the members of the cluster file"},
 	{addsGroup + " wipe-disk|recover", "raft rejoin knows only the members of the cluster file"},
 	{"replace-machines wiped-machines-return", "removed machines that start with empty disks found a second cluster"},
 	{"add-group restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
 	{addsGroup + " restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
-	{moves + " restore-files", "after moves, a restore writes a broker group where no node reads it"},
 	{"placed pop|grpc resend|retire-group", "resent dead letters go to broker groups that a pop consumer does not ask"},
 }
 
 const (
 	moves     = "balance|" + removals
-	addsGroup = "one-group retire-group|lose-group|lose-catalog" // these need a second broker group
+	addsGroup = "one-group retire-group|lose-group|lose-catalog|copy-of-one-group" // these need a second broker group
 )

@@ -52,11 +52,11 @@ func (s *survivor) voters() (names []string) {
 }
 
 // lostVoters returns the other voters that are not running with their data. If the operator has named the lost nodes,
-// the others count as alive.
+// other stopped ones count as alive.
 func (s *survivor) lostVoters(f *console.Nodes, named []string) []string {
-	running, _ := s.answering(f)
+	running, empty := s.answering(f)
 	return slices.Sorted(slices.Values(slices.DeleteFunc(s.voters(), func(node string) bool {
-		return node == s.node || slices.Contains(running, node) || len(named) > 0 && !slices.Contains(named, node)
+		return node == s.node || slices.Contains(running, node) || len(named) > 0 && !slices.Contains(slices.Concat(named, empty), node)
 	})))
 }
 
