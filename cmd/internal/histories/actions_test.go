@@ -40,6 +40,7 @@ var actions = map[string]action{
 
 	"wipe-disk":             {disaster: true, do: (*history).wipeDisk},
 	"wipe-and-start":        {disaster: true, do: (*history).wipeAndStart},
+	"remove-and-add-peer":   {disaster: true, do: (*history).removeAndAddPeer},
 	"lose-group":            {disaster: true, do: func(h *history) { h.loseGroup(h.otherGroup()) }},
 	"lose-catalog":          {disaster: true, do: func(h *history) { h.loseGroup(h.groups[0]) }},
 	"recover":               {disaster: true, do: func(h *history) { h.rejoin(h.recover()...) }},

@@ -58,7 +58,7 @@ func placementsOf(p *process) map[string]placement {
 
 // adminPorts returns the admin ports of all nodes as node reaches them, or nil if the cluster file has them all.
 func adminPorts(c *config.Loaded, node string) (ports []string) {
-	if c.Layout() != nil {
+	if !isSeeded(c.Layout()) || len(c.Groups(node)) == 0 {
 		for _, other := range c.Nodes() {
 			if at := c.AdminFrom(node, other); at != "" && len(c.Groups(other)) > 0 {
 				ports = append(ports, at)
