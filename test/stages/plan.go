@@ -119,6 +119,7 @@ func search(full bool) []phase {
 		{name: "rounds", script: round + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
 		{name: "mutants", script: "scripts/mutants.sh" + mutants},
 		{name: "latency", script: "scripts/availability.sh 5"},
+		{name: "failover-table", script: "scripts/failover.sh count=1 table"},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
 		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
 		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'", packages: ".", args: "-groups 2 -lite"}},

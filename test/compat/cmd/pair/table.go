@@ -71,21 +71,25 @@ func worst(effects []pair.Effect, kind string) (w pair.Effect) {
 	for _, e := range effects {
 		if e.Kind == kind {
 			w.Kind, w.Pause, w.Failed = kind, max(w.Pause, e.Pause), max(w.Failed, e.Failed)
-			w.LastFailure, w.PollAge = max(w.LastFailure, e.LastFailure), max(w.PollAge, e.PollAge)
+			w.LastFailure, w.PollAge, w.Invisible = max(w.LastFailure, e.LastFailure), max(w.PollAge, e.PollAge), max(w.Invisible, e.Invisible)
 		}
 	}
 	return w
 }
 
-// cell gives the pause in seconds, followed by the time of the last failed send if one failed.
+// cell gives the pause in seconds, then the time of the last failed send and the number of invisible messages, if any.
 func cell(e pair.Effect) string {
-	switch {
-	case e.Kind == "":
+	if e.Kind == "" {
 		return "-"
-	case e.Failed == 0:
-		return fmt.Sprintf("%.1f", e.Pause/1000)
 	}
-	return fmt.Sprintf("%.1f (%.1f)", e.Pause/1000, e.LastFailure/1000)
+	text := fmt.Sprintf("%.1f", e.Pause/1000)
+	if e.Failed > 0 {
+		text += fmt.Sprintf(" (%.1f)", e.LastFailure/1000)
+	}
+	if e.Invisible > 0 {
+		text += fmt.Sprintf(" +%d", e.Invisible)
+	}
+	return text
 }
 
 // missesGoal holds an effect against the goals in docs/failover.md.

@@ -6,13 +6,15 @@ type Effect struct {
 	// Pause is the longest time from the start of a send to the delivery of its message or, if the send failed, of the
 	// lane's next acknowledged one. So a consumer's pause also shows while its producer cannot reach the queue.
 	Pause       float64 `json:"pause_millis"`
-	Slow        int     `json:"slow"` // acknowledged messages for which that time was above slowMillis
+	Invisible   int     `json:"invisible"` // messages that waited for invisibleMillis; Pause leaves them out
 	Failed      int     `json:"failed"`
 	LastFailure float64 `json:"last_failure_millis"`       // from the fault until the last failed send returned
 	PollAge     float64 `json:"poll_age_millis,omitempty"` // from the consumer's last route poll to the fault, if known
 }
 
-const slowMillis = 5000
+// invisibleMillis is how long a message stays invisible if its delivery to a gRPC push consumer is lost. Later messages
+// overtake it; if they did not, they would show in Pause.
+const invisibleMillis = 60_000
 
 // effects returns the effect of each fault among events, which are sorted by time. A send counts for the last fault
 // before its end. delivered says when each id was first delivered.
@@ -38,16 +40,18 @@ func effects(events []Event, delivered map[string]int64) (all []Effect) {
 				first = attempt{e.At - 1000*e.Millis, len(all) - 1}
 			}
 			delete(unserved, e.Lane)
-			if latest := &all[len(all)-1]; e.Event == Failed {
+			effect, latest, end := &all[first.fault], &all[len(all)-1], e.At
+			switch {
+			case e.Event == Failed:
 				unserved[e.Lane] = first
 				latest.Failed++
 				latest.LastFailure = pause{faultAt, e.At}.millis()
+			case e.Broker == "" && pause{first.began, delivered[e.ID]}.millis() >= invisibleMillis:
+				effect.Invisible++
+			default:
+				end = max(end, delivered[e.ID])
 			}
-			effect, took := &all[first.fault], pause{first.began, max(e.At, delivered[e.ID])}.millis()
-			effect.Pause = max(effect.Pause, took)
-			if e.Event == Ack && took > slowMillis {
-				effect.Slow++
-			}
+			effect.Pause = max(effect.Pause, pause{first.began, end}.millis())
 		}
 	}
 	return all

@@ -17,8 +17,11 @@ func TestAPauseLastsFromTheFirstFailedSendToTheNextDelivery(t *testing.T) {
 		{At: 10e6, Event: Delivered, ID: "b"},
 		{At: 11e6, Event: Ack, ID: "c", Lane: 1, Millis: 5},
 		{At: 11e6, Event: Delivered, ID: "c", Offset: 1},
+		{At: 12e6, Event: Ack, ID: "invisible", Lane: 1},
+		{At: 40e6, Event: Delivered, ID: "a", Offset: 3},
+		{At: 73e6, Event: Delivered, ID: "invisible", Offset: 2},
 	}).Effects
-	want := []Effect{{Kind: "kill", Pause: 7000, Slow: 1, Failed: 1, LastFailure: 3000, PollAge: 2000}, {Kind: "return", Pause: 5, PollAge: 7000}}
+	want := []Effect{{Kind: "kill", Pause: 7000, Failed: 1, LastFailure: 3000, PollAge: 2000}, {Kind: "return", Pause: 5, Invisible: 1, PollAge: 7000}}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

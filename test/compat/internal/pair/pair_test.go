@@ -63,6 +63,7 @@ func TestJudge(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := Judge(test.events)
 			r.Samples, r.LongestGap, r.DeliveryGap, r.LongestWait, r.Faults, r.Gaps = nil, 0, 0, 0, nil, Summary{}
+			r.Effects = nil
 			if !reflect.DeepEqual(r, test.want) {
 				t.Errorf("got  %+v\nwant %+v", r, test.want)
 			}
