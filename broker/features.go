@@ -93,7 +93,7 @@ var features = []feature{
 	newFeature(placement.Feature, func(m *member) placement.Deps {
 		return placement.Deps{
 			State: m.State, Config: m.config, Settings: m.settings, GroupClock: m.groupClock, Auth: m.auth, Backlog: m.backlog,
-			Catalog: catalog.Placements{Catalog: m.catalog},
+			Catalog: catalog.Placements{Catalog: m.catalog}, Dial: m.options.Dial, ServePeer: m.servePeer, Logger: m.logger,
 		}
 	}),
 	newFeature(lite.Feature, func(m *member) lite.Deps {

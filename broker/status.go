@@ -3,6 +3,7 @@ package broker
 import (
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/placement"
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/stats"
@@ -30,7 +31,15 @@ type Status struct {
 	RetiredGroups       []string   // the retired broker groups of the cluster
 	Tier                TierStatus // zero until the member has recovered
 	LogHolder           LogHolder
-	Leaving             bool // the member is withdrawn or about to stop: it serves the clients that it has, and wants no new ones
+	Leaving             bool        // the member is withdrawn or about to stop: it serves the clients that it has, and wants no new ones
+	Operations          []Operation // of the cluster, in the catalog group
+}
+
+// Operation is a resize or a retirement that is in progress, or has failed within the last hour.
+type Operation struct {
+	Topic string `json:"topic,omitempty"` // that is resized
+	Group string `json:"group,omitempty"` // the broker group that is retired
+	State string `json:"state"`           // waiting (it has not begun), running, cancelling or failed
 }
 
 // CatalogStatus is a member's view of the cluster catalog. It is zero in a broker group that neither follows a catalog nor waits for one.
@@ -65,6 +74,9 @@ func (b *Broker) Status() Status {
 	s.NameServers, s.Withdrawn = m.registrar.NameServers(), m.registrar.IsWithdrawn()
 	s.Topics, s.Groups = m.State.TopicCount(), m.State.GroupCount()
 	s.ResizingTopics, s.Retirement, s.RetiredGroups = m.resizing.Topics(m.State), m.settings.Retirement(), m.settings.RetiredGroups()
+	for _, op := range placement.Unfinished(m.State, m.catalog.Epoch()) {
+		s.Operations = append(s.Operations, Operation{op.Topic, op.Group, op.State()})
+	}
 	s.LogHolder = LogHolder(logHolder(m))
 	s.Level = m.State.FeatureLevel()
 	s.ParkedPulls, s.Connections = m.longPolls.Count(), m.clients.Count()

@@ -149,6 +149,11 @@ var probes = map[int32]probe{
 	loss.CodeOfTopic:       {fields: "topic=$topic", body: `{"scope":"all"}`},
 	loss.CodeOfBrokerGroup: {body: `{"scope":"all"}`},
 
+	placement.CodeResize:         {fields: "topic=$topic", body: `{}`, answer: protocol.InvalidParameter},
+	placement.CodeRetire:         {body: `{}`, answer: protocol.InvalidParameter},
+	placement.CodeResizeProgress: {fields: "topic=$topic", body: `[`, answer: protocol.InvalidParameter},
+	placement.CodeRetireProgress: {body: `[`, answer: protocol.InvalidParameter},
+
 	placement.CodeStatus:    {fields: "topic=$topic", body: `{}`},
 	placement.CodeChange:    {fields: "topic=$topic", body: `{"version":1,"groups":{"RaftNode00":{"write":1}}}`},
 	placement.CodeHoldings:  {body: `{}`},

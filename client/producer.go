@@ -99,6 +99,15 @@ func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult,
 	return p.await(ctx, func(s *send) error { s.fixed = &q; return s.encode(m) })
 }
 
+// SendBeside sends m to the broker group of q, which may be a queue of another topic. The broker chooses the queue. It
+// needs no route of m's topic, so it reaches a retry topic that the broker group has yet to create.
+func (p *Producer) SendBeside(ctx context.Context, q Queue, m *Message) (SendResult, error) {
+	return p.await(ctx, func(s *send) error {
+		s.routeOf, s.fixed = q.Topic, &Queue{Topic: m.Topic, Broker: q.Broker, ID: -1}
+		return s.encode(m)
+	})
+}
+
 // SendBatch sends messages of one topic as one request: they are stored together, with consecutive offsets in one queue.
 func (p *Producer) SendBatch(ctx context.Context, messages []*Message) (SendResult, error) {
 	return p.await(ctx, func(s *send) error { return s.encodeBatch(messages) })

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,7 @@ type send struct {
 
 	topic    string
 	fixed    *Queue // the caller's choice
+	routeOf  string // the topic whose route is used, if it is another
 	uniqueID string
 	sendID   string // makes its attempts idempotent; "" if there is only one
 	cmd      remoting.Command
@@ -135,13 +137,13 @@ func (s *send) headerOf(topic, properties string) protocol.SendMessageHeader {
 // attempt begins the next attempt.
 func (s *send) attempt() {
 	s.attempts++
-	s.p.routeAsync(s.topic, s.refresh, s.routed)
+	s.p.routeAsync(cmp.Or(s.routeOf, s.topic), s.refresh, s.routed)
 }
 
 // launch sends to a queue of the route. A refresh that failed falls back to the cached route.
 func (s *send) launch(route *Route, err error) {
 	if err != nil {
-		if route = s.p.client.cachedRoute(s.topic); route == nil {
+		if route = s.p.client.cachedRoute(cmp.Or(s.routeOf, s.topic)); route == nil {
 			s.failed(err)
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -60,7 +61,7 @@ func (c *Nodes) facts(group string) health.Group {
 			Catalog: health.Catalog{
 				Joining: m.Catalog == "joining", Following: m.Catalog == "following", Problem: m.CatalogProblem, Failing: time.Duration(m.CatalogFailingMS) * time.Millisecond,
 			},
-			ResizingTopics: m.ResizingTopics, Retiring: m.Retirement != "",
+			ResizingTopics: m.ResizingTopics, Retiring: m.Retirement != "", Operations: operationsOf(m.Operations),
 			Tier: m.Tier.facts(),
 		}
 		if m == c.Leader(group) {
@@ -207,4 +208,11 @@ func (c *Nodes) HeardOf(group string, p RaftPeer) string {
 		return "follower"
 	}
 	return "unreachable"
+}
+
+func operationsOf(all []broker.Operation) (operations []health.Operation) {
+	for _, op := range all {
+		operations = append(operations, health.Operation(op))
+	}
+	return operations
 }

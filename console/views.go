@@ -65,7 +65,7 @@ type MemberView struct {
 	CatalogRevision  uint64 `json:"catalog_revision,omitempty"`
 	CatalogProblem   string `json:"catalog_problem,omitempty"`    // why the leader cannot sync with the catalog
 	CatalogFailingMS int64  `json:"catalog_failing_ms,omitempty"` // for how long
-	// ResizingTopics refuse sends until raftmq topic resize has completed or cancelled their resize.
+	// ResizingTopics refuse sends until their resize is completed or cancelled.
 	ResizingTopics []string `json:"resizing_topics,omitempty"`
 	Retirement     string   `json:"retirement,omitempty"`     // of its broker group: draining, closed or retired
 	RetiredGroups  []string `json:"retired_groups,omitempty"` // the retired broker groups of the cluster
@@ -73,6 +73,8 @@ type MemberView struct {
 	Tier *TierView `json:"tier,omitempty"`
 	// ClusterID is empty below feature level 13.
 	ClusterID string `json:"cluster_id,omitempty"`
+	// Operations are the resizes and retirements of the cluster. Only the members of the catalog group have them.
+	Operations []broker.Operation `json:"operations,omitempty"`
 }
 
 // Scrub is what the background check of the sealed segments has done since the start.
@@ -169,9 +171,9 @@ func viewMember(s broker.Status) MemberView {
 		ParkedPulls: s.ParkedPulls, Connections: s.Connections, Level: s.Level, Drained: s.Withdrawn, Disk: r.DiskFull, StalledMS: r.Stalled.Milliseconds(),
 		Damage: r.Damage, Scrub: Scrub{BytesPerSecond: r.Scrub.Rate, Bytes: r.Scrub.Bytes, Passes: r.Scrub.Passes, LastPass: r.Scrub.LastPass},
 		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
-		ClusterID: s.Catalog.Cluster,
+		ClusterID:      s.Catalog.Cluster,
 		ResizingTopics: s.ResizingTopics, Retirement: s.Retirement, RetiredGroups: s.RetiredGroups,
-		Tier: viewTier(s.Tier), LogHolder: s.LogHolder,
+		Tier: viewTier(s.Tier), LogHolder: s.LogHolder, Operations: s.Operations,
 	}
 	if s.Catalog.Joining {
 		v.Catalog = "joining"

@@ -33,7 +33,11 @@ type Member struct {
 	ResizingTopics                   []string
 	Retiring                         bool // its broker group is being retired
 	Tier                             Tier
+	Operations                       []Operation
 }
+
+// Operation is the resize of a topic or the retirement of a broker group.
+type Operation struct{ Topic, Group, State string }
 
 // Peer is what the others know about a member.
 type Peer struct {
@@ -72,13 +76,20 @@ func checkLeader(g *Group) []Finding {
 	return nil
 }
 
-// checkPlacement names the resizes and retirements in progress. Each goes on only while its command runs.
+// checkPlacement names the resizes and retirements in progress.
 func checkPlacement(g *Group) (found []Finding) {
 	if g.Leader == nil {
 		return nil
 	}
 	for _, topic := range g.Leader.ResizingTopics {
 		found = append(found, TopicResizing.Find("topic", topic, "group", g.Name))
+	}
+	for _, op := range g.Leader.Operations {
+		if op.State == "waiting" && op.Topic != "" {
+			found = append(found, ResizeWaiting.Find("topic", op.Topic))
+		} else if op.State == "waiting" {
+			found = append(found, RetirementWaiting.Find("group", op.Group))
+		}
 	}
 	if g.Leader.Retiring {
 		found = append(found, GroupRetiring.Find("group", g.Name))

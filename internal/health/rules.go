@@ -142,9 +142,13 @@ var (
 	CatalogNotAdopted = rule("catalog_not_adopted", Warning, "",
 		"{group} does not follow the cluster catalog, so it misses admin changes while it is down.", "Run raftmq cluster adopt.")
 	TopicResizing = rule("topic_resizing", Warning, "",
-		"{group} refuses sends to {topic}, which is being resized.", "If no command is at work, continue with raftmq topic resize {topic}, or add --cancel.")
+		"{group} refuses sends to {topic}, which is being resized.", "Watch or continue it with raftmq topic resize {topic}, or add --cancel.")
 	GroupRetiring = rule("group_retiring", Warning, "",
-		"{group} is being retired, and gets no new messages.", "If no command is at work, continue with raftmq cluster retire-group {group}, or add --cancel.")
+		"{group} is being retired, and gets no new messages.", "Watch or continue it with raftmq cluster retire-group {group}, or add --cancel.")
+	ResizeWaiting = rule("resize_waiting", Warning, "",
+		"A resize of {topic} waits to begin, and will pause its sends.", "Watch it with raftmq topic resize {topic}, or add --cancel.")
+	RetirementWaiting = rule("retirement_waiting", Warning, "",
+		"The retirement of {group} waits to begin.", "Watch it with raftmq cluster retire-group {group}, or add --cancel.")
 	TierNotConfigured = rule("tier_not_configured", Warning, "RaftmqTierMisconfigured",
 		"{group} uses an object store, but {node} has none configured. As the leader it would neither archive nor read archived messages.",
 		"Give all nodes the same tier block and release. To turn the tier off, remove the block from all nodes and run raftmq tier off --discard --group {group}.")

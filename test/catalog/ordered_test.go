@@ -273,7 +273,7 @@ type watchedConn struct {
 }
 
 func (w watchedConn) Write(b []byte) (int, error) {
-	if bytes.Contains(b, []byte(`{"expected":`)) || bytes.Contains(b, []byte(`{"group":`)) {
+	if bytes.Contains(b, []byte(`{"expected":`)) || bytes.Contains(b, []byte(`"patience_ns":`)) {
 		select {
 		case w.steps <- struct{}{}:
 		default:
@@ -317,15 +317,8 @@ func retire(ctx context.Context, r *placement.Retirer) error {
 // interrupt runs a resize, and ends it as soon as it reports text.
 func (c *cluster) interrupt(op placement.Cluster, target placement.Target, text string) {
 	c.t.Helper()
-	ctx, cancel := context.WithCancel(c.ctx)
-	defer cancel()
 	r := newResizer(op)
-	r.Report = func(said string) {
-		if strings.Contains(said, text) {
-			cancel()
-		}
-	}
-	c.refused(resize(ctx, r, target), context.Canceled.Error())
+	c.abandon(&r.Report, text, func(ctx context.Context) error { return resize(ctx, r, target) })
 }
 
 // wantQueues checks the read and write queues of a topic in all broker groups, given as "4/4 4/0 -".

@@ -5,10 +5,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 )
 
@@ -48,6 +50,18 @@ func TestResizeHistories(t *testing.T) {
 }
 
 func (h *resizeHistory) play() {
+	h.Configure = func(o *broker.Options) { // the catalog's leader replicates the operation with each step
+		h.configureMember(o)
+		if dial := o.Raft.Dial; o.Name == "g0" {
+			o.Raft.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				conn, err := dial(ctx, addr)
+				if err != nil {
+					return nil, err
+				}
+				return watchedConn{conn, h.steps}, nil
+			}
+		}
+	}
 	h.start(h.groups...)
 	h.op = h.operator("", "", h.steps)
 	h.createTopic(h.operator("", "", nil), orders, 4, h.fixed, "g0", "g1", "g2")

@@ -63,7 +63,7 @@ func TestACancelledResizeAndAMissingGroupMoveNoKey(t *testing.T) {
 		c.createTopic(op, orders, 4, true, "g0", "g1")
 		load := c.startOrderedLoad(5 * time.Second)
 		c.interrupt(op, placement.Target{Groups: placement.Selection{Count: 3}, PerGroup: 5}, "the write queues are now")
-		c.run(2 * routePoll)
+		c.run(routePoll + 10*time.Second)
 		c.refused(g0.at().sendTo(orders, 0, ""), "is being resized")
 		c.refused(g0.at().putTopic(orders, 0), "is being resized")
 		if got := g1.leader().broker.Status().ResizingTopics; !slices.Equal(got, []string{orders}) {
@@ -132,7 +132,7 @@ func TestAResizeWaitsForPoppedMessages(t *testing.T) {
 }
 
 func TestAResizeThatTimesOutIsCancelled(t *testing.T) {
-	simulateMinutes(t, 3, func(c *cluster, op placement.Cluster) {
+	simulateOperations(t, []int{1, 1, 1}, levelOfCommands, func(c *cluster, op placement.Cluster) {
 		g0, g1 := c.groups[0], c.groups[1]
 		c.createTopic(op, orders, 2, false, "g0", "g1")
 		r := newResizer(op)
@@ -359,7 +359,7 @@ func TestACancellationThatComesTooLateSaysSo(t *testing.T) {
 		c.interrupt(op, placement.Target{Total: 2}, "the write queues are now")
 		r := newResizer(op)
 		r.Report = func(string) { c.must(resize(c.ctx, newResizer(op), placement.Target{})) }
-		_, err := r.Cancel(c.ctx)
+		_, err := r.Revert(c.ctx)
 		c.refused(err, "another command has completed the resize")
 		c.wantQueues(orders, "2/2")
 	})

@@ -59,6 +59,11 @@ var resizeMutants = []mutant{
 		pkg: catalogTests, test: nothingIsLost,
 	},
 	{
+		name: "step-of-a-withdrawn-wish", what: "a broker group is retired by force after the operator has taken that back",
+		file: "broker/internal/catalogserver/operation.go", is: `case id != "" &&`, becomes: "case false &&",
+		pkg: catalogTests, test: "TestACancelledOperationDoesNotReturn",
+	},
+	{
 		name: "closed-group-accepts-sends", what: "a broker group accepts sends until the moment at which it is retired",
 		file: "broker/internal/settings/retirement.go", is: "case state == placement.Closed &&", becomes: "case false &&",
 		pkg: catalogTests, test: nothingIsLost,

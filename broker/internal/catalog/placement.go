@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"context"
+	"encoding/json"
+	"net"
 	"slices"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
@@ -47,6 +50,33 @@ func (c Placements) submitPlacement(r *rpc.Request, op catalogserver.Op, p *cata
 // SetState changes the state of any broker group on behalf of r, as Submit does.
 func (c Placements) SetState(r *rpc.Request, change placement.StateChange) error {
 	return c.Submit(r, Change{special: &catalogserver.Request{Op: catalogserver.OpSetState, StateChange: &change}, Reserved: true})
+}
+
+// Operate records a wish on behalf of r, as Submit does, and then calls recorded.
+func (c Placements) Operate(r *rpc.Request, op *placement.Operation, recorded func()) error {
+	req := &catalogserver.Request{Op: catalogserver.OpOperate}
+	req.Body, _ = json.Marshal(op) // plain structs always encode
+	return c.Submit(r, Change{special: req, Reserved: true, Succeeded: recorded})
+}
+
+// Server returns the server of a valid catalog, or nil. Only a leader task may call it, with its context.
+func (c Placements) Server(term context.Context) *catalogserver.Server {
+	if s, err := c.serving(term); err == nil && s.server.Epoch() != "" {
+		return s.server
+	}
+	return nil
+}
+
+// OfferStream sends a catalogserver.OpOfferStream to another broker group. serve must not block.
+func (c Placements) OfferStream(ctx context.Context, term string, serve func(net.Conn)) error {
+	c.mu.RLock()
+	s := c.session
+	c.mu.RUnlock()
+	if s == nil {
+		return rpc.ErrNoLeader
+	}
+	_, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpOfferStream, Epoch: c.position().Epoch, Body: []byte(term), Stream: serve})
+	return err
 }
 
 // overwritesPlacement reports whether one of topics was derived from an earlier placement or static mapping than the present one.

@@ -95,6 +95,8 @@ func (c *Client) exchange(ctx context.Context, addr string, req *Request) (resp 
 	}
 	if !stop() || err != nil || resp.Failure == NotLeader {
 		conn.raw.Close()
+	} else if resp.Taken && req.Stream != nil {
+		conn.giveUp(req.Stream)
 	} else {
 		c.putIdle(addr, conn)
 	}

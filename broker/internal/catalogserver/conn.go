@@ -52,7 +52,7 @@ func (c *conn) Write(b []byte) (written int, err error) {
 
 func timeoutOf(op Op) time.Duration {
 	switch op {
-	case OpWatch, OpNodeReport:
+	case OpWatch, OpNodeReport, OpOfferStream:
 		return WatchTime + responseTime
 	case OpAdopt, OpOffer:
 		return importTime

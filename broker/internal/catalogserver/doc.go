@@ -12,6 +12,8 @@
 //	server.go      answers requests: reads, and the long poll
 //	write.go       turns a change or a new broker group into records, and proposes them
 //	placement.go   does the same for the placement of a topic and the retirement of a broker group
+//	operation.go   the records of the resizes and retirements that the leader carries out
+//	stream.go      the connections over which it reaches the other leaders for that
 //	static_topic.go  checks the mappings of a static topic across its broker groups
 //	admit.go       checks who asks, and takes in an offered copy
 //	copy.go        reads such a copy

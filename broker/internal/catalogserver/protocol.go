@@ -2,6 +2,7 @@ package catalogserver
 
 import (
 	"errors"
+	"net"
 	"slices"
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -81,6 +82,8 @@ type Request struct {
 	Placement   *Placement             // for OpPlace and OpFixLayout
 	StateChange *placement.StateChange // for OpSetState
 	Body        []byte                 // for OpNodeReport
+
+	Stream func(net.Conn) // for OpOfferStream: gets the connection if it is taken. It is not sent
 }
 
 // Response answers a Request.
@@ -100,6 +103,9 @@ type Response struct {
 	Complete bool     // Records are all that the broker group copies, without tombstones: what is missing was deleted
 	Groups   []string // after OpChange: the broker groups that follow the catalog
 	Body     []byte   // after OpNodeReport
+
+	Taken  bool           // after OpOfferStream: the connection now carries the requests of the catalog's leader
+	stream func(net.Conn) // gets it on that leader
 }
 
 // Failure says why a request was not served. Only after Unknown may it have had an effect.

@@ -42,6 +42,7 @@ type Server struct {
 
 	writing chan struct{} // holds a token while a change is planned and proposed
 	branch  string        // of the History, in which this server issues revisions; guarded by writing
+	offers  offers
 
 	mu      sync.Mutex
 	changed chan struct{} // closed after each write
@@ -57,7 +58,13 @@ func ServeConn(raw net.Conn, answer func(*Request) *Response) {
 	c := newConn(raw, 2*idleTime)
 	for {
 		var req Request
-		if c.decoder.Decode(&req) != nil || c.encoder.Encode(answer(&req)) != nil {
+		if c.decoder.Decode(&req) != nil {
+			return
+		}
+		if resp := answer(&req); c.encoder.Encode(resp) != nil {
+			return
+		} else if resp.Taken {
+			c.take(resp.stream)
 			return
 		}
 	}
@@ -93,11 +100,15 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	case OpChange:
 		return s.write(ctx, req, s.planChange)
 	case OpPlace:
-		return s.write(ctx, req, placements{s.state, s.group}.planPlacement)
+		return s.write(ctx, req, placements{s.state, s.group}.planResizeStep)
 	case OpFixLayout:
 		return s.write(ctx, req, placements{s.state, s.group}.planFixedLayout)
 	case OpSetState:
-		return s.write(ctx, req, placements{s.state, s.group}.planState)
+		return s.write(ctx, req, placements{s.state, s.group}.planRetirementStep)
+	case OpOperate:
+		return s.write(ctx, req, s.planWish)
+	case OpOfferStream:
+		return s.holdOffer(req)
 	case OpJoin:
 		return s.join(ctx, req)
 	case OpOffer:

@@ -2,15 +2,20 @@ package placement
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"maps"
+	"net"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -21,6 +26,7 @@ import (
 	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -34,10 +40,13 @@ type Deps struct {
 	Auth       *auth.Authorizer
 	Backlog    *backlog.View
 	Catalog    catalog.Placements
+	Dial       func(ctx context.Context, addr string) (net.Conn, error) // to NameServers; nil for TCP
+	ServePeer  func(*remoting.Request)                                  // serves a request as if a member had sent it
+	Logger     hclog.Logger
 }
 
 // Feature lists the handlers of this package.
-var Feature = rpc.Feature[Deps]{rpc.Factory(newHandler), rpc.Factory(newLossHandler)}
+var Feature = rpc.Feature[Deps]{rpc.Factory(newHandler), rpc.Factory(newLossHandler), rpc.Factory(newCoordinator)}
 
 type handler struct {
 	Deps
@@ -89,6 +98,9 @@ func (h *handler) status(r *rpc.Request) error {
 	}
 	status := placement.Status{State: h.Settings.Retirement(), CatalogGroup: h.Catalog.Group(), Retired: h.Settings.RetiredGroups()}
 	status.ReadOnly = h.Settings.Permission()&protocol.PermWrite == 0
+	if status.Operations = h.takesPart(); status.CatalogGroup == h.Config.Name {
+		status.Holders = catalogserver.Holders(h.State, topicOf(r))
+	}
 	if req.Load {
 		all, _ := h.State.Topics()
 		for _, t := range all {

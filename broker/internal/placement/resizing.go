@@ -1,12 +1,27 @@
 package placement
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 )
+
+// Unfinished returns the operations that are in progress or have failed, sorted. epoch is that of the catalog in s, or
+// "" if it has no valid one.
+func Unfinished(s *state.State, epoch string) []*placement.Operation {
+	all := slices.DeleteFunc(catalogserver.Operations(s.Catalog()), func(op *placement.Operation) bool {
+		return epoch == "" || !op.InProgress() && op.State() != placement.Failed
+	})
+	slices.SortFunc(all, func(a, b *placement.Operation) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
+	})
+	return all
+}
 
 // Resizing finds the topics that are being resized. It scans the topics only if they have changed. The zero value is ready to use.
 type Resizing struct{ last atomic.Pointer[resizingAt] }

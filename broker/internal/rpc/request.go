@@ -158,6 +158,9 @@ const hostBytesMax = 64
 
 // Origin returns the host that r came from. For a request that the console sent on someone's behalf it returns "PERSON'S HOST through CONSOLE'S HOST".
 func (r *Request) Origin() string {
+	if r.Forwarded && !r.Client.IsValid() {
+		return "the cluster" // a step of an operation
+	}
 	host := r.Client.Addr().Unmap().String()
 	if person, _ := r.Ext.Get(FieldFor); person != "" && person != host && len(person) <= hostBytesMax {
 		return person + " through " + host

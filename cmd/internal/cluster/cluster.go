@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/admin/placement"
 )
 
 // New returns the command "raftmq cluster".
@@ -85,6 +86,7 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 	if err := o.output.Print(cmd, append(slices.Clone(f.Members), f.Absent()...), func() { command.Table(cmd.OutOrStdout(), statusTable(f)) }); err != nil {
 		return err
 	}
+	fmt.Fprint(cmd.ErrOrStderr(), operationsNotice(f))
 	if wrong := f.Unhealthy(); len(wrong) > 0 {
 		return command.Unhealthyf("%s", strings.Join(wrong, "\n       "))
 	}
@@ -92,6 +94,18 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		fmt.Fprint(cmd.ErrOrStderr(), uncheckedNotice(f))
 	}
 	return nil
+}
+
+// operationsNotice has a line for each resize and retirement that is in progress or has failed recently.
+func operationsNotice(f *console.Nodes) (lines string) {
+	for _, m := range f.Members {
+		for _, op := range m.Operations {
+			if m.Role == "leader" {
+				lines += fmt.Sprintf("%s: %s\n", placement.Subject{Topic: op.Topic, Group: op.Group}, op.State)
+			}
+		}
+	}
+	return lines
 }
 
 // uncheckedNotice names the broker groups that the nodes know but do not run. An admin port leads only to the nodes of its own broker groups.

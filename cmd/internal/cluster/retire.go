@@ -39,8 +39,9 @@ It needs a super user. A retired broker group cannot return, and its name cannot
 Consumed messages are lost too. If they are kept for replays, by a topic's own retention, a tier or a store.retention
 above 3d, the retirement ends only after they have expired, or with --discard-history.
 
-If the command gives up or is interrupted, the broker group gets no new messages but still delivers the old
-ones: run the command again to continue, or with --cancel.`,
+The brokers carry out the retirement. Once it has begun, they continue if the command gives up or is interrupted:
+run it again to watch, or with --cancel. The flags of the last run apply. Until an upgrade to release 0.8 is
+complete, the command takes the steps itself and must keep running.`,
 		Example: "  raftmq cluster retire-group RaftNode02\n  raftmq cluster retire-group RaftNode02 --cancel",
 		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -99,7 +100,12 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 	}
 	ctx, cancel := command.WithSignals(cmd.Context())
 	defer cancel()
-	if err := r.Run(ctx); err != nil {
+	if err := r.Run(ctx); errors.Is(err, placement.ErrContinues) {
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
+		return fmt.Errorf("%w\nbroker group %s is not retired yet, and the brokers continue; run the command again to watch, or with --cancel", err, r.Group)
+	} else if err != nil {
 		return fmt.Errorf("%w\nbroker group %s is not retired yet; run the command again to continue, or with --cancel", err, r.Group)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "broker group %s is retired; remove it from the cluster file, and restart or stop its nodes\n", r.Group)

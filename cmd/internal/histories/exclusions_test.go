@@ -11,7 +11,6 @@ var exclusions = []exclusion{
 	{"replace-machines wiped-machines-return", "removed machines that start with empty disks found a second cluster"},
 	{"add-group restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
 	{addsGroup + " restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
-	{"placed pop|grpc resend|retire-group", "resent dead letters go to broker groups that a pop consumer does not ask"},
 }
 
 const (

@@ -79,8 +79,9 @@ func newTopicResize(env command.Environment) *cobra.Command {
 refuses sends for at least 65 s: until its consumer groups have consumed everything and all producers know the new
 queues. Old queues stay readable. Afterwards the topic has a fixed layout.
 
-If a step takes longer than --wait, the command cancels the resize. If the command is interrupted, the topic
-keeps refusing sends: run it again to continue, or with --cancel to return to the old queues.`,
+The brokers carry out the resize, and cancel it if a step takes longer than --wait. Interrupting the command changes
+nothing: run it again to watch, or with --cancel to return to the old queues. Until an upgrade to release 0.8 is
+complete, the command takes the steps itself and must keep running.`,
 		Example: "  raftmq topic resize orders --queues 8\n  raftmq topic resize orders --groups RaftNode00,RaftNode01\n  raftmq topic resize orders --cancel",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.check(cmd); err != nil {
@@ -123,6 +124,7 @@ func (o *topicResizeCommand) check(cmd *cobra.Command) (err error) {
 	case o.resizer.Patience <= 0:
 		return command.Usagef("--wait %v: give a positive duration", o.resizer.Patience)
 	}
+	o.resizer.KeepOptions = !given("wait") && !given("skip-consumer-group")
 	o.target.Groups, err = parseGroups(cmd, o.groups)
 	return err
 }
@@ -142,7 +144,12 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 		}
 		ctx, cancel := command.WithSignals(cmd.Context())
 		defer cancel()
-		if err := r.Run(ctx, plan); errors.Is(err, context.Canceled) {
+		if err := r.Run(ctx, plan); errors.Is(err, placement.ErrContinues) {
+			if ctx.Err() != nil {
+				err = errors.New("interrupted")
+			}
+			return fmt.Errorf("%w\nthe brokers continue; watch with raftmq topic resize %s, or add --cancel", err, r.Topic)
+		} else if errors.Is(err, context.Canceled) {
 			return fmt.Errorf("interrupted; topic %s may refuse sends until you run the command again, or run it with --cancel", r.Topic)
 		} else if err != nil {
 			return err
@@ -155,6 +162,8 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 func (o *topicResizeCommand) runCancel(cmd *cobra.Command) error {
 	found, err := o.resizer.Cancel(cmd.Context())
 	switch {
+	case errors.Is(err, placement.ErrContinues):
+		return fmt.Errorf("%w\nthe brokers continue to cancel the resize", err)
 	case err != nil:
 		return err
 	case found:

@@ -154,7 +154,7 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 		if why, gone := s.gone.Load(m.Topic); gone {
 			return false, why.(error)
 		}
-		r, err := s.producer.Send(ctx, m)
+		r, err := s.send(ctx, f, m)
 		if errors.Is(err, client.ErrNoRoute) {
 			s.gone.Store(m.Topic, err)
 		}
@@ -167,6 +167,40 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 	}
 	s.sent.Add(1)
 	return true, nil
+}
+
+// send sends m, which is made of f. A consumer that pops reads its retry topic only in the broker groups of the original
+// topic. So m stays in the broker group of f, even if that is being retired, unless the topic has left it.
+func (s *Resender) send(ctx context.Context, f *Found, m *client.Message) (client.SendResult, error) {
+	if s.ToTopic {
+		return s.producer.Send(ctx, m)
+	}
+	target := client.Queue{Topic: message.DLQTopic(s.Reader.Group), Broker: f.Broker}
+	read, err := s.readQueues(ctx, f.Topic)
+	if err != nil {
+		return client.SendResult{}, err
+	}
+	if len(read) > 0 && !slices.ContainsFunc(read, func(q client.Queue) bool { return q.Broker == f.Broker }) {
+		target = read[f.Offset%int64(len(read))]
+	}
+	return s.producer.SendBeside(ctx, target, m)
+}
+
+// readQueues returns the queues that the consumers of a topic read, and none if there is no such topic.
+func (s *Resender) readQueues(ctx context.Context, topic string) (queues []client.Queue, _ error) {
+	if message.ValidateTopic(topic) != nil {
+		return nil, nil
+	}
+	err := s.Reader.ask(ctx, func(ctx context.Context) error {
+		route, err := s.Reader.Client.Route(ctx, topic)
+		if err == nil {
+			queues = route.ReadQueues()
+		} else if !errors.Is(err, client.ErrNoRoute) {
+			return err
+		}
+		return nil
+	})
+	return queues, err
 }
 
 // mark names a dead letter: of two groups each has its own of one message.

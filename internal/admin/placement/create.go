@@ -94,7 +94,7 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 			return refuse("broker group %s has topic %s without write queues; add them with raftmq topic create %[2]s --broker %[1]s --queues N", group, s.topic)
 		}
 	}
-	return c.requireAll(ctx, s) // one that is down may know that the topic is ordered
+	return c.requireHolders(ctx, s) // one that is down may know that the topic is ordered
 }
 
 // createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So no producer ever sees a part of them.

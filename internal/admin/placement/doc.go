@@ -4,15 +4,17 @@
 // # What it is not
 //
 // It keeps no state. The phase of a resize is an attribute of the topic, and that of a retirement is a setting, both written through the cluster catalog.
-// Package broker/internal/placement serves the requests. No message is ever copied.
+// Package broker/internal/placement serves the requests, and runs the steps on the catalog's leader. No message is ever copied.
 //
 // # Flow
 //
-//	requests.go  the four requests, which the broker shares
+//	requests.go  the requests, which the broker shares
 //	survey.go    asks the leaders for their status, and chooses broker groups
 //	create.go    creates a topic in some broker groups, or expands it
 //	resize.go    the phases of a resize, and its cancellation
 //	retire.go    the phases of a retirement, and its cancellation
+//	operation.go the record of a wish, and how the catalog's leader drives it
+//	watch.go     records a wish and shows its progress; below feature level 13 the command takes the steps instead
 //	poll.go      repeats a step until it is done, and reports what it waits for
 //
 // # Invariants
@@ -26,5 +28,5 @@
 //
 // # Concurrency
 //
-// Nothing here starts a goroutine. A Resizer or a Retirer must be used by one goroutine at a time.
+// No goroutine outlives a call. A Resizer or a Retirer must be used by one goroutine at a time.
 package placement

@@ -14,9 +14,13 @@ import (
 const RouteDelay = 65 * time.Second
 
 const (
-	pollInterval   = time.Second
-	reportInterval = 5 * time.Second
+	pollInterval    = time.Second
+	reportInterval  = 5 * time.Second
+	overdueInterval = 15 * time.Second // replaces pollInterval once the patience is over; the wait may take days
 )
+
+// WaitingPrefix begins the reports that say what a step waits for.
+const WaitingPrefix = "waiting: "
 
 // refusal is an error that no retry can fix.
 type refusal struct{ error }
@@ -32,6 +36,12 @@ func isFinal(err error) bool {
 // errAgain makes poller.run repeat the step at once.
 var errAgain = errors.New("the state has changed")
 
+// errPending makes poller.run wait without a report.
+var errPending = errors.New("the operation is in progress")
+
+// longWait is an error which says that a step cannot be done within the patience.
+type longWait struct{ error }
+
 // timeoutError says what a step was waiting for when its time ran out.
 type timeoutError struct {
 	after time.Duration
@@ -45,6 +55,10 @@ type poller struct {
 	patience time.Duration // for each phase
 	report   func(string)
 	deadline time.Time
+
+	// While persists is set and returns true, run does not give up, but tells overdue why it would.
+	persists func() bool
+	overdue  func(why string)
 }
 
 // extend starts the time for a phase, of which fixed passes in any case.
@@ -71,18 +85,39 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 			return ctx.Err()
 		case errors.Is(err, errAgain):
 			continue
-		case time.Now().After(p.deadline):
-			return &timeoutError{p.patience, err}
-		case err.Error() != reported && time.Since(reportedAt) >= reportInterval:
+		}
+		pause, late := p.checkTime(err)
+		if late != nil {
+			return late
+		}
+		if pause == pollInterval && err != errPending && err.Error() != reported && time.Since(reportedAt) >= reportInterval {
 			reported, reportedAt = err.Error(), time.Now()
-			p.say("waiting: " + reported)
+			p.say(WaitingPrefix + reported)
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(pollInterval):
+		case <-time.After(pause):
 		}
 	}
+}
+
+// checkTime returns the pause before the next attempt of a step that waits for cause, or the error to give up with.
+func (p *poller) checkTime(cause error) (pause time.Duration, late error) {
+	if errors.As(cause, new(longWait)) {
+		late = cause
+	} else if time.Now().After(p.deadline) {
+		late = &timeoutError{p.patience, cause}
+	}
+	switch {
+	case p.persists == nil || !p.persists():
+		return pollInterval, late
+	case late == nil:
+		p.overdue("")
+		return pollInterval, nil
+	}
+	p.overdue(late.Error())
+	return overdueInterval, nil
 }
 
 // awaitProducers returns an error unless RouteDelay has passed between since and now.

@@ -21,6 +21,13 @@ const (
 	// CodeFixLayout makes the write queues of a LITE topic its fixed layout, unless it has one. It has no body, and must go to a broker group that has the topic.
 	// The gRPC proxy sends it before the first message.
 	CodeFixLayout int32 = 32_124
+
+	// CodeResize and CodeRetire record the wish of an Operation. They must go to the catalog group.
+	CodeResize int32 = 32_155
+	CodeRetire int32 = 32_156
+	// CodeResizeProgress and CodeRetireProgress take a Subject and return its Progress, also from the catalog group.
+	CodeResizeProgress int32 = 32_157
+	CodeRetireProgress int32 = 32_158
 )
 
 // FieldBrokerGroups in a request with CodeFixLayout is the number of broker groups in the sender's route. Without a catalog, only a single one can fix a layout.
@@ -48,6 +55,8 @@ type Status struct {
 	Load         int64        `json:"load,omitempty"`         // the write queues of all its topics
 	ReadOnly     bool         `json:"readOnly,omitempty"`     // brokerPermission forbids writing
 	Topic        *TopicStatus `json:"topic,omitempty"`        // nil if it does not have the topic
+	Operations   bool         `json:"operations,omitempty"`   // the catalog's leader can take the steps in it
+	Holders      []string     `json:"holders,omitempty"`      // from the catalog group: where the catalog has the topic
 }
 
 // TopicStatus is a topic in one broker group.
@@ -110,6 +119,8 @@ type Change struct {
 	Groups   map[string]Queues `json:"groups"`   // all that have the topic or get it. Read is a minimum
 	Layout   string            `json:"layout,omitempty"`
 	Resize   *Resize           `json:"resize,omitempty"`
+
+	Operation string `json:"operation,omitempty"` // if set, the operation with this id must be in progress
 }
 
 // Names returns the broker groups that c mentions anywhere, sorted. Its layouts must be valid.
@@ -155,4 +166,6 @@ type StateChange struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
 	Force bool   `json:"force,omitempty"` // go to Retired from any state, whatever From is
+
+	Operation string `json:"operation,omitempty"` // if set, the operation with this id must be in progress
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ type Resizer struct {
 	Skip     []string      // consumer groups that are not waited for; they may see messages out of order
 	Patience time.Duration // for each phase, beyond RouteDelay
 	Report   func(string)  // is told of the progress
+
+	KeepOptions bool // a resize in progress keeps the Skip and Patience that were recorded for it
 }
 
 // Target describes the write queues after a resize. By default the topic keeps its broker groups and the total number of its queues.
@@ -33,7 +36,7 @@ type Plan struct {
 	Topic   string             `json:"topic"`
 	From    queuelayout.Layout `json:"from"`
 	To      queuelayout.Layout `json:"to"`
-	Begun   bool               `json:"-"` // the topic refuses sends already
+	Begun   bool               `json:"-"` // it is in progress
 	Reached bool               `json:"-"` // there is nothing to do
 }
 
@@ -51,25 +54,34 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 	}
 	_, t := s.newest()
 	if t == nil {
-		return nil, s.errNoTopic()
+		return nil, cmp.Or(s.requireEach(s.holders()), s.errNoTopic())
 	}
 	if err := s.checkResizable(); err != nil {
 		return nil, err
 	}
 	given := !target.Groups.isZero() || target.PerGroup != 0 || target.Total != 0
-	if rs := t.Resize; rs != nil {
-		if rs.Phase == Reverting {
-			return nil, refuse("a resize of topic %s is being cancelled; finish that with raftmq topic resize %[1]s --cancel", r.Topic)
-		}
-		if !target.allows(rs.To) {
+	op, err := r.recorded(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	rs := t.Resize
+	if rs == nil && op.InProgress() { // it waits for consumers, while sends continue
+		rs = &Resize{From: s.writeQueues(), To: op.To}
+	}
+	if rs != nil {
+		if rs.Phase == Reverting || !target.allows(rs.To) {
 			return nil, r.errOtherResize(rs)
 		}
 		return &Plan{Topic: r.Topic, From: rs.From, To: rs.To, Begun: true}, nil
 	}
 	if !given {
-		return nil, refuse("topic %s is not being resized; to begin, give --queues, --total-queues or --groups", r.Topic)
+		err := refuse("topic %s is not being resized; to begin, give --queues, --total-queues or --groups", r.Topic)
+		if op != nil && op.State() == Failed {
+			err = fmt.Errorf("%w\nits last resize was cancelled: %s", err, op.Reason)
+		}
+		return nil, err
 	}
-	if err := r.requireAll(ctx, s); err != nil {
+	if err := r.requireHolders(ctx, s); err != nil {
 		return nil, err
 	}
 	plan := &Plan{Topic: r.Topic, From: s.writeQueues()}
@@ -87,7 +99,24 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 }
 
 func (r *Resizer) errOtherResize(rs *Resize) error {
-	return refuse("topic %s is being resized to %s; continue with raftmq topic resize %[1]s, or add --cancel", r.Topic, rs.To)
+	return refuse("%s", RemarkOtherResize(Wish{Subject: Subject{Topic: r.Topic}, To: rs.To, Cancel: rs.Phase == Reverting}))
+}
+
+// RemarkOtherResize says that the resize in progress, which is w, is in the way of another.
+func RemarkOtherResize(w Wish) string {
+	if w.Cancel {
+		return fmt.Sprintf("a resize of topic %s is being cancelled; finish that with raftmq topic resize %[1]s --cancel", w.Topic)
+	}
+	return fmt.Sprintf("topic %s is being resized to %s; continue with raftmq topic resize %[1]s, or add --cancel", w.Topic, w.To)
+}
+
+// RemarkTopicGone is the reason why a resize has ended that could be neither completed nor cancelled.
+const RemarkTopicGone = "the topic was deleted, or all its broker groups were retired"
+
+const remarkUnchanged = "the topic has its old queues and accepts sends"
+
+func (r *Resizer) errCompleted(layout string) error {
+	return refusal{fmt.Errorf("%w: topic %s accepts sends to the queues %s", errCompleted, r.Topic, layout)}
 }
 
 func (t Target) layout(s *survey) (_ queuelayout.Layout, err error) {
@@ -131,7 +160,7 @@ func (s *survey) agrees() bool {
 	return len(s.groups(func(s *Status) bool { return hasTopic(s) && s.Topic.Version != t.Version })) == 0
 }
 
-// resizing is one call of Run or Cancel.
+// resizing is one call of Drive or Revert.
 type resizing struct {
 	*Resizer
 	poller
@@ -146,33 +175,35 @@ type resizing struct {
 }
 
 func (r *Resizer) start() *resizing {
-	return &resizing{Resizer: r, poller: poller{patience: r.Patience, report: r.Report}, groups: map[string]bool{}}
+	return &resizing{Resizer: r, poller: r.poller(), groups: map[string]bool{}}
 }
 
-// Run begins or continues a resize, and returns once the topic accepts sends again. If a phase takes too long, it cancels the resize. If ctx ends, the
-// resize stays as it is.
-func (r *Resizer) Run(ctx context.Context, plan *Plan) error {
-	run := r.start()
-	run.begun = plan.Begun
+// complete takes the steps of a plan.
+func (r *resizing) complete(ctx context.Context, plan *Plan) error {
+	r.begun = plan.Begun
 	for group := range plan.To {
-		run.groups[group] = true
+		r.groups[group] = true
 	}
-	err := run.run(ctx, func(ctx context.Context) error { return run.advance(ctx, plan) })
+	return r.run(ctx, func(ctx context.Context) error { return r.advance(ctx, plan) })
+}
+
+// Drive is Run, but takes the steps in this process. If ctx ends, the resize stays as it is.
+func (r *Resizer) Drive(ctx context.Context, plan *Plan) error {
+	err := r.start().complete(ctx, plan)
 	if !errors.As(err, new(*timeoutError)) {
 		return err
 	}
 	r.Report(err.Error())
-	if _, failed := r.Cancel(ctx); errors.Is(failed, errCompleted) {
+	if _, failed := r.Revert(ctx); errors.Is(failed, errCompleted) {
 		return fmt.Errorf("%w\n%w", err, failed)
 	} else if failed != nil {
 		return fmt.Errorf("%w\nthe topic may refuse sends until raftmq topic resize %s --cancel succeeds: %w", err, r.Topic, failed)
 	}
-	return fmt.Errorf("%w\nthe topic has its old queues and accepts sends", err)
+	return fmt.Errorf("%w\n%s", err, remarkUnchanged)
 }
 
-// Cancel ends a resize, and returns once the topic accepts sends to its old queues again. Broker groups that are down follow when they return. It reports
-// whether there was a resize.
-func (r *Resizer) Cancel(ctx context.Context) (found bool, err error) {
+// Revert is Cancel, but takes the steps in this process.
+func (r *Resizer) Revert(ctx context.Context) (found bool, err error) {
 	s, err := r.surveyAll(ctx, r.Topic)
 	if err == nil && len(s.groups(hasTopic)) == 0 {
 		err = s.errNoTopic()
@@ -317,7 +348,7 @@ func (r *resizing) revert(ctx context.Context) error {
 	}
 	switch rs := t.Resize; {
 	case rs == nil && r.last != nil && t.Layout != r.last.Previous:
-		return refusal{fmt.Errorf("%w: topic %s accepts sends to the queues %s", errCompleted, r.Topic, t.Layout)}
+		return r.errCompleted(t.Layout)
 	case rs == nil && !s.agrees():
 		return r.reconcile(ctx, s, t)
 	case rs == nil:

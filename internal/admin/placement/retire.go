@@ -31,7 +31,9 @@ type Retirer struct {
 	DiscardHistory bool // give up the consumed messages that are within their retention
 }
 
-// retiring is one call of Run.
+var errRetirementCancelled = refuse("the retirement was cancelled")
+
+// retiring is one call of Drive.
 type retiring struct {
 	*Retirer
 	poller
@@ -110,18 +112,20 @@ func (r *Retirer) checkStart(ctx context.Context, s *survey) ([]HeldTopic, error
 	if len(ordered) > 0 {
 		return nil, refuse("%s\nmove the write queues out of %s first, with raftmq topic resize TOPIC --groups NAMES", strings.Join(ordered, "\n"), r.Group)
 	}
-	return h.Topics, r.requireAll(ctx, s)
+	return h.Topics, nil
 }
 
-// Run begins or continues the retirement, and returns once the broker group is retired. After an error the broker group stays in the state that it has reached.
-func (r *Retirer) Run(ctx context.Context) error {
-	run := &retiring{Retirer: r, poller: poller{patience: r.Patience, report: r.Report}}
+func (r *Retirer) start() *retiring { return &retiring{Retirer: r, poller: r.poller()} }
+
+// Drive is Run, but takes the steps in this process. After an error the broker group stays in the state that it has reached.
+func (r *Retirer) Drive(ctx context.Context) error {
+	run := r.start()
 	return run.run(ctx, run.advance)
 }
 
-// Cancel makes the broker group active again. Topics that were copied to other broker groups stay there. It reports whether there was a retirement.
-func (r *Retirer) Cancel(ctx context.Context) (found bool, err error) {
-	p := poller{patience: r.Patience, report: r.Report}
+// Revert is Cancel for a retirement that the catalog's leader does not carry out.
+func (r *Retirer) Revert(ctx context.Context) (found bool, err error) {
+	p := r.poller()
 	err = p.run(ctx, func(ctx context.Context) error {
 		s, via, retired, err := r.look(ctx)
 		if err != nil {
@@ -146,7 +150,7 @@ func (r *Retirer) Cancel(ctx context.Context) (found bool, err error) {
 
 // setState returns errAgain if the change has succeeded.
 func (r *Retirer) setState(ctx context.Context, via string, change StateChange) error {
-	change.Group = r.Group
+	change.Group, change.Operation = r.Group, r.operation
 	if err := r.call(ctx, via, CodeSetState, "", change, nil); err != nil {
 		return err
 	}
@@ -215,7 +219,7 @@ func (r *retiring) observe(state string) error {
 	r.state, r.since, r.emptySince = state, time.Now(), time.Time{}
 	switch state {
 	case Active:
-		return refuse("the retirement was cancelled")
+		return errRetirementCancelled
 	case Draining:
 		r.extend(RouteDelay)
 		r.say("routes no longer offer " + r.Group + " to producers")
@@ -229,7 +233,9 @@ func (r *retiring) observe(state string) error {
 // awaitEmpty returns an error until the broker group has held and stored nothing for quietTime.
 func (r *retiring) awaitEmpty(h *Holdings) error {
 	if h.KeptFor > r.Patience {
-		return refuse("%s\nthey stay readable while %s runs; wait until they have expired, or add --discard-history", strings.Join(h.Remaining, "\n"), r.Group)
+		r.emptySince = time.Time{}
+		const format = "%s\nthey stay readable while %s runs; wait until they have expired, or add --discard-history"
+		return longWait{fmt.Errorf(format, strings.Join(h.Remaining, "\n"), r.Group)}
 	}
 	if len(h.Remaining) > 0 {
 		r.emptySince = time.Time{}
@@ -244,11 +250,21 @@ func (r *retiring) awaitEmpty(h *Holdings) error {
 	return nil
 }
 
-// copyTopics creates the topics that no other active broker group can be sent to, each in the one with the fewest queues.
-func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic) error {
-	if err := r.requireAll(ctx, s); err != nil { // the route lacks a broker group that is down
+// requireOthers returns an error if a broker group that has the topic has not answered s. The route lacks it then.
+func (r *retiring) requireOthers(ctx context.Context, s *survey, topic string) error {
+	catalogGroup := s.status[r.Group].CatalogGroup
+	if status := s.status[catalogGroup]; status == nil || !status.Operations {
+		return r.requireAll(ctx, s)
+	}
+	var status Status
+	if err := r.call(ctx, s.leaders[catalogGroup], CodeStatus, topic, StatusRequest{}, &status); err != nil {
 		return err
 	}
+	return (&survey{topic: topic, status: s.status, failed: s.failed}).requireEach(status.Holders)
+}
+
+// copyTopics creates the topics that no other active broker group can be sent to, each in the one with the fewest queues.
+func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic) error {
 	for _, t := range topics {
 		route, err := r.Client.RefreshRoute(ctx, t.Name)
 		if err != nil {
@@ -266,6 +282,9 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 		}
 		if placed {
 			continue
+		}
+		if err := r.requireOthers(ctx, s, t.Name); err != nil {
+			return err
 		}
 		chosen, err := others.choose(Selection{Count: 1})
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -21,6 +22,8 @@ import (
 type Cluster struct {
 	Client *client.Client
 	Name   string // may be "" if the NameServers know only one
+
+	operation string // the id of the operation whose steps are taken, on the catalog's leader
 }
 
 // survey has the answers of the leaders about one topic.
@@ -59,13 +62,20 @@ func (c Cluster) survey(ctx context.Context, topic string, request func(group st
 			return nil, refuse("the NameServers know the clusters %s and %s; choose one with --cluster", brokers[0].Cluster, b.Cluster)
 		}
 		s.leaders[b.Name] = b.Leader()
+	}
+	var asking sync.WaitGroup // at the same time, so that a broker group that hangs takes no time from the others
+	answers, failures := make([]*Status, len(brokers)), make([]error, len(brokers))
+	for i, b := range brokers {
 		if req := request(b.Name); req != nil {
-			var status Status
-			if err := c.call(ctx, b.Leader(), CodeStatus, topic, req, &status); err != nil {
-				s.failed[b.Name] = fmt.Errorf("broker group %s: %w", b.Name, err)
-			} else if status.State != Retired {
-				s.status[b.Name] = &status
-			}
+			asking.Go(func() { failures[i] = c.call(ctx, b.Leader(), CodeStatus, topic, req, &answers[i]) })
+		}
+	}
+	asking.Wait()
+	for i, b := range brokers {
+		if failures[i] != nil {
+			s.failed[b.Name] = fmt.Errorf("broker group %s: %w", b.Name, failures[i])
+		} else if answers[i] != nil && answers[i].State != Retired {
+			s.status[b.Name] = answers[i]
 		}
 	}
 	if len(s.status) == 0 && len(s.failed) > 0 {
@@ -86,6 +96,34 @@ func (c Cluster) requireAll(ctx context.Context, s *survey) error {
 		err = fmt.Errorf("all broker groups must be up, but no member of %s is registered; see: raftmq cluster status", strings.Join(absent, ", "))
 	}
 	return cmp.Or(err, s.err())
+}
+
+// holders returns the broker groups in which the catalog has the topic. It returns none if the catalog group has not
+// said so, or if the topic was only created on first use.
+func (s *survey) holders() (groups []string) {
+	for _, status := range s.status {
+		groups = append(groups, status.Holders...)
+	}
+	return groups
+}
+
+// requireHolders returns an error unless every broker group that may have the topic has answered s.
+func (c Cluster) requireHolders(ctx context.Context, s *survey) error {
+	holders := s.holders()
+	if len(holders) == 0 || slices.ContainsFunc(s.groups(hasTopic), func(group string) bool { return !slices.Contains(holders, group) }) {
+		return c.requireAll(ctx, s) // the catalog does not know where it was created on first use
+	}
+	return s.requireEach(holders)
+}
+
+func (s *survey) requireEach(holders []string) error {
+	for _, group := range holders {
+		if s.status[group] == nil {
+			const format = "all broker groups of topic %s must be up, but no member of %s is registered; see: raftmq cluster status"
+			return cmp.Or(s.failed[group], fmt.Errorf(format, s.topic, group))
+		}
+	}
+	return nil
 }
 
 func (s *survey) err() error {
@@ -171,6 +209,7 @@ func (c Cluster) place(ctx context.Context, s *survey, write queuelayout.Layout,
 	via, newest := s.newest()
 	// A version from the clock is higher than those of a deleted topic of the same name, whose command may still run.
 	change := Change{Expected: newest.Version, Version: max(newest.Version+1, time.Now().UnixMilli()), Groups: map[string]Queues{}, Layout: fixed, Resize: resize}
+	change.Operation = c.operation
 	for group, n := range write {
 		change.Groups[group] = Queues{Write: n}
 	}
