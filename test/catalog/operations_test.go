@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/placement"
@@ -25,8 +26,9 @@ func simulateOperations(t *testing.T, sizes []int, level uint32, test func(c *cl
 	}
 	simulate(t, sizes, func(c *cluster) {
 		c.Patience = 3 * time.Minute
-		for _, g := range c.groups {
-			g.level = level
+		c.Configure = func(o *broker.Options) {
+			c.configureMember(o)
+			o.FeatureLevelMax = level
 		}
 		c.start(c.groups...)
 		test(c, c.operator("", "", nil))
@@ -163,9 +165,9 @@ func TestAnUpgradeCompletesAResizeButNoRetirement(t *testing.T) {
 		if records := c.groups[0].state().Catalog().Records("operation"); len(records) > 0 {
 			c.t.Errorf("the catalog has %v before the upgrade", records[0])
 		}
+		c.Configure = c.configureMember
 		for _, g := range c.groups {
 			g.crash()
-			g.level = 0
 			c.start(g)
 		}
 		c.awaitOperations("orders running")

@@ -159,7 +159,7 @@ func (s placements) wishRetirement(op *placement.Operation) ([]*state.CatalogRec
 	switch op.Begun = now != placement.Active; {
 	case err != nil:
 		return nil, err
-	case !op.Begun && s.state.Catalog().Get(BrokerGroupKey(op.Group)) == nil:
+	case !op.Begun && !s.knows(op.Group):
 		return nil, invalid("the cluster catalog has no broker group %.64s", op.Group)
 	case op.Cancel:
 		op.Outcome = placement.Cancelled

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	nodelayout "github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/queuelayout"
 )
 
@@ -235,6 +236,14 @@ func offeredState(req *Request) string {
 	return placement.Active
 }
 
+// knows reports whether a broker group follows the catalog, or is in the node layout and was lost before it could.
+func (s placements) knows(group string) bool {
+	return s.state.Catalog().Get(BrokerGroupKey(group)) != nil || slices.ContainsFunc(s.state.Catalog().Records("layout"), func(rec *state.CatalogRecord) bool {
+		l, err := nodelayout.Decode([]byte(rec.Value))
+		return err == nil && l.Group(group) != nil
+	})
+}
+
 // retiredBytesMax bounds the list of retired broker groups, which is the value of one setting.
 const retiredBytesMax = 60_000
 
@@ -250,7 +259,7 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 		return nil, nil
 	case now == placement.Retired:
 		return nil, invalid("broker group %s is retired, which is final", group)
-	case s.state.Catalog().Get(BrokerGroupKey(group)) == nil:
+	case !s.knows(group):
 		return nil, invalid("the cluster catalog has no broker group %.64s", group)
 	case group == s.group && change.To != placement.Active:
 		return nil, invalid("%s", placement.RemarkCatalogGroup(group))
