@@ -10,6 +10,7 @@
 //
 //	standalone.go  the admin changes of a broker group that follows no catalog
 //	server.go      a catalog without a history: its checks, and the adoption of broker groups
+//	layout.go      a layout that only commands store
 //	inventory.go   what raftmq cluster adopt compares
 //
 // # Invariants

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -89,7 +90,7 @@ func (c *coordinator) advance() error {
 	if l == nil {
 		return err
 	}
-	if err := layout.CheckNotBehind(l, slices.Collect(maps.Values(observed.Reports))...); err != nil {
+	if err := migration.CheckNotBehind(l, slices.Collect(maps.Values(observed.Reports))...); err != nil {
 		return err
 	}
 	if next := layout.Advance(l, observed); next != nil {
@@ -228,7 +229,7 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	if _, l, err = c.stored(); isAhead() {
 		return &layout.Answer{}, nil
 	} else if err == nil {
-		err = layout.CheckNotBehind(l, r)
+		err = migration.CheckNotBehind(l, r)
 	}
 	if lacks(r, l) {
 		return &layout.Answer{Stored: true, Layout: l}, err

@@ -3,11 +3,8 @@ package nodes
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -200,59 +198,26 @@ func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, obse
 	if err != nil {
 		return nil, err
 	}
-	own := observed.Reports[c.Config.Node]
 	if observed.File == nil {
 		return nil, errUnheard
 	}
-	if err := layout.CheckNotBehind(stored, slices.Collect(maps.Values(observed.Reports))...); err != nil {
-		return nil, &layout.NotReadyError{Reason: err.Error()} // a write with an unknown outcome may just have been applied
-	}
-	if stored == nil {
-		newest := *own
-		if newest.Cached, err = layout.NewestCopy(own, observed); err != nil {
-			return nil, err
+	l, store, err := migration.OnDemand{
+		Stored: stored, Own: observed.Reports[c.Config.Node], Observed: observed,
+		HasCatalog: epoch != "", HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
+	}.Apply(command)
+	if err == nil && store && !dryRun {
+		if epoch == "" {
+			epoch, err = c.Catalog.Found(c.term)
 		}
-		own = &newest
-	}
-	l, unverified := layout.Current(stored, own)
-	if !observed.HasHeardAll(l) && (command.IsZero() || stored == nil) {
-		return nil, layout.ErrUnheard
-	}
-	if command.IsZero() {
-		c.releasePolls() // so that a command that watches sees fresh reports
-		return layout.Describe(l, observed), nil
-	}
-	if epoch == "" && (len(l.Groups) > 1 || c.State.CatalogCopy().Position().Epoch != "") {
-		return nil, &layout.NotReadyError{Reason: "the cluster has no valid catalog; run raftmq cluster adopt"}
-	}
-	if err := layout.Verify(l, unverified, observed); err != nil {
-		if stored == nil || !command.Cancel {
-			return nil, err
+		if err == nil {
+			err = c.store(epoch, l)
 		}
-		l = stored // without what the cluster file adds, which is not verified
 	}
-	next, err := layout.Apply(l, command, observed)
 	if err != nil {
 		return nil, err
 	}
-	if next == nil && stored == nil && own.Cached != nil {
-		next = l // an adoption has dropped the layout
+	if command.IsZero() {
+		c.releasePolls()
 	}
-	if next == nil {
-		return layout.Describe(l, observed), nil
-	}
-	if !dryRun {
-		if stored == nil {
-			next.ID = rand.Text()
-		}
-		if epoch == "" {
-			if epoch, err = c.Catalog.Found(c.term); err != nil {
-				return nil, err
-			}
-		}
-		if err := c.store(epoch, next); err != nil {
-			return nil, err
-		}
-	}
-	return layout.Describe(next, observed), nil
+	return layout.Describe(l, observed), nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,74 +68,20 @@ var (
 	validHost = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,253}$`)
 )
 
-// Current returns the layout that commands start from: the stored one, or else the cached one of the reporting node, merged with that node's cluster file.
-// unverified are the broker groups whose members the stored layout does not vouch for.
-func Current(stored *Layout, own *Report) (l *Layout, unverified []string) {
-	l = cmp.Or(stored, own.Cached, &Layout{}).Clone()
-	if unverified = l.Merge(own.File); stored == nil {
-		unverified = nil
-		for _, g := range l.Groups {
-			unverified = append(unverified, g.Name)
-		}
+// CheckVoters returns an error unless a broker group has a leader, and no voters but its members. With exactly, each
+// member must be a voter, too.
+func (o *Observed) CheckVoters(g *Group, exactly bool) error {
+	if err := o.checkLeader(g); err != nil {
+		return err
 	}
-	if at := slices.IndexFunc(l.Groups, func(g Group) bool { return g.Name == own.File.Groups[0].Name }); at > 0 { // the catalog has moved
-		l.Groups[0], l.Groups[at] = l.Groups[at], l.Groups[0]
+	voters, listed := o.leader(g).Voters, g.Wanted()
+	if m := g.Move; m != nil {
+		voters, listed = without(voters, m.From, m.To), without(listed, m.To)
 	}
-	return l, unverified
-}
-
-// NewestCopy returns the newest layout that a running node has cached, or nil. It replaces the one that an adoption has dropped: the catalog's leader, whose
-// report is own, may have missed changes. Only the nodes that the leader knows count.
-func NewestCopy(own *Report, o *Observed) (*Layout, error) {
-	known, _ := Current(nil, own)
-	newest := own
-	for _, n := range known.Nodes {
-		if r := o.Reports[n.Name]; r != nil && r.Version > newest.Version {
-			newest = r
-		}
-	}
-	if newest.ID != "" && newest.Cached == nil {
-		return nil, notReady("node %s has not sent its copy of the layout yet", newest.Node)
-	}
-	return newest.Cached, nil
-}
-
-// CheckNotBehind returns an error if a node has a later version of the stored layout l. Changing l would then give one version two meanings.
-func CheckNotBehind(l *Layout, reports ...*Report) error {
-	for _, r := range reports {
-		if l != nil && r.ID == l.ID && r.Version > l.Version {
-			return fmt.Errorf("the catalog has lost changes of the layout that node %s has; run raftmq raft recover on the catalog group, and then raftmq cluster adopt", r.Node)
-		}
-	}
-	return nil
-}
-
-// Verify checks that the layout has all broker groups of the cluster, and that the unverified ones have the members that it lists.
-func Verify(l *Layout, unverified []string, o *Observed) error {
-	for _, name := range slices.Sorted(maps.Keys(o.Retired)) {
-		if l.Group(name) == nil && !o.Retired[name] {
-			return fmt.Errorf("broker group %s is missing from the cluster file of the catalog group's leader; give all nodes the same file and reload it", name)
-		}
-	}
-	for _, name := range unverified {
-		g := l.Group(name)
-		if g.Retired || o.Retired[name] {
-			continue
-		}
-		if _, follows := o.Retired[name]; !follows && len(l.Groups) > 1 {
-			return notReady("broker group %s does not follow the cluster catalog; run raftmq cluster adopt", name)
-		}
-		if err := o.checkLeader(g); err != nil {
-			return err
-		}
-		voters, listed := o.leader(g).Voters, g.Wanted()
-		if m := g.Move; m != nil {
-			voters, listed = without(voters, m.From, m.To), without(listed, m.To)
-		}
-		// Members of an earlier layout may be missing, because the broker group was recovered. Moves replace them.
-		if len(without(voters, listed...)) > 0 || l.Version == 0 && len(without(listed, voters...)) > 0 {
-			return notReady("the voters of broker group %s are %s, but the cluster file lists %s; correct the file and reload it", name, strings.Join(voters, ", "), strings.Join(listed, ", "))
-		}
+	// Members of an earlier layout may be missing, because the broker group was recovered. Moves replace them.
+	if len(without(voters, listed...)) > 0 || exactly && len(without(listed, voters...)) > 0 {
+		return notReady("the voters of broker group %s are %s, but the cluster file lists %s; correct the file and reload it",
+			g.Name, strings.Join(voters, ", "), strings.Join(listed, ", "))
 	}
 	return nil
 }
@@ -347,8 +292,8 @@ func (l draft) plan(o *Observed) (err error) {
 		if err := o.checkLeader(g); err != nil {
 			return err
 		}
-		if g.Provisional && len(without(g.Wanted(), o.leader(g).Voters...)) > 0 && g.Move == nil {
-			return notReady("the cluster file has peers that are not voters of broker group %s, which has not reached feature level %d", g.Name, ReconcileLevel)
+		if err := o.CheckVoters(g, true); g.Provisional && err != nil {
+			return err
 		}
 		for _, voter := range o.leader(g).Voters { // a move to its node would take a voter away and add none
 			if g.Member(voter) == nil {

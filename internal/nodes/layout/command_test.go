@@ -125,12 +125,11 @@ func TestAMemberReturnsOnlyAfterItsOldDataIsDeleted(t *testing.T) {
 func TestAFileThatDiffersFromTheRaftMembersIsRefused(t *testing.T) {
 	file := build(make([]string, 4), []int{0, 1, 2})
 	o := healthy(file)
-	l, unverified := Current(nil, &Report{File: file})
-	if err := Verify(l, unverified, o); err != nil {
+	if err := o.CheckVoters(&file.Groups[0], true); err != nil {
 		t.Fatal(err)
 	}
 	o.Reports["n0"].Members[0].Voters = []string{"n0", "n1", "n3"}
-	if err := Verify(l, unverified, o); err == nil || !strings.Contains(err.Error(), "correct the file") {
+	if err := o.CheckVoters(&file.Groups[0], true); err == nil || !strings.Contains(err.Error(), "correct the file") {
 		t.Fatal(err)
 	}
 }

@@ -144,6 +144,8 @@ func (l draft) changeMember(wish Kind, c *MemberChange, o *Observed) error {
 	m := g.Member(c.Node)
 	switch count, _ := instancesOn(o.leader(g).Peers, c.Node); {
 	case wish == Remove && m != nil && (m.Removed != 0 || m.Wish.removes()):
+	case wish == Add && l.Has(c.Node) && l.Node(c.Node).State == Leaving:
+		return fmt.Errorf("node %s is being removed", c.Node)
 	case wish == Add && m != nil && m.Wish.removes():
 		g.keep(m)
 		m.Wish, m.NonVoter, m.Cancelled = Add, c.NonVoter, false
@@ -170,8 +172,6 @@ func (l draft) changeMember(wish Kind, c *MemberChange, o *Observed) error {
 
 func (l draft) addNamed(g *Group, c *MemberChange, o *Observed) error {
 	switch n := l.Node(c.Node); {
-	case n != nil && n.State == Leaving:
-		return fmt.Errorf("node %s is being removed", c.Node)
 	case g.Member(c.Node) == nil && l.addListed(g, c.Node, o):
 	case n == nil:
 		return notReady("the cluster has no node %q; start it with a peer block in its cluster file, or run raftmq node add", c.Node)
