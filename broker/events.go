@@ -63,6 +63,10 @@ const (
 	// EventRepairing means that the cluster has begun to replace the empty or missing "member" of the broker group named
 	// in "group". The catalog group records it.
 	EventRepairing = events.Repairing
+	// EventAddressTaken means that the member's node took over the floating address in "address" from the node in "owner".
+	EventAddressTaken = events.AddressTaken
+	// EventAddressReturned means that the member's node got its own floating address back. Field: "address".
+	EventAddressReturned = events.AddressReturned
 )
 
 // Values of the "cause" field of an EventElection. The new leader records a raftlog.Cause; History replaces it with one of these when an event of the
@@ -109,5 +113,17 @@ func (b *Broker) NoteBackup(through uint64, to string) {
 	if m := b.member.Load(); m != nil {
 		m.events.Record(events.Backup, "through", strconv.FormatUint(through, 10), "to", to)
 		m.events.Flush()
+	}
+}
+
+// NoteAddress records that this member's node now holds the floating address of the node owner: an EventAddressTaken, or
+// an EventAddressReturned for its own. It does not wait for replication, and does nothing until the member has recovered.
+func (b *Broker) NoteAddress(address, owner string) {
+	switch m := b.member.Load(); {
+	case m == nil:
+	case owner == b.options.Node:
+		m.events.Record(events.AddressReturned, "address", address)
+	default:
+		m.events.Record(events.AddressTaken, "address", address, "owner", owner)
 	}
 }

@@ -91,6 +91,9 @@ type Options struct {
 	Logger  hclog.Logger
 
 	Host HostOptions
+	// AddressMoved is set if the members advertise floating IP addresses, so that this one may answer in the place of
+	// another. It reports whether an address that a client has dialled is now on another machine. Optional.
+	AddressMoved func(netip.Addr) bool
 }
 
 // CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.
@@ -209,8 +212,9 @@ func (o *Options) Validate() error {
 func (o *Options) config() *settings.Config {
 	return &settings.Config{
 		Cluster: o.Cluster, Name: o.Name, Node: o.Node, Advertise: o.Advertise, Advertised: o.Advertised, ClientViews: o.ClientViews, UseTLS: o.UseTLS,
-		AdminAddress: o.AdminAddress,
-		NameServers:  o.NameServers, RegisterInterval: o.RegisterInterval, HeartbeatInterval: o.HeartbeatInterval,
+		FloatingAddress: o.floatingAddress(),
+		AdminAddress:    o.AdminAddress,
+		NameServers:     o.NameServers, RegisterInterval: o.RegisterInterval, HeartbeatInterval: o.HeartbeatInterval,
 		AutoCreateTopic: o.AutoCreateTopic, AutoCreateGroup: o.AutoCreateGroup, DefaultQueues: o.DefaultQueues, DedupWindow: o.DedupWindow,
 		DelayLevels: o.DelayLevels, MessageBytesMax: o.MessageBytesMax,
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
@@ -279,4 +283,12 @@ func withOthers[T any](known, told map[string]T, self string) map[string]T {
 		all[self] = own
 	}
 	return all
+}
+
+// floatingAddress returns the host of Advertise if that is a floating address.
+func (o *Options) floatingAddress() netip.Addr {
+	if at, err := netip.ParseAddrPort(o.Advertise); err == nil && o.AddressMoved != nil {
+		return at.Addr()
+	}
+	return netip.Addr{}
 }

@@ -53,6 +53,9 @@ func (c *Config) uses() []use {
 		for _, p := range b.Peers {
 			key, who := "broker."+b.Name+".peer."+p.ID, fmt.Sprintf("of peer %q of %q", p.ID, b.Name)
 			client, at := b.clientOnHost(&p), key+".client"
+			if _, port, err := SplitAddress(client); err == nil && c.Floating.Enabled {
+				client = JoinAddress(c.host(p.ID), port)
+			}
 			if p.Listen != "" {
 				at += "_listen"
 			}
@@ -69,7 +72,7 @@ func (c *Config) uses() []use {
 			}
 		}
 	}
-	return all
+	return append(all, c.floatingUses()...)
 }
 
 // adminOnHost is the admin address of a node on the host that its clients are told, if it listens there or on all interfaces; an

@@ -34,6 +34,7 @@ func Default() Config {
 		Log:   Log{Level: "info"},
 
 		ProxyProtocol: ProxyProtocol{From: []string{}},
+		Floating:      Floating{Port: 40900, Timeout: time.Second},
 	}
 }
 

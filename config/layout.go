@@ -85,6 +85,10 @@ func (c *Config) AdminAddress(node string) string {
 
 // host is the host of a node.
 func (c *Config) host(node string) string {
+	if c.Floating.Enabled { // its client address may lead to another node
+		_, raft := c.hostsOf(node)
+		return raft
+	}
 	if file, added := c.placed(node); file != nil {
 		return file.host(node)
 	} else if added != nil {

@@ -42,6 +42,10 @@ func describeEvent(e *state.Event) string {
 		return e.Node + " found corrupt data: " + f["text"]
 	case broker.EventObjectDamaged:
 		return e.Node + " cannot read the archived object " + f["object"] + ": " + f["text"]
+	case broker.EventAddressTaken:
+		return e.Node + " took over the floating address " + f["address"] + " of " + f["owner"]
+	case broker.EventAddressReturned:
+		return e.Node + " took its floating address " + f["address"] + " back"
 	case broker.EventRepaired:
 		return e.Node + " repaired a file with a copy from " + f["from"] + ": " + f["text"]
 	case broker.EventRepairing:

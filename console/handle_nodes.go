@@ -24,10 +24,14 @@ type nodeHandler struct {
 	nameServer string
 	admins     func() []string
 	layout     func() *layout.Layout
+	floating   func() []FloatingAddress
 }
 
 func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 	p := Process{Version: h.version, PID: h.pid, Started: h.started, Now: time.Now(), NameServer: h.nameServer, Groups: h.topology.groups(), Members: []MemberView{}}
+	if h.floating != nil {
+		p.Floating = h.floating()
+	}
 	if h.admins != nil {
 		p.Admins = h.admins()
 	}

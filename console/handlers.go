@@ -60,7 +60,7 @@ func newHandlers(o Options) *handlers {
 		summary:     &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
 		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady},
 		session:     &sessionHandler{auth: auth, local: local, topology: topo},
-		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
+		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, floating: o.Floating, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},
 		nameServers: &nameServerHandler{local: local, slots: make(chan struct{}, nameServerQueriesMax), dial: o.Dial},
 		watch:       &watchHandler{local: local, auth: auth, feeds: feeds{all: map[feedKey]*feed{}}, logger: o.Logger},

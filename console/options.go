@@ -67,4 +67,6 @@ type Options struct {
 	// ClusterUsers is called while no local member knows the users. It returns those of another node, or nil, and
 	// whether the cluster requires a login. Optional.
 	ClusterUsers func() (users *broker.Authority, required bool)
+	// Floating returns who holds each floating address, as this node sees it. Optional.
+	Floating func() []FloatingAddress
 }

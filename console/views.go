@@ -16,6 +16,8 @@ type Process struct {
 	Groups     []string     `json:"groups,omitempty"`  // all broker groups that are known here, the own ones first
 	Admins     []string     `json:"admins,omitempty"`  // the admin ports of all nodes, once members have been moved
 	Members    []MemberView `json:"members"`
+	// Floating are the floating addresses of all nodes, as this one sees them.
+	Floating []FloatingAddress `json:"floating,omitempty"`
 }
 
 // MemberView is one member of one group as it sees itself.

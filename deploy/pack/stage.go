@@ -27,6 +27,7 @@ func (r *release) stage(goos, arch string) (stage, error) {
 	copies := map[string]string{"LICENSE": ".", "CHANGELOG.md": ".", "deploy/*.hcl": "examples", "deploy/*.yaml": "examples"}
 	if goos == "linux" {
 		copies["deploy/*.service"], copies["deploy/monitoring/*"] = "systemd", "monitoring"
+		copies["deploy/floating.conf"] = "examples"
 	}
 	completions := map[string]string{"bash": "raftmq", "zsh": "_raftmq", "fish": "raftmq.fish"}
 	if goos == "windows" {

@@ -17,7 +17,7 @@ var arrows = map[string][]string{
 	"cmd/internal/nodes":         {"cmd/internal/command", "client", "config", "internal/admin", "internal/loss", "internal/nodes/layout", "remoting/protocol", "internal/wait"},
 	"internal/nodes/layout":      {},
 	"cmd/internal/agent":         {"internal/nodes/nodefile", "broker", "raftlog", "raftlog/diskspace", "internal/nodes/layout", "internal/vfs", "internal/wait"},
-	"cmd/internal/configcmd":     {"cmd/internal/command", "cmd/internal/tlsport", "config", "config/convert", "internal/vfs"},
+	"cmd/internal/configcmd":     {"cmd/internal/floating/netif", "cmd/internal/command", "cmd/internal/tlsport", "config", "config/convert", "internal/vfs"},
 	"cmd/internal/debug":         {"cmd/internal/command", "cmd/internal/debug/bundle", "broker/state", "internal/offset", "internal/vfs", "raftlog/commitlog"},
 	"cmd/internal/devcmd":        {"cmd/internal/command", "cmd/internal/dev", "cmd/internal/devctl", "cmd/internal/osproc"},
 	"cmd/internal/devctl":        {"cmd/internal/command", "cmd/internal/dev", "internal/wait", "cmd/internal/osproc"},
@@ -25,7 +25,7 @@ var arrows = map[string][]string{
 	"cmd/internal/topic":         {"internal/admin/lightadmin", "remoting/protocol", "internal/litetopic", "internal/priority", "cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message", "internal/admin/placement", "internal/queuelayout", "internal/topicretention", "broker/state/compacted"},
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
-	"cmd/internal/process":       {"cmd/internal/preamble", "cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
+	"cmd/internal/process":       {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/preamble", "cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
 	"cmd/internal/command":       {"internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
 	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
@@ -47,7 +47,7 @@ var arrows = map[string][]string{
 	"broker/state/compacted":     {"consumequeue", "internal/offset", "remoting/message"},
 	"internal/deadletter":        {},
 	"cmd/internal/events":        {"cmd/internal/command", "internal/when", "console"},
-	"cmd/internal/doctor":        {"cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
+	"cmd/internal/doctor":        {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
 	"internal/when":              {},
 	"broker/state/undo":          {},
 	"internal/loss":              {"internal/topicretention"},
@@ -157,6 +157,9 @@ var arrows = map[string][]string{
 
 	"internal/tier/backup":   {"internal/objectstore", "internal/offset", "internal/tier"},
 	"internal/admin/restore": {"broker/state", "raftlog", "internal/objectstore", "internal/offset", "internal/tier", "internal/tier/backup"},
+
+	"cmd/internal/floating":       {"config", "internal/wait"},
+	"cmd/internal/floating/netif": {"cmd/internal/floating"},
 }
 
 // brokerLayers orders the packages in broker/internal, lowest first. Each may import those of lower layers, and what arrows allows package broker. Any other
@@ -260,6 +263,8 @@ var homes = []struct {
 	{"github.com/anishathalye/porcupine", []string{"test/linear"}},
 	{"net/http", []string{"console", "cmd", "bench", "test/pages", "internal/objectstore/s3store"}},
 	{"github.com/minio/minio-go", []string{"internal/objectstore/s3store", "test/s3"}},
+	{"github.com/vishvananda/netlink", []string{"cmd/internal/floating/netif"}},
+	{"github.com/mdlayher/arp", []string{"cmd/internal/floating/netif"}},
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/machine", "internal/simcluster", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
 	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked

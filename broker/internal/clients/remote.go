@@ -219,6 +219,20 @@ func (c *Registry) StreamClosed(stream uint64) {
 	}
 }
 
+// ConnectionLost is ConnectionClosed for a connection that the client has not ended, because its address has moved to
+// another member. Its consumers stay in their groups for ReconnectGrace.
+func (c *Registry) ConnectionLost(conn uint64) {
+	c.mu.Lock()
+	known := c.groups[conn] != nil
+	if known {
+		c.markLostLocked(conn, c.clock.Now())
+	}
+	c.mu.Unlock()
+	if known {
+		c.reportToPeers(conn)
+	}
+}
+
 // markLostLocked records that a connection is lost, although its client may have reconnected elsewhere. The connection leaves its producer groups at once,
 // and stays in its consumer groups for ReconnectGrace.
 func (c *table) markLostLocked(conn uint64, now time.Time) {

@@ -32,6 +32,8 @@ const (
 	AdminChange     = "change"
 	Backup          = "backup"
 	ObjectDamaged   = "object_damaged"
+	AddressTaken    = "address_taken"
+	AddressReturned = "address_returned"
 
 	// These kinds only complete other events; History omits them.
 	kindFirstSend  = "served"        // fields term and last_send: the first send of a term was acknowledged

@@ -155,6 +155,9 @@ func (p *puller) serve(r *rpc.Request) error {
 // isPinned reports whether the client reaches this member under broker id 0 whichever member leads, because all members share one address or the client
 // uses a follower alias. Some clients do not send the broker name; they count as pinned whenever aliases exist.
 func (p *puller) isPinned(r *rpc.Request) bool {
+	if !r.Forwarded && p.settings.Config().StandsInAt(r.Conn.LocalAddr()) { // the route may still name the dead leader
+		return true
+	}
 	name, _ := r.Ext.Get("bname")
 	return p.settings.Config().SharesAddress() || protocol.GroupOf(name) != name || name == "" && p.hasAliases()
 }

@@ -1,6 +1,9 @@
 package settings
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // Config is the part of broker.Options that requests and background tasks read. The fields are documented there. A Config is immutable: a reload replaces it.
 type Config struct {
@@ -8,6 +11,7 @@ type Config struct {
 	Advertise           string
 	Advertised          map[string]string
 	ClientViews         map[string]map[string]string
+	FloatingAddress     netip.Addr // the host of Advertise, if it floats
 	UseTLS              bool
 	AdminAddress        string
 
@@ -61,4 +65,9 @@ func (c *Config) SharesAddress() bool {
 		}
 	}
 	return true
+}
+
+// StandsInAt reports whether a client that has dialled local may take this member for another, whose floating address it holds.
+func (c *Config) StandsInAt(local netip.AddrPort) bool {
+	return c.FloatingAddress.IsValid() && local.Addr().Unmap() != c.FloatingAddress
 }

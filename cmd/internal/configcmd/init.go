@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/floating/netif"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -33,6 +35,8 @@ type configInitCommand struct {
 	format string
 	full   bool
 	tls    bool
+
+	floating []string
 }
 
 func newConfigInit() *cobra.Command {
@@ -44,6 +48,9 @@ func newConfigInit() *cobra.Command {
 leaders are spread over them. Producers whose broker dies then retry on another broker group, so the file turns
 follower aliases off. With --groups 1, the default for a single host, the aliases stay on.
 
+With --floating, each node advertises a floating address, which another node takes over while it is down. This
+needs Linux machines on one layer-2 network, and turns the aliases off too.
+
 FILE must not exist. The secrets are written next to it, in files that only their owner can read: raft.secret
 for replication, namesrv.secret for broker registration and admin.token for the admin ports. Existing secret
 files are kept. Copy all four files to every machine.
@@ -52,6 +59,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 		Example: `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --tls
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --groups 1
+  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --floating 10.0.0.20,10.0.0.21,10.0.0.22
   raftmq config init cluster.yaml --full`,
 		Args: command.Usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,6 +79,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 		},
 	}
 	cmd.Flags().StringSliceVar(&o.hosts, "hosts", []string{"10.0.0.10", "10.0.0.11", "10.0.0.12"}, "`HOSTS`, one for each node")
+	cmd.Flags().StringSliceVar(&o.floating, "floating", nil, "floating `ADDRESSES` for clients: one unused IPv4 address for each host")
 	cmd.Flags().StringVar(&o.name, "name", "RaftNode00", "`NAME` of the first broker group; the others count up from it")
 	cmd.Flags().IntVar(&o.groups, "groups", 3, "`N` broker groups, each with a member on every node; 1 for a single host")
 	cmd.Flags().StringVar(&o.balancer, "balancer", "", "`IP` address of a load balancer that clients connect to, and that sends the PROXY protocol")
@@ -99,6 +108,23 @@ func (o *configInitCommand) check() error {
 	}
 	if n := len(o.hosts); n%2 == 0 && n > 0 { // a cluster file may have an even number temporarily, during raft add-peer
 		return command.Usagef("--hosts: %d voters tolerate no more failures than %d: use 1, 3, 5 or 7", n, n-1)
+	}
+	return o.checkFloating()
+}
+
+func (o *configInitCommand) checkFloating() error {
+	for i := range o.floating {
+		address := strings.TrimSpace(o.floating[i])
+		if ip, _ := netip.ParseAddr(address); !ip.Is4() || !ip.IsGlobalUnicast() {
+			return command.Usagef("--floating: %q cannot float: use IPv4 addresses in the network of the hosts", address)
+		}
+		if slices.Contains(o.hosts, address) || slices.Contains(o.floating[:i], address) {
+			return command.Usagef("--floating: %s is used twice: give each node an unused address", address)
+		}
+		o.floating[i] = address
+	}
+	if o.floating != nil && len(o.floating) != len(o.hosts) {
+		return command.Usagef("--floating: give one address for each of the %d hosts, not %d", len(o.hosts), len(o.floating))
 	}
 	return nil
 }
@@ -133,7 +159,8 @@ func (o *configInitCommand) cluster() config.Config {
 		b.Name, b.Store.WhenFull = groupName(o.name, i), "refuse"
 		c.Brokers = append(c.Brokers, b)
 	}
-	if o.groups > 1 {
+	c.Floating.Enabled = len(o.floating) > 0
+	if o.groups > 1 || c.Floating.Enabled {
 		c.Namesrv.Doors = 0
 	}
 	oneMachine := !slices.ContainsFunc(o.hosts, func(host string) bool { return !config.IsLoopback(host) })
@@ -154,6 +181,9 @@ func (o *configInitCommand) cluster() config.Config {
 		for g := range c.Brokers {
 			shift := (before*o.groups + g) * portStride
 			peer := config.Peer{ID: fmt.Sprintf("n%d", i), Raft: config.JoinAddress(host, 40911+shift), Client: config.JoinAddress(host, 10911+shift)}
+			if c.Floating.Enabled {
+				peer.Client = config.JoinAddress(o.floating[i], 10911+shift)
+			}
 			if oneMachine && before > 0 && g == 0 {
 				peer.Admin = config.JoinAddress(host, 8082+before) // admin.listen counts up only for equal hosts
 			}
@@ -259,4 +289,7 @@ func (o *configInitCommand) printCopyList(out io.Writer, file string) {
 	fmt.Fprintln(out, "copy these files, with their permissions:")
 	command.Table(out, rows)
 	fmt.Fprintf(out, "then on each machine: raftmq config validate %s\n", file)
+	if len(o.floating) > 0 {
+		fmt.Fprintf(out, "the brokers need CAP_NET_ADMIN and CAP_NET_RAW: %s\n", netif.CapabilityAdvice)
+	}
 }

@@ -38,7 +38,7 @@ func (o *configInitCommand) writeCertificates(cmd *cobra.Command, dir string) er
 	}
 	hosts := map[string][]string{config.NameServerNode: o.hosts, "client": nil}
 	for i, host := range o.hosts {
-		hosts[fmt.Sprintf("n%d", i)] = []string{host}
+		hosts[fmt.Sprintf("n%d", i)] = append([]string{host}, o.floating...) // any node may answer at any floating address
 	}
 	for name, at := range hosts {
 		if o.balancer != "" && at != nil {

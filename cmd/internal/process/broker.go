@@ -47,6 +47,7 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	}
 	added := &addedMembers{members: members}
 	services := slices.Concat([]service{p.searching(), added.following(layouts)}, grpc, members.services(), []service{{"added members", added.run}})
+	services = append(services, p.floater.services(members)...)
 	admin, err := p.adminOf(node, members, "")
 	if err != nil {
 		return err
@@ -97,6 +98,9 @@ func (p *process) brokers(node string) (*members, error) {
 		return nil, err
 	}
 	p.tierStore = store
+	if err := p.openFloating(node); err != nil {
+		return nil, err
+	}
 	ms := &members{process: p, node: node}
 	ms.drain = &drain{members: ms, linger: p.config.Linger}
 	placements := placementsOf(p)
@@ -211,6 +215,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
+	o.Floating = p.floater.status
 	o.AdminOf = func(group, other string) string { return p.configOf(group).AdminFrom(node, other) }
 	o.Groups, o.PeersOf, o.AddressesOf = p.groups, p.peersOf, m.addressesOf
 	o.Admins = func() []string { return adminPorts(p.current(), node) }

@@ -74,7 +74,7 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 	if p.machine.Listen != nil {
 		return p.machine.Listen(address)
 	}
-	ln, err := p.ports.listen(name, address)
+	ln, err := p.openSocket(name, address)
 	if err == nil && name != "admin" && !strings.HasPrefix(name, "raft.") { // a member that cannot tell how it is may be restarted
 		ln = spare(ln, p.logger)
 	}

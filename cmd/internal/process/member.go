@@ -113,6 +113,7 @@ func (m *member) open() (err error) {
 	o.Tier.Store, o.Raft.Space.Accounts = p.tierStore, &p.disks
 	o.Dial, o.Raft.Dial, o.Raft.ElectionOffset = p.dial(), p.dial(), m.placement().electionOffset
 	o.Raft.Room = p.room
+	o.AddressMoved = p.floater.addressMoved()
 	o.Raft.Resolve = func(node string) (string, bool) {
 		if peer := m.currentGroup().Peer(node); peer != nil {
 			return peer.Raft, true

@@ -56,6 +56,8 @@ type process struct {
 	changeLayout func(context.Context, layout.Command) error
 	// moved is config with the newest layout; nil until that differs from the one of the start.
 	moved atomic.Pointer[config.Loaded]
+	// floater is nil without floating addresses.
+	floater *floater
 }
 
 // newProcess makes the logger and the registry, bounds memory by the cgroup and logs the effective configuration once.

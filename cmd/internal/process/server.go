@@ -77,7 +77,7 @@ func (p *process) everything(ctx context.Context) (*serverServices, error) {
 }
 
 func (s *serverServices) inOrder() []service {
-	all := slices.Concat([]service{s.banner}, s.grpc, s.members.services())
+	all := slices.Concat([]service{s.banner}, s.grpc, s.members.services(), s.members.process.floater.services(s.members))
 	return append(append(all, s.nameServer...), s.admin)
 }
 

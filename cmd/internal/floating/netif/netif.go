@@ -1,0 +1,21 @@
+package netif
+
+import (
+	"errors"
+	"io"
+
+	"github.com/raftmq/raftmq/cmd/internal/floating"
+)
+
+// ErrUnsupported is returned on systems other than Linux.
+var ErrUnsupported = errors.New("floating addresses need Linux; use a load balancer instead")
+
+// CapabilityAdvice says how a broker gets the capabilities.
+const CapabilityAdvice = "with the package, copy /usr/share/doc/raftmq/examples/floating.conf into /etc/systemd/system/raftmq-broker.service.d/ " +
+	"and run systemctl daemon-reload"
+
+// Link is an open network interface.
+type Link interface {
+	floating.Link
+	io.Closer
+}
