@@ -21,6 +21,8 @@ type Nodes struct {
 	Retired []string        `json:"-"`       // broker groups that are retired; the other fields leave them out
 	Denied  []*DeniedError  `json:"-"`       // the refusals of those among Silent that run, but want other credentials
 
+	Floating []FloatingAddress `json:"floating,omitempty"` // who holds each floating address
+
 	credentials *Credentials       // with which they were asked
 	failures    map[string]error   // by admin address, why it did not answer
 	merged      map[memberKey]bool // the elements of Members
@@ -137,6 +139,7 @@ func (c *Nodes) merge(a portAnswer) []string {
 		return nil
 	}
 	c.Known = append(c.Known, a.process.Groups...)
+	c.Floating = mergeFloating(c.Floating, a.process.Floating)
 	others := slices.Clone(a.process.Admins)
 	for i, m := range a.process.Members {
 		if key := (memberKey{m.Group, m.Node, m.ID, a.process.PID}); !c.merged[key] { // else it was asked at another address: loopback, and that which others use

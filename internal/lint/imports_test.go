@@ -47,7 +47,7 @@ var arrows = map[string][]string{
 	"broker/state/compacted":     {"consumequeue", "internal/offset", "remoting/message"},
 	"internal/deadletter":        {},
 	"cmd/internal/events":        {"cmd/internal/command", "internal/when", "console"},
-	"cmd/internal/doctor":        {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
+	"cmd/internal/doctor":        {"cmd/internal/tlsport", "cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
 	"internal/when":              {},
 	"broker/state/undo":          {},
 	"internal/loss":              {"internal/topicretention"},

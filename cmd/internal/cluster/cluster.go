@@ -83,7 +83,11 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 	if g := o.admin.Group; g != "" {
 		f.Members = slices.DeleteFunc(f.Members, func(m console.NodeMember) bool { return m.Group != g })
 	}
-	if err := o.output.Print(cmd, append(slices.Clone(f.Members), f.Absent()...), func() { command.Table(cmd.OutOrStdout(), statusTable(f)) }); err != nil {
+	tables := func() {
+		command.Table(cmd.OutOrStdout(), statusTable(f))
+		printFloating(cmd.OutOrStdout(), f.Floating)
+	}
+	if err := o.output.Print(cmd, statusRows(f, append(slices.Clone(f.Members), f.Absent()...)), tables); err != nil {
 		return err
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), operationsNotice(f))

@@ -105,6 +105,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		m := machine{config: &c.Config, node: n, environ: env.Environ, fs: vfs.OS()}
 		m.find(found)
 		m.examine(&r)
+		floatingConditions(&r, &m, found)
 		if !m.runs && !m.silent {
 			away = append(away, n)
 		}
@@ -166,6 +167,7 @@ func running(ctx context.Context, r *report, found *console.Nodes, ports, away [
 	}
 	cluster(r, ask(ctx, found.Credentials(), ports), away)
 	checkHealth(ctx, r, found, away)
+	floatingHolders(ctx, r, found)
 }
 
 // local are the nodes of this machine: the one that is named, or those whose address is one of its own.

@@ -26,6 +26,9 @@ func (m *machine) listens() []port {
 			all = append(all, port{"old clients of " + g.Name, vip})
 		}
 	}
+	if f := m.config.Floating; f.Enabled {
+		all = append(all, port{"floating addresses", config.JoinAddress("", f.Port)})
+	}
 	return append(all, port{"admin", m.config.AdminAddress(m.node)})
 }
 

@@ -175,20 +175,20 @@ func (ps *peers) serve(ctx context.Context, relayed func(net.Conn, request)) {
 	})
 }
 
-// send writes reports to conn until that fails or ctx ends.
+// send writes reports to conn until that fails or ctx ends. Even the first one waits for the Manager, so that a node
+// whose Manager hangs stays silent.
 func (ps *peers) send(ctx context.Context, conn net.Conn) {
 	ps.mu.Lock()
 	s := &subscriber{due: wait.NewBell(), changes: maps.Clone(ps.connections)}
 	ps.subscribers[s] = true
 	ps.mu.Unlock()
-	for reports := json.NewEncoder(conn); ctx.Err() == nil; {
-		conn.SetWriteDeadline(time.Now().Add(handshakeTime))
-		if reports.Encode(ps.nextReport(s)) != nil {
-			break
-		}
+	for reports, err := json.NewEncoder(conn), error(nil); err == nil; {
 		select {
 		case <-ctx.Done():
+			err = ctx.Err()
 		case <-s.due:
+			conn.SetWriteDeadline(time.Now().Add(handshakeTime))
+			err = reports.Encode(ps.nextReport(s))
 		}
 	}
 	ps.mu.Lock()

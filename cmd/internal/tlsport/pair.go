@@ -74,3 +74,15 @@ func loadAuthorities(name string) (*x509.CertPool, error) {
 	}
 	return pool, nil
 }
+
+// ReadLeaf returns the node's own certificate in a file, without the key: the first one that is not that of a CA.
+func ReadLeaf(name string) (*x509.Certificate, error) {
+	f, err := readKeyFile(name)
+	if err != nil {
+		return nil, err
+	}
+	if len(f.certificates) == 0 {
+		return nil, f.noCertificate()
+	}
+	return f.certificates[max(0, slices.IndexFunc(f.certificates, func(c *x509.Certificate) bool { return !c.IsCA }))], nil
+}

@@ -12,7 +12,8 @@ export interface Tier { state: string; bytes: number; oldest?: string; lag_ms: n
 export interface TierSizes { archived: boolean; complete: boolean; topics: Record<string, number> }
 export interface Peer { id: string; node: string; address: string; admin?: string; voter: boolean; leader: boolean; match_index: number; last_contact_ms: number }
 /** The members of Nodes are null if no admin port has answered in time. */
-export interface Nodes { members: Member[] | null; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[] }
+export interface Nodes { members: Member[] | null; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[]; floating?: FloatingAddress[] }
+export interface FloatingAddress { address: string; owner: string; holders: string[] }
 export interface Topic {
   name: string; read_queues: number; write_queues: number; perm: string; messages: number; stored: number; type?: string; system?: boolean; rate_in?: number; rate_out?: number;
   static_queues?: number;

@@ -5,6 +5,7 @@ import { useFormat, useText } from "../text";
 import type { Member, Nodes } from "../types";
 import { Card, Loaded, Meter, Page, Time } from "../ui/layout";
 import { Table } from "../ui/table";
+import { FloatingCard } from "./floating";
 import { MemberActions } from "./membership";
 import { TierCard } from "./tier";
 import { type MemberRow, memberRows, RoleBadge, Topology } from "./topology";
@@ -21,6 +22,7 @@ export function NodesPage() {
               <Topology nodes={all} />
             </Card>
             <MemberTable rows={memberRows(all)} nodes={all} main />
+            <FloatingCard of={all.floating ?? []} />
             <TierCard nodes={all} />
           </>
         )}

@@ -25,6 +25,8 @@ export function eventInChinese(e: Event): string {
     disk_free: `${e.node} 的磁盘恢复了可用空间`,
     damaged: `${e.node} 发现文件损坏：${f.text}`,
     object_damaged: `${e.node} 无法读取归档对象 ${f.object}：${f.text}`,
+    address_taken: `${e.node} 接管了 ${f.owner} 的浮动地址 ${f.address}`,
+    address_returned: `${e.node} 收回了自己的浮动地址 ${f.address}`,
     repaired: `${e.node} 用 ${f.from} 的副本修复了文件：${f.text}`,
     member_added: `${f.member} 已加入，暂无投票权`,
     member_repair: `${f.group} 在 ${f.member} 上的成员为空或缺失，正在修复`,

@@ -2,6 +2,10 @@
 export const nodes = {
   nodesHelp: ["The members of all broker groups, and their Raft roles.", "所有 Broker 组的成员及其 Raft 角色。"],
   role: ["Role", "角色"],
+  floatingAddresses: ["Floating addresses", "浮动地址"],
+  floatingHolder: ["Held by", "持有者"],
+  floatingNobody: ["Nobody", "无"],
+  floatingStandIn: ["{node} (stand-in)", "{node}（代为持有）"],
   term: ["Term", "任期"],
   groupTerm: ["Broker group {group} · term {term}", "Broker 组 {group} · 任期 {term}"],
   nodeSummary: ["{n} {n|connection|connections} · {size}", "{n} 个连接 · {size}"],
