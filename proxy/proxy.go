@@ -62,6 +62,8 @@ const (
 	streamWindowBytes     = 1 << 20
 	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their requests elsewhere.
 	stopMax = 5 * time.Second
+	// prefaceMax is how long a new connection may take to begin HTTP/2. Even a forced stop waits for such connections.
+	prefaceMax = 10 * time.Second
 )
 
 // New validates o. It starts nothing.
@@ -94,6 +96,7 @@ func New(o Options) (*Proxy, error) {
 	}
 	p.server = grpc.NewServer(
 		grpc.MaxRecvMsgSize(max(requestMin, o.MessageBytesMax+requestRoom)),
+		grpc.ConnectionTimeout(prefaceMax),
 		grpc.MaxConcurrentStreams(streamsMax),
 		// C++ clients ping once a minute and Java's every five, also without a call.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
