@@ -16,10 +16,8 @@ type Floating struct {
 
 // hostsOf returns the hosts at which clients and other nodes reach a node.
 func (c *Config) hostsOf(node string) (client, raft string) {
-	if groups := c.Groups(node); len(groups) > 0 {
-		client, _, _ = SplitAddress(groups[0].Peer(node).Client)
-		raft, _, _ = SplitAddress(groups[0].Peer(node).Raft)
-	} else if l := c.Layout(); l != nil && l.Node(node) != nil {
+	client, raft = c.NodeHosts(node)
+	if l := c.Layout(); raft == "" && l != nil && l.Node(node) != nil {
 		client, raft = l.Node(node).Host, l.Node(node).RaftHost
 	}
 	return client, raft
@@ -80,6 +78,8 @@ func (v *validator) floating() {
 		for i, g := range c.Groups(node) {
 			p, key := g.Peer(node), "broker."+g.Name+".peer."+node+".client"
 			switch host, _, _ := SplitAddress(p.Client); {
+			case g.OneAddress():
+				v.problem(key, fmt.Sprintf("the members of %q share one client address, which cannot float", g.Name), floatingHint)
 			case host != own:
 				v.problem(key, fmt.Sprintf("node %q has the client hosts %s and %s", node, own, host), "use its floating address in all its broker groups")
 			case p.Listen != "":

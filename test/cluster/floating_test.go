@@ -24,6 +24,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -69,6 +70,7 @@ func TestFloatingAddress(t *testing.T) {
 		}
 		l.move("return after "+fault.name, fault.end, "n0")
 	}
+	l.awaitOutput(nil, floatingAddress+" +n0 +n0", "cluster", "status")
 	l.awaitOutput(nil, "took over the floating address "+floatingAddress+" of n0", "events")
 	l.awaitOutput(nil, "n0 took its floating address "+floatingAddress+" back", "events")
 	l.awaitOutput(l.hosts[0], `OK +floating addresses +`+floatingAddress, "doctor", "--all")
@@ -105,6 +107,10 @@ func newFloatingLAN(t *testing.T) *floatingLAN {
 	l.must(err)
 	c.DataDir, c.Linger, c.Namesrv.Addrs, c.Admin.Allow = "data", 0, c.Namesrv.Addrs[1:2], []string{"10.78.0.1/32"}
 	c.Brokers[0].Peers, c.Brokers[1].Peers = c.Brokers[0].Peers[:3], slices.Delete(c.Brokers[1].Peers, 1, 3)
+	for i := range c.Brokers { // TLS handshakes must fit into these on a busy machine
+		r := &c.Brokers[i].Raft
+		r.HeartbeatTimeout, r.ElectionTimeout, r.LeaseTimeout = time.Second, time.Second, time.Second
+	}
 	l.must(os.WriteFile(l.file, config.Write(c.Config, config.Writing{Format: "hcl", OnlyChanged: true}), 0o600))
 	ca, err := os.ReadFile(filepath.Join(filepath.Dir(l.file), "tls/ca.pem"))
 	l.must(err)
@@ -180,7 +186,13 @@ func (l *floatingLAN) awaitOutput(on *Host, pattern string, args ...string) {
 
 func (l *floatingLAN) awaitHolder(pattern string) {
 	l.t.Helper()
-	l.awaitOutput(nil, floatingAddress+" +n0 +"+pattern+" *\n", "cluster", "status")
+	l.eventually("the holder is "+pattern, func() error {
+		p, err := console.Client{Address: "10.78.0.11:8082"}.Process(l.t.Context())
+		if seen := fmt.Sprint(p.Floating); !regexp.MustCompile(floatingAddress + ` n0 \[` + pattern + `\]`).MatchString(seen) {
+			return errors.Join(err, errors.New(seen))
+		}
+		return nil
+	})
 }
 
 // dial verifies that the certificate is valid for the address. It sends no keep-alive probes, which would draw a reset.
@@ -202,6 +214,7 @@ func (l *floatingLAN) move(name string, cause func(), holder string) {
 			return err
 		})
 	}
+	io.WriteString(idle[3], "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00") // the preface, and empty settings
 	ends := func(conn net.Conn, within time.Duration) bool {
 		conn.SetReadDeadline(time.Now().Add(within))
 		_, err := io.Copy(io.Discard, conn)

@@ -19,6 +19,7 @@ const (
 // holding is this node's relation to one floating address. Times are ticks.
 type holding struct {
 	address netip.Addr
+	floats  bool // its owner is known to have held it, so it is not a fixed address that was configured by mistake
 	held    bool
 	won     bool
 	wonAt   int64        // when won was last true

@@ -140,7 +140,10 @@ func (m *Manager) decide() {
 	var owners []Node
 	for i, n := range m.nodes {
 		if _, duplicate := own.Votes[n.Address]; n.Address.IsValid() && !duplicate {
-			own.Votes[n.Address], owners = v.vote(i), append(owners, n)
+			own.Votes[n.Address], owners = n.Name, append(owners, n)
+			if h := m.holdings[n.Address]; h.floats || v.hasFloated(n) {
+				h.floats, own.Votes[n.Address] = true, v.vote(i)
+			}
 		}
 	}
 	for _, n := range owners {

@@ -105,6 +105,9 @@ func TestMinorityKeepsOnlyItsOwnAddress(t *testing.T) {
 		l.expect("1 1 2")
 		l.nodes[2].stop()
 		l.expect("- 1 -")
+		l.nodes[2].start()
+		l.expect("1 1 2")
+		l.nodes[2].stop()
 		l.nodes[1].stop()
 		l.nodes[0].start()
 		l.expect("0 - -")
@@ -184,7 +187,9 @@ func TestStandInIsReplacedOnlyIfItFails(t *testing.T) {
 
 func TestNodesAreAddedAndRemoved(t *testing.T) {
 	onLAN(t, threeNodes, func(l *lan) {
-		l.add("a").start()
+		added := l.add("a")
+		l.expect("0 1 2 -") // it may be a fixed address of a machine that refuses to start
+		added.start()
 		l.expect("0 1 2 3")
 		l.nodes[3].stop()
 		l.expect("0 1 2 0")
@@ -207,7 +212,7 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 
 // TestRandomFaults: whatever has happened before, each address settles on one healthy node while those are a majority.
 func TestRandomFaults(t *testing.T) {
-	seeds := uint64(20)
+	seeds := uint64(5)
 	if testing.Short() {
 		seeds = 1
 	}

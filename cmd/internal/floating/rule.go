@@ -75,6 +75,16 @@ func (v view) vote(owner int) string {
 	return best
 }
 
+// hasFloated reports whether a node holds the address of owner, or knows that one has held it.
+func (v view) hasFloated(owner Node) bool {
+	for _, s := range v.states {
+		if vote := s.Votes[owner.Address]; s.holds(owner.Address) || vote != "" && vote != owner.Name {
+			return true
+		}
+	}
+	return false
+}
+
 // hasWon reports whether a majority of all nodes votes for node to hold an address.
 func (v view) hasWon(node string, address netip.Addr) bool {
 	votes := 0
