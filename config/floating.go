@@ -38,6 +38,14 @@ func (c *Config) FloatingPeer(node string) string {
 	return JoinAddress(raft, c.Floating.Port)
 }
 
+// onFixedHost replaces a node's floating address in address by the host of its Raft addresses.
+func (c *Config) onFixedHost(node, address string) string {
+	if host, port, _ := SplitAddress(address); c.Floating.Enabled && host == c.FloatingAddress(node).String() {
+		return JoinAddress(c.host(node), port)
+	}
+	return address
+}
+
 // floatingUses lists the ports that floating addresses need.
 func (c *Config) floatingUses() (all []use) {
 	if c.Floating.Enabled {

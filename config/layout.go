@@ -60,7 +60,7 @@ func (c *Config) AdminAddress(node string) string {
 	if file, added := c.placed(node); file != nil {
 		return file.AdminAddress(node)
 	} else if added != nil {
-		return added.Admin
+		return c.onFixedHost(node, added.Admin)
 	}
 	for _, g := range c.Groups(node) {
 		if p := g.Peer(node); p.Admin != "" {

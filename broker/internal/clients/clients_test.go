@@ -377,3 +377,21 @@ func openGuard() *auth.Authorizer {
 	s := state.New(state.Options{})
 	return auth.New(s.Access, settings.New(nil, s), hclog.NewNullLogger())
 }
+
+func TestConsumerOutlastsAMoveOfItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestClients()
+		go c.Run(t.Context())
+		stays, moves := newPeer(t), newPeer(t)
+		c.Heartbeat(moves.channel("moves"), subscribed("g", 1, "T"))
+		c.Heartbeat(stays.channel("stays"), subscribed("g", 1, "T"))
+		c.ConnectionLost(moves.conn.ID())
+		c.ConnectionLost(newPeer(t).conn.ID()) // it is in no group
+		for _, want := range []int{2, 1} {
+			time.Sleep(ReconnectGrace - time.Second)
+			if ids, _ := c.Consumers.ConsumerIDs("g", func(*Client) bool { return false }); len(ids) != want {
+				t.Errorf("the consumers are %v, want %d", ids, want)
+			}
+		}
+	})
+}

@@ -113,6 +113,9 @@ func (o *configInitCommand) check() error {
 }
 
 func (o *configInitCommand) checkFloating() error {
+	if len(o.floating) > 0 && len(o.balancer) > 0 {
+		return command.Usagef("--floating and --balancer are alternatives: use one of them")
+	}
 	for i := range o.floating {
 		address := strings.TrimSpace(o.floating[i])
 		if ip, _ := netip.ParseAddr(address); !ip.Is4() || !ip.IsGlobalUnicast() {

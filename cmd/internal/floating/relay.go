@@ -20,6 +20,9 @@ func (b *switchboard) relay(client net.Conn, c Connection, service string, servi
 	if p == nil {
 		return false
 	}
+	if tcp, ok := client.(*net.TCPConn); ok {
+		tcp.SetLinger(0) // the death of this process resets it too
+	}
 	b.tasks.Go(func() {
 		defer client.Close()
 		defer b.o.Link.Reset(client) // some clients ignore a normal close
