@@ -112,8 +112,8 @@ func TestEverySentenceIsSaidInChinese(t *testing.T) {
 		t.Fatal(err)
 	}
 	kinds := append([]string{broker.EventElection, broker.EventStarted, broker.EventStopped, broker.EventStalled, broker.EventDiskFull, broker.EventDiskFree, broker.EventDamaged,
-		broker.EventRepaired, broker.EventRepairing, broker.EventObjectDamaged, broker.EventLevel, broker.EventUnread}, changeKinds...)
-		broker.EventRepaired, broker.EventObjectDamaged, broker.EventAddressTaken, broker.EventAddressReturned, broker.EventLevel, broker.EventUnread}, changeKinds...)
+		broker.EventRepaired, broker.EventRepairing, broker.EventObjectDamaged, broker.EventAddressTaken, broker.EventAddressReturned,
+		broker.EventLevel, broker.EventUnread}, changeKinds...)
 	for _, kind := range kinds {
 		if !strings.Contains(string(happened), "\n    "+kind+": ") {
 			t.Errorf("events.ts lacks events of kind %s", kind)

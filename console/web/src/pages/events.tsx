@@ -69,7 +69,7 @@ const categories: Record<string, [TextKey, Tone?] | undefined> = {
   disk_stalled: ["storage", "critical"], disk_full: ["storage", "critical"], damaged: ["storage", "critical"], disk_free: ["storage", "ok"], repaired: ["storage", "ok"],
   object_damaged: ["storage", "critical"],
   member_repair: ["membership"],
-  object_damaged: ["storage", "critical"], address_taken: ["node", "warning"], address_returned: ["node", "ok"],
+  address_taken: ["node", "warning"], address_returned: ["node", "ok"],
   member_added: ["membership"], member_promoted: ["membership"], member_demoted: ["membership"], member_removed: ["membership"],
   level: ["upgrade"], settings: ["change"], change: ["change"], backup: ["backup", "ok"], unread: ["retention", "warning"],
 };
