@@ -41,6 +41,7 @@ table() {
 measure() {
   local setup=$1 epoch=$2 turn=0 trial fault member
   [ $$ = 1 ] || { echo "FAILOVER_EPOCH is only for the namespaces that this script creates" >&2; exit 2; }
+  export GOMAXPROCS=1 # about 35 processes share the machine
   start_cluster
   start_clients
   for ((trial = 0; trial < count; trial++)); do
@@ -118,6 +119,7 @@ start_clients() {
     neither-go) options+=(producer.retry="$queues") ;;
     esac
     JAVA_TOOL_OPTIONS=-XX:-UsePerfData start "$client" "$setup" "${options[@]}" # its file is named by the pid, which repeats across the set-ups
+    renice --priority $(($(nice) + 8)) -p "${pids[$client]}" >/dev/null # busy clients must not cause elections
   done
   for pair in "${pairs[@]}"; do eventually "$pair gets messages" grep -q '"delivered"' "$journals/$setup-$pair.jsonl"; done
   sleep 20 # until the next rebalance has found the retry topics too

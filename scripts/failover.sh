@@ -16,7 +16,7 @@
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
 # The mode "table" runs alone, as root on Linux, and prints the table of docs/failover.md; see failover-table.sh. Its options and defaults:
-#   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=5  queues=3
+#   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=4  queues=3
 #   clients=java-4.9.8,java-5.5.0,go,grpc-java; and dir, raftmq, journals and latency as below
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
@@ -36,7 +36,7 @@ set -euo pipefail
 
 count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 window=0s clients=go,java-5.5.0 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
 setups=floating,haproxy,neither faults=kill,freeze,power,partition,rolling
-[[ " $* " != *" table "* ]] || count=3 last=40 rate=5 queues=3 clients=java-4.9.8,java-5.5.0,go,grpc-java
+[[ " $* " != *" table "* ]] || count=3 last=40 rate=4 queues=3 clients=java-4.9.8,java-5.5.0,go,grpc-java
 modes=()
 for argument in "$@"; do
   case $argument in

@@ -130,6 +130,7 @@ func (m *members) services() []service {
 	for _, member := range m.all {
 		all = append(all, service{"broker " + member.group.Name, func(ctx context.Context) error { return m.serve(ctx, member) }})
 	}
+	all = stopTogether(all) // each waits a moment for its consumers
 	if m.process.tierStore != nil {
 		all = append(all, service{"object store probe", m.process.probeTier})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -94,6 +95,28 @@ func runAll(ctx context.Context, logger hclog.Logger, services ...service) error
 		}
 	}
 	return first
+}
+
+// stopTogether returns services that all begin to stop when the first of them is told to.
+func stopTogether(services []service) (joined []service) {
+	stopping := make(chan struct{})
+	stop := sync.OnceFunc(func() { close(stopping) })
+	for _, s := range services {
+		joined = append(joined, service{s.name, func(told context.Context) error {
+			ctx, cancel := context.WithCancel(told)
+			defer cancel()
+			context.AfterFunc(told, stop)
+			go func() {
+				select {
+				case <-stopping:
+					cancel()
+				case <-ctx.Done():
+				}
+			}()
+			return s.run(ctx)
+		}})
+	}
+	return joined
 }
 
 type runningService struct {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 func TestServicesStopInOrder(t *testing.T) {
@@ -96,4 +98,21 @@ func TestStopsByHowTheyAreAsked(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestManyMembersStopAsFastAsOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		member := service{"member", func(ctx context.Context) error {
+			<-ctx.Done()
+			<-time.After(time.Second)
+			return nil
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		err := runAll(ctx, hclog.NewNullLogger(), stopTogether([]service{member, member, member})...)
+		if took := time.Since(began); err != nil || took != 2*time.Second {
+			t.Errorf("stopped after %v: %v", took, err)
+		}
+	})
 }
