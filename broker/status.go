@@ -44,7 +44,7 @@ type Operation struct {
 
 // CatalogStatus is a member's view of the cluster catalog. It is zero in a broker group that neither follows a catalog nor waits for one.
 type CatalogStatus struct {
-	Joining   bool          // the member or its broker group is new, and does not serve until it knows the users
+	Joining   bool          // the broker group is new, and does not serve before its first sync
 	Following bool          // the broker group has a copy of the catalog
 	Revision  uint64        // of that copy, as applied on this member
 	Problem   string        // why the leader cannot sync; "" on other members

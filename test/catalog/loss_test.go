@@ -254,3 +254,23 @@ func TestACrashAtEveryStepOfAMerge(t *testing.T) {
 		return interrupted
 	})
 }
+
+func TestAGroupOfAnotherClusterNeedsAnAdoption(t *testing.T) {
+	simulate(t, []int{1, 1}, func(c *cluster) {
+		g0, g1 := c.groups[0], c.groups[1]
+		g1.alone = true
+		c.start(g1)
+		c.start(g0)
+		c.must(errors.Join(g0.at().putTopic("orders", 0), g1.at().putTopic("orders", 0), g1.at().send("orders")))
+		g1.crash()
+		g1.alone = false
+		c.start(g1)
+		c.refused(g1.at().deleteTopic("orders", true), "belongs to cluster")
+		_, err := c.adopt("")
+		c.must(err)
+		c.start(g1)
+		if c.converge(); g0.messages("orders") != 0 || g1.messages("orders") != 1 || g1.status().Cluster != g0.status().Cluster {
+			c.t.Errorf("%d and %d messages, %+v", g0.messages("orders"), g1.messages("orders"), g1.status())
+		}
+	})
+}

@@ -107,7 +107,7 @@ func (s *session) foundFirst() error {
 	if err := s.checkLevel(); err != nil {
 		return err
 	}
-	if s.IsNew() {
+	if s.Joining() {
 		return errors.New("the catalog group is starting")
 	}
 	return s.importTables(func() bool { return s.position().Epoch == "" && !s.hasIdentity() }, s.server.Found)

@@ -40,10 +40,8 @@ type Catalog struct {
 	OnNodeReport func(body []byte) ([]byte, error)
 
 	deps          Deps
-	joined        atomic.Bool   // caches that IsNew is false, which it then stays
-	catchingUp    atomic.Bool   // this member may not know the users yet
-	catchUpTo     atomic.Uint64 // the index at which it does; 0 until a leader has told it
-	subscriptions atomic.Bool   // there may be subscriptions that the catalog lacks
+	joined        atomic.Bool // caches that Joining is false, which it then stays
+	subscriptions atomic.Bool // there may be subscriptions that the catalog lacks
 	failure       atomic.Pointer[failure]
 
 	mu      sync.RWMutex
@@ -92,7 +90,6 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	s = &session{Catalog: c, ctx: ctx, copied: wait.NewBell(), turn: make(chan struct{}, 1)}
 	c.SubscriptionsChanged()
-	c.catchingUp.Store(false) // a leader has applied its whole log
 	if c.holdsCatalog() {
 		s.migration = migration.NewServer(d.Group, d.State, s.foundFirst)
 		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.migration)

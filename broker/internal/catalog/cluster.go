@@ -55,7 +55,7 @@ func (s *session) prepare(ctx context.Context) error {
 	switch holds := s.server != nil && s.hasIdentity(); {
 	case holds && s.server.Epoch() == "":
 		return s.replaceCopy(s.server.Resume(catalogserver.Holder{
-			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.IsNew(), Renamed: s.isRenamed(),
+			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.Joining(), Renamed: s.isRenamed(),
 		}))
 	case holds:
 		return s.server.Identify(ctx, s.deps.Surroundings())

@@ -12,7 +12,7 @@
 // # Flow
 //
 //	catalog.go    the service of a member, and the session of one leader term
-//	join.go       what a member and a leader do before they serve
+//	join.go       what a leader does before it serves
 //	cluster.go    the cluster id; offering and replacing a copy that the catalog does not continue
 //	sync.go       watch, fetch, report subscriptions, apply
 //	apply.go      the commands that give fetched records their effect
@@ -31,7 +31,7 @@
 //  3. A subscribed consumer group reads every queue that is added later from its first message. A subscription is reported with a revision that the catalog
 //     had reached before the subscription was made, and a broker group honours it for every topic that it got after that revision.
 //  4. A broker group with a copy makes admin changes only through the catalog. Nothing else that it does waits for the catalog, except for 2 s after an outage.
-//  5. A member that may not know the users neither registers nor serves.
+//  5. A joining broker group neither registers nor serves.
 //
 // # Concurrency
 //

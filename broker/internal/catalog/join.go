@@ -2,49 +2,20 @@ package catalog
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
-	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// IsNew reports whether the broker group has yet to complete its first sync, as far as this member has applied.
-func (c *Catalog) IsNew() bool {
+// Joining reports whether the broker group is new and has yet to complete its first sync, as far as this member has applied.
+func (c *Catalog) Joining() bool {
 	if !c.joined.Load() && c.deps.State.Topic(message.SelfTestTopic) != nil {
 		c.joined.Store(true)
 	}
 	return !c.joined.Load()
-}
-
-// Recovered must be called when the member has opened its state, and before it serves. A member that is empty, or was
-// stopped while it was being filled, has yet to replay the time before there were users.
-func (c *Catalog) Recovered() {
-	s := c.deps.Node.Status()
-	isLearner := slices.ContainsFunc(s.Members, func(m raftlog.Member) bool { return m.ID == s.Self && !m.Voter })
-	switches := c.deps.State.Settings()
-	isOpen := switches[settings.KeyAuthentication] != "true" && switches[settings.KeyAuthorization] != "true"
-	isUnlisted := len(s.Members) > 0 && !slices.ContainsFunc(s.Members, func(m raftlog.Member) bool { return m.ID == s.Self })
-	c.catchingUp.Store(c.IsNew() || isOpen && (isLearner || isUnlisted || c.deps.Surroundings().AccessControl))
-}
-
-// Joining reports whether this member must neither register nor serve, because it may not know the users yet.
-func (c *Catalog) Joining() bool {
-	if c.catchingUp.Load() {
-		s := c.deps.Node.Status()
-		if s.Leader != s.Self && s.LeaderCommit > 0 {
-			c.catchUpTo.CompareAndSwap(0, uint64(max(s.LeaderCommit, s.CommitIndex)))
-		}
-		if to := c.catchUpTo.Load(); to == 0 || uint64(s.AppliedIndex) < to {
-			return true
-		}
-		c.catchingUp.Store(false)
-	}
-	return c.IsNew()
 }
 
 // levelWait is how long the first catalog group of a cluster waits to hear the feature levels of all its members.

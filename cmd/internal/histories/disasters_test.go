@@ -58,9 +58,6 @@ func (h *history) lose(since time.Time, groups ...string) {
 	}
 }
 
-// adopt ends the runbooks in which the catalog group begins a new history.
-func (h *history) adopt() { h.must("cluster adopt --prefer %s", h.groups[len(h.groups)-1]) }
-
 // loseGroup deletes the data of a broker group on all nodes, as when it is left out of a restore.
 func (h *history) loseGroup(group string) {
 	h.otherGroup()
@@ -99,9 +96,6 @@ func (h *history) recover() (lost []*node) {
 		}
 	}
 	h.boot()
-	if len(without(placement[h.groups[0]], lost...)) == 1 {
-		h.adopt()
-	}
 	return lost
 }
 
@@ -164,7 +158,6 @@ func (h *history) restoreFiles() {
 	h.insist(func() error { return h.restoreAsTold(h.try("%s", line)) })
 	h.lose(since, h.groups...)
 	h.boot()
-	h.adopt()
 }
 
 var restoreAdvice = regexp.MustCompile(`on the machine of \S+ \((\S+)\): raftmq backup restore -c \S+(.*)`)
@@ -198,7 +191,6 @@ func (h *history) restoreBucket(startFirst bool) {
 	h.mustOn(h.nodes[0], "backup restore --from-bucket")
 	h.lose(since, h.groups...)
 	h.boot()
-	h.adopt()
 }
 
 // spareSite returns stopped machines with a copy of the cluster file, in which the nodes and NameServers are others.
