@@ -20,7 +20,7 @@ func TestCommandsUseTheCheckedWriters(t *testing.T) {
 		{
 			`\bcontext\.With(Timeout|Deadline)|\btime\.AfterFunc`, "use command.WithTimeout or command.AfterFunc",
 			// Servers, and packages that print nothing.
-			[]string{"process/", "server/", "agent/", "dev/", "tierstore/", "tlsport/", "commandtest/", "command/timeout.go"},
+			[]string{"process/", "server/", "agent/", "founding/", "dev/", "tierstore/", "tlsport/", "commandtest/", "command/timeout.go"},
 		},
 	}
 	for _, rule := range rules {

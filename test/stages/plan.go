@@ -131,6 +131,7 @@ func search(full bool) []phase {
 		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'", packages: ".", args: "-groups 2 -priorities"}},
 		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories " + seeds(100)}},
 		{name: "full-disks-java", tests: &goTest{flags: "-timeout 20m -run TestFullDisksRefuseSends", packages: "./test/cluster", args: "-java 5.5.0"}},
+		{name: "wiped-disk-java", tests: &goTest{flags: "-timeout 20m -run TestAWipedNodeRepairsItself", packages: "./test/cluster", args: "-java 5.5.0"}},
 		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'", packages: ".", args: "-static"}},
 		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog",
 			args: "-static-seeds " + seeds(50) + " -kv-seeds " + seeds(50)}},

@@ -85,7 +85,9 @@ func New(o Options) *Node {
 	return n
 }
 
-func (n *Node) config() *config.Loaded { return n.options.Config().WithLayout(n.Agent.Layout()) }
+func (n *Node) config() *config.Loaded {
+	return n.options.Config().WithRegistered(n.Agent.Layout(), n.options.Name)
+}
 
 // layout returns the cached layout, unless that is left over from another cluster.
 func (n *Node) layout() *layout.Layout {

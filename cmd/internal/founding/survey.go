@@ -102,10 +102,14 @@ func (n *Node) survey(ctx context.Context) *survey {
 	s := &surveyor{node: n, config: n.config(), asked: map[contact]bool{}}
 	s.nodes, s.registered = []description{n.describe()}, map[string]string{}
 	s.visit(ctx, contactsOf(s.config))
+	s.visit(ctx, contactsOf(s.config.WithLayout(nil))) // the layout may be outdated
 	for _, address := range s.config.Namesrv.Addrs {
 		s.asking.Go(func() { s.askNameServer(ctx, address) })
 	}
 	s.asking.Wait()
+	s.silent = slices.DeleteFunc(s.silent, func(name string) bool { // it may have answered at another address
+		return s.anyNode(func(d description) bool { return d.Node == name })
+	})
 	s.layout = newestLayout(s.nodes)
 	if ctx.Err() == nil {
 		n.surveys.number, n.surveys.last = number, &s.survey
@@ -170,7 +174,7 @@ func (s *surveyor) take(ctx context.Context, d description) {
 	}
 	s.mu.Unlock()
 	if isNewer(d.Layout, s.config.Layout()) {
-		s.visit(ctx, contactsOf(s.config.WithLayout(d.Layout)))
+		s.visit(ctx, contactsOf(s.config.WithRegistered(d.Layout, "")))
 	}
 }
 

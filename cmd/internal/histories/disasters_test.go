@@ -33,9 +33,6 @@ func (h *history) rejoin(nodes ...*node) {
 	h.nodes = without(h.nodes, nodes...)
 	h.Pass(10 * time.Second)
 	for _, n := range nodes {
-		if h.created > 3 || h.plan.has("add-group") {
-			h.setJoin(n)
-		}
 		n.Wipe()
 		j := h.start(n, "raft rejoin --node %s --timeout 1m", n.Name)
 		h.Pass(6 * time.Second)

@@ -5,10 +5,7 @@ type exclusion struct{ pattern, symptom string }
 
 // exclusions are the combinations that random plans avoid. Whoever fixes a fault deletes its lines.
 var exclusions = []exclusion{
-	{"auth admin-visitor add-node|" + moves, "the admin port of a node without members asks local clients for no login"},
-	{"auth admin-visitor wipe-disk|recover|restore-files|restore-bucket|" + moves, "the admin port asks nobody for a login until a new member has caught up"},
 	{"start-before-restore", "nodes without data found an empty cluster beside their backup"},
-	{"replace-machines wiped-machines-return", "removed machines that start with empty disks found a second cluster"},
 	{"add-group restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
 	{addsGroup + " restore-bucket", "a restore from the bucket leaves out the broker groups that were added"},
 }

@@ -293,7 +293,7 @@ func (s *site) placement() map[string][]*node {
 	return nodes
 }
 
-// setJoin gives nodes the addresses with which the manual says to start a new or empty node.
+// setJoin gives nodes the addresses with which the manual says to start a new node.
 func (s *site) setJoin(nodes ...*node) {
 	join := strings.Join(s.nodeList().Join, ",")
 	for _, n := range nodes {

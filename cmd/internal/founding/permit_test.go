@@ -1,0 +1,111 @@
+package founding
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/identity"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/nodes/nodefile"
+)
+
+func TestWhenABrokerGroupIsBootstrapped(t *testing.T) {
+	first := identity.Lineage{1}
+	has := func(group string, origin identity.Origin) func(*survey, *question) {
+		return func(s *survey, _ *question) {
+			s.nodes[1].Lineages[group] = first.Successor(origin, time.Now()).String()
+		}
+	}
+	facts := map[string]func(*survey, *question){
+		"layout": func(s *survey, _ *question) {
+			members := []layout.Member{{Node: "n0"}, {Node: "n1"}}
+			s.layout = &layout.Layout{Groups: []layout.Group{{Name: "g0", Members: members}, {Name: "g1", Members: members}}}
+		},
+		"ran":         func(s *survey, q *question) { s.layout.Group(q.group).Lineage = first.String() },
+		"moved":       func(s *survey, q *question) { s.layout.Group(q.group).Members[0].Removed = 1 },
+		"removed":     func(s *survey, _ *question) { s.layout.Nodes = []layout.Node{{Name: "n1", State: layout.Removed}} },
+		"login":       func(s *survey, _ *question) { s.layout.AccessControl = true },
+		"id":          func(s *survey, _ *question) { s.nodes[1].Cluster = "a" },
+		"other-id":    func(s *survey, _ *question) { s.nodes[0].Cluster = "b" },
+		"following":   func(s *survey, _ *question) { s.nodes[1].Following = true },
+		"registered":  func(s *survey, q *question) { s.registered = map[string]string{q.group: "ns"} },
+		"peer-silent": func(s *survey, _ *question) { s.silent = []string{"n1"} },
+		"rest-silent": func(s *survey, _ *question) { s.silent = []string{"n2"} },
+		"forbidden":   func(_ *survey, q *question) { q.bootstrap = false },
+		"confirmed":   func(_ *survey, q *question) { q.confirmed = true },
+		"g0-emptied":  has("g0", identity.Emptied),
+		"g0-restored": has("g0", identity.Restored),
+		"g1-restored": has("g1", identity.Restored),
+		"g1-founded":  has("g1", identity.Founded),
+	}
+	const fresh, emptied = "existed: false", "existed: true"
+	for _, tt := range []struct{ group, facts, want string }{
+		{"g0", "", fresh},
+		{"g0", "g1-founded rest-silent", fresh},
+		{"g0", "peer-silent", "has not said"},
+		{"g0", "forbidden", "no cluster was found"},
+		{"g0", "registered", "NameServer ns"},
+		{"g0", "id", "have been in a cluster"},
+		{"g0", "id other-id", "belongs to cluster a"},
+		{"g0", "g0-restored", "node n1 has data"},
+		{"g0", "g1-restored", emptied},
+		{"g0", "g1-founded following", emptied},
+		{"g0", "layout ran", emptied},
+		{"g0", "layout ran login", "requires a login"},
+		{"g0", "layout ran login g1-founded", emptied},
+		{"g0", "layout ran moved", "on other nodes"},
+		{"g1", "id", fresh},
+		{"g1", "layout forbidden", fresh},
+		{"g1", "layout ran", "yet to confirm"},
+		{"g1", "layout ran confirmed", emptied},
+		{"g1", "layout ran g0-emptied", emptied},
+		{"g1", "layout ran confirmed forbidden", "set bootstrap = true"},
+		{"g1", "g0-restored", "yet to confirm"},
+		{"g1", "layout g0-restored confirmed", emptied},
+		{"g2", "layout g0-restored forbidden", fresh},
+		{"g2", "layout removed", "was removed"},
+	} {
+		s := &survey{nodes: []description{{Node: "n0"}, {Node: "n1", Lineages: map[string]string{}}}}
+		q := question{group: tt.group, catalog: "g0", members: []string{"n0", "n1"}, bootstrap: true}
+		for fact := range strings.FieldsSeq(tt.facts) {
+			facts[fact](s, &q)
+		}
+		got := fmt.Sprint("existed: ", s.hasExisted(q))
+		if err := s.obstacle(q); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s with %q: %s; want %s", tt.group, tt.facts, got, tt.want)
+		}
+	}
+}
+
+func TestWhichLayoutANodeTakes(t *testing.T) {
+	of := func(cluster identity.ClusterID, version uint64) description {
+		return description{Identity: nodefile.Identity{Cluster: cluster}, Layout: &layout.Layout{Cluster: cluster, Version: version}}
+	}
+	for name, nodes := range map[string][]description{ // the third is right
+		"the newest":             {{}, of("a", 1), of("a", 3), of("a", 2)},
+		"that of its cluster":    {of("b", 1), of("a", 9), of("b", 2), of("a", 9)},
+		"that of most nodes":     {{}, of("a", 9), of("b", 2), of("b", 1)},
+		"of the older, in a tie": {{}, of("b", 9), of("a", 1), of("c", 9)},
+	} {
+		if got := newestLayout(nodes); got != nodes[2].Layout {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
+
+func TestOnlySignedContactsAreDialled(t *testing.T) {
+	secret, c := []byte("secret"), contact{"n0", "g0", "one:1"}
+	if got, ok := parseContact("g0", c.sign(secret), secret); !ok || got != c {
+		t.Errorf("got %v, %t", got, ok)
+	}
+	for _, text := range []string{"", c.sign(nil), strings.Replace(c.sign(secret), "one", "two", 1), contact{"n0", "g1", "one:1"}.sign(secret)} {
+		if _, ok := parseContact("g0", text, secret); ok {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package histories
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/identity"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/nodes/nodefile"
+	"github.com/raftmq/raftmq/internal/simcluster"
+	"github.com/raftmq/raftmq/internal/simcluster/simproxy"
+	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/raftlog"
+)
+
+func (n *node) ownDir() string { return filepath.Join(n.RealDir, n.Name) }
+
+func (n *node) storedIdentity() nodefile.Identity {
+	id, err := nodefile.Read(vfs.OS(), n.ownDir())
+	n.site.Must(err)
+	return id
+}
+
+func (n *node) storedLineage(group string) string {
+	lineage, err := raftlog.StoredLineage(vfs.OS(), n.memberDir(n.Storage, group))
+	n.site.Must(err)
+	return lineage
+}
+
+// startEmpty starts nodes with empty disks and without --join.
+func (h *history) startEmpty(nodes ...*node) {
+	h.note("%s start with empty disks", namesOf(nodes))
+	for _, n := range nodes {
+		n.Wipe()
+		n.service = "broker --node " + n.Name
+	}
+	for _, n := range nodes {
+		n.Boot()
+	}
+}
+
+// awaitRefusal waits until the first node says why it does not bootstrap.
+func (h *history) awaitRefusal(reason string) {
+	h.T.Helper()
+	h.UntilEvery(time.Second, func() string {
+		j := h.start(h.nodes[0], "cluster status -o json")
+		return simcluster.Unless(j.wait() != nil && strings.Contains(j.output(), reason), "no member says %q: %s", reason, j.output())
+	})
+}
+
+func (h *history) requireLogin() {
+	h.must("user create root --super --password-file %s", h.passwordFile())
+	h.user = "root"
+	h.must("acl on --yes")
+}
+
+func TestEmptyNodesFindTheClusterWhenNoPeerOfTheFileIsLeft(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		old := h.nodes
+		h.removeNodes(old...)
+		wiped := h.nodes[0]
+		before, lineage := wiped.storedIdentity(), wiped.storedLineage("g0")
+		h.startEmpty(wiped)
+		h.startEmpty(old...)
+		h.keepsMembers("g0", "n3 n4 n5")
+		h.awaitHealth()
+		if now := wiped.storedIdentity(); now.Cluster == "" || now.Cluster != before.Cluster || now.NodeID == before.NodeID || wiped.storedLineage("g0") != lineage {
+			h.T.Errorf("the wiped node was %+v, and is %+v", before, now)
+		}
+		for _, n := range old {
+			if _, err := os.Stat(n.memberDir(n.Storage, "g0")); err == nil {
+				h.T.Errorf("the removed node %s has started a member", n.Name)
+			}
+		}
+
+		spare := h.newNode()
+		h.Refused(h.start(spare, "broker --node n4").wait(), "node n4 is already running")
+		err := h.start(spare, "broker --node n7").wait()
+		h.Refused(err, `--node: node "n7" is not a peer of any broker group`)
+		if _, missing := os.Stat(filepath.Join(spare.RealDir, "n7")); missing == nil || command.ExitCode(err) != command.ExitUsage {
+			h.T.Errorf("a mistyped name leaves a directory, or exits with %d", command.ExitCode(err))
+		}
+	})
+}
+
+func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		n := h.nodes[2]
+		h.Pass(5 * time.Second)
+		before := n.storedIdentity()
+		n.Wipe()
+		h.Must(nodefile.Write(vfs.OS(), n.ownDir(), nodefile.Identity{Cluster: "other", NodeID: "stranger"}))
+		log := &job{}
+		ctx, stop := command.WithTimeout(h.Ctx, 20*time.Second)
+		defer stop()
+		h.Must(h.execute(ctx, h.Net.Host(n.Host), command.Environment{Stdout: log, Stderr: log}, n.withFile(n.service)))
+		if want := fmt.Sprintf("belongs to cluster other, but this is cluster %s", before.Cluster); !strings.Contains(log.output(), want) {
+			h.T.Errorf("the node does not log %q:\n%s", want, log.output())
+		}
+		var status layout.Status
+		h.Must(json.Unmarshal([]byte(h.mustOn(h.nodes[0], "node list -o json")), &status))
+		if status.Nodes[2].Up || n.storedLineage("g0") != "" {
+			h.T.Errorf("the cluster has admitted %+v", status.Nodes[2])
+		}
+	})
+}
+
+func TestWhatNodesWithoutDataMayBootstrap(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		restart := func(bootstrap bool) {
+			h.crash(h.nodes...)
+			h.config.Bootstrap = bootstrap
+			for _, n := range h.nodes {
+				h.Must(os.RemoveAll(n.memberDir(n.Storage, "g0")))
+			}
+			h.boot()
+		}
+		h.Pass(5 * time.Second)
+		first := h.nodes[0]
+		before := first.storedIdentity()
+		restart(false)
+		h.awaitRefusal("all members have lost their data")
+		restart(true)
+		h.awaitHealth()
+		h.requireLogin()
+		h.Pass(time.Second)
+		if origin := identity.ParseLineage(first.storedLineage("g0")).Origin(); origin != identity.Emptied || first.storedIdentity() != before {
+			h.T.Errorf("the origin is %d, and the node has changed from %+v to %+v", origin, before, first.storedIdentity())
+		}
+
+		restart(true)
+		h.awaitRefusal("no running node has its users")
+		withLayout := h.checkAdminPort(first, loopback)
+		h.config.Bootstrap = false
+		h.startEmpty(h.nodes...)
+		h.awaitRefusal("no cluster was found")
+		if problems := withLayout + h.checkAdminPort(first, loopback); problems != "" {
+			h.T.Error(problems)
+		}
+	})
+}
+
+func TestNodesThatLackTheUsersServeNoAnonymousClient(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		h.checkProbes()
+		for range 20 { // a new member takes a while to replay this time without authentication
+			h.must("topic produce %s -m %s", probeTopic, strings.Repeat("x", 3000))
+		}
+		h.requireLogin()
+		wiped := h.nodes[2]
+		h.growTo(4)
+		memberless := h.nodes[3]
+		for _, n := range without(h.nodes, wiped) {
+			h.Net.SetRate(n.Host, wiped.Host, 50_000)
+		}
+		h.startEmpty(wiped)
+		const often = 100 * time.Millisecond
+		h.every(often, func() string { return h.checkClientPort("g0", h.config.Brokers[0].Peer(wiped.Name).Client) })
+		for _, n := range []*node{wiped, memberless} {
+			proxy := simproxy.Dial(h.Cluster, n.Node)
+			h.every(often, func() string { return h.checkGRPCPort(n, proxy) })
+			h.every(often, func() string { return h.checkAdminPort(n, loopback) + h.checkAdminPort(n, simcluster.ClientHost) })
+		}
+		h.Pass(2 * time.Second)
+		h.mustOn(h.nodes[0], "user create guest --password-file %s", h.passwordFile())
+		h.Pass(time.Second / 2)
+		for _, n := range []*node{wiped, memberless} {
+			got := []int{
+				h.adminStatus(n, "/healthz", "", ""), h.adminStatus(n, "/v1/goroutines", "root", password),
+				h.adminStatus(n, "/v1/goroutines", "root", "wrong"), h.adminStatus(n, "/v1/goroutines", "guest", password),
+			}
+			if !slices.Equal(got, []int{200, 200, 403, 403}) {
+				h.T.Errorf("%s answers a probe, a super user, a wrong password and an ordinary user with %v", n.Name, got)
+			}
+		}
+		h.awaitHealth()
+	})
+}
+
+// adminStatus returns the HTTP status with which a node answers a user on another machine.
+func (h *history) adminStatus(n *node, path, user, secret string) int {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		return h.Net.Host(simcluster.ClientHost).Dial(ctx, address)
+	}
+	req, err := http.NewRequestWithContext(h.Ctx, http.MethodGet, "http://"+n.Host+":8082"+path, nil)
+	h.Must(err)
+	req.Header.Set("X-Access-Key", user)
+	req.Header.Set("X-Secret-Key", secret)
+	resp, err := (&http.Transport{DisableKeepAlives: true, DialContext: dial}).RoundTrip(req)
+	h.Must(err)
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
