@@ -22,12 +22,13 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 	l.Brokers[0].Topic.DedupWindow = time.Minute
 	l.Brokers[0].Raft.Insecure, l.TLS.BetweenNodes = true, true
 	l.Namesrv.Secret = config.NewSecret()
+	l.FeatureLevelMax = 12
 	o, err := brokerOptions(&l.Config, &l.Brokers[0], "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "AddressMoved", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "Logger", "TopicsMax")
-	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset")
+	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "AddressMoved", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "Logger", "TopicsMax", "Host")
+	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset", "Founder", "LevelMax")
 	if o.Advertise != "10.0.0.11:10911" || o.Dir != "/var/lib/raftmq/n1/RaftNode00" || len(o.Raft.Peers) != 3 || o.Raft.Peers[2].Address != "10.0.0.12:40911" {
 		t.Errorf("got %+v", o)
 	}
