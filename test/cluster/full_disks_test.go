@@ -83,8 +83,8 @@ func TestFullDisksRefuseSendsUntilTheConsumerReturns(t *testing.T) {
 	})
 }
 
-// initCluster runs the cluster file of config init, with authentication on. Only the sizes of the store are scaled
-// down.
+// initCluster runs the cluster file of config init, with authentication on. Only admin.allow and the sizes of the store
+// are changed.
 type initCluster struct{ *Cluster }
 
 func newInitCluster(t *testing.T, o Options) initCluster {
@@ -104,6 +104,7 @@ func newInitCluster(t *testing.T, o Options) initCluster {
 	check(err)
 	loaded, err := config.Load(config.Source{File: c.file})
 	check(err)
+	loaded.Admin.Allow = []string{hosts[0] + "/32"} // the commands run there, and the leaders spread to other nodes
 	for i := range loaded.Brokers {
 		s := &loaded.Brokers[i].Store
 		s.CommitlogFileSize, s.BoundarySize, s.DiskReserve, s.DiskFreeMin = 4*config.MiB, 4*config.MiB, 16*config.MiB, 48*config.MiB
