@@ -132,10 +132,21 @@ func (w wishes) settle(ctx context.Context, n *raftlog.Node, member string) {
 	}
 }
 
+// isReplaced reports whether id, which is no member, can be an instance that the automatic repair has removed. Scripts
+// that replace a wiped member by hand remove it too.
+func (w wishes) isReplaced(n *raftlog.Node, id string) bool {
+	_, g := w.group(n)
+	now := instancesOn(n.Status(), nodeOf(id))
+	return g != nil && len(now) == 1 && len(now[0].ID) == len(id)
+}
+
 // remove removes a member from Raft, and from the layout if that awaits it, as it does after a recovery.
 func (w wishes) remove(ctx context.Context, n *raftlog.Node, member string) error {
 	w.settle(ctx, n, member)
 	node, err := nodeOf(member), n.RemoveMember(ctx, member)
+	if errors.Is(err, raftlog.ErrNoMember) && w.isReplaced(n, member) {
+		return nil
+	}
 	isGone := err == nil || errors.Is(err, raftlog.ErrNoMember) && member == node
 	if !isGone || hasInstance(n, node) || !w.isAwaited(n, node) {
 		return err

@@ -52,8 +52,10 @@ func TestCatchUp(t *testing.T) {
 	if err := n.Start(); err != nil {
 		t.Fatal(err)
 	}
-	wait(2 * time.Second) // it waits to be added
-	from := l.Since()
+	from := l.Since() // the repair begins by itself, and the command waits for it
+	for _, err := n.View(t.Context()); err != nil && n.Running(); _, err = n.View(t.Context()) {
+		wait(20 * time.Millisecond)
+	}
 	if err := n.Rejoin(time.Minute); err != nil {
 		t.Fatal(err)
 	}

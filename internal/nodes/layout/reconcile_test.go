@@ -235,6 +235,19 @@ func TestTheFileOfABrokerGroupThatNeverRanCanBeCorrected(t *testing.T) {
 	}
 }
 
+func TestOnlyEmptyMembersAreRepairedAfterARecovery(t *testing.T) {
+	w := newWorld(3, []int{0, 1, 2})
+	w.settle()
+	w.lineage = identity.Lineage{}.Successor(identity.Recovered, time.Unix(1, 0)).String()
+	w.found("g0", "n0")
+	o := w.observe()
+	o.Reports["n2"].Members[0].Lineage = firstLineage
+	w.l = Reconcile(w.l, o)
+	if work := w.l.Groups[0].Work(); len(work) != 1 || work[0].To != "n1" || w.wanted("g0") != "n0 n1 n2" {
+		t.Fatalf("%s", w.l.Encode())
+	}
+}
+
 func TestALostBrokerGroupBlocksNoOther(t *testing.T) {
 	w := newWorld(6, []int{0, 1, 2}, []int{1, 2, 3}, []int{0, 1, 3})
 	w.settle()
