@@ -189,7 +189,7 @@ func (c *cluster) refused(command layout.Command, text string) {
 		n, _ := c.leader("g0")
 		return unless(n != nil && n.broker("g0").Status().Serving, "g0 has no leader")
 	})
-	before := c.stored()
+	before := c.commanded()
 	c.until(func() string {
 		_, err := c.send(layout.CodeChange, command)
 		if err == nil {
@@ -197,9 +197,24 @@ func (c *cluster) refused(command layout.Command, text string) {
 		}
 		return unless(strings.Contains(err.Error(), text), fmt.Sprintf("got %v, want an error with %q", err, text))
 	})
-	if after := c.stored(); before != after {
+	if after := c.commanded(); before != after {
 		c.t.Fatalf("a refused command has changed the layout from\n%s\nto\n%s", before, after)
 	}
+}
+
+// commanded describes what commands have made of the layout, without what the cluster records by itself.
+func (c *cluster) commanded() (text string) {
+	l := c.layout()
+	if l == nil || l.Seeded {
+		return ""
+	}
+	for _, n := range l.Nodes {
+		text += fmt.Sprintln(n.Name, n.Zone, n.State)
+	}
+	for _, g := range l.Groups {
+		text += fmt.Sprintln(g.Name, g.Wanted())
+	}
+	return text + fmt.Sprintln(l.Moves(), l.Rate, l.IgnoreSpace)
 }
 
 // stored returns the layout in the catalog as text, or "".

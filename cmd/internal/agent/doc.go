@@ -8,7 +8,7 @@
 //
 //	agent.go    reports to the catalog's leader, and caches the layout that it answers with
 //	members.go  starts, drains, stops and deletes members
-//	mover.go    on a leader, changes the Raft members until they are those of the move
+//	mover.go    on a leader, changes the Raft members until they are those of a move or a repair
 //	register.go when the node reports its addresses
 //	room.go     how much the node's disk can take of new members
 //
@@ -20,7 +20,8 @@
 //
 //  1. A layout is on disk before it has any effect, and its version never decreases.
 //  2. A member's data is deleted only if the layout marks the member as removed from the log that the data belongs to.
-//  3. A voter is removed only if all members that the broker group keeps are voters.
+//  3. A move removes a voter only if all voters that the broker group keeps have their vote. A repair removes one only
+//     after the new instance on its node votes.
 //  4. A step is based on a layout that was read during the leader's term, and is reported as done only once its result is committed.
 //
 // # Concurrency

@@ -204,7 +204,7 @@ func TestRejoinNeedsTheOthers(t *testing.T) {
 }
 
 // TestRecoverFromOneMember: two of three are given up, one of them with its directory. The third goes on with everything, and the others come back
-// to it; until then dev up does not make them the old group again.
+// to it; dev up does not make them the old group again.
 func TestRecoverFromOneMember(t *testing.T) {
 	c := newRejoinCluster(t)
 	survivor := commandtest.AwaitLeader(t, c.dir)
@@ -228,16 +228,12 @@ func TestRecoverFromOneMember(t *testing.T) {
 	commandtest.MustRun(t, "raft", "recover", survivor, "--yes", "--dir", c.dir)
 	commandtest.Eventually(t, "the survivor leads", func() bool { return leaderOf(statusOf(t, c.dir)) == survivor })
 	c.send()
-	up := commandtest.MustRun(t, "dev", "up", "--dir", c.dir)
-	var s map[string]int
-	commandtest.Eventually(t, "every node answers", func() bool { s = roles(statusOf(t, c.dir)); return s["silent"] == 0 })
-	if s["leader"] != 1 || s["waiting"] != 2 {
-		t.Errorf("up after the recovery: %v", s)
-	}
-	for _, id := range lost {
-		if !strings.Contains(up, "raftmq raft rejoin "+id+" --dir "+c.dir) {
-			t.Errorf("up does not say how %s comes back: %s", id, up)
-		}
+	commandtest.MustRun(t, "dev", "up", "--dir", c.dir)
+	commandtest.Eventually(t, "the others vote again without a command", func() bool {
+		rows := peersOf(t, c.dir)
+		return len(rows) == 3 && rows[0].Voter && rows[1].Voter && rows[2].Voter
+	})
+	for _, id := range lost { // as the scripts of earlier releases do
 		commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
 	}
 	c.whole()
