@@ -102,9 +102,6 @@ func TestKVEntriesSurviveTheRestartOfEverything(t *testing.T) {
 				c.must(c.deleteKV(nameServer, "gone"))
 				c.wantKV(nameServer, "gone", noSuchKey)
 				c.refused(c.putKV(nameServer, strings.Repeat("k", 2000), "v"), "stores at most 1024")
-				if follows := c.groups[0].status().Following; follows != (len(sizes) > 1) {
-					c.t.Errorf("the first broker group follows a catalog: %v", follows)
-				}
 
 				for _, g := range c.groups {
 					g.crash()

@@ -29,13 +29,20 @@ func (g *group) snapshot() (revert func()) {
 	return func() {
 		g.crash()
 		g.members[0].Node.Storage = disk
-		g.c.run(3 * time.Minute) // a NameServer would refuse older topics in the term that it knows
 	}
 }
 
 // losses are the ways in which a catalog group loses changes. Each returns a function that loses the later ones.
 var losses = map[string]func(g *group) (lose func()){
-	"reverted": (*group).snapshot,
+	"reverted": func(g *group) func() {
+		revert := g.snapshot()
+		return func() {
+			revert()
+			g.boot() // to use up the lost term, in which the NameServer refuses older topics
+			g.Leader()
+			g.crash()
+		}
+	},
 	"recovered": func(g *group) func() {
 		revert := g.snapshot()
 		return func() { revert(); g.recover() }
