@@ -53,8 +53,8 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 		return refuseStatic(h.Topic, "the brokers manage the queues of retry and dead-letter topics")
 	case old != nil && !was.IsStatic():
 		return refuseStatic(h.Topic, "an ordinary topic of that name exists; delete it first")
-	case mapping.LeadingHosted() < mapping.Queues && a.State.CatalogCopy().Position().Epoch == "":
-		return refuseStatic(h.Topic, "it spans several broker groups, but "+a.brokerName+" does not follow a cluster catalog; run raftmq cluster adopt")
+	case mapping.LeadingHosted() < mapping.Queues && a.catalog.IsAlone():
+		return refuseStatic(h.Topic, "it spans several broker groups, but "+a.brokerName+" does not follow a cluster catalog with them; run raftmq cluster adopt")
 	case old != nil:
 		if err := mapping.CheckFollows(was); err != nil {
 			return refuseStatic(h.Topic, err.Error())

@@ -20,6 +20,11 @@ func (c *Catalog) ClusterID() identity.ClusterID {
 	return catalogserver.ClusterIn(c.deps.State.CatalogCopy()).ID
 }
 
+// IsAlone reports whether the broker group shares no catalog with another, so that nothing coordinates their queues.
+func (c *Catalog) IsAlone() bool {
+	return c.position().Epoch == "" || c.holdsCatalog() && len(c.deps.State.Catalog().Records(catalogserver.KindBrokerGroup)) == 1
+}
+
 // hasIdentity reports whether the broker group has the feature level for a cluster id and a full copy.
 func (c *Catalog) hasIdentity() bool { return c.deps.State.FeatureLevel() >= state.LevelSafeguards }
 

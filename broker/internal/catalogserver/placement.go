@@ -123,7 +123,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	}
 	for _, group := range p.Names() {
 		if s.state.Catalog().Get(BrokerGroupKey(group)) == nil && s.stateOf(group) != placement.Retired {
-			return nil, invalid("broker group %.64s does not follow the cluster catalog", group)
+			return nil, invalid("broker group %.64s does not follow the cluster catalog; run raftmq cluster adopt", group)
 		}
 	}
 	for group := range held {

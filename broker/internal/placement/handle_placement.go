@@ -189,7 +189,7 @@ func (h *handler) change(r *rpc.Request) error {
 func (h *handler) fixLayout(r *rpc.Request) error {
 	t := h.State.Topic(topicOf(r))
 	brokerGroups, _ := r.Ext.Get(placement.FieldBrokerGroups)
-	switch alone := h.Catalog.Group() == ""; {
+	switch alone := h.Catalog.IsAlone(); {
 	case t == nil:
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
 	case !litetopic.IsParent(t.Attributes):
