@@ -19,6 +19,14 @@ import (
 // levelOfCommands is the last feature level at which commands take the steps.
 const levelOfCommands = state.LevelSafeguards - 1
 
+// runAtLevel limits the feature level of the members that start from now on. 0 is no limit.
+func (c *cluster) runAtLevel(level uint32) {
+	c.Configure = func(o *broker.Options) {
+		c.configureMember(o)
+		o.FeatureLevelMax, o.Raft.Level = level, level
+	}
+}
+
 // simulateOperations is simulateMinutes for any members and feature level, and is not short.
 func simulateOperations(t *testing.T, sizes []int, level uint32, test func(c *cluster, op placement.Cluster)) {
 	if race.Enabled || testing.Short() {
@@ -26,10 +34,7 @@ func simulateOperations(t *testing.T, sizes []int, level uint32, test func(c *cl
 	}
 	simulate(t, sizes, func(c *cluster) {
 		c.Patience = 3 * time.Minute
-		c.Configure = func(o *broker.Options) {
-			c.configureMember(o)
-			o.FeatureLevelMax = level
-		}
+		c.runAtLevel(level)
 		c.start(c.groups...)
 		test(c, c.operator("", "", nil))
 	})
@@ -165,7 +170,7 @@ func TestAnUpgradeCompletesAResizeButNoRetirement(t *testing.T) {
 		if records := c.groups[0].state().Catalog().Records("operation"); len(records) > 0 {
 			c.t.Errorf("the catalog has %v before the upgrade", records[0])
 		}
-		c.Configure = c.configureMember
+		c.runAtLevel(0)
 		for _, g := range c.groups {
 			g.crash()
 			c.start(g)

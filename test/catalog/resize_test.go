@@ -18,10 +18,15 @@ func named(groups ...string) placement.Selection { return placement.Selection{Na
 
 // simulateMinutes is simulate for tests that take minutes of virtual time. The broker groups have one member each and are started.
 func simulateMinutes(t *testing.T, groups int, test func(c *cluster, op placement.Cluster)) {
+	simulateMinutesAt(t, groups, 0, test)
+}
+
+func simulateMinutesAt(t *testing.T, groups int, level uint32, test func(c *cluster, op placement.Cluster)) {
 	if race.Enabled {
 		t.Skip("too slow with the race detector")
 	}
 	simulate(t, slices.Repeat([]int{1}, groups), func(c *cluster) {
+		c.runAtLevel(level)
 		c.start(c.groups...)
 		test(c, c.operator("", "", nil))
 	})
@@ -41,7 +46,11 @@ func TestAResizeKeepsTheOrderOfEachKey(t *testing.T) {
 			if len(groups) > 1 && testing.Short() {
 				t.Skip("the other tests have several broker groups")
 			}
-			simulateMinutes(t, len(groups), func(c *cluster, op placement.Cluster) {
+			var level uint32
+			if len(groups) == 1 {
+				level = levelOfCommands // later, every cluster has a catalog
+			}
+			simulateMinutesAt(t, len(groups), level, func(c *cluster, op placement.Cluster) {
 				c.createTopic(op, orders, int32(12/len(groups)), false, groups...)
 				load := c.startOrderedLoad(slowLag)
 				c.run(20 * time.Second)
@@ -132,7 +141,7 @@ func TestAResizeWaitsForPoppedMessages(t *testing.T) {
 }
 
 func TestAResizeThatTimesOutIsCancelled(t *testing.T) {
-	simulateOperations(t, []int{1, 1, 1}, levelOfCommands, func(c *cluster, op placement.Cluster) {
+	simulateMinutesAt(t, 3, levelOfCommands, func(c *cluster, op placement.Cluster) {
 		g0, g1 := c.groups[0], c.groups[1]
 		c.createTopic(op, orders, 2, false, "g0", "g1")
 		r := newResizer(op)
@@ -235,6 +244,7 @@ func TestTopicsArePlacedAndExpanded(t *testing.T) {
 func TestPlacementNeedsTheCatalogAndThisRelease(t *testing.T) {
 	simulate(t, []int{1, 1}, func(c *cluster) {
 		c.groups[1].alone = true
+		c.runAtLevel(levelOfCommands)
 		c.start(c.groups...)
 		op := c.operator("", "", nil)
 		c.createTopic(op, orders, 1, false)

@@ -146,6 +146,7 @@ func search(full bool) []phase {
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
 		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories", args: "-histories " + seeds(100)}},
+		{name: "large-cluster", tests: &goTest{flags: "-timeout 30m -run TestADeadNodeOfALargeCluster", packages: "./cmd/internal/agent", args: "-groups 100 -nodes 30"}},
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories " + seeds(50)}},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},

@@ -194,8 +194,15 @@ func (h *history) retireGroup() {
 		err = h.try("%s --discard-history=%t", retire, discards)
 	}
 	if err != nil {
-		h.must("cluster retire-group %s --cancel", group)
-		return
+		h.insist(func() error {
+			if err = h.try("cluster retire-group %s --cancel", group); err != nil && !strings.Contains(err.Error(), "which is final") {
+				return err
+			}
+			return nil
+		})
+		if err == nil { // otherwise the brokers have completed it meanwhile
+			return
+		}
 	}
 	h.groups = without(h.groups, group)
 	h.config.Brokers = slices.DeleteFunc(slices.Clone(h.config.Brokers), func(g config.Broker) bool { return g.Name == group })

@@ -66,7 +66,8 @@ func (r *Retirer) look(ctx context.Context) (s *survey, via string, retired bool
 
 // RemarkCatalogGroup says why the catalog group cannot be retired, and what to do.
 func RemarkCatalogGroup(group string) string {
-	return "broker group " + group + " holds the cluster catalog; move that first: put another broker group at the top of the cluster file, restart all nodes, and run raftmq cluster adopt"
+	return "broker group " + group + " holds the cluster catalog; move that first: put another broker group at the top of the cluster file, " +
+		"and restart all nodes; below feature level 13, also run raftmq cluster adopt"
 }
 
 // RemarkStaticTopic says why a broker group that hosts a part of a static topic cannot be retired, and what to do.
