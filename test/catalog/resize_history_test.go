@@ -5,13 +5,14 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/simcluster"
 )
 
 var resizes = flag.Int("resizes", 0, "how many histories TestResizeHistories runs")
@@ -26,6 +27,7 @@ type resizeHistory struct {
 	steps chan struct{}
 	fixed bool // the topic has a fixed layout, so a whole broker group may be down
 	log   []string
+	seen  atomic.Uint64 // the revision of the last step that was signalled
 }
 
 func TestResizeHistories(t *testing.T) {
@@ -50,16 +52,10 @@ func TestResizeHistories(t *testing.T) {
 }
 
 func (h *resizeHistory) play() {
-	h.Configure = func(o *broker.Options) { // the catalog's leader replicates the operation with each step
-		h.configureMember(o)
-		if dial := o.Raft.Dial; o.Name == "g0" {
-			o.Raft.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-				conn, err := dial(ctx, addr)
-				if err != nil {
-					return nil, err
-				}
-				return watchedConn{conn, h.steps}, nil
-			}
+	h.OnBoot = func(p *simcluster.Process) {
+		slowSyncs(p)
+		if slices.ContainsFunc(h.groups[0].members, func(m *member) bool { return m.Node == p.Node }) {
+			p.Go(func(ctx context.Context) { h.signalSteps(ctx, p) })
 		}
 	}
 	h.start(h.groups...)
@@ -86,6 +82,26 @@ func (h *resizeHistory) play() {
 	h.t.Logf("%d messages, %d keys moved, %d faults", total, moved, strings.Count(strings.Join(h.log, "\n"), "fault: "))
 	if moved == 0 {
 		h.t.Error("the history has tested nothing")
+	}
+}
+
+// signalSteps signals each step that a member of the catalog group is the first to apply.
+func (h *resizeHistory) signalSteps(ctx context.Context, p *simcluster.Process) {
+	for ; ctx.Err() == nil; pass(ctx, 10*step) {
+		b, _ := p.Broker("g0")
+		if b == nil || b.State() == nil {
+			continue
+		}
+		seen := h.seen.Load()
+		_, changes := b.State().Catalog().Changes(seen)
+		for _, rec := range changes {
+			if (rec.Kind == "topic" || rec.Kind == "setting") && h.seen.CompareAndSwap(seen, rec.Revision) {
+				select {
+				case h.steps <- struct{}{}:
+				default:
+				}
+			}
+		}
 	}
 }
 
