@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"syscall"
 	"time"
-	"unsafe"
 
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -46,16 +46,38 @@ func bareACK(from, to netip.AddrPort) []byte {
 	return packet
 }
 
-// Reset disconnects the socket, see AF_UNSPEC in connect(2). Closing it would not wake a server that watches the
-// descriptor with epoll. IP_TRANSPARENT lets the reset leave even if the address is gone already.
+// Reset leaves the descriptor open, because closing it would not wake a server that watches it with epoll. On a kernel
+// without CONFIG_INET_DIAG_DESTROY, the server reads the end of the stream instead, and closes the connection itself.
 func (l *link) Reset(conn net.Conn) {
-	control(conn, func(fd uintptr) {
-		unix.SetsockoptInt(int(fd), unix.SOL_IP, unix.IP_TRANSPARENT, 1)
-		nowhere := unix.RawSockaddr{Family: unix.AF_UNSPEC}
-		if _, _, failed := unix.Syscall(unix.SYS_CONNECT, fd, uintptr(unsafe.Pointer(&nowhere)), unsafe.Sizeof(nowhere)); failed != 0 {
-			unix.Shutdown(int(fd), unix.SHUT_RDWR)
+	control(conn, func(descriptor uintptr) {
+		fd := int(descriptor)
+		unix.SetsockoptInt(fd, unix.SOL_IP, unix.IP_TRANSPARENT, 1) // the reset may leave after the address is gone
+		if destroy(fd, conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr)) != nil {
+			unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+			unix.Shutdown(fd, unix.SHUT_RD)
 		}
 	})
+}
+
+// destroy aborts a connection as ss --kill does. Unlike netlink.SocketDestroy it names the socket's cookie: the addresses
+// of a connection that has just ended would match the listener.
+func destroy(fd int, local, client *net.TCPAddr) error {
+	cookie, err := unix.GetsockoptUint64(fd, unix.SOL_SOCKET, unix.SO_COOKIE)
+	if err != nil {
+		return err
+	}
+	body := make([]byte, 56) // struct inet_diag_req_v2 of sock_diag(7)
+	body[0], body[1] = unix.AF_INET, unix.IPPROTO_TCP
+	binary.BigEndian.PutUint16(body[8:], uint16(local.Port))
+	binary.BigEndian.PutUint16(body[10:], uint16(client.Port))
+	copy(body[12:], local.IP.To4())
+	copy(body[28:], client.IP.To4())
+	binary.NativeEndian.PutUint32(body[48:], uint32(cookie))
+	binary.NativeEndian.PutUint32(body[52:], uint32(cookie>>32))
+	request := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
+	request.AddRawData(body)
+	_, err = request.Execute(unix.NETLINK_INET_DIAG, 0)
+	return err
 }
 
 func (l *link) IsClosed(conn net.Conn) bool { return !control(conn, func(uintptr) {}) }
