@@ -29,13 +29,13 @@ func (n *Node) Supersede(lineage, toldBy string) bool {
 	return true
 }
 
-// recoveredLineage returns a lineage above all that the survivor knows.
-func (s *Survivor) recoveredLineage() hexUUID {
-	origin := ids.Recovered
-	if s.Copy {
+// recoveredLineage returns a lineage above the member's own, and above its successor if it has one.
+func (id *identity) recoveredLineage(successor string) hexUUID {
+	own, origin := ids.Lineage(id.lineage()), ids.Recovered
+	if id.Recovering && own.Origin() == ids.Copied { // it has never run, so nothing else records that it is a copy
 		origin = ids.Copied
 	}
-	return hexUUID(ids.ParseLineage(cmp.Or(s.Successor, s.Lineage)).Successor(origin, time.Now()))
+	return hexUUID(cmp.Or(ids.ParseLineage(successor), own).Successor(origin, time.Now()))
 }
 
 // restoredLineage returns the lineage of a group that is restored from a backup of the lineage source.

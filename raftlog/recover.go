@@ -27,10 +27,8 @@ type Survivor struct {
 	LastIndex    offset.Index
 	LastTerm     offset.Term
 	LastAppended time.Time
-	// Lineage is the member's. Successor is the one that has replaced it, or "" (see Node.Supersede).
-	Lineage, Successor string
-	// Copy, set before Recover, is as in BackupReader.
-	Copy bool
+	// Successor is the lineage that has replaced the member's, or "" (see Node.Supersede).
+	Successor string
 
 	dir   *directory
 	close sync.Once
@@ -48,7 +46,7 @@ func OpenSurvivor(o Options) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Survivor{dir: dir, Lineage: dir.lineage().String(), Successor: successor}
+	s := &Survivor{dir: dir, Successor: successor}
 	if err := s.look(&o); err != nil {
 		dir.Close()
 		return nil, err
@@ -91,7 +89,7 @@ func (s *Survivor) look(o *Options) error {
 // members can no longer talk to it with their present directories; they come back as new instances.
 func (s *Survivor) Recover() error {
 	err := s.dir.update(func(id *identity) error {
-		id.Lineage, id.Recovering, id.KeepOffsets = s.recoveredLineage(), true, false
+		id.Lineage, id.Recovering, id.KeepOffsets = id.recoveredLineage(s.Successor), true, false
 		id.Founding, id.Founders = false, nil // a group that was about to be founded has this member alone, too
 		return nil
 	})

@@ -142,3 +142,12 @@ func TestASupersededMemberCanBeRecovered(t *testing.T) {
 		}
 	})
 }
+
+func TestACopyThatHasNeverRunStaysACopy(t *testing.T) {
+	for pending, want := range map[bool]ids.Origin{true: ids.Copied, false: ids.Recovered} {
+		id := identity{Lineage: restoredLineage("", true), Recovering: pending}
+		if got := ids.Lineage(id.recoveredLineage("")).Origin(); got != want {
+			t.Errorf("with Recovering = %v, the origin is %d, want %d", pending, got, want)
+		}
+	}
+}

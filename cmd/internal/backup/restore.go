@@ -303,7 +303,8 @@ func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.
 		}
 	}
 	for _, m := range f.Members {
-		if m.Group == g.Name && m.Recovered {
+		p := g.Peer(m.Node) // the original, on other machines, may answer too
+		if m.Group == g.Name && m.Recovered && p != nil && (m.Admin == c.DialAdmin(p.ID) || m.Address == p.Client) {
 			return command.Usagef("%s of %s is running and has data; a backup can only be restored into an empty broker group. Nothing was changed", m.Node, g.Name)
 		}
 	}

@@ -262,7 +262,4 @@ func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, re
 	for _, g := range restored {
 		fmt.Fprintf(out, "start all nodes of %s now: %s\n", g.Name, strings.Join(nodesOf(g), ", "))
 	}
-	if len(restored) > 0 && len(c.Brokers) > 1 {
-		fmt.Fprintln(out, "if raftmq cluster status then asks for it, run raftmq cluster adopt")
-	}
 }

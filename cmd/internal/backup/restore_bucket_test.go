@@ -156,7 +156,7 @@ func TestRestoreFromBucket(t *testing.T) {
 	c.restore("--from-bucket", 3, "restored g0 up to 2000-01-01T00:00:", filepath.Base(chunk), "damaged", "--skip-damaged", "run the command again")
 	c.must(os.WriteFile(chunk, intact, 0o600))
 	c.restore("--from-bucket --keep-offsets", 2, "other flags")
-	c.restore("--from-bucket", 0, "already restored g0", "\nrestored g1", "as owner 2", "raftmq cluster adopt")
+	c.restore("--from-bucket", 0, "already restored g0", "\nrestored g1", "as owner 2", "start all nodes of g1")
 	var results bucketResults
 	c.must(json.Unmarshal([]byte(c.restore("--from-bucket -o json", 0).Stdout), &results))
 	if len(results.Restored) != 2 || results.Restored[1].Owner != 2 || results.Restored[1].LastAppended.IsZero() {

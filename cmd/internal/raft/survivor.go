@@ -37,10 +37,6 @@ func openSurvivor(cmd *cobra.Command, m *localMember) (*survivor, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", m.group.Name, err)
 	}
-	// A copy that no cluster has admitted still has the original's cluster id, and must not become its successor.
-	l := m.config.Layout()
-	admitted := l != nil && l.Group(m.group.Name) != nil && l.Group(m.group.Name).Lineage == s.Lineage
-	s.Copy = !admitted && identity.ParseLineage(s.Lineage).Origin() == identity.Copied
 	return &survivor{m, s}, nil
 }
 
