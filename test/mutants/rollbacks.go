@@ -9,7 +9,7 @@ var rollbackMutants = []mutant{
 	},
 	{
 		name: "recovery-reuses-offsets", what: "a recovered group does not renumber its queues",
-		file: "raftlog/recover.go", is: "newUUID(), true, false", becomes: "newUUID(), true, true",
+		file: "raftlog/recover.go", is: "id.recoveredLineage(s.Successor), true, false", becomes: "id.recoveredLineage(s.Successor), true, true",
 		pkg: simTests, test: "TestRestores",
 	},
 	{

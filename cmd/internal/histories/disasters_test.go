@@ -235,7 +235,7 @@ func (h *history) copyFromFiles() {
 	h.useCopy(s, list)
 }
 
-// copyOfOneGroup restores a broker group on spare machines, with a file that still has production's catalog group.
+// copyOfOneGroup restores a broker group on a spare machine, with a file that still has production's catalog group.
 func (h *history) copyOfOneGroup() {
 	group := h.otherGroup()
 	s, catalog := h.spareSite(), h.config.Brokers[0]
@@ -245,6 +245,7 @@ func (h *history) copyOfOneGroup() {
 	}
 	copied := s.config.Brokers[0]
 	copied.Name, catalog.Raft.PreferredLeader = group, ""
+	copied.Peers, s.nodes = copied.Peers[:1], s.nodes[:1] // empty nodes would find production, and refuse to start
 	s.config.Brokers = []config.Broker{catalog, copied}
 	s.config.Tier = config.Default().Tier
 	s.mustOn(s.nodes[0], "backup restore %s", h.backUp()[group])
