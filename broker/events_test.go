@@ -119,6 +119,7 @@ func TestEachCauseLeavesOneEvent(t *testing.T) {
 		"it is stopped": {func(g *testGroup, leader int) { g.stop(leader) }, []string{"old stopped", "new election cause=stopped former=old"}, 0},
 		"it is restarted": {func(g *testGroup, leader int) {
 			g.stop(leader)
+			g.pass(100 * time.Millisecond) // else the election and the start can fall into one virtual instant
 			g.start(leader)
 		}, []string{"old stopped", "new election cause=stopped former=old", "old started after=stop"}, 0},
 		"it is drained": {func(g *testGroup, leader int) {

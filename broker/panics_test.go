@@ -26,6 +26,13 @@ func (p panics) Rules() []rpc.Rule {
 	return rows
 }
 
+// Lead keeps the handler's leader task, because admin requests reach their handlers only after a sync with the catalog.
+func (p panics) Lead(ctx context.Context) {
+	if task, ok := p.Handler.(rpc.LeaderTask); ok {
+		task.Lead(ctx)
+	}
+}
+
 // panicking makes every handler panic of the members that start during the test.
 func panicking(t *testing.T) {
 	whole := features
