@@ -27,6 +27,7 @@ table() {
   fi
   local setup epoch=$EPOCHSECONDS goals=false
   for setup in ${setups//,/ }; do
+    while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do sleep 1; done # with less than a core each, they hold needless elections
     FAILOVER_EPOCH=$epoch unshare --net --pid --mount-proc --kill-child \
       "$0" "$@" setups="$setup" raftmq="$raftmq" dir="$dir/$setup" journals="$journals" &
     pids[$setup]=$! epoch=$((epoch + poll / 3)) # their faults do not coincide
@@ -41,7 +42,7 @@ table() {
 measure() {
   local setup=$1 epoch=$2 turn=0 trial fault member
   [ $$ = 1 ] || { echo "FAILOVER_EPOCH is only for the namespaces that this script creates" >&2; exit 2; }
-  export GOMAXPROCS=1 # about 35 processes share the machine
+  export GOMAXPROCS=1 # a dozen processes share a core
   start_cluster
   start_clients
   for ((trial = 0; trial < count; trial++)); do
