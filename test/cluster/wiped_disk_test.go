@@ -24,6 +24,7 @@ func TestAWipedNodeRepairsItself(t *testing.T) {
 	t.Parallel()
 	c := newInitCluster(t, Options{Members: 3, FS: "ext4", DiskBytes: 512 << 20})
 	app := startFillRun(c)
+	c.retry("every broker group accepts sends", app.sendToAllGroups) // the consumer does not retry a slow first request
 	app.ask("start")
 	for app.acknowledged < 8*sendsPerRound {
 		c.retry("every broker group accepts sends", app.sendToAllGroups)
