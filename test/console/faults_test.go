@@ -31,6 +31,20 @@ func TestFindingsAboutMissingNodes(t *testing.T) {
 	p.showsFinding("lost_directory", lost.name+" runs with an empty data directory", "raftmq raft rejoin "+lost.name)
 	p.showsFinding("not_serving", lost.name+" is running but not serving")
 	p.showsFinding("unregistered", nodes[0].name+" leads g but is not registered")
+
+	// These members have no agent that would repair one.
+	p.press("Nodes")
+	p.press("Rejoin")
+	p.confirm("Rejoin")
+	eventually(t, func() error {
+		st := lost.broker.Status().Raft
+		for _, m := range st.Members {
+			if m.ID == st.Self && m.Voter && len(st.Members) == len(nodes) {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s has not replaced its old instance: %v", st.Self, st.Members)
+	})
 }
 
 func TestFindingsAboutMembership(t *testing.T) {

@@ -140,6 +140,14 @@ func (c *faultyCluster) start(n *faultyNode) {
 			}
 			return all
 		},
+		AddressesOf: func(_, node string) (raft, client string) {
+			for _, other := range c.nodes {
+				if other.name == node {
+					raft = other.raft
+				}
+			}
+			return raft, ""
+		},
 		PeersOf: func(group string) (all []string) {
 			for _, other := range c.nodes {
 				if other.group == group {

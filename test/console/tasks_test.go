@@ -148,12 +148,9 @@ func TestTasks(t *testing.T) {
 				t.Fatal(err)
 			}
 			cluster.must(t, "dev", "start", lost.ID, "--dir", cluster.dir)
-			w.showsFinding("lost_directory", lost.ID+" runs with an empty data directory") // the cluster sees it, not the person
-			w.click("Nodes")
-			w.click("Rejoin")
-			w.click("Rejoin")
+			w.click("Nodes") // to watch: the cluster replaces the member by itself
 			w.timed(func() {
-				w.holds(`!document.querySelector("dialog") && [...document.querySelectorAll(".role")].every(r => /Leader|Follower/.test(r.textContent))`)
+				w.holds(`document.querySelectorAll(".role").length >= 3 && [...document.querySelectorAll(".role")].every(r => /Leader|Follower/.test(r.textContent))`)
 			})
 		}},
 		{"Who sends to a topic?", func(w *walk) {
