@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/namesrv"
@@ -129,7 +130,8 @@ func mkdir(t testing.TB, parent, name string) string {
 
 func (c *testCluster) options(n *testNode, token string, secret []byte, groups []string) Options {
 	return Options{
-		Listener: n.admin, Brokers: []Member{n.broker}, Token: token, PeerSecrets: [][]byte{secret}, Drainer: &switched{}, Pprof: true,
+		Listener: n.admin, Brokers: []Member{n.broker}, Token: token, PeerSecrets: [][]byte{secret}, Layout: func() *layout.Layout { return &layout.Layout{} },
+		Drainer: &switched{}, Pprof: true,
 		Groups:   func() []string { return groups },
 		Settings: func() []Setting { return []Setting{{Key: "node", Value: n.name}} },
 		Reload:   func() (Reloaded, error) { c.reloads.Add(1); return Reloaded{}, nil },

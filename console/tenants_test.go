@@ -66,6 +66,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		{"GET /v1/configurations", "/v1/configurations", "", denied, `"value":"` + other.name},
 		{"GET /v1/watch", "/v1/watch?path=/v1/groups/g/topics/payroll/messages", "", filtered, bodyOfB},
 		{"GET /v1/drain", "/v1/drain", "", denied, `"safe"`},
+		{"GET /v1/layout", "/v1/layout", "", denied, `"nodes"`},
 		{"GET /v1/goroutines", "/v1/goroutines", "", denied, "goroutine"},
 		{"GET /debug/pprof/", "/debug/pprof/heap?debug=1", "", denied, "heap profile"},
 		{"GET /debug/pprof/profile", "/debug/pprof/profile?seconds=1", "", denied, ""},

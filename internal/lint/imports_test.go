@@ -31,7 +31,7 @@ var arrows = map[string][]string{
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},
 	"cmd/internal/commandtest":   {"cmd/internal/command", "cmd/internal/dev", "config", "internal/vfs", "internal/wait"},
-	"cmd/internal/dev":           {"config", "console", "internal/vfs", "internal/wait", "cmd/internal/osproc"},
+	"cmd/internal/dev":           {"internal/nodes/layout", "config", "console", "internal/vfs", "internal/wait", "cmd/internal/osproc"},
 	"cmd/internal/contextcmd":    {"cmd/internal/command"},
 	"cmd/internal/group":         {"internal/admin/lightadmin", "internal/priority", "cmd/internal/command", "internal/admin", "internal/when", "client", "remoting/protocol", "remoting/message", "internal/offset"},
 	"cmd/internal/access":        {"cmd/internal/command", "internal/admin", "broker", "broker/access", "client", "config", "console", "remoting/protocol"},

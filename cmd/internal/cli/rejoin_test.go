@@ -246,10 +246,13 @@ func TestARemovedMemberComesBack(t *testing.T) {
 	id := commandtest.AwaitLeader(t, c.dir)
 	commandtest.MustRun(t, "raft", "remove-peer", id, "--dir", c.dir)
 	commandtest.MustRun(t, "raft", "boundary", "--dir", c.dir)
+	commandtest.Eventually(t, "its data is set aside", func() bool { return len(c.aside()) == 1 })
 	commandtest.MustRun(t, "dev", "down", "--dir", c.dir)
 	if up := commandtest.MustRun(t, "dev", "up", "--dir", c.dir); !strings.Contains(up, "raftmq raft rejoin "+id+" --dir "+c.dir) {
 		t.Errorf("up does not say how %s comes back: %s", id, up)
 	}
+	commandtest.MustRun(t, "dev", "down", "--dir", c.dir) // while that node waits to be admitted
+	commandtest.MustRun(t, "dev", "up", "--dir", c.dir)
 	commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
 	c.whole()
 }

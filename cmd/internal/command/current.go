@@ -62,7 +62,7 @@ func newestLayout(ctx context.Context, c *config.Loaded, as *console.Credentials
 			defer mu.Unlock()
 			if isOurs && (newest == nil || l.Version > newest.Version) {
 				newest = l
-				time.AfterFunc(stragglerWait, cancel)
+				AfterFunc(ctx, stragglerWait, cancel)
 			}
 			if answered = true; isOurs {
 				from = append(from, port)

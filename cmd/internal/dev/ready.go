@@ -121,7 +121,7 @@ func (r readiness) recovered(ctx context.Context, id string) bool {
 	found := false
 	for _, n := range r.cluster.Status(ctx).Nodes {
 		if n.ID == id {
-			if n.View == nil || !n.View.Recovered && n.Role != "waiting" && n.Failure() == "" {
+			if n.Role != "waiting" && (n.View == nil || !n.View.Recovered && n.Failure() == "") {
 				return false
 			}
 			found = true

@@ -3,10 +3,13 @@ package dev
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
 
 // localTimeout bounds a question to a node on this machine: one that is frozen should not hold up the others for long.
@@ -70,7 +73,12 @@ func (d *Cluster) Status(ctx context.Context) Status {
 	}
 	var wg sync.WaitGroup
 	for i := range s.Nodes {
-		wg.Go(func() { d.ask(ctx, &s.Nodes[i]) })
+		wg.Go(func() {
+			n := &s.Nodes[i]
+			if d.ask(ctx, n); n.Alive && n.View == nil && d.isRemoved(n) {
+				n.Role, n.NonMember = "waiting", true
+			}
+		})
 	}
 	wg.Wait()
 	if len(d.Config.Brokers) == 1 {
@@ -79,6 +87,13 @@ func (d *Cluster) Status(ctx context.Context) Status {
 		}
 	}
 	return s
+}
+
+// isRemoved reports whether a node has stopped its member after raft remove-peer.
+func (d *Cluster) isRemoved(n *Node) bool {
+	text, _ := os.ReadFile(filepath.Join(d.Config.NodeDir(n.ID), layout.FileName)) // it may have none
+	l, err := layout.Decode(text)
+	return err == nil && l.HasForgotten(n.Group, n.ID)
 }
 
 func (d *Cluster) ask(ctx context.Context, n *Node) {
