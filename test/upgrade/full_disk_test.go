@@ -113,7 +113,7 @@ func startOnSmallDisks(t *testing.T, old *release, sizes ...int) *smallGroup {
 	return g
 }
 
-func (g *smallGroup) succeeds(err error) {
+func (g *group) succeeds(err error) {
 	g.t.Helper()
 	if err != nil {
 		g.t.Fatal(err)
