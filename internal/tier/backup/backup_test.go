@@ -159,7 +159,7 @@ func TestPrune(t *testing.T) {
 func TestFormatPageListsTheManifest(t *testing.T) {
 	var fields, listed []string
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Manifest]()) {
-		fields = append(fields, f.Tag.Get("json"))
+		fields = append(fields, strings.TrimSuffix(f.Tag.Get("json"), ",omitempty"))
 	}
 	for _, row := range formatpage.Rows(t, "../../../docs/format/bucket-backup.md", "Manifest")[1:] {
 		listed = append(listed, strings.Trim(row[0], "`"))
