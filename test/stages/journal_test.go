@@ -63,3 +63,28 @@ func TestTheCampaignSamplesUnlessItIsFull(t *testing.T) {
 		wantAll(t, out.String(), want...)
 	}
 }
+
+func TestCampaignsThatRunOutOfTimeTakeTurns(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct {
+		source, timeIsUpAt, postponed string
+		passed                        bool
+	}{
+		{"a", "two begins", "two three", true},
+		{"b", "three begins", "three one", true},
+		{"c", "three begins", "one two", false}, // three had all the time
+		{"c", "never", "", true},
+	} {
+		p := phase{lanes: 1}
+		for _, name := range []string{"one", "two", "three"} {
+			p.stages = append(p.stages, stage{name: name, script: "true"})
+		}
+		ctx, cancel := context.WithCancelCause(t.Context())
+		r := runner{out: interrupter{step.timeIsUpAt, func() { cancel(errTimeIsUp) }}, logs: dir, journal: &journal{dir, step.source}}
+		results, postponed := r.runWithin(ctx, []phase{p})
+		cancel(nil)
+		if got, passed := strings.Join(postponed, " "), report(io.Discard, results, 0); got != step.postponed || passed != step.passed {
+			t.Errorf("%+v: postponed %q, passed %t", step, got, passed)
+		}
+	}
+}

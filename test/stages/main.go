@@ -19,7 +19,8 @@ import (
 const usage = `usage: go run ./test/stages [-list] [-logs DIR] TARGET [STAGE ...]
 
 TARGET is test, checks, ci (test, then checks) or campaign. With names of stages, only those run. Start it in the project's root.
-An interrupted campaign resumes when it is started again. FULL=1 gives it all mutants and seeds.
+A campaign takes at most MINUTES (default 90), and resumes when it is started again.
+FULL=1 lifts the limit, and adds all mutants, all seeds and the stages of ci with more repetitions.
 
 `
 
@@ -52,9 +53,13 @@ func main() {
 
 func run(phases []phase, logs string, resumable bool) error {
 	var j *journal
+	var budget time.Duration
 	if resumable {
 		source, err := sourceOf(".")
 		if err = errors.Join(err, os.MkdirAll(journalDir, 0o755)); err != nil {
+			return err
+		}
+		if budget, err = campaignBudget(); err != nil {
 			return err
 		}
 		j, logs = &journal{journalDir, source}, cmp.Or(logs, journalDir)
@@ -74,7 +79,17 @@ func run(phases []phase, logs string, resumable bool) error {
 	}
 
 	r := runner{out: os.Stdout, logs: logs, began: time.Now(), journal: j}
-	results := r.runPhases(ctx, phases)
+	var results []result
+	if budget == 0 {
+		results = r.runPhases(ctx, phases)
+	} else {
+		limited, cancel := context.WithTimeoutCause(ctx, budget, errTimeIsUp)
+		defer cancel()
+		var postponed []string
+		if results, postponed = r.runWithin(limited, phases); len(postponed) > 0 {
+			defer fmt.Printf("\nNOT RUN for lack of time, and first in the next campaign: %s\n", strings.Join(postponed, " "))
+		}
+	}
 	killProcessesOf(program)
 	if !report(os.Stdout, results, time.Since(r.began)) {
 		return fmt.Errorf("the whole output of each stage is in %s", logs)

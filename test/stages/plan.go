@@ -19,7 +19,9 @@ func plan(target string, names []string) ([]phase, error) {
 	case "ci":
 		phases = slices.Concat(quick(), checks(false))
 	case "campaign":
-		phases = slices.Concat(quick(), checks(true), search(os.Getenv("FULL") == "1"))
+		if phases = search(isFull()); isFull() || len(names) > 0 {
+			phases = slices.Concat(quick(), checks(true), phases)
+		}
 	default:
 		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci or campaign", target)
 	}
@@ -29,6 +31,9 @@ func plan(target string, names []string) ([]phase, error) {
 	}
 	return only(phases, names)
 }
+
+// isFull reports whether the campaign runs everything, however long that takes.
+func isFull() bool { return os.Getenv("FULL") == "1" }
 
 func only(phases []phase, names []string) ([]phase, error) {
 	var known []string
@@ -74,6 +79,7 @@ func checks(campaign bool) []phase {
 		{name: "clients", script: "scripts/clients.sh"},
 		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
+		{name: "fuzz-wire", script: "scripts/fuzz.sh 3 '^./remoting'"},
 		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
@@ -91,7 +97,7 @@ func checks(campaign bool) []phase {
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
 		{name: "lint", script: "scripts/form.sh" + pick("", " -all-releases")},
-		{name: "sim", script: pick("HISTORIES=11 CUTS=48 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=0 ", "") + "scripts/sim.sh"},
+		{name: "sim", script: pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 		{name: "cross", script: "scripts/cross.sh"},
 		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
@@ -104,12 +110,14 @@ func checks(campaign bool) []phase {
 // with fresh seeds, and shows that the tests find the known ones.
 // Unless full is set, it takes a sample of the seeds and the mutants.
 func search(full bool) []phase {
-	divisor, hours, mutants := 5, "0", " -sample 40"
+	divisor, hours, round, mutants := 5, "0", "PERCENT=20 PARTS='cluster sim sweeps' ", " -sample 40"
 	if full {
-		divisor, hours, mutants = 1, "1", ""
+		divisor, hours, round, mutants = 1, "1", "", ""
 	}
 	seeds := func(all int) string { return fmt.Sprint(max(all/divisor, 1)) }
 	return []phase{{lanes: 1, stages: []stage{
+		{name: "rounds", script: round + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
+		{name: "mutants", script: "scripts/mutants.sh" + mutants},
 		{name: "latency", script: "scripts/availability.sh 5"},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
 		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
@@ -140,9 +148,7 @@ func search(full bool) []phase {
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 		{name: "light-state", tests: &goTest{flags: "-timeout 20m -run TestTableAgainstModel", packages: "./broker/state/light", args: "-seeds " + seeds(200)}},
-		{name: "fuzz", script: "scripts/fuzz.sh 20"},
+		{name: "fuzz", script: "scripts/fuzz.sh " + seeds(20)},
 		{name: "bucket-size", tests: &goTest{flags: "-timeout 20m -run TestBucketHoldsLittleMore", packages: "./test/tier", args: "-time-scale 60"}},
-		{name: "rounds", script: "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
-		{name: "mutants", script: "scripts/mutants.sh" + mutants},
 	}}}
 }

@@ -78,6 +78,9 @@ func (r runner) runOrRecall(ctx context.Context, s stage, nice int) result {
 		r.announce(s, "ended before the interruption")
 		return res
 	}
+	if ctx.Err() != nil {
+		return result{stage: s, err: context.Cause(ctx), repeat: []string{s.command()}}
+	}
 	res := r.runStage(ctx, s, nice)
 	if ctx.Err() == nil {
 		if err := r.journal.record(res); err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -76,6 +77,11 @@ func (r runner) runStage(ctx context.Context, s stage, nice int) result {
 	if len(res.repeat) == 0 {
 		res.repeat = []string{s.command()}
 	}
+	if errors.Is(context.Cause(ctx), errTimeIsUp) {
+		res.err = errTimeIsUp
+		r.announce(s, "is stopped: "+res.err.Error())
+		return res
+	}
 	r.announce(s, "FAILED: "+res.err.Error())
 	return res
 }
@@ -97,7 +103,7 @@ func execute(ctx context.Context, command string, nice int, log string, out io.W
 	// An interrupt has to reach all processes of the stage. After SIGINT, unlike SIGTERM, "go test" waits for its tests to clean up.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = time.Minute
+	cmd.WaitDelay = stopTime
 	err = cmd.Run()
 	if cmd.ProcessState == nil {
 		return 0, err

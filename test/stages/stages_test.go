@@ -152,6 +152,7 @@ func stageNames(t *testing.T, target string, only ...string) (names []string) {
 }
 
 func TestEachTargetBeginsWithTheSmallerOne(t *testing.T) {
+	t.Setenv("FULL", "1")
 	for _, pair := range [][2]string{{"test", "ci"}, {"ci", "campaign"}} {
 		smaller, larger := stageNames(t, pair[0]), stageNames(t, pair[1])
 		if len(larger) <= len(smaller) || !slices.Equal(smaller, larger[:len(smaller)]) {

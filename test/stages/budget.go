@@ -1,0 +1,59 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// stopTime is how long an interrupted stage may take to clean up.
+const stopTime = time.Minute
+
+var errTimeIsUp = errors.New("the campaign's time is up")
+
+// campaignBudget returns for how long stages may run, or 0 for no limit.
+func campaignBudget() (time.Duration, error) {
+	text := os.Getenv("MINUTES")
+	if text == "" && (isFull() || os.Getenv("HOURS") != "") {
+		return 0, nil
+	}
+	minutes, err := strconv.Atoi(cmp.Or(text, "90"))
+	if err != nil || minutes < 2 {
+		return 0, fmt.Errorf("MINUTES is %q: give a number of at least 2", text)
+	}
+	return time.Duration(minutes)*time.Minute - stopTime, nil
+}
+
+// runWithin is runPhases for a context that may end with errTimeIsUp. In each phase, the stages that passed longest ago
+// go first, so successive campaigns reach all of them. It returns the names of those for which no time was left. A
+// stage fails if it was the first and still did not end.
+func (r runner) runWithin(ctx context.Context, phases []phase) (results []result, postponed []string) {
+	for _, p := range phases {
+		slices.SortStableFunc(p.stages, func(a, b stage) int { return r.journal.passedAt(a).Compare(r.journal.passedAt(b)) })
+	}
+	progressed := false
+	for _, res := range r.runPhases(ctx, phases) {
+		if progressed && errors.Is(res.err, errTimeIsUp) {
+			postponed = append(postponed, res.stage.name)
+			continue
+		}
+		results = append(results, res)
+		progressed = progressed || !res.recalled && res.stage.name != build.name
+	}
+	return results, postponed
+}
+
+// passFile holds the time at which a stage last passed, with any source.
+func (j *journal) passFile(s stage) string { return filepath.Join(j.dir, s.name+".passed") }
+
+func (j *journal) passedAt(s stage) time.Time {
+	text, _ := os.ReadFile(j.passFile(s)) // without it, the stage goes first
+	at, _ := time.Parse(time.RFC3339Nano, string(text))
+	return at
+}
