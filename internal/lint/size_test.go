@@ -18,6 +18,11 @@ func TestPackagesHaveFewLines(t *testing.T) {
 			lines[s.pkg] += strings.Count(s.text, "\n")
 		}
 	}
+	for pkg := range largePackages {
+		if lines[pkg] <= linesMax {
+			t.Errorf("%s has %d lines, which is within the limit of %d: remove its exception", pkg, lines[pkg], linesMax)
+		}
+	}
 	for pkg, n := range lines {
 		if limit := max(linesMax, largePackages[pkg]); n > limit {
 			t.Errorf("%s has %d lines, and the limit is %d: split it by responsibility", pkg, n, limit)

@@ -21,7 +21,7 @@ import (
 
 var (
 	minioProgram = flag.String("minio", "", "absolute path of MinIO's server, for TestMinIO")
-	long         = flag.Bool("long", false, "also run the slow tests, as the campaign does")
+	long         = flag.Bool("long", false, "also run the slow tests, as the full campaign does")
 )
 
 func TestSeaweedFS(t *testing.T) {

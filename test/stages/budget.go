@@ -30,12 +30,12 @@ func campaignBudget() (time.Duration, error) {
 	return time.Duration(minutes)*time.Minute - stopTime, nil
 }
 
-// runWithin is runPhases for a context that may end with errTimeIsUp. In each phase, the stages that passed longest ago
+// runWithin is runPhases for a context that may end with errTimeIsUp. In each phase, the stages that ended longest ago
 // go first, so successive campaigns reach all of them. It returns the names of those for which no time was left. A
-// stage fails if it was the first and still did not end.
+// stage fails if it was the first and still did not end; it then goes last, like any other that had its turn.
 func (r runner) runWithin(ctx context.Context, phases []phase) (results []result, postponed []string) {
 	for _, p := range phases {
-		slices.SortStableFunc(p.stages, func(a, b stage) int { return r.journal.passedAt(a).Compare(r.journal.passedAt(b)) })
+		slices.SortStableFunc(p.stages, func(a, b stage) int { return r.journal.endedAt(a).Compare(r.journal.endedAt(b)) })
 	}
 	progressed := false
 	for _, res := range r.runPhases(ctx, phases) {
@@ -43,17 +43,22 @@ func (r runner) runWithin(ctx context.Context, phases []phase) (results []result
 			postponed = append(postponed, res.stage.name)
 			continue
 		}
+		if errors.Is(res.err, errTimeIsUp) {
+			if err := r.journal.record(res); err != nil {
+				r.announce(res.stage, "is not recorded: "+err.Error())
+			}
+		}
 		results = append(results, res)
 		progressed = progressed || !res.recalled && res.stage.name != build.name
 	}
 	return results, postponed
 }
 
-// passFile holds the time at which a stage last passed, with any source.
-func (j *journal) passFile(s stage) string { return filepath.Join(j.dir, s.name+".passed") }
+// endFile holds the time at which a stage last ended, with any source.
+func (j *journal) endFile(s stage) string { return filepath.Join(j.dir, s.name+".ended") }
 
-func (j *journal) passedAt(s stage) time.Time {
-	text, _ := os.ReadFile(j.passFile(s)) // without it, the stage goes first
+func (j *journal) endedAt(s stage) time.Time {
+	text, _ := os.ReadFile(j.endFile(s)) // without it, the stage goes first
 	at, _ := time.Parse(time.RFC3339Nano, string(text))
 	return at
 }

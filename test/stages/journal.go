@@ -42,10 +42,8 @@ func (j *journal) record(r result) error {
 	if j == nil || r.stage.name == build.name {
 		return nil
 	}
-	if r.err == nil { // a failed stage stays among the first
-		if err := os.WriteFile(j.passFile(r.stage), []byte(time.Now().Format(time.RFC3339Nano)), 0o644); err != nil {
-			return err
-		}
+	if err := os.WriteFile(j.endFile(r.stage), []byte(time.Now().Format(time.RFC3339Nano)), 0o644); err != nil {
+		return err
 	}
 	return os.WriteFile(j.file(r.stage), fmt.Appendf(nil, "%t %d %d\n%s", r.err == nil, r.wall, r.cpu, strings.Join(r.repeat, "\n")), 0o644)
 }

@@ -73,6 +73,8 @@ func TestCampaignsThatRunOutOfTimeTakeTurns(t *testing.T) {
 		{"a", "two begins", "two three", true},
 		{"b", "three begins", "three one", true},
 		{"c", "three begins", "one two", false}, // three had all the time
+		{"d", "two begins", "two three", true},  // and does not take it again
+		{"c", "never", "", false},               // its failure counts for that source
 		{"c", "never", "", true},
 	} {
 		p := phase{lanes: 1}

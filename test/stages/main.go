@@ -87,7 +87,7 @@ func run(phases []phase, logs string, resumable bool) error {
 		defer cancel()
 		var postponed []string
 		if results, postponed = r.runWithin(limited, phases); len(postponed) > 0 {
-			defer fmt.Printf("\nNOT RUN for lack of time, and first in the next campaign: %s\n", strings.Join(postponed, " "))
+			defer fmt.Printf("\nNOT FINISHED for lack of time, and first in the next campaign: %s\n", strings.Join(postponed, " "))
 		}
 	}
 	killProcessesOf(program)

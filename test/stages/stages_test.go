@@ -151,7 +151,7 @@ func stageNames(t *testing.T, target string, only ...string) (names []string) {
 	return names
 }
 
-func TestEachTargetBeginsWithTheSmallerOne(t *testing.T) {
+func TestEachFullTargetBeginsWithTheSmallerOne(t *testing.T) {
 	t.Setenv("FULL", "1")
 	for _, pair := range [][2]string{{"test", "ci"}, {"ci", "campaign"}} {
 		smaller, larger := stageNames(t, pair[0]), stageNames(t, pair[1])
