@@ -6,8 +6,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -18,7 +18,7 @@ func (i deliveryTracer) setLiteStatus(f *Fate, g *state.Group, t *state.Topic, m
 		f.Fate = FateFiltered
 		return
 	}
-	q, c, _ := i.state.Light().Consumer(litetopic.Queue(t.Name, name), g.Name)
+	q, c, _ := i.state.Light().Consumer(topicattr.LiteQueue(t.Name, name), g.Name)
 	wanted := light.Reference{Queue: m.QueueID, Ordinal: m.QueueOffset - i.state.Origin(consumequeue.Key{Topic: t.ID, Queue: m.QueueID})}
 	at, found := findReference(i.state.Light(), q.Name, c.Offset(), wanted)
 	switch lease := c.Lease(at); {

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Topic describes a topic, its queues and the consumer groups that consume it.
@@ -63,7 +63,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
-	mapping := statictopic.Of(t.Attributes)
+	mapping := topicattr.MappingOf(t.Attributes)
 	result.StaticQueues = mapping.Queues
 	result.LightQueues = i.state.Light().Count(t.ID)
 	for queue := range t.Queues() {

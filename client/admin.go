@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/priority"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -103,7 +101,7 @@ func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	text, _ = resp.Ext.Get(queuelayout.RetiredField)
+	text, _ = resp.Ext.Get(topicattr.RetiredField)
 	retired := strings.Split(text, ",")
 	for of, expected := range a.client.opts.ExpectedGroups {
 		for _, name := range expected {
@@ -256,9 +254,9 @@ func (a *Admin) TopicStats(ctx context.Context, topic string) ([]QueueStats, err
 			return nil, fmt.Errorf("topic %s, broker %s: %w", topic, b.Name, err)
 		}
 		aliases, _ := resp.Ext.Get(protocol.AttributeAliases)
-		text, _ := resp.Ext.Get(topicretention.Attribute)
-		retention, _ := topicretention.Parse(text) // 0 if it is not set
-		text, _ = resp.Ext.Get(priority.LevelsField)
+		text, _ := resp.Ext.Get(topicattr.AttributeRetention)
+		retention, _ := topicattr.ParseRetention(text) // 0 if it is not set
+		text, _ = resp.Ext.Get(topicattr.PriorityLevelsField)
 		levels, _ := strconv.Atoi(text) // 0 if it is not set
 		text, compacted := resp.Ext.Get("holes")
 		holes := strings.Split(text, ",")

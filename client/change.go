@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/internal/loss"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -155,7 +155,7 @@ func altered(attributes map[string]string, change string) map[string]string {
 		}
 	}
 	if is != nil {
-		_ = topicretention.Align(attributes, is) // the broker would have refused a disagreement
+		_ = topicattr.AlignRetention(attributes, is) // the broker would have refused a disagreement
 	}
 	return is
 }
@@ -168,7 +168,7 @@ func (c *TopicChange) Header(t *TopicChanged) *protocol.CreateTopicHeader {
 		var all []string
 		for _, name := range slices.Sorted(maps.Keys(t.Is.Attributes)) {
 			// reserve.time follows from the attribute retention. Alone it has no effect, and a copy must not give it one.
-			if name != protocol.AttributeReserveTime && (name != topicretention.Attribute || !strings.Contains(c.Attributes, protocol.AttributeReserveTime)) {
+			if name != protocol.AttributeReserveTime && (name != topicattr.AttributeRetention || !strings.Contains(c.Attributes, protocol.AttributeReserveTime)) {
 				all = append(all, "+"+name+"="+t.Is.Attributes[name])
 			}
 		}

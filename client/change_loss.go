@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/loss"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -53,7 +53,7 @@ func warnOfExpiry(ctx context.Context, c *Client, plan []TopicChanged, attribute
 		if t.Was == nil {
 			continue
 		}
-		was, is := topicretention.Of(t.Was.Attributes), topicretention.Of(altered(t.Was.Attributes, attributes))
+		was, is := topicattr.RetentionOf(t.Was.Attributes), topicattr.RetentionOf(altered(t.Was.Attributes, attributes))
 		if is != was && (was == 0 || is < was) { // only the broker knows how long the default is
 			asked.Go(func() { t.warn(expiryWarning(ctx, c, t, is)) })
 		}

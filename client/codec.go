@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -18,11 +18,11 @@ func routeRequest(topic string) protocol.Header {
 	return &protocol.RouteHeader{Topic: topic, AcceptStandardJSONOnly: true}
 }
 
-// withLayout is a route request that asks for queuelayout.FixedField.
+// withLayout is a route request that asks for topicattr.LayoutField.
 type withLayout struct{ protocol.Header }
 
 func (h withLayout) AppendFields(dst protocol.Fields) protocol.Fields {
-	return h.Header.AppendFields(dst).Set(queuelayout.FixedField, "true")
+	return h.Header.AppendFields(dst).Set(topicattr.LayoutField, "true")
 }
 
 func decodeRoute(topic string, body []byte) (*Route, error) {

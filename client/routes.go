@@ -11,8 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -196,8 +195,8 @@ func askRoute(c *Client, topic string, e *routeEntry, at, left int, last error) 
 			r, err = r.at(c.opts.Broker, addr)
 		}
 		if err == nil {
-			r.FixedLayout, _ = resp.Ext.Get(queuelayout.FixedField)
-			if text, static := resp.Ext.Get(statictopic.Field); static {
+			r.FixedLayout, _ = resp.Ext.Get(topicattr.LayoutField)
+			if text, static := resp.Ext.Get(topicattr.StaticField); static {
 				queues, _ := strconv.ParseInt(text, 10, 32) // 0 if it is malformed
 				r.StaticQueues = int32(queues)
 			}

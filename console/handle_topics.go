@@ -17,10 +17,8 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/loss"
-	"github.com/raftmq/raftmq/internal/statictopic"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -69,8 +67,8 @@ func roundRate(rate float32) float32 { return float32(math.Round(float64(rate)*1
 func viewTopic(st *state.State, t *state.Topic, of broker.Status) Topic {
 	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes["message.type"],
 		System: isSystemTopic(t.Name, of)}
-	v.StaticQueues = statictopic.Of(t.Attributes).Queues
-	if topicretention.IsInactive(t.Attributes) {
+	v.StaticQueues = topicattr.MappingOf(t.Attributes).Queues
+	if topicattr.IsReserveTimeInactive(t.Attributes) {
 		v.InactiveReserveTime = t.Attributes[protocol.AttributeReserveTime]
 	}
 	for q := range max(t.ReadQueues, t.WriteQueues) {
@@ -146,8 +144,8 @@ func putTopic(r *http.Request, t TopicChange) (groupChange, error) {
 		to.awaitApplied(ctx, func(i *broker.Inspector) bool {
 			seen := i.Topic(name)
 			return seen != nil && seen.WriteQueues == t.Queues && (t.Perm == 0 || seen.Perm == t.Perm) &&
-				(t.Retention == "" || topicretention.Of(seen.Attributes) == retention) &&
-				(t.LiteExpiration == "" || litetopic.Of(seen.Attributes).Expiration == expiration)
+				(t.Retention == "" || topicattr.RetentionOf(seen.Attributes) == retention) &&
+				(t.LiteExpiration == "" || topicattr.LiteConfigOf(seen.Attributes).Expiration == expiration)
 		})
 		return nil
 	}, nil
@@ -175,10 +173,10 @@ func (t *TopicChange) plan(ctx context.Context, to target, name string) (*client
 	if expiration, err := lightadmin.ParseExpiration(t.LiteExpiration); err == nil {
 		change.Attributes += "," + lightadmin.SetExpiration(expiration)
 	}
-	if retention, err := topicretention.Parse(t.Retention); err == nil {
-		change.Attributes += "," + topicretention.Set(retention)
+	if retention, err := topicattr.ParseRetention(t.Retention); err == nil {
+		change.Attributes += "," + topicattr.SetRetention(retention)
 	} else if t.Retention == defaultRetention {
-		change.Attributes += "," + topicretention.Remove
+		change.Attributes += "," + topicattr.RemoveRetention
 	}
 	if t.Compacted {
 		change.Attributes += "," + compacted.SetAttribute
@@ -224,7 +222,7 @@ type newRetention struct {
 
 // parseRetention returns 0 for the retention of the broker group.
 func parseRetention(text string) (time.Duration, error) {
-	retention, err := topicretention.Parse(text)
+	retention, err := topicattr.ParseRetention(text)
 	if err != nil && text != defaultRetention {
 		return 0, badParameter{"retention", say("bad_retention", "write the retention with a unit, from 1m to 36500d, such as 90m, 12h or 30d")}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -74,7 +74,7 @@ func TestLiteTopicsOfTwoBrokerGroups(t *testing.T) {
 			t.Errorf("%s: %v, want %s", query, got, want)
 		}
 	}
-	escaped := func(liteTopic string) string { return url.QueryEscape(litetopic.Queue("chat", liteTopic)) }
+	escaped := func(liteTopic string) string { return url.QueryEscape(topicattr.LiteQueue("chat", liteTopic)) }
 
 	lists("limit=2", "a1@g:2 a1@h:1 a2@h:1 next:chat/a2")
 	lists("limit=2&after="+escaped("a2"), "b@g:1")

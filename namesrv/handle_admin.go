@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -39,7 +39,7 @@ func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 		resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
 	}
 	if retired != "" {
-		resp.Ext = resp.Ext.Set(queuelayout.RetiredField, retired)
+		resp.Ext = resp.Ext.Set(topicattr.RetiredField, retired)
 	}
 	return resp, nil
 }

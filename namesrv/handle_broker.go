@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/namesrvkv"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -70,7 +69,7 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 		resp.Ext = resp.Ext.Set(protocol.RegisterDoorsField, strconv.Itoa(doors))
 	}
 	if reg.claim.Group != "" {
-		resp.Ext = resp.Ext.Set(statictopic.Field, "true")
+		resp.Ext = resp.Ext.Set(topicattr.StaticField, "true")
 	}
 	resp.Ext = s.kv.appendStatus(resp.Ext, reg.broker, r.Conn)
 	if order := s.kv.list(orderTopicNamespace); order != nil {
@@ -112,7 +111,7 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 	reg.label, _ = r.Ext.Get(protocol.RegisterTableField)
 	reg.since, _ = r.Ext.Get(protocol.RegisterSinceField)
 	reg.node, _ = r.Ext.Get(protocol.RegisterNodeField)
-	reg.retired, _ = r.Ext.Get(queuelayout.RetiredField)
+	reg.retired, _ = r.Ext.Get(topicattr.RetiredField)
 	reg.kvGroup, _ = r.Ext.Get(namesrvkv.GroupField)
 	reg.own()
 	if reg.kvGroup != "" && !validName(reg.kvGroup) {

@@ -7,29 +7,28 @@ import (
 	"strings"
 	"unique"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Every broker group of a placed topic registers its whole layout, so a NameServer knows the queues of those that are down, also after a restart. Likewise
 // every leader registers the names of the retired broker groups.
 
-// topicPlacement is a topic's queuelayout.Attribute or statictopic.Attribute.
+// topicPlacement is a topic's topicattr.AttributeLayout or topicattr.AttributeStatic.
 type topicPlacement struct {
 	version int64
 	fixed   string // "" unless the topic has a fixed layout
-	static  statictopic.Mapping
+	static  topicattr.Mapping
 }
 
 // parsePlacement returns the zero handle for a topic that is neither placed nor static.
 func parsePlacement(attributes map[string]string) (h unique.Handle[topicPlacement], err error) {
-	attribute, static := attributes[queuelayout.Attribute], statictopic.Of(attributes)
+	attribute, static := attributes[topicattr.AttributeLayout], topicattr.MappingOf(attributes)
 	if attribute == "" && !static.IsStatic() {
 		return h, nil
 	}
-	version, text := queuelayout.Split(attribute)
-	_, err = queuelayout.Parse(text)
+	version, text := topicattr.SplitLayout(attribute)
+	_, err = topicattr.ParseLayout(text)
 	return unique.Make(topicPlacement{version, text, static}), err
 }
 
@@ -67,10 +66,10 @@ func newestPlacement(groups []routed) (newest topicPlacement, lowest int64) {
 	return newest, lowest
 }
 
-// placementFields returns those of queuelayout.VersionField and queuelayout.FixedField that a route request asks for. The latter also asks for statictopic.Field.
+// placementFields returns those of topicattr.LayoutVersionField and topicattr.LayoutField that a route request asks for. The latter also asks for topicattr.StaticField.
 func placementFields(s *Server, topic string, asked protocol.Fields) (ext protocol.Fields) {
-	_, wantsVersion := asked.Get(queuelayout.VersionField)
-	_, wantsFixed := asked.Get(queuelayout.FixedField)
+	_, wantsVersion := asked.Get(topicattr.LayoutVersionField)
+	_, wantsFixed := asked.Get(topicattr.LayoutField)
 	if !wantsVersion && !wantsFixed {
 		return nil
 	}
@@ -79,17 +78,17 @@ func placementFields(s *Server, topic string, asked protocol.Fields) (ext protoc
 	groups := s.mu.table.route(topic)
 	newest, lowest := newestPlacement(groups)
 	if wantsVersion {
-		ext = ext.Set(queuelayout.VersionField, strconv.FormatInt(lowest, 10))
+		ext = ext.Set(topicattr.LayoutVersionField, strconv.FormatInt(lowest, 10))
 	}
 	if wantsFixed && newest.fixed != "" {
-		ext = ext.Set(queuelayout.FixedField, newest.fixed)
+		ext = ext.Set(topicattr.LayoutField, newest.fixed)
 	}
 	var logical int32
 	for _, m := range staticMappings(groups) {
 		logical = max(logical, m.Queues)
 	}
 	if wantsFixed && logical > 0 {
-		ext = ext.Set(statictopic.Field, strconv.Itoa(int(logical)))
+		ext = ext.Set(topicattr.StaticField, strconv.Itoa(int(logical)))
 	}
 	return ext
 }
@@ -107,5 +106,5 @@ func (t *table) setRetired(g *group, names string) {
 	}
 }
 
-// retiredList returns the value of queuelayout.RetiredField for the cluster list.
+// retiredList returns the value of topicattr.RetiredField for the cluster list.
 func (t *table) retiredList() string { return strings.Join(slices.Sorted(maps.Keys(t.retired)), ",") }

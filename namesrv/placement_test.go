@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -16,18 +16,18 @@ func TestOneGroupBringsTheLayoutAndTheRetiredGroups(t *testing.T) {
 		c := b.client("g")
 		defer c.Close()
 		register := func(term int, attribute string) int32 {
-			body := bytes.Replace(registerBody(term, "T"), []byte(`"attributes":{}`), fmt.Appendf(nil, `"attributes":{%q:%q}`, queuelayout.Attribute, attribute), 1)
-			return b.registerAs(c, "g:10911", 0, term, body, "raftmqTopics", "full", queuelayout.RetiredField, "i").Code
+			body := bytes.Replace(registerBody(term, "T"), []byte(`"attributes":{}`), fmt.Appendf(nil, `"attributes":{%q:%q}`, topicattr.AttributeLayout, attribute), 1)
+			return b.registerAs(c, "g:10911", 0, term, body, "raftmqTopics", "full", topicattr.RetiredField, "i").Code
 		}
 		if code := register(1, "7;g:4;h:2"); code != 0 {
 			t.Fatalf("the registration is answered with %d", code)
 		}
-		route := b.ask(c, protocol.CodeGetRouteInfoByTopic, nil, "topic", "T", queuelayout.VersionField, "true")
+		route := b.ask(c, protocol.CodeGetRouteInfoByTopic, nil, "topic", "T", topicattr.LayoutVersionField, "true")
 		want(t, "route", route, 0, `"orderTopicConf":"g:4;h:2"`)
-		if version, _ := route.Ext.Get(queuelayout.VersionField); version != "7" {
+		if version, _ := route.Ext.Get(topicattr.LayoutVersionField); version != "7" {
 			t.Errorf("the route has version %q", version)
 		}
-		if retired, _ := b.ask(c, protocol.CodeGetBrokerClusterInfo, nil).Ext.Get(queuelayout.RetiredField); retired != "C/i" {
+		if retired, _ := b.ask(c, protocol.CodeGetBrokerClusterInfo, nil).Ext.Get(topicattr.RetiredField); retired != "C/i" {
 			t.Errorf("the retired broker groups are %q", retired)
 		}
 		if register(2, "8;g;h:2") == 0 {
@@ -42,7 +42,7 @@ func TestNothingOverridesAFixedLayoutOfOneGroup(t *testing.T) {
 		g, h := b.client("g"), b.client("h")
 		defer g.Close()
 		defer h.Close()
-		body := bytes.Replace(registerBody(1, "T"), []byte(`"attributes":{}`), fmt.Appendf(nil, `"attributes":{%q:"7;g:4"}`, queuelayout.Attribute), 1)
+		body := bytes.Replace(registerBody(1, "T"), []byte(`"attributes":{}`), fmt.Appendf(nil, `"attributes":{%q:"7;g:4"}`, topicattr.AttributeLayout), 1)
 		want(t, "registration", b.registerAs(g, "g:10911", 0, 1, body, "raftmqTopics", "full"), 0, "")
 		want(t, "entry from before the resize", b.ask(g, protocol.CodePutKVConfig, nil, "namespace", "ORDER_TOPIC_CONFIG", "key", "T", "value", "g:8"), 0, "")
 		if route := b.ask(g, protocol.CodeGetRouteInfoByTopic, nil, "topic", "T"); route.Code != 0 || strings.Contains(string(route.Body), "orderTopicConf") {

@@ -9,8 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -41,8 +40,8 @@ func (p *Proxy) complete(ctx context.Context, s *session, settings *pb.Settings)
 	subscription.ReceiveBatchSize = proto.Int32(receiveBatch)
 	subscription.LongPollingTimeout = durationpb.New(pollTimeout)
 	if isLite(settings.GetClientType()) { // most clients refuse to subscribe without both
-		subscription.LiteSubscriptionQuota = proto.Int32(int32(litegroup.Of(group.Attributes).Quota))
-		subscription.MaxLiteTopicSize = proto.Int32(litetopic.NameBytesMax)
+		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))
+		subscription.MaxLiteTopicSize = proto.Int32(topicattr.LiteNameBytesMax)
 	}
 	settings.BackoffPolicy = retryPolicy(&group, s.isNode(settings))
 	return settings

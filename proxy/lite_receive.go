@@ -9,7 +9,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -32,13 +32,13 @@ func (s *session) readsLiteTopics(ctx context.Context, group string) bool {
 
 // parentOf returns the topic to which a consumer group is bound, or "" if it is no lite group.
 func (c *liteConsumer) parentOf(ctx context.Context, group string) string {
-	return c.session.proxy.groups.of(ctx, group).Attributes[litegroup.AttributeParent]
+	return c.session.proxy.groups.of(ctx, group).Attributes[topicattr.AttributeLiteParent]
 }
 
 // checkGroup refuses a consumer group that is no lite group.
 func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
 	if c.parentOf(ctx, group) == "" {
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, litegroup.AttributeParent)
+		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, topicattr.AttributeLiteParent)
 	}
 	return nil
 }

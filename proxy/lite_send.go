@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -19,7 +19,7 @@ import (
 
 // checkLiteTopic refuses names that no lite topic may have. Source: GrpcValidator#validateLiteTopic.
 func checkLiteTopic(name string) error {
-	if err := litetopic.CheckName(name); err != nil {
+	if err := topicattr.CheckLiteName(name); err != nil {
 		return refuse(pb.Code_ILLEGAL_LITE_TOPIC, "lite topic %q: %s", clip(name), err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -49,7 +49,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 		return errNoMessage
 	case err != nil && r.lite:
 		return s.lite.explain(ctx, err, r.header.ConsumerGroup, r.topic.Name)
-	case client.IsCode(err, protocol.NoPermission) && strings.Contains(err.Error(), litegroup.AttributeParent):
+	case client.IsCode(err, protocol.NoPermission) && strings.Contains(err.Error(), topicattr.AttributeLiteParent):
 		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err) // an ordinary consumer in a lite group
 	case err != nil:
 		return err

@@ -9,7 +9,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -37,17 +37,17 @@ func (r *receive) takeMostUrgent(ctx context.Context) []received {
 	if !slices.Contains(p.types.cached(ctx, r.topic.Name), pb.MessageType_PRIORITY) {
 		return nil
 	}
-	if !priority.Draw(priority.Factor(p.groups.cached(ctx, r.header.ConsumerGroup).Attributes)) {
-		r.fields = floorField(priority.Unordered)
+	if !topicattr.DrawPriority(topicattr.PriorityFactor(p.groups.cached(ctx, r.header.ConsumerGroup).Attributes)) {
+		r.fields = floorField(topicattr.NoPriorityOrder)
 		return nil
 	}
-	r.fields = floorField(priority.Lowest)
+	r.fields = floorField(topicattr.LowestPriority)
 	levels := r.askNextPriorities(ctx)
 	best, answered := levels[r.broker]
 	if !answered {
 		return nil
 	}
-	one, floor := *r, priority.Lowest
+	one, floor := *r, topicattr.LowestPriority
 	for _, broker := range r.others { // a tie goes to the named group, which changes from receive to receive
 		if level, answered := levels[broker]; answered && level > best {
 			one.broker, best, floor = broker, level, max(floor, best)
@@ -64,7 +64,7 @@ func (r *receive) takeMostUrgent(ctx context.Context) []received {
 }
 
 func floorField(floor int32) protocol.Fields {
-	return protocol.Fields{{Key: priority.FloorField, Value: strconv.Itoa(int(floor))}}
+	return protocol.Fields{{Key: topicattr.PriorityFloorField, Value: strconv.Itoa(int(floor))}}
 }
 
 // askNextPriorities asks all broker groups at once, and returns the answers of those that are not silent.
@@ -110,13 +110,13 @@ func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 // askNextPriority returns the level of the message that a pop would get first from a broker group, or noMessage.
 func (s *session) askNextPriority(ctx context.Context, broker string, h protocol.NotificationHeader) int32 {
 	request := command(protocol.CodeNotification, &h, nil) // encoding writes to the header, so each goroutine has a copy
-	request.Ext = append(request.Ext, floorField(priority.Lowest)...)
+	request.Ext = append(request.Ext, floorField(topicattr.LowestPriority)...)
 	resp, err := s.brokers.invokeIdempotent(ctx, broker, request)
 	var news protocol.NotificationResponseHeader
 	if err != nil || news.Decode(resp.Ext) != nil || !news.HasMessage {
 		return noMessage
 	}
-	text, _ := resp.Ext.Get(priority.NextField)
-	level, _ := priority.Parse(text) // the lowest, if the topic has another type in this broker group
+	text, _ := resp.Ext.Get(topicattr.NextPriorityField)
+	level, _ := topicattr.ParsePriority(text) // the lowest, if the topic has another type in this broker group
 	return level
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -35,7 +35,7 @@ func withPriorityGroups(t *testing.T, factor string, test func(*testing.T, *prio
 			}
 		}
 		group := protocol.DefaultSubscriptionGroupConfig("g")
-		group.Attributes = map[string]string{"+" + priority.FactorAttribute: factor}
+		group.Attributes = map[string]string{"+" + topicattr.AttributePriorityFactor: factor}
 		if err := c.admin.Admin().CreateGroup(ctx, "c", group); err != nil {
 			t.Fatal(err)
 		}

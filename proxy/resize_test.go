@@ -10,8 +10,8 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/keyqueue"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/grpcapp"
@@ -38,7 +38,7 @@ func (c *cluster) resize(queues int32, report func(string)) {
 // movingMessage returns a message of topic T whose message group belongs into the second of two queues.
 func movingMessage(id string) *pb.Message {
 	key := "k"
-	for keyqueue.Index(message.HashCode(key), 2) != 1 {
+	for topicattr.KeyIndex(message.HashCode(key), 2) != 1 {
 		key += "k"
 	}
 	return newMessage("T", id, func(s *pb.SystemProperties) { s.MessageType, s.MessageGroup = pb.MessageType_FIFO, &key })

@@ -9,7 +9,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -105,7 +105,7 @@ func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) 
 }
 
 // isOutdated reports whether a broker has refused a message because its queue was chosen by an old layout.
-func isOutdated(err error) bool { return hasRemark(err, queuelayout.RemarkOutdated) }
+func isOutdated(err error) bool { return hasRemark(err, topicattr.RemarkOutdated) }
 
 // store sends a message to the broker that it belongs to, or to one after the other until one can take it.
 func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message, h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
@@ -123,7 +123,7 @@ func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message,
 		share, cancel := shareOf(ctx, len(targets)-i)
 		fields := append(h.AppendFields(make(protocol.Fields, 0, fieldsUsual)), protocol.Field{Key: protocol.FieldSendID, Value: "grpc"})
 		if key != "" {
-			fields = fields.Set(queuelayout.FixedField, cmp.Or(route.FixedLayout, queuelayout.None))
+			fields = fields.Set(topicattr.LayoutField, cmp.Or(route.FixedLayout, topicattr.NoLayout))
 		}
 		req := &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body, Serialize: remoting.RocketMQ} // cheaper than JSON
 		resp, err = s.brokers.invokeIdempotent(share, t.broker, req, storedCodes...)

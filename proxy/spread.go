@@ -10,8 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/keyqueue"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -57,7 +56,7 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 		return nil, refuse(pb.Code_FORBIDDEN, "topic %s has no writable queue", route.Topic)
 	}
 	if messageGroup != "" {
-		return []target{queues[keyqueue.Index(message.HashCode(messageGroup), int32(len(queues)))]}, nil
+		return []target{queues[topicattr.KeyIndex(message.HashCode(messageGroup), int32(len(queues)))]}, nil
 	}
 	if len(brokers) > 1 {
 		first := int(xxhash.Sum64String(id) % uint64(len(brokers)))
@@ -69,11 +68,11 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 
 // fixedTarget returns the queue of a message group if the topic has a fixed layout. Its broker group may be down; the send then fails.
 func fixedTarget(route *client.Route, messageGroup string) (t target, ok bool) {
-	fixed, _ := queuelayout.Parse(route.FixedLayout) // the NameServer has validated it
+	fixed, _ := topicattr.ParseLayout(route.FixedLayout) // the NameServer has validated it
 	if fixed == nil {
 		return t, false
 	}
-	t.broker, t.queue = keyqueue.Of(fixed, message.HashCode(messageGroup))
+	t.broker, t.queue = topicattr.KeyQueue(fixed, message.HashCode(messageGroup))
 	return t, true
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -89,7 +89,7 @@ func TestATopicThatMayNotBeWritten(t *testing.T) {
 
 func TestAFixedLayoutKeepsMessageGroupsWhileABrokerGroupIsDown(t *testing.T) {
 	whole, part := routeOf(4, 2, 3), routeOf(4)
-	fixed := queuelayout.Layout{}
+	fixed := topicattr.Layout{}
 	for _, b := range whole.Brokers {
 		fixed[b.Name] = b.WriteQueues
 	}

@@ -7,7 +7,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -37,7 +37,7 @@ func (p *Proxy) askTypes(ctx context.Context, topic string) ([]pb.MessageType, e
 }
 
 func typesOf(attribute string) []pb.MessageType {
-	if attribute == priority.TopicType { // a normal message gets the lowest priority. Node's client declares a message with priority 0 as normal
+	if attribute == topicattr.TypePriority { // a normal message gets the lowest priority. Node's client declares a message with priority 0 as normal
 		return []pb.MessageType{pb.MessageType_PRIORITY, pb.MessageType_NORMAL}
 	}
 	if only := pb.MessageType(pb.MessageType_value[attribute]); only != pb.MessageType_MESSAGE_TYPE_UNSPECIFIED {

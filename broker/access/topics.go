@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -17,7 +17,7 @@ func (r *Rules) Resolve(on Resource, actions Action) (Resource, Action) {
 	if on.Kind != Topic {
 		return on, actions
 	}
-	if parent, _, ok := litetopic.Split(on.Name); ok {
+	if parent, _, ok := topicattr.SplitLiteQueue(on.Name); ok {
 		return Resource{Kind: Topic, Name: parent}, actions
 	}
 	group, ok := strings.CutPrefix(on.Name, message.RetryPrefix)

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/undo"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -327,14 +327,14 @@ func (m *machine) putRetentionHistory(id uint32, h undo.History) {
 
 // noteTopicRetention records the retention that t replaces. old is nil for a new topic.
 func (m *machine) noteTopicRetention(old, t *Topic) {
-	own, now := topicretention.Of(t.Attributes), m.meta.groupTime
+	own, now := topicattr.RetentionOf(t.Attributes), m.meta.groupTime
 	switch {
 	case m.meta.featureLevel < LevelSafeguards:
 	case old == nil && own > 0:
 		m.putRetentionHistory(t.ID, undo.History{Created: max(now, 1)})
-	case old != nil && topicretention.Of(old.Attributes) != own:
+	case old != nil && topicattr.RetentionOf(old.Attributes) != own:
 		group := retentionsOf(m).Of(undo.BrokerGroup)
-		former := cmp.Or(topicretention.Of(old.Attributes), group.Longest(now, group.Period), undo.Unlimited)
+		former := cmp.Or(topicattr.RetentionOf(old.Attributes), group.Longest(now, group.Period), undo.Unlimited)
 		m.putRetentionHistory(t.ID, retentionsOf(m).Of(t.ID).Replaced(former, now, group.Period))
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // The body of both requests is a Query, and that of the response a Report. Releases before 0.8 do not support them.
@@ -98,7 +98,7 @@ func (i Item) String() string {
 		if i.Retention == 0 {
 			return fmt.Sprintf("topic %s has %d consumed messages and an unlimited retention", i.Topic, i.Messages)
 		}
-		return fmt.Sprintf("topic %s has %d consumed messages within its retention of %s", i.Topic, i.Messages, topicretention.Format(i.Retention))
+		return fmt.Sprintf("topic %s has %d consumed messages within its retention of %s", i.Topic, i.Messages, topicattr.FormatRetention(i.Retention))
 	}
 	return fmt.Sprintf("topic %s has %d messages (%s)", i.Topic, i.Messages, i.Kind)
 }

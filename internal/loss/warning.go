@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // WithWarningTimeout bounds a check that only warns, so that the change keeps most of its time while the object store
@@ -29,5 +29,5 @@ func ExpiryWarning(r Report, err error) string {
 		return fmt.Sprintf("the new retention expires %s\nthis cannot be undone", r)
 	}
 	return fmt.Sprintf("the new retention expires %s\nto undo that, raise the retention within %s, unless the disk is short of space; "+
-		"until then, consumer groups still get what they have not read", r, topicretention.Format(r.Undo))
+		"until then, consumer groups still get what they have not read", r, topicattr.FormatRetention(r.Undo))
 }

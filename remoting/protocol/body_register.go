@@ -15,8 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
@@ -115,11 +114,11 @@ func (c *TopicConfig) appendLine(dst []byte, withFlags bool) []byte {
 	}
 	dst = append(append(dst, ' '), filter...)
 	switch {
-	case withFlags && c.Attributes[statictopic.Attribute] != "":
-		dst = fmt.Appendf(dst, ` {%q:"%d",%q:%q,%q:%q}`, attributeSysFlag, c.TopicSysFlag, AttributeAliases, c.Attributes[AttributeAliases], statictopic.Attribute, c.Attributes[statictopic.Attribute])
-	case withFlags && c.Attributes[queuelayout.Attribute] != "":
+	case withFlags && c.Attributes[topicattr.AttributeStatic] != "":
+		dst = fmt.Appendf(dst, ` {%q:"%d",%q:%q,%q:%q}`, attributeSysFlag, c.TopicSysFlag, AttributeAliases, c.Attributes[AttributeAliases], topicattr.AttributeStatic, c.Attributes[topicattr.AttributeStatic])
+	case withFlags && c.Attributes[topicattr.AttributeLayout] != "":
 		attributes, _ := json.Marshal(map[string]string{ // strings always encode
-			attributeSysFlag: strconv.Itoa(int(c.TopicSysFlag)), AttributeAliases: c.Attributes[AttributeAliases], queuelayout.Attribute: c.Attributes[queuelayout.Attribute],
+			attributeSysFlag: strconv.Itoa(int(c.TopicSysFlag)), AttributeAliases: c.Attributes[AttributeAliases], topicattr.AttributeLayout: c.Attributes[topicattr.AttributeLayout],
 		})
 		dst = append(append(dst, ' '), attributes...)
 	case withFlags && c.HasAliasesOff():

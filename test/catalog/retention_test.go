@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -49,7 +49,7 @@ func TestARetentionBeyondTheLogRefusesNoOtherChange(t *testing.T) {
 			simulateMinutes(t, 2, func(c *cluster, op placement.Cluster) {
 				c.createBeyondTheLog(op)
 				c.must(change(c, op))
-				if topic := c.groups[0].state().Topic(orders); topic == nil || topic.Attributes[topicretention.Attribute] != "30d" {
+				if topic := c.groups[0].state().Topic(orders); topic == nil || topic.Attributes[topicattr.AttributeRetention] != "30d" {
 					c.t.Errorf("the added broker group has %+v, want the topic with its retention", topic)
 				}
 			})

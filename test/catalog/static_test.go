@@ -15,20 +15,20 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 var staticSeeds = flag.Int("static-seeds", 2, "the number of seeds of TestRacingToolsKeepALogicalQueueInOneBrokerGroup")
 
-func (to target) putMapping(group string, m statictopic.Mapping) error {
+func (to target) putMapping(group string, m topicattr.Mapping) error {
 	header := &protocol.CreateTopicHeader{Topic: orders, DefaultTopic: "TBW102", ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, TopicFilterType: "SINGLE_TAG"}
 	return to.ask(protocol.CodeUpdateAndCreateStaticTopic, header, m.EncodeDetail(orders, group))
 }
 
 func (g *group) putStatic(epoch int64, queues int32, hosted ...int32) error {
-	return g.at().putMapping(g.name, statictopic.New(epoch, queues, hosted))
+	return g.at().putMapping(g.name, topicattr.NewMapping(epoch, queues, hosted))
 }
 
 // updateAsJava sends request 17 as RocketMQ's tools do.
@@ -130,7 +130,7 @@ func TestUpdatesOfAStaticTopicKeepItsMapping(t *testing.T) {
 		c.refused(g0.updateAsJava(2, 2, 6, ""), "is static, with 4 logical queues")
 		c.refused(g0.updateAsJava(8, 8, 6, "+message.type=PRIORITY"), "PRIORITY")
 		c.refused(g0.updateAsJava(8, 8, 6, "+message.type=LITE"), "LITE")
-		c.refused(g0.updateAsJava(8, 8, 6, "-"+statictopic.Attribute), "unknown")
+		c.refused(g0.updateAsJava(8, 8, 6, "-"+topicattr.AttributeStatic), "unknown")
 		more := int32(9)
 		_, err := c.client.Admin().ChangeTopic(c.ctx, []string{g0.at().addr}, client.TopicChange{Name: orders, ReadQueues: &more, WriteQueues: &more})
 		c.refused(err, "only mqadmin updateStaticTopic changes its queues")
@@ -138,8 +138,8 @@ func TestUpdatesOfAStaticTopicKeepItsMapping(t *testing.T) {
 		c.must(g0.putStatic(2, 5, 0, 3, 4))
 		resp, err := g0.at().invoke(protocol.CodeGetTopicConfig, fields{"topic", orders}, nil)
 		c.must(err)
-		m, err := statictopic.FromConfig(resp.Body, orders, "g0")
-		if body := string(resp.Body); err != nil || m != statictopic.New(2, 5, []int32{0, 3, 4}) || !strings.Contains(body, `"attributes":{"message.type":"FIFO"}`) {
+		m, err := topicattr.MappingFromConfig(resp.Body, orders, "g0")
+		if body := string(resp.Body); err != nil || m != topicattr.NewMapping(2, 5, []int32{0, 3, 4}) || !strings.Contains(body, `"attributes":{"message.type":"FIFO"}`) {
 			c.t.Errorf("the configuration is %s, %v", body, err)
 		}
 	})
@@ -159,7 +159,7 @@ func TestALogicalQueueNeverMoves(t *testing.T) {
 		c.refused(g1.putStatic(6, 2), "logical queue 1 would leave")
 		c.refused(g0.putStatic(6, 1, 0), "cannot be lowered")
 		c.refused(g0.putStatic(4, 3, 0, 2), "older")
-		c.refused(g0.at().putMapping("g1", statictopic.New(6, 2, []int32{0})), "this is broker group g0")
+		c.refused(g0.at().putMapping("g1", topicattr.NewMapping(6, 2, []int32{0})), "this is broker group g0")
 		c.refused(g2.at().putTopic(orders, 0), "is static in broker group")
 		_, err := op.Expand(c.ctx, orders, named("g2"))
 		c.refused(err, "is static")
@@ -225,7 +225,7 @@ func (c *cluster) raceForQueues(rng *rand.Rand) {
 	for _, g := range c.groups {
 		c.must(g.putStatic(1, queues))
 	}
-	mappingOf := func(g *group) statictopic.Mapping { return statictopic.Of(g.state().Topic(orders).Attributes) }
+	mappingOf := func(g *group) topicattr.Mapping { return topicattr.MappingOf(g.state().Topic(orders).Attributes) }
 	type claim struct {
 		g             *group
 		id            int32
@@ -236,7 +236,7 @@ func (c *cluster) raceForQueues(rng *rand.Rand) {
 		done := make(chan claim)
 		for range tools {
 			g, id, delay := c.groups[rng.IntN(2)], 2*round+rng.Int32N(2), time.Duration(rng.IntN(4))*step
-			to, m := g.members[rng.IntN(3)].at(), statictopic.New(1, queues, append(mappingOf(g).Hosted(), id))
+			to, m := g.members[rng.IntN(3)].at(), topicattr.NewMapping(1, queues, append(mappingOf(g).Hosted(), id))
 			go func() {
 				<-time.After(delay)
 				done <- claim{g, id, to.putMapping(g.name, m) == nil, to.sendTo(orders, id, "") == nil}

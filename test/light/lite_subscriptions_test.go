@@ -12,9 +12,8 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state/litesub"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -115,7 +114,7 @@ func TestLiteSubscriptionsAreWrittenOnChangeAndEndInSilence(t *testing.T) {
 
 func TestLiteSubscriptionQuotaIsExact(t *testing.T) {
 	race.SkipSlow(t)
-	simulateLite(t, 1, []string{litegroup.AttributeQuota, "3"}, func(c *cluster) {
+	simulateLite(t, 1, []string{topicattr.AttributeLiteQuota, "3"}, func(c *cluster) {
 		x := c.liteClient("x")
 		for i, step := range []struct {
 			action, names string
@@ -146,7 +145,7 @@ func TestLiteSubscriptionQuotaIsExact(t *testing.T) {
 }
 
 func TestWildcardCanBeSwitchedOnAndOff(t *testing.T) {
-	simulateLite(t, 1, []string{litegroup.AttributeWildcard, "false"}, func(c *cluster) {
+	simulateLite(t, 1, []string{topicattr.AttributeLiteWildcard, "false"}, func(c *cluster) {
 		x := c.liteClient("x").subscribe("a")
 		c.say("b0")
 		waiting := x.poll()
@@ -158,7 +157,7 @@ func TestWildcardCanBeSwitchedOnAndOff(t *testing.T) {
 		c.refused(err, protocol.IllegalOperation, "wildcard")
 		x.sync(protocol.LiteCompleteAdd, "")
 		c.refused(c.at().putLiteGroup(liteGroup, exclusiveGroup...), protocol.SystemError, "exclude each other")
-		c.Must(c.at().putLiteGroup(liteGroup, litegroup.AttributeWildcard, "false"))
+		c.Must(c.at().putLiteGroup(liteGroup, topicattr.AttributeLiteWildcard, "false"))
 		c.say("c0 a0")
 		x.gets("a0")
 	})
@@ -202,7 +201,7 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 			c.Must(c.at().ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", topic, "timestamp", timestamp, "queueId", -1, "isForce", true}, nil))
 		}
 		waiting := x.poll()
-		reset(litetopic.Queue(liteParent, "b"), 0)
+		reset(topicattr.LiteQueue(liteParent, "b"), 0)
 		c.oneGets("b0", waiting)
 		reset(liteParent, between)
 		x.gets("a3 a4 b0")
@@ -214,14 +213,14 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 
 func TestLiteGroupRewindsOnTakeOverAndOnUnsubscribing(t *testing.T) {
 	race.SkipSlow(t)
-	simulateLite(t, 1, append([]string{litegroup.AttributeResetOnTakeover, "true"}, exclusiveGroup...), func(c *cluster) {
+	simulateLite(t, 1, append([]string{topicattr.AttributeResetOnTakeover, "true"}, exclusiveGroup...), func(c *cluster) {
 		c.say("a0 a1")
 		x, y := c.liteClient("x").subscribe("a"), c.liteClient("y")
 		x.ack(x.gets("a0 a1")[0])
 		y.ack(y.subscribe("a").gets("a0 a1")...)
 		y.sync(protocol.LitePartialRemove, "a")
 		y.subscribe("a").gets("")
-		c.Must(c.at().putLiteGroup(liteGroup, litegroup.AttributeResetOnUnsubscribe, "true"))
+		c.Must(c.at().putLiteGroup(liteGroup, topicattr.AttributeResetOnUnsubscribe, "true"))
 		x.sync(protocol.LitePartialRemove, "a") // it was evicted
 		y.gets("")
 		y.sync(protocol.LitePartialRemove, "a")
@@ -241,7 +240,7 @@ func TestLiteGroupsSpreadToAllBrokerGroups(t *testing.T) {
 		var config protocol.SubscriptionGroupConfig
 		c.via(other.Leader()).liteInfo(protocol.CodeGetSubscriptionGroupConfig, fields{"group", liteGroup}, &config)
 		c.Must(c.via(other.Leader()).ask(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, config.Encode())) // as tools do that change another setting
-		if got := litegroup.Of(c.State().Group(liteGroup).Attributes); got != litegroup.Of(config.Attributes) || !got.Exclusive || got.Parent != liteParent {
+		if got := topicattr.LiteGroupOf(c.State().Group(liteGroup).Attributes); got != topicattr.LiteGroupOf(config.Attributes) || !got.Exclusive || got.Parent != liteParent {
 			t.Errorf("the attributes are %+v here and %v there", got, config.Attributes)
 		}
 	})

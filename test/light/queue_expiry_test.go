@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -69,7 +69,7 @@ func TestLiteTopicsExpireByTheAttributesOfTheirParent(t *testing.T) {
 				c.Must(to.send(parent, "m", message.PropertyLiteTopic, name))
 			}
 			if parent != "unbound" {
-				c.Must(to.commitQueue(litetopic.Queue(parent, "read"), parent, 1))
+				c.Must(to.commitQueue(topicattr.LiteQueue(parent, "read"), parent, 1))
 			}
 		}
 		c.Pass(pastExpiry)

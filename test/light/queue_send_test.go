@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	lightstate "github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -53,13 +53,13 @@ func TestRefusedSendsToLightQueuesStoreNothing(t *testing.T) {
 		c.startWithParent()
 		to := c.at()
 		c.Must(to.putTopic("chat", 1, "+message.type=LITE"))
-		c.Must(to.send("chat", "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, "%LMQ%chat,"+litetopic.Queue("chat", "s1")))
+		c.Must(to.send("chat", "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, "%LMQ%chat,"+topicattr.LiteQueue("chat", "s1")))
 		const illegal, limit = protocol.MessageIllegal, protocol.LightQueueQuotaExceeded
 		for _, name := range []string{"a", "%LMQ%", "%LMQ%a/b", "%LMQ%a\n", "%LMQ%" + strings.Repeat("a", lightstate.NameBytesMax)} {
 			c.refused(to.dispatch(queueA+","+name, "x"), illegal, "the name of a light queue")
 		}
-		c.refused(to.dispatch(litetopic.Queue("chat", "s1"), "x"), illegal, "reserved for lite topics")
-		c.refused(to.dispatch(litetopic.Queue(parentTopic, "s1"), "x"), illegal, "reserved for lite topics")
+		c.refused(to.dispatch(topicattr.LiteQueue("chat", "s1"), "x"), illegal, "reserved for lite topics")
+		c.refused(to.dispatch(topicattr.LiteQueue(parentTopic, "s1"), "x"), illegal, "reserved for lite topics")
 		c.refused(to.send(parentTopic, "x", message.PropertyLiteTopic, "s1"), illegal, "message.type is not LITE")
 		c.refused(to.send("chat", "x", message.PropertyLiteTopic, "a$b"), illegal, "the name of a lite topic")
 		c.refused(to.send(message.BenchmarkTopic, "x", message.PropertyMultiDispatch, queueA), illegal, "have no light queues")
@@ -164,7 +164,7 @@ func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 		}
 		to.wantOffset(protocol.CodeGetMaxOffset, "chat", 4)
 		to.wantQueue(queueA, 0, "m m")
-		to.wantQueue(litetopic.Queue("chat", "s1"), 0, "m m")
+		to.wantQueue(topicattr.LiteQueue("chat", "s1"), 0, "m m")
 
 		migrated := func(lite string) string {
 			return encodeProperties(message.PropertyMirroredFrom, "x", message.PropertyLiteTopic, lite)
@@ -174,7 +174,7 @@ func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte(lite), Properties: migrated(lite)})
 		}
 		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
-		to.wantQueue(litetopic.Queue("chat", "s3"), 0, "s3")
+		to.wantQueue(topicattr.LiteQueue("chat", "s3"), 0, "s3")
 	})
 }
 
@@ -204,9 +204,9 @@ func TestCopiesAreNotListedAgain(t *testing.T) {
 		c.Must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01")) // a duplicate of the second
 		c.Pass(2 * time.Second)
 		to.wantOffset(protocol.CodeGetMaxOffset, "%RETRY%g", 3)
-		to.wantQueues(litetopic.Queue("chat", "s1") + " " + queueA)
+		to.wantQueues(topicattr.LiteQueue("chat", "s1") + " " + queueA)
 		to.wantQueue(queueA, 0, "original")
-		to.wantQueue(litetopic.Queue("chat", "s1"), 0, "migrated once once")
+		to.wantQueue(topicattr.LiteQueue("chat", "s1"), 0, "migrated once once")
 	})
 }
 
@@ -248,7 +248,7 @@ func TestTenantsOfLightQueues(t *testing.T) {
 		onlyName := c.newUser("name", "Topic:other", "Topic:%LMQ%*", "Group:%LMQ%*")
 		onlyParent := c.newUser("parent", "Topic:"+parentTopic, "Group:%LMQ%*")
 		c.Pass(time.Second)
-		lite, to := litetopic.Queue("chat", "s1"), c.via(c.Follower())
+		lite, to := topicattr.LiteQueue("chat", "s1"), c.via(c.Follower())
 
 		var early [2]error // wait while the queue has no parent yet
 		endPull := c.inBackground(func() { _, early[0] = c.at().as(onlyName).pullQueue(queueA, 0, 10*time.Second) })

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -69,12 +68,12 @@ func create(ctx context.Context, topic, group string) error {
 		return err
 	}
 	queues := int32(8)
-	change := client.TopicChange{Name: topic, ReadQueues: &queues, WriteQueues: &queues, Attributes: "+message.type=" + litetopic.Type}
+	change := client.TopicChange{Name: topic, ReadQueues: &queues, WriteQueues: &queues, Attributes: "+message.type=" + topicattr.TypeLite}
 	if _, err := c.Admin().ChangeTopic(ctx, []string{leader}, change); err != nil {
 		return err
 	}
 	config := protocol.DefaultSubscriptionGroupConfig(group)
-	config.Attributes = map[string]string{"+" + litegroup.AttributeParent: topic}
+	config.Attributes = map[string]string{"+" + topicattr.AttributeLiteParent: topic}
 	return c.Admin().CreateGroup(ctx, "", config)
 }
 

@@ -69,7 +69,7 @@ var expiryMutants = []mutant{
 	},
 	{
 		name: "old-reserve-time-activated", what: "an unrelated update puts the reserve.time of an earlier release into effect",
-		file: "internal/topicretention/attributes.go", is: "case hoursChanged && !retentionChanged:", becomes: "case (hoursChanged || hasHours) && !retentionChanged:",
-		pkg: "internal/topicretention", test: "TestAlign",
+		file: "internal/topicattr/retention.go", is: "case hoursChanged && !retentionChanged:", becomes: "case (hoursChanged || hasHours) && !retentionChanged:",
+		pkg: "internal/topicattr", test: "TestAlign",
 	},
 }

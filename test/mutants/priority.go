@@ -4,7 +4,7 @@ package main
 var priorityMutants = []mutant{
 	{
 		name: "priority-producers-queue", what: "a message without a priority stays in the queue that its producer chose",
-		file: "broker/internal/produce/priority.go", is: "h.Properties, priority.Lowest)", becomes: "h.Properties, h.QueueID)",
+		file: "broker/internal/produce/priority.go", is: "h.Properties, topicattr.LowestPriority)", becomes: "h.Properties, h.QueueID)",
 		pkg: "test/priority", test: "TestThePriorityChoosesTheQueue",
 	},
 	{

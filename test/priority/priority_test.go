@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -57,7 +57,7 @@ func TestThePriorityChoosesTheQueue(t *testing.T) {
 			g.expectQueue(tt.name, sendHeader(tt.topic, tt.properties), []byte("x"), tt.want)
 		}
 		h := sendHeader(topic, migrated)
-		h.ProducerGroup = priority.MigrationProducer
+		h.ProducerGroup = topicattr.MigrationProducer
 		g.expectQueue("a copy by raftmq migrate", h, []byte("x"), 1)
 
 		for _, tt := range []struct {
@@ -210,7 +210,7 @@ func TestAFactorBelow100KeepsLowPrioritiesFromStarving(t *testing.T) {
 	for factor, starves := range map[string]bool{"100": true, "50": false, "0": false} {
 		simulate(t, 1, func(g *group) {
 			g.putGroup(func(c *protocol.SubscriptionGroupConfig) {
-				c.Attributes = map[string]string{"+" + priority.FactorAttribute: factor}
+				c.Attributes = map[string]string{"+" + topicattr.AttributePriorityFactor: factor}
 			})
 			g.send("low", 0)
 			starved := true
@@ -235,7 +235,7 @@ func TestWherePriorityTopicsAreRefused(t *testing.T) {
 	simulateAt(t, 1, state.LevelTopicKinds-1, func(g *group) {
 		expect(g.putTopic(topic, levels, levels, "+message.type=PRIORITY"), "every member")
 		g.putGroup(func(c *protocol.SubscriptionGroupConfig) {
-			c.Attributes = map[string]string{"+" + priority.FactorAttribute: "0"}
+			c.Attributes = map[string]string{"+" + topicattr.AttributePriorityFactor: "0"}
 		}) // as in release 0.6
 	})
 	simulate(t, 1, func(g *group) {

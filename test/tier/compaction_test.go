@@ -17,7 +17,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/restore"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -311,7 +311,7 @@ func TestSendsThatCouldBringAnOldValueBackAreRefused(t *testing.T) {
 		g.refused(send("p", stateQueue.Topic, -1, "KEYS\x01k\x02"), "must name the queue")
 
 		const migrated = message.PropertyMirroredFrom + "\x01t@b@0@0\x02" // consumers that forward a message keep this
-		g.must(send(priority.MigrationProducer, "single", 0, migrated))
+		g.must(send(topicattr.MigrationProducer, "single", 0, migrated))
 		g.refused(send("p", "single", 0, migrated), "key is missing")
 
 		g.must(g.client.Admin().CreateGroup(g.ctx, "", protocol.DefaultSubscriptionGroupConfig("failing")))

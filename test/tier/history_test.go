@@ -19,7 +19,7 @@ import (
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/race"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -146,7 +146,7 @@ func (h *history) play() {
 		config.RetryMaxTimes = historySteps // no message becomes a dead letter by being popped
 		h.insist(func() error { return h.client.Admin().CreateGroup(h.ctx, clusterName, config) })
 	}
-	for i, retention := range []time.Duration{topicretention.Min, time.Hour, 2 * time.Hour} {
+	for i, retention := range []time.Duration{topicattr.RetentionMin, time.Hour, 2 * time.Hour} {
 		h.topics = append(h.topics, &historyTopic{name: fmt.Sprint("t", i), queues: 2})
 		h.configureTopic(h.topics[i], retention)
 	}
@@ -318,13 +318,13 @@ func (h *history) changeTopic(t *historyTopic) {
 	case 1:
 		t.queues++
 	default:
-		retention = oneOf(h.rng, topicretention.Min, time.Hour, 2*time.Hour)
+		retention = oneOf(h.rng, topicattr.RetentionMin, time.Hour, 2*time.Hour)
 	}
 	h.configureTopic(t, retention)
 }
 
 func (h *history) configureTopic(t *historyTopic, retention time.Duration) {
-	spec := client.TopicSpec{Name: t.name, ReadQueues: t.queues, Attributes: "+retention=" + topicretention.Format(retention)}
+	spec := client.TopicSpec{Name: t.name, ReadQueues: t.queues, Attributes: "+retention=" + topicattr.FormatRetention(retention)}
 	h.insist(func() error { return h.client.Admin().CreateTopicAt(h.ctx, h.leader().address(), spec) })
 	if t.retention > 0 {
 		t.expirable = max(t.expirable, time.Now().Add(-t.retention).UnixMilli())
@@ -551,7 +551,7 @@ func (h *history) readAll() {
 func (h *history) expireAll() {
 	h.checkInvariants()
 	for _, t := range h.topics {
-		h.configureTopic(t, topicretention.Min)
+		h.configureTopic(t, topicattr.RetentionMin)
 	}
 	for _, t := range h.topics {
 		for id := range t.queues {

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -102,7 +102,7 @@ var (
 )
 
 func (k *topicKinds) createStaticTopic() call {
-	return call{protocol.CodeUpdateAndCreateStaticTopic, topicHeader("clicks", ""), statictopic.New(1, 4, []int32{0, 1, 2, 3}).EncodeDetail("clicks", k.brokerName)}
+	return call{protocol.CodeUpdateAndCreateStaticTopic, topicHeader("clicks", ""), topicattr.NewMapping(1, 4, []int32{0, 1, 2, 3}).EncodeDetail("clicks", k.brokerName)}
 }
 
 // openTopicKinds stores on release 0.6 what has a meaning in 0.7. For any other release it returns nil, on which mixed and upgraded do nothing.

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
@@ -17,7 +17,7 @@ import (
 // Static topics: 513 UPDATE_AND_CREATE_STATIC_TOPIC.
 //
 // Source: AdminBrokerProcessor#updateAndCreateStaticTopic. Differences: a logical queue never moves, so a remapping is refused, also with force. The broker
-// chooses the physical queues (package statictopic), whatever numbers the request has.
+// chooses the physical queues (package topicattr), whatever numbers the request has.
 
 func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	var h protocol.CreateTopicHeader
@@ -31,7 +31,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	if err != nil {
 		return refuseStatic(h.Topic, "the mapping does not decode: "+err.Error())
 	}
-	mapping, err := statictopic.DecodeDetail(body, h.Topic, a.brokerName)
+	mapping, err := topicattr.DecodeMapping(body, h.Topic, a.brokerName)
 	if err != nil {
 		return refuseStatic(h.Topic, err.Error())
 	}
@@ -46,7 +46,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	if old != nil {
 		maps.Copy(t.Attributes, old.Attributes)
 	}
-	switch was := statictopic.Of(t.Attributes); {
+	switch was := topicattr.MappingOf(t.Attributes); {
 	case h.Attributes != "":
 		return refuseStatic(h.Topic, "set its attributes with updateTopic")
 	case message.IsRetryTopic(h.Topic) || message.IsDLQTopic(h.Topic):
@@ -60,7 +60,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 			return refuseStatic(h.Topic, err.Error())
 		}
 	}
-	t.Attributes[statictopic.Attribute] = mapping.String()
+	t.Attributes[topicattr.AttributeStatic] = mapping.String()
 	return a.put(r, []state.Topic{t})
 }
 
@@ -83,7 +83,7 @@ func (a *topicAdmin) checkStaticSupport() error {
 //
 // RocketMQ Streams raises the queues of its state topics in this way. As in RocketMQ, that adds no logical queues, so raftmq's own tools may not do it.
 func validateStaticUpdate(r *rpc.Request, t *state.Topic, c *protocol.TopicConfig, attributes map[string]string) error {
-	mapping := statictopic.Of(t.Attributes)
+	mapping := topicattr.MappingOf(t.Attributes)
 	if !mapping.IsStatic() {
 		return nil
 	}

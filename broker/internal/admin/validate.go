@@ -11,10 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/litetopic"
-	"github.com/raftmq/raftmq/internal/priority"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -31,11 +28,11 @@ const (
 var TopicAttributes = map[string]func(value string) string{
 	"queue.type":                    oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
 	"cleanup.policy":                oneOf([]string{"DELETE", "COMPACTION"}, nil),
-	topics.AttributeType:            oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType, litetopic.Type}, nil),
-	protocol.AttributeReserveTime:   parsedBy(topicretention.ParseHours),
-	topicretention.Attribute:        parsedBy(topicretention.Parse),
-	litetopic.AttributeExpiration:   parsedBy(litetopic.ParseExpiration),
-	litetopic.AttributeExpireUnread: oneOf([]string{"true", "false"}, nil),
+	topics.AttributeType:            oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", topicattr.TypePriority, topicattr.TypeLite}, nil),
+	protocol.AttributeReserveTime:   parsedBy(topicattr.ParseReserveTime),
+	topicattr.AttributeRetention:    parsedBy(topicattr.ParseRetention),
+	topicattr.AttributeExpiration:   parsedBy(topicattr.ParseExpiration),
+	topicattr.AttributeExpireUnread: oneOf([]string{"true", "false"}, nil),
 	protocol.AttributeAliases:       oneOf([]string{"on", protocol.AliasesOff}, nil),
 	settings.AttributeDedupWindow: func(value string) string {
 		if _, ok := settings.ParseDedupWindow(value); !ok {
@@ -80,7 +77,7 @@ func alterAttributes(old map[string]string, text string) (map[string]string, err
 			return nil, err
 		}
 	}
-	if err := topicretention.Align(old, changed); err != nil {
+	if err := topicattr.AlignRetention(old, changed); err != nil {
 		return nil, rpc.Refuse(rpc.ErrSystem, "%s", err)
 	}
 	return changed, nil
@@ -126,9 +123,9 @@ func validateQueues(read, write, perm int32) error {
 // validatePlacedUpdate refuses an update of t that would move the keys of a fixed layout, or disturb a resize.
 func validatePlacedUpdate(t *state.Topic, c *protocol.TopicConfig) error {
 	switch {
-	case queuelayout.IsResizing(t.Attributes):
+	case topicattr.IsResizing(t.Attributes):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel", t.Name)
-	case queuelayout.IsFixed(t.Attributes) && c.WriteQueueNums != t.WriteQueues:
+	case topicattr.HasFixedLayout(t.Attributes) && c.WriteQueueNums != t.WriteQueues:
 		if t.Compacted() {
 			return compaction.RefuseResize(t)
 		}

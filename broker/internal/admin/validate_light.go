@@ -5,7 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // validateLight checks the name and the new attributes of a topic against the rules of light queues and lite topics. What the topic already has is accepted.
@@ -14,13 +14,13 @@ func validateLight(s *state.State, name string, attributes map[string]string) er
 	if t := s.Topic(name); t != nil {
 		old = t.Attributes
 	}
-	becomesParent := litetopic.IsParent(attributes) && !litetopic.IsParent(old)
-	config := litetopic.Of(attributes)
+	becomesParent := topicattr.IsLiteParent(attributes) && !topicattr.IsLiteParent(old)
+	config := topicattr.LiteConfigOf(attributes)
 	switch {
-	case s.FeatureLevel() < state.LevelTopicKinds && (becomesParent || config != litetopic.Of(old) && config != litetopic.Config{}):
+	case s.FeatureLevel() < state.LevelTopicKinds && (becomesParent || config != topicattr.LiteConfigOf(old) && config != topicattr.LiteConfig{}):
 		return rpc.Refuse(rpc.ErrSystem, "%s", rpc.RemarkLightNotEnabled)
 	case becomesParent && (msginfo.IsGroupTopic(name) || msginfo.IsSharedTopic(name)):
-		return rpc.Refuse(rpc.ErrSystem, "a reply, retry or dead-letter topic cannot be of type %s", litetopic.Type)
+		return rpc.Refuse(rpc.ErrSystem, "a reply, retry or dead-letter topic cannot be of type %s", topicattr.TypeLite)
 	}
 	return topics.CheckNewName(s, name)
 }

@@ -6,17 +6,17 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // validatePriorityTopic refuses a change of attributes that makes a priority topic where priorities could not be honoured.
 func validatePriorityTopic(s *state.State, name string, old, changed map[string]string) error {
 	switch {
-	case !priority.IsTopic(changed) || maps.Equal(old, changed):
+	case !topicattr.IsPriority(changed) || maps.Equal(old, changed):
 		return nil
 	case changed["cleanup.policy"] == "COMPACTION":
 		return rpc.Refuse(rpc.ErrSystem, "a topic with message.type=PRIORITY cannot be compacted: the messages of one key would be in several queues")
-	case priority.IsTopic(old): // an earlier release may have accepted it
+	case topicattr.IsPriority(old): // an earlier release may have accepted it
 		return nil
 	case msginfo.IsGroupTopic(name):
 		return rpc.Refuse(rpc.ErrSystem, "attribute [message.type] of a retry or dead-letter topic may not be PRIORITY: the broker chooses its queues")
@@ -27,6 +27,6 @@ func validatePriorityTopic(s *state.State, name string, old, changed map[string]
 }
 
 func checkPriorityFactor(_, value string) error {
-	_, err := priority.ParseFactor(value)
+	_, err := topicattr.ParsePriorityFactor(value)
 	return err
 }

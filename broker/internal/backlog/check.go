@@ -11,7 +11,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -139,7 +139,7 @@ func (v *View) beyondRetention(ctx context.Context, messages state.MessageReader
 	former := v.settings.Undo(v.groupTime())
 	ownPrevails := q.Topic == "" && (v.settings.Config().HasTier || v.state.Archive() != nil)
 	shortened := slices.DeleteFunc(slices.Clone(all), func(t *state.Topic) bool {
-		return former.Topic(t) <= retention || ownPrevails && topicretention.Of(t.Attributes) > 0
+		return former.Topic(t) <= retention || ownPrevails && topicattr.RetentionOf(t.Attributes) > 0
 	})
 	return FindOld(ctx, v.state, messages, v.removableQueues(shortened), v.groupTime()-retention.Milliseconds())
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // pageSize is how many references or consumers of a light queue are read at a time.
@@ -35,7 +35,7 @@ func lightScanOf(s *state.State, t *state.Topic, w window) *lightScan {
 
 // eachLiteLag visits what a lite group has not acknowledged.
 func (l *lightScan) eachLiteLag(group string, visit func(span)) {
-	for p := range l.view.Progress(light.Filter{Parent: l.parent.ID, Prefix: litetopic.Queue(l.parent.Name, "")}, group, true) {
+	for p := range l.view.Progress(light.Filter{Parent: l.parent.ID, Prefix: topicattr.LiteQueue(l.parent.Name, "")}, group, true) {
 		l.walk(p.Queue, p.Consumer.Offset(), func(at offset.Queue, queue int32, stored offset.Queue) {
 			if at >= p.Consumer.Next || p.Consumer.Lease(at) != nil {
 				l.add(group, queue, stored)
@@ -81,7 +81,7 @@ func (l *lightScan) eachUnlisted(visit func(span)) {
 func (l *lightScan) queues() iter.Seq[light.Queue] {
 	return func(yield func(light.Queue) bool) {
 		for q := range l.view.Queues(light.Filter{Parent: l.parent.ID}) {
-			if !strings.HasPrefix(q.Name, litetopic.QueuePrefix) && !yield(q) {
+			if !strings.HasPrefix(q.Name, topicattr.LiteQueuePrefix) && !yield(q) {
 				return
 			}
 		}

@@ -10,8 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Placements is the part of the catalog service that resizes and retirements use.
@@ -86,7 +85,7 @@ func overwritesPlacement(s *state.State, topics []state.Topic) bool {
 		if now == nil {
 			return false
 		}
-		was, mapping := statictopic.Of(now.Attributes), statictopic.Of(t.Attributes)
-		return now.Attributes[queuelayout.Attribute] != t.Attributes[queuelayout.Attribute] || mapping.IsStatic() != was.IsStatic() || mapping.CheckFollows(was) != nil
+		was, mapping := topicattr.MappingOf(now.Attributes), topicattr.MappingOf(t.Attributes)
+		return now.Attributes[topicattr.AttributeLayout] != t.Attributes[topicattr.AttributeLayout] || mapping.IsStatic() != was.IsStatic() || mapping.CheckFollows(was) != nil
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // KindOperation is the kind of the records whose value is a placement.Operation.
@@ -78,9 +78,9 @@ func (s placements) newestPlacement(topic string) (fixed string, resize *placeme
 	var newest int64
 	for _, rec := range s.topicRecords(topic) {
 		attributes := decodeTopic(rec).Attributes
-		if version, layout := queuelayout.Split(attributes[queuelayout.Attribute]); version > newest {
+		if version, layout := topicattr.SplitLayout(attributes[topicattr.AttributeLayout]); version > newest {
 			newest, fixed, resize = version, layout, nil
-			_ = json.Unmarshal([]byte(attributes[queuelayout.AttributeResize]), &resize) // "" leaves it nil
+			_ = json.Unmarshal([]byte(attributes[topicattr.AttributeResize]), &resize) // "" leaves it nil
 		}
 	}
 	return fixed, resize
@@ -281,7 +281,7 @@ func (s *Server) Tidy(since state.CatalogPosition) (state.CatalogPosition, error
 	now, changes := catalog.Changes(since.Revision)
 	subjects := map[placement.Subject]bool{}
 	for _, rec := range changes {
-		if rec.Kind == KindTopic && strings.Contains(rec.Value, queuelayout.AttributeResize) {
+		if rec.Kind == KindTopic && strings.Contains(rec.Value, topicattr.AttributeResize) {
 			subjects[placement.Subject{Topic: rec.Name}] = true
 		}
 	}

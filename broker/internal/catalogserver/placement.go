@@ -12,7 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	nodelayout "github.com/raftmq/raftmq/internal/nodes/layout"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Placement is a validated change of a topic's queues in all its broker groups.
@@ -32,11 +32,11 @@ func (p *Placement) Apply(group string, t state.Topic) state.Topic {
 	t.ID, t.ReadQueues, t.WriteQueues = 0, max(t.Queues(), q.Read, q.Write), q.Write
 	attributes := map[string]string{}
 	maps.Copy(attributes, t.Attributes)
-	attributes[queuelayout.Attribute] = queuelayout.Join(p.Version, p.Layout)
-	delete(attributes, queuelayout.AttributeResize)
+	attributes[topicattr.AttributeLayout] = topicattr.JoinLayout(p.Version, p.Layout)
+	delete(attributes, topicattr.AttributeResize)
 	if p.Resize != nil {
 		text, _ := json.Marshal(p.Resize) // strings and numbers always encode
-		attributes[queuelayout.AttributeResize] = string(text)
+		attributes[topicattr.AttributeResize] = string(text)
 	}
 	t.Attributes = attributes
 	return t
@@ -52,11 +52,11 @@ func decodeTopic(rec *state.CatalogRecord) (t state.Topic) {
 
 // isPlaced reports whether only a resize may change the write queues of the topic in a record.
 func isPlaced(rec *state.CatalogRecord) bool {
-	if rec == nil || !strings.Contains(rec.Value, queuelayout.Attribute) {
+	if rec == nil || !strings.Contains(rec.Value, topicattr.AttributeLayout) {
 		return false
 	}
 	attributes := decodeTopic(rec).Attributes
-	return queuelayout.IsFixed(attributes) || queuelayout.IsResizing(attributes)
+	return topicattr.HasFixedLayout(attributes) || topicattr.IsResizing(attributes)
 }
 
 // placements plans the changes of placements and retirements. Its methods run while no other change is under way.
@@ -83,7 +83,7 @@ func (s placements) checkTopicUpdate(rec *state.CatalogRecord) error {
 		return err
 	}
 	if old := s.state.Catalog().Get(rec.CatalogKey); old != nil {
-		if decodeTopic(old).Attributes[queuelayout.Attribute] != decodeTopic(rec).Attributes[queuelayout.Attribute] {
+		if decodeTopic(old).Attributes[topicattr.AttributeLayout] != decodeTopic(rec).Attributes[topicattr.AttributeLayout] {
 			return ErrPlacementChanged
 		}
 		return nil
@@ -115,7 +115,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	p := req.Placement
 	held, version := s.topicRecords(p.Topic.Name), int64(0)
 	for _, rec := range held {
-		v, _ := queuelayout.Split(decodeTopic(rec).Attributes[queuelayout.Attribute])
+		v, _ := topicattr.SplitLayout(decodeTopic(rec).Attributes[topicattr.AttributeLayout])
 		version = max(version, v)
 	}
 	if version != p.Expected {
@@ -150,7 +150,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 // planFixedLayout returns the records that fix the layout of a topic. The catalog knows the queues of broker groups that are down, which no route shows.
 // A broker group that is being retired loses its write queues.
 func (s placements) planFixedLayout(req *Request) ([]*state.CatalogRecord, error) {
-	p, layout := *req.Placement, queuelayout.Layout{}
+	p, layout := *req.Placement, topicattr.Layout{}
 	p.Groups = map[string]placement.Queues{}
 	for group, rec := range s.topicRecords(p.Topic.Name) {
 		if isPlaced(rec) {
@@ -160,12 +160,12 @@ func (s placements) planFixedLayout(req *Request) ([]*state.CatalogRecord, error
 		if s.stateOf(group) == placement.Active {
 			layout[group] = t.WriteQueues
 		}
-		version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute])
+		version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
 		p.Expected, p.Groups[group] = max(p.Expected, version), placement.Queues{Write: layout[group]}
 	}
 	p.Version, p.Layout = max(p.Version, p.Expected+1), layout.String()
-	if _, err := queuelayout.Parse(p.Layout); err != nil || p.Layout == "" {
-		return nil, invalid("topic %s has %d write queues in the cluster catalog, allowed are 1 to %d", p.Topic.Name, layout.Total(), queuelayout.QueuesMax)
+	if _, err := topicattr.ParseLayout(p.Layout); err != nil || p.Layout == "" {
+		return nil, invalid("topic %s has %d write queues in the cluster catalog, allowed are 1 to %d", p.Topic.Name, layout.Total(), topicattr.LayoutQueuesMax)
 	}
 	return s.planPlacement(&Request{Placement: &p})
 }
@@ -273,7 +273,7 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 			if rec.Scope != group || !isPlaced(rec) {
 				continue
 			}
-			if t := decodeTopic(rec); t.WriteQueues > 0 || queuelayout.IsResizing(t.Attributes) {
+			if t := decodeTopic(rec); t.WriteQueues > 0 || topicattr.IsResizing(t.Attributes) {
 				return nil, invalid("the layout of topic %s includes broker group %s; complete a raftmq topic resize without it first", rec.Name, group)
 			}
 		}

@@ -5,18 +5,18 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // mappingIn returns the static mapping of the topic in a record, which may be nil.
-func mappingIn(rec *state.CatalogRecord) statictopic.Mapping {
-	if rec == nil || !strings.Contains(rec.Value, statictopic.Attribute) {
-		return statictopic.Mapping{}
+func mappingIn(rec *state.CatalogRecord) topicattr.Mapping {
+	if rec == nil || !strings.Contains(rec.Value, topicattr.AttributeStatic) {
+		return topicattr.Mapping{}
 	}
-	return statictopic.Of(decodeTopic(rec).Attributes)
+	return topicattr.MappingOf(decodeTopic(rec).Attributes)
 }
 
-// checkStaticTopic enforces invariants 1 and 3 of package statictopic for a topic's new record. Only the catalog sees all broker groups, and the changes of
+// checkStaticTopic enforces invariant 4 of package topicattr for a topic's new record. Only the catalog sees all broker groups, and the changes of
 // concurrent tools in one order.
 func (s placements) checkStaticTopic(rec *state.CatalogRecord) error {
 	mapping := mappingIn(rec)

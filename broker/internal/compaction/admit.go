@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/deadletter"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -20,7 +20,7 @@ const SurvivorsMax = 10_000_000
 // CheckSend refuses a message of a producer group, with the given encoded properties, that the compacted topic t cannot take.
 func CheckSend(s *state.State, t *state.Topic, producerGroup, properties string) error {
 	switch producerGroup {
-	case priority.MigrationProducer: // RocketMQ has accepted it, and the migration would stop at it
+	case topicattr.MigrationProducer: // RocketMQ has accepted it, and the migration would stop at it
 		return nil
 	case deadletter.ProducerGroup:
 		return rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted, so a dead letter could replace a newer value; resend it to its consumer group", t.Name)

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -53,12 +53,12 @@ func (e *expirer) Lead(ctx context.Context) {
 func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
 	now := e.groupTime()
 	isIdle := now-q.LastUse >= e.settings.Config().LightQueueIdle.Milliseconds()
-	if _, _, isLite := litetopic.Split(q.Name); isLite {
+	if _, _, isLite := topicattr.SplitLiteQueue(q.Name); isLite {
 		parent := e.State.TopicByID(q.Parent)
 		if parent == nil {
 			return isIdle
 		}
-		config := litetopic.Of(parent.Attributes)
+		config := topicattr.LiteConfigOf(parent.Attributes)
 		if config.Expiration == 0 {
 			return isIdle && q.First == q.Next
 		}
@@ -99,7 +99,7 @@ func boundGroups(s *state.State) bindings {
 
 // of returns the consumer groups that are bound to the parent of a lite topic, and nil for any other light queue.
 func (b bindings) of(queue string) []string {
-	parent, _, _ := litetopic.Split(queue)
+	parent, _, _ := topicattr.SplitLiteQueue(queue)
 	return b[parent]
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -41,7 +41,7 @@ func (h *ackHandler) receipt(r *rpc.Request, queue, group string, queueID int32,
 		return receipt, err
 	}
 	switch receipt, err = protocol.ParseReceipt(text); {
-	case strings.HasPrefix(queue, litetopic.QueuePrefix):
+	case strings.HasPrefix(queue, topicattr.LiteQueuePrefix):
 		return receipt, rpc.Refuse(rpc.ErrBadParameter, "the messages of a lite topic are acknowledged through its parent topic")
 	case h.Group(group) == nil:
 		return receipt, rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(rpc.Truncate(group)))

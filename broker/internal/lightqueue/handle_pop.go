@@ -17,8 +17,8 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -119,7 +119,7 @@ func (h *popHandler) pop(r *rpc.Request) (err error) {
 
 func checkPopHeader(h *protocol.PopMessageHeader) error {
 	switch {
-	case strings.HasPrefix(h.Topic, litetopic.QueuePrefix):
+	case strings.HasPrefix(h.Topic, topicattr.LiteQueuePrefix):
 		return rpc.Refuse(rpc.ErrBadParameter, "a lite topic is popped by lite consumers, through its parent topic")
 	case h.MaxMsgNums < 1 || h.MaxMsgNums > popMessagesMax:
 		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", h.MaxMsgNums, popMessagesMax)

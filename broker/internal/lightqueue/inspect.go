@@ -10,8 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/broker/state/litesub"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Inspector answers the queries of package lightadmin from the applied state. It checks no permissions. The limit of a request must be positive.
@@ -32,8 +31,8 @@ func (i Inspector) List(req lightadmin.Request) (page lightadmin.Page, found boo
 		if filter.Parent, page.Total = parent.ID, view.Count(parent.ID); page.Total == 0 {
 			return page, true
 		}
-		if litetopic.IsParent(parent.Attributes) {
-			filter.Prefix = litetopic.Queue(parent.Name, req.Prefix)
+		if topicattr.IsLiteParent(parent.Attributes) {
+			filter.Prefix = topicattr.LiteQueue(parent.Name, req.Prefix)
 		}
 	}
 	if strings.HasPrefix(req.Prefix, "%") {
@@ -53,7 +52,7 @@ func (i Inspector) summary(q light.Queue) lightadmin.Queue {
 	summary := lightadmin.Queue{
 		Name: q.Name, MinOffset: int64(held.Min), MaxOffset: int64(held.Max), SinceWriteMillis: max(now-q.LastWrite, 0), SinceUseMillis: max(now-q.LastUse, 0),
 	}
-	_, summary.LiteTopic, _ = litetopic.Split(q.Name)
+	_, summary.LiteTopic, _ = topicattr.SplitLiteQueue(q.Name)
 	if parent := i.queues.State.TopicByID(q.Parent); parent != nil {
 		summary.Parent = parent.Name
 	}
@@ -105,7 +104,7 @@ func (i Inspector) addLiteGroups(d *lightadmin.Details, after string, visible fu
 			d.Consumers = append(d.Consumers, progress(&d.Queue, c))
 		}
 		clients := []string{"*"}
-		if !litegroup.Of(g.Attributes).Wildcard {
+		if !topicattr.LiteGroupOf(g.Attributes).Wildcard {
 			s.ReadLiteSubscriptions(func(t *litesub.Table) { clients = t.Subscribers(g.Name, d.LiteTopic) })
 		}
 		for _, id := range clients[:min(len(clients), lightadmin.LimitMax-len(d.Subscribers))] {

@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -67,7 +67,7 @@ func (s *Queues) Open(r *rpc.Request, name string, queueID int32, actions access
 		return q, rpc.Refuse(rpc.ErrBadParameter, "queueId[%d] is illegal, a light queue has only queue 0", queueID)
 	}
 	q.Queue, _ = s.State.Light().Queue(name)
-	if parent, _, isLite := litetopic.Split(name); isLite {
+	if parent, _, isLite := topicattr.SplitLiteQueue(name); isLite {
 		if q.Topic = s.State.Topic(parent); q.Topic == nil {
 			return q, rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(parent))
 		}

@@ -10,10 +10,9 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/broker/state/litesub"
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -37,7 +36,7 @@ func boundGroups(s *state.State) map[string][]*state.Group {
 	bound := map[string][]*state.Group{}
 	groups, _ := s.Groups()
 	for _, g := range groups {
-		if parent := g.Attributes[litegroup.AttributeParent]; parent != "" {
+		if parent := g.Attributes[topicattr.AttributeLiteParent]; parent != "" {
 			bound[parent] = append(bound[parent], g)
 		}
 	}
@@ -63,7 +62,7 @@ func namesOf(groups []*state.Group) (names []string) {
 
 // expirationMinutes returns -1 for never.
 func expirationMinutes(parent *state.Topic) int {
-	return cmp.Or(int(litetopic.Of(parent.Attributes).Expiration/time.Minute), -1)
+	return cmp.Or(int(topicattr.LiteConfigOf(parent.Attributes).Expiration/time.Minute), -1)
 }
 
 func (h infoHandler) broker(r *rpc.Request) error {
@@ -78,7 +77,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	}
 	all, _ := h.State.Topics()
 	for _, t := range all {
-		if litetopic.IsParent(t.Attributes) {
+		if topicattr.IsLiteParent(t.Attributes) {
 			info.Expirations[t.Name] = expirationMinutes(t)
 		}
 	}
@@ -118,7 +117,7 @@ func (h infoHandler) liteTopic(r *rpc.Request) error {
 		return err
 	}
 	info := protocol.LiteTopicInfo{ParentTopic: t.Name, LiteTopic: header.LiteTopic}
-	if q, exists := h.State.Light().Queue(litetopic.Queue(t.Name, header.LiteTopic)); exists && q.Parent == t.ID {
+	if q, exists := h.State.Light().Queue(topicattr.LiteQueue(t.Name, header.LiteTopic)); exists && q.Parent == t.ID {
 		offsets := h.State.LightRange(q.Name)
 		info.IsHere, info.Offsets.MinOffset, info.Offsets.MaxOffset = true, int64(offsets.Min), int64(offsets.Max)
 		if info.Offsets.LastUpdateTimestamp, err = storeTime(r.Messages(h.State), q.Name, offsets.Max-1, 0); err != nil {
@@ -127,7 +126,7 @@ func (h infoHandler) liteTopic(r *rpc.Request) error {
 	}
 	for _, g := range h.visibleGroups(r, t) {
 		ids := []string{"*"}
-		if !litegroup.Of(g.Attributes).Wildcard {
+		if !topicattr.LiteGroupOf(g.Attributes).Wildcard {
 			h.State.ReadLiteSubscriptions(func(t *litesub.Table) { ids = t.Subscribers(g.Name, header.LiteTopic) })
 		}
 		for _, id := range ids[:min(len(ids), listedMax-len(info.Subscribers))] {

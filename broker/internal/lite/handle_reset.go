@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -25,7 +25,7 @@ const (
 
 // resetTarget splits the topic of a reset. liteTopic is empty if that is the parent topic.
 func resetTarget(topic string) (parent, liteTopic string) {
-	if parent, liteTopic, _ := litetopic.Split(topic); liteTopic != "" {
+	if parent, liteTopic, _ := topicattr.SplitLiteQueue(topic); liteTopic != "" {
 		return parent, liteTopic
 	}
 	return topic, ""

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/broker/state/litesub"
-	"github.com/raftmq/raftmq/internal/litegroup"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -25,7 +25,7 @@ import (
 //   - The offset option TAIL_N means the last n messages, and TIMESTAMP is honoured.
 
 // namesMax bounds the lite topics in one entry. A full sync lists evicted ones too.
-const namesMax = 2 * litegroup.QuotaMax
+const namesMax = 2 * topicattr.LiteQuotaMax
 
 func subscriptionPermissions(r *rpc.Request, need rpc.Require) {
 	var body protocol.LiteSubscriptionRequest
@@ -122,7 +122,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	}
 	switch o, _ := results[0].Detail.(litesub.Outcome); {
 	case o.OverQuota:
-		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "a client of consumer group %s may subscribe to %d lite topics (attribute %s)", s.Group, s.binding.Quota, litegroup.AttributeQuota)
+		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "a client of consumer group %s may subscribe to %d lite topics (attribute %s)", s.Group, s.binding.Quota, topicattr.AttributeLiteQuota)
 	case o.TableFull:
 		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "this broker group has reached its limit of %d lite subscriptions", litesub.SubscriptionsMax)
 	}
@@ -150,7 +150,7 @@ func (s *subscription) validate(r *rpc.Request) error {
 	case message.ValidateGroup(s.Group) != nil || s.Topic == "":
 		return rpc.Refuse(rpc.ErrBadParameter, "a subscription needs a topic and the legal name of a consumer group")
 	case s.adds() && len(s.LiteTopics) > namesMax:
-		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "the request lists %d lite topics, and no quota exceeds %d", len(s.LiteTopics), litegroup.QuotaMax)
+		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "the request lists %d lite topics, and no quota exceeds %d", len(s.LiteTopics), topicattr.LiteQuotaMax)
 	case s.OffsetOption != nil && s.Action != protocol.LitePartialAdd:
 		return rpc.Refuse(rpc.ErrBadParameter, "an offsetOption is possible only with PARTIAL_ADD")
 	}

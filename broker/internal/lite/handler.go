@@ -9,8 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -96,13 +95,15 @@ func (h *handler) currentIndex() (*index, error) {
 
 // binding is a lite group and its parent topic.
 type binding struct {
-	litegroup.Config
+	topicattr.LiteGroup
 	group  *state.Group
 	parent *state.Topic
 }
 
 // queue returns the name of a lite topic's light queue.
-func (b *binding) queue(liteTopic string) string { return litetopic.Queue(b.parent.Name, liteTopic) }
+func (b *binding) queue(liteTopic string) string {
+	return topicattr.LiteQueue(b.parent.Name, liteTopic)
+}
 
 var errNotEnabled = rpc.Refuse(rpc.ErrUnavailable, rpc.RemarkLightNotEnabled)
 
@@ -114,8 +115,8 @@ func parentTopic(s *state.State, name string) (*state.Topic, error) {
 		return nil, errNotEnabled
 	case t == nil:
 		return nil, rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(name)))
-	case !litetopic.IsParent(t.Attributes):
-		return nil, rpc.Refuse(rpc.ErrBadParameter, "topic %s has no lite topics: its attribute message.type is not %s", t.Name, litetopic.Type)
+	case !topicattr.IsLiteParent(t.Attributes):
+		return nil, rpc.Refuse(rpc.ErrBadParameter, "topic %s has no lite topics: its attribute message.type is not %s", t.Name, topicattr.TypeLite)
 	}
 	return t, nil
 }
@@ -133,13 +134,13 @@ func bind(s *state.State, group, topic string) (b binding, err error) {
 	if b.group = s.Group(group); b.group == nil {
 		return b, rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(rpc.Truncate(group)))
 	}
-	switch b.Config = litegroup.Of(b.group.Attributes); {
+	switch b.LiteGroup = topicattr.LiteGroupOf(b.group.Attributes); {
 	case b.Parent == "":
-		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is no lite group: it lacks the attribute %s", group, litegroup.AttributeParent)
+		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is no lite group: it lacks the attribute %s", group, topicattr.AttributeLiteParent)
 	case topic == "":
 		b.parent, err = parentTopic(s, b.Parent)
 	case topic != b.Parent:
-		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is not bound to topic %s: its attribute %s names another", group, topic, litegroup.AttributeParent)
+		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is not bound to topic %s: its attribute %s names another", group, topic, topicattr.AttributeLiteParent)
 	}
 	return b, err
 }
@@ -157,7 +158,7 @@ func (h *handler) checkClient(r *rpc.Request, group, clientID string) error {
 
 // checkName refuses an illegal name of a lite topic.
 func checkName(name string) error {
-	if err := litetopic.CheckName(name); err != nil {
+	if err := topicattr.CheckLiteName(name); err != nil {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "lite topic %q is illegal: %s", rpc.Truncate(name), err)
 	}
 	return nil

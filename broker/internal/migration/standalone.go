@@ -8,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -50,7 +50,7 @@ func (s Standalone) commands(req *catalogserver.Request) ([]byte, int, error) {
 		if t == nil || t.ID != p.Topic.ID {
 			return nil, 0, catalogserver.ErrPlacementChanged
 		}
-		if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version != p.Expected {
+		if version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout]); version != p.Expected {
 			return nil, 0, catalogserver.ErrPlacementChanged
 		}
 		return state.AppendPutTopic(nil, p.Apply(s.Group, *t), false), 1, nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -19,7 +19,7 @@ const LightPrefix = "%LMQ%"
 
 var (
 	errLightName  = fmt.Errorf("the name of a light queue begins with %s, has at most %d bytes of UTF-8, and contains no slash, comma or control character", LightPrefix, light.NameBytesMax)
-	errLitePrefix = errors.New("names that begin with " + litetopic.QueuePrefix + " are reserved for lite topics")
+	errLitePrefix = errors.New("names that begin with " + topicattr.LiteQueuePrefix + " are reserved for lite topics")
 )
 
 // CheckLightName returns an error that states the rule for names unless name is that of a light queue, which may be a lite topic. Names are freer than those of
@@ -30,8 +30,8 @@ func CheckLightName(name string) error {
 	if !ok || rest == "" || len(name) > light.NameBytesMax || !utf8.ValidString(rest) || strings.ContainsFunc(rest, illegal) {
 		return errLightName
 	}
-	if strings.HasPrefix(name, litetopic.QueuePrefix) {
-		if parent, lite, _ := litetopic.Split(name); message.ValidateTopic(parent) != nil || litetopic.CheckName(lite) != nil {
+	if strings.HasPrefix(name, topicattr.LiteQueuePrefix) {
+		if parent, lite, _ := topicattr.SplitLiteQueue(name); message.ValidateTopic(parent) != nil || topicattr.CheckLiteName(lite) != nil {
 			return errLitePrefix
 		}
 	}
@@ -61,7 +61,7 @@ func LightQueues(t *state.Topic, properties string) (names []string, err error) 
 	}
 	if hasLite {
 		if err = checkLiteTopic(t, lite); err == nil {
-			names = []string{litetopic.Queue(t.Name, lite)}
+			names = []string{topicattr.LiteQueue(t.Name, lite)}
 		}
 	}
 	switch {
@@ -79,13 +79,13 @@ func LightQueues(t *state.Topic, properties string) (names []string, err error) 
 }
 
 func checkLiteTopic(t *state.Topic, name string) error {
-	if !litetopic.IsParent(t.Attributes) {
-		return fmt.Errorf("topic %s has no lite topics, because its message.type is not %s", t.Name, litetopic.Type)
+	if !topicattr.IsLiteParent(t.Attributes) {
+		return fmt.Errorf("topic %s has no lite topics, because its message.type is not %s", t.Name, topicattr.TypeLite)
 	}
 	if err := checkParent(t); err != nil {
 		return err
 	}
-	return litetopic.CheckName(name)
+	return topicattr.CheckLiteName(name)
 }
 
 // checkParent returns an error unless light queues can refer to the messages of t.
@@ -111,7 +111,7 @@ func appendDispatched(own []string, t *state.Topic, list string) ([]string, erro
 			continue
 		}
 		err := CheckLightName(name)
-		if strings.HasPrefix(name, litetopic.QueuePrefix) {
+		if strings.HasPrefix(name, topicattr.LiteQueuePrefix) {
 			err = errLitePrefix
 		}
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // A lite group has an offset in each lite topic, and none in the queues of the parent topic. Its lag is nevertheless reported by those queues, so that metrics
@@ -31,7 +31,7 @@ func LiteLags(s *state.State, group string, parent *state.Topic) []QueueLag {
 		lags[queue] = QueueLag{Next: retained[queue].Max, End: retained[queue].Max}
 	}
 	var references []light.Reference
-	for p := range s.Light().Progress(light.Filter{Parent: parent.ID, Prefix: litetopic.Queue(parent.Name, "")}, group, true) {
+	for p := range s.Light().Progress(light.Filter{Parent: parent.ID, Prefix: topicattr.LiteQueue(parent.Name, "")}, group, true) {
 		for at := p.Consumer.Offset(); at < p.Queue.Next; {
 			var q light.Queue
 			if references, q = s.Light().References(references[:0], p.Queue.Name, at, 1024); len(references) == 0 {

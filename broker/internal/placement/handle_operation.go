@@ -8,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -73,14 +73,14 @@ func (c *coordinator) wish(r *rpc.Request) error {
 	return c.Catalog.Operate(r, op, c.changed.Ring)
 }
 
-func validateTarget(to queuelayout.Layout) error {
+func validateTarget(to topicattr.Layout) error {
 	for _, queues := range to {
 		if queues < 0 || queues > placement.GroupQueuesMax {
 			return rpc.Refuse(rpc.ErrBadParameter, "a resize with %d write queues, allowed are 0 to %d", queues, placement.GroupQueuesMax)
 		}
 	}
-	if total := to.Total(); total < 1 || total > queuelayout.QueuesMax {
-		return rpc.Refuse(rpc.ErrBadParameter, "a resize to %d write queues in all, allowed are 1 to %d", total, queuelayout.QueuesMax)
+	if total := to.Total(); total < 1 || total > topicattr.LayoutQueuesMax {
+		return rpc.Refuse(rpc.ErrBadParameter, "a resize to %d write queues in all, allowed are 1 to %d", total, topicattr.LayoutQueuesMax)
 	}
 	return nil
 }

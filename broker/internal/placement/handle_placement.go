@@ -23,9 +23,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/litetopic"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -121,10 +119,10 @@ func (h *handler) topicStatus(t *state.Topic, ends []int64) *placement.TopicStat
 	}
 	subscribers := h.Backlog.Subscribers()[t.Name]
 	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.Backlog.Lag(t, subscribers, ends)}
-	status.Static, status.Managed = statictopic.Of(t.Attributes).IsStatic(), h.isManaged(t.Name)
-	status.Version, status.Layout = queuelayout.Split(t.Attributes[queuelayout.Attribute])
-	if queuelayout.IsResizing(t.Attributes) {
-		_ = json.Unmarshal([]byte(t.Attributes[queuelayout.AttributeResize]), &status.Resize) // a broker has encoded it
+	status.Static, status.Managed = topicattr.MappingOf(t.Attributes).IsStatic(), h.isManaged(t.Name)
+	status.Version, status.Layout = topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
+	if topicattr.IsResizing(t.Attributes) {
+		_ = json.Unmarshal([]byte(t.Attributes[topicattr.AttributeResize]), &status.Resize) // a broker has encoded it
 	}
 	return status
 }
@@ -136,15 +134,15 @@ func (h *handler) queues(t *state.Topic) placement.Queues {
 // whyOrdered says why a topic counts as ordered, or returns "".
 func (h *handler) whyOrdered(t *state.Topic, subscribers []string) string {
 	switch {
-	case queuelayout.IsResizing(t.Attributes):
+	case topicattr.IsResizing(t.Attributes):
 		return "it is being resized"
 	case t.Compacted():
 		return placement.OrderedByCompaction
-	case queuelayout.IsFixed(t.Attributes):
+	case topicattr.HasFixedLayout(t.Attributes):
 		return "it has a fixed layout"
 	case t.Order:
 		return "it has the order flag"
-	case t.Attributes[topics.AttributeType] == "FIFO", litetopic.IsParent(t.Attributes):
+	case t.Attributes[topics.AttributeType] == "FIFO", topicattr.IsLiteParent(t.Attributes):
 		return "it has the type " + t.Attributes[topics.AttributeType]
 	}
 	now := h.GroupClock.Now()
@@ -172,10 +170,10 @@ func (h *handler) change(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
 	case h.isManaged(t.Name):
 		return rpc.Refuse(rpc.ErrBadParameter, "the brokers manage the queues of topic %s", t.Name)
-	case statictopic.Of(t.Attributes).IsStatic():
+	case topicattr.MappingOf(t.Attributes).IsStatic():
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", placement.RemarkStaticQueues(t.Name))
 	}
-	if version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute]); version > change.Expected {
+	if version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout]); version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)
 	}
 	if t.Compacted() && (change.Resize != nil || t.WriteQueues > 0) { // a new topic gets its queues with its first placement
@@ -192,11 +190,11 @@ func (h *handler) fixLayout(r *rpc.Request) error {
 	switch alone := h.Catalog.IsAlone(); {
 	case t == nil:
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
-	case !litetopic.IsParent(t.Attributes):
+	case !topicattr.IsLiteParent(t.Attributes):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s does not have the type LITE in broker group %s", t.Name, h.Config.Name)
 	case h.State.FeatureLevel() < state.LevelTopicKinds:
 		return rpc.Refuse(rpc.ErrBadParameter, "lite topics need all members of broker group %s to be running release 0.7 or later", h.Config.Name)
-	case queuelayout.IsFixed(t.Attributes), queuelayout.IsResizing(t.Attributes):
+	case topicattr.HasFixedLayout(t.Attributes), topicattr.IsResizing(t.Attributes):
 		r.Succeed(nil, nil)
 		return nil
 	case alone && brokerGroups != "1":
@@ -204,10 +202,10 @@ func (h *handler) fixLayout(r *rpc.Request) error {
 	case alone && t.WriteQueues == 0:
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has no write queues", t.Name)
 	}
-	version, _ := queuelayout.Split(t.Attributes[queuelayout.Attribute])
+	version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
 	return h.Catalog.FixLayout(r, placement.Change{
 		Expected: version, Version: max(version+1, time.Now().UnixMilli()),
-		Groups: map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}}, Layout: queuelayout.Layout{h.Config.Name: t.WriteQueues}.String(),
+		Groups: map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}}, Layout: topicattr.Layout{h.Config.Name: t.WriteQueues}.String(),
 	}, *t)
 }
 
@@ -219,7 +217,7 @@ const (
 )
 
 func validateChange(c *placement.Change) error {
-	fixed, err := queuelayout.Parse(c.Layout)
+	fixed, err := topicattr.ParseLayout(c.Layout)
 	resize, _ := json.Marshal(c.Resize)
 	switch {
 	case err != nil:
@@ -238,7 +236,7 @@ func validateChange(c *placement.Change) error {
 		}
 	}
 	if rs := c.Resize; rs != nil {
-		if _, err := queuelayout.Parse(rs.Previous); err != nil || !slices.Contains([]string{placement.Pausing, placement.Switching, placement.Reverting}, rs.Phase) {
+		if _, err := topicattr.ParseLayout(rs.Previous); err != nil || !slices.Contains([]string{placement.Pausing, placement.Switching, placement.Reverting}, rs.Phase) {
 			return rpc.Refuse(rpc.ErrBadParameter, "a resize cannot have the phase %.64q and the previous layout %.64q", rs.Phase, rs.Previous)
 		}
 		for _, queues := range slices.AppendSeq(slices.Collect(maps.Values(rs.From)), maps.Values(rs.To)) {

@@ -12,8 +12,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
-	"github.com/raftmq/raftmq/internal/statictopic"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -38,7 +37,7 @@ func (h *handler) holdings(r *rpc.Request) error {
 		for _, end := range h.ends(t) {
 			result.Stored += end
 		}
-		if mapping := statictopic.Of(t.Attributes); mapping.IsStatic() {
+		if mapping := topicattr.MappingOf(t.Attributes); mapping.IsStatic() {
 			if len(mapping.Hosted()) > 0 {
 				result.Topics = append(result.Topics, placement.HeldTopic{Name: t.Name, Static: true})
 			}
@@ -76,5 +75,5 @@ func (h *handler) isKeptForReplay(item loss.Item) bool {
 	if t == nil || item.Kind != loss.History {
 		return false
 	}
-	return item.Retention == 0 || item.Retention > defaultRetention || topicretention.Of(t.Attributes) > 0 || h.State.Archive() != nil
+	return item.Retention == 0 || item.Retention > defaultRetention || topicattr.RetentionOf(t.Attributes) > 0 || h.State.Archive() != nil
 }

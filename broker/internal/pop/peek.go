@@ -5,7 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"slices"
@@ -18,7 +18,7 @@ func (h *handler) notify(r *rpc.Request) error {
 		return err
 	}
 	initMode := protocol.InitFromFirst
-	if _, fromProxy := r.Ext.Get(priority.FloorField); fromProxy { // it precedes the proxy's first pop, and must not choose another start
+	if _, fromProxy := r.Ext.Get(topicattr.PriorityFloorField); fromProxy { // it precedes the proxy's first pop, and must not choose another start
 		initMode = protocol.InitFromLast
 	}
 	return h.serve(&request{rpc: r, notify: true, header: protocol.PopMessageHeader{

@@ -7,34 +7,34 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Source: PopMessageProcessor#processRequest. Differences: redeliveries keep their priority, and ordered pops follow priorities too.
 
-// priorityOrder is what a request asks for with priority.FloorField.
+// priorityOrder is what a request asks for with topicattr.PriorityFloorField.
 type priorityOrder struct {
 	given bool
 	floor int32
 }
 
-// decodePriorityOrder reads priority.FloorField.
+// decodePriorityOrder reads topicattr.PriorityFloorField.
 func decodePriorityOrder(ext protocol.Fields) (priorityOrder, error) {
-	text, given := ext.Get(priority.FloorField)
+	text, given := ext.Get(topicattr.PriorityFloorField)
 	if !given {
 		return priorityOrder{}, nil
 	}
 	floor, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || int32(floor) < priority.Unordered {
-		return priorityOrder{}, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a priority or %d", priority.FloorField, rpc.Truncate(text), priority.Unordered)
+	if err != nil || int32(floor) < topicattr.NoPriorityOrder {
+		return priorityOrder{}, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a priority or %d", topicattr.PriorityFloorField, rpc.Truncate(text), topicattr.NoPriorityOrder)
 	}
 	return priorityOrder{given: true, floor: int32(floor)}, nil
 }
 
 // leavesMessages reports whether the request passes over available messages. It is never parked, because it would hold up the requests behind it.
-func (o priorityOrder) leavesMessages() bool { return o.floor > priority.Lowest }
+func (o priorityOrder) leavesMessages() bool { return o.floor > topicattr.LowestPriority }
 
 // followsPriorities decides whether the next scan for req is in priority order.
 func (req *request) followsPriorities() bool {
@@ -42,9 +42,9 @@ func (req *request) followsPriorities() bool {
 		return false
 	}
 	if req.priorityOrder.given {
-		return req.priorityOrder.floor != priority.Unordered
+		return req.priorityOrder.floor != topicattr.NoPriorityOrder
 	}
-	return priority.Draw(priority.Factor(req.group.Attributes))
+	return topicattr.DrawPriority(topicattr.PriorityFactor(req.group.Attributes))
 }
 
 // orderByPriority sorts queues for b, the most urgent first, and removes those below its floor. A retry queue precedes the topic's queue of its level,
@@ -82,24 +82,24 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 	probe := *b
 	probe.remaining = messagesMax
 	candidates, err := h.scanner.reserveFromRetryTopic(&probe, q, end)
-	highest := priority.Lowest
+	highest := topicattr.LowestPriority
 	for i := 0; i < len(candidates) && err == nil; i++ {
 		_, err = h.scanner.readLanes(q, candidates[i].offset, 1, func(properties string) uint32 {
 			text, _ := message.Property(properties, message.PropertyPriority)
-			p, _ := priority.Parse(text) // a retry topic accepts any value
+			p, _ := topicattr.ParsePriority(text) // a retry topic accepts any value
 			highest = max(highest, p)
 			return 0
 		})
 	}
 	probe.release(q, candidates)
-	levels := priority.Levels(b.topic.ReadQueues, b.topic.WriteQueues)
+	levels := topicattr.PriorityLevels(b.topic.ReadQueues, b.topic.WriteQueues)
 	if err != nil {
 		highest = levels
 	}
 	if b.retryLevels == nil {
 		b.retryLevels = map[*queue]int32{}
 	}
-	b.retryLevels[q] = priority.Queue(highest, levels)
+	b.retryLevels[q] = topicattr.PriorityQueue(highest, levels)
 	if len(candidates) > 0 && err == nil { // other scans may have missed them
 		h.polls.wakeQueue(q.GroupQueue)
 	}
@@ -120,5 +120,5 @@ func (b *batch) nextPriority() protocol.Fields {
 	if !b.hasPriorities || !b.priorityOrder.given || first < 0 {
 		return nil
 	}
-	return protocol.Fields{{Key: priority.NextField, Value: strconv.Itoa(int(b.levelOf(b.parts[first].queue)))}}
+	return protocol.Fields{{Key: topicattr.NextPriorityField, Value: strconv.Itoa(int(b.levelOf(b.parts[first].queue)))}}
 }

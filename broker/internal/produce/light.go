@@ -10,7 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -104,7 +104,7 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 		return nil, s.metrics.RefuseLight("the message names %d light queues, the limit is %d", len(names), light.NamesMax)
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, litetopic.QueuePrefix) { // the permission for the parent covers its lite topics
+		if strings.HasPrefix(name, topicattr.LiteQueuePrefix) { // the permission for the parent covers its lite topics
 			continue
 		}
 		if err := s.auth.May(d.r, rpc.TopicResource(name), access.Pub); err != nil {

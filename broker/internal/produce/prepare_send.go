@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -73,11 +73,11 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 // which producers then do not take from the route.
 func checkPlacement(r *rpc.Request, h *protocol.SendMessageHeader, t *state.Topic, broker *settings.Settings) error {
 	switch {
-	case queuelayout.IsResizing(t.Attributes):
+	case topicattr.IsResizing(t.Attributes):
 		return rpc.Refuse(rpc.ErrUnavailable, "topic %s is being resized and refuses sends; if that lasts, run raftmq topic resize %[1]s, with --cancel to undo it", t.Name)
 	case isOutdated(r, t):
-		return rpc.Refuse(rpc.ErrNoTopic, "%s", queuelayout.RemarkOutdated)
-	case !queuelayout.IsFixed(t.Attributes):
+		return rpc.Refuse(rpc.ErrNoTopic, "%s", topicattr.RemarkOutdated)
+	case !topicattr.HasFixedLayout(t.Attributes):
 		return nil
 	case h.QueueID >= t.WriteQueues:
 		return rpc.Refuse(rpc.ErrNoTopic, "request queueId[%d] is illegal, topic %s has %d write queues since it was resized", h.QueueID, t.Name, t.WriteQueues)
@@ -89,12 +89,12 @@ func checkPlacement(r *rpc.Request, h *protocol.SendMessageHeader, t *state.Topi
 
 // isOutdated reports whether a send says that its queue was chosen by another layout than that of t. Only the gRPC proxy says so.
 func isOutdated(r *rpc.Request, t *state.Topic) bool {
-	version, fixed := queuelayout.Split(t.Attributes[queuelayout.Attribute])
+	version, fixed := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
 	if version == 0 {
 		return false
 	}
-	used, told := r.Ext.Get(queuelayout.FixedField)
-	return told && used != cmp.Or(fixed, queuelayout.None)
+	used, told := r.Ext.Get(topicattr.LayoutField)
+	return told && used != cmp.Or(fixed, topicattr.NoLayout)
 }
 
 // isDeadLetter reports whether a message sent to a retry topic goes to the dead-letter topic instead. It does if it has used up its retries, or if its

@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -16,24 +16,24 @@ import (
 // topic, which records the queue.
 func (d *draft) chooseQueueByPriority() error {
 	h := &d.header
-	if !d.hasPriorities || h.ProducerGroup == priority.MigrationProducer {
+	if !d.hasPriorities || h.ProducerGroup == topicattr.MigrationProducer {
 		return nil
 	}
-	levels := priority.Levels(d.Topic.ReadQueues, d.Topic.WriteQueues)
-	p, err := priorityOf(h.Topic, h.Properties, priority.Lowest)
+	levels := topicattr.PriorityLevels(d.Topic.ReadQueues, d.Topic.WriteQueues)
+	p, err := priorityOf(h.Topic, h.Properties, topicattr.LowestPriority)
 	if err != nil {
 		return err
 	}
-	queue := priority.Queue(p, levels)
+	queue := topicattr.PriorityQueue(p, levels)
 	for i := range d.Batch { // the priority in the header of a batch applies to the messages that have none
 		own, err := priorityOf(h.Topic, d.Batch[i].Properties, p)
 		if err != nil {
 			return err
 		}
-		if i > 0 && priority.Queue(own, levels) != queue {
+		if i > 0 && topicattr.PriorityQueue(own, levels) != queue {
 			return refusePriority("a batch is stored in one queue, so its messages must have the same priority; send a batch for each priority")
 		}
-		queue = priority.Queue(own, levels)
+		queue = topicattr.PriorityQueue(own, levels)
 	}
 	h.QueueID, d.Msg.QueueID = queue, queue
 	return nil
@@ -46,7 +46,7 @@ func priorityOf(topic, properties string, otherwise int32) (int32, error) {
 	if strings.TrimSpace(text) == "" {
 		return otherwise, nil
 	}
-	p, err := priority.Parse(text)
+	p, err := topicattr.ParsePriority(text)
 	messageGroup, _ := message.Property(properties, message.PropertyShardingKey)
 	switch {
 	case err == nil && messageGroup == "", msginfo.IsResend(topic, properties):

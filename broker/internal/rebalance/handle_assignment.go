@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -184,7 +184,7 @@ func (a *assignments) assign(q *protocol.QueryAssignmentRequest, queues []protoc
 // popsByPriority reports whether the pops of a consumer group follow the priorities of a topic.
 func (a *assignments) popsByPriority(topic, group string) bool {
 	t, g := a.State.Topic(topic), a.State.Group(group)
-	return t != nil && topics.HasPriorities(a.State, t) && (g == nil || priority.Factor(g.Attributes) > 0)
+	return t != nil && topics.HasPriorities(a.State, t) && (g == nil || topicattr.PriorityFactor(g.Attributes) > 0)
 }
 
 // queuesForClient returns the queues of the client at index among count clients. In pop mode a client also gets the queues of the next mode.ShareQueues

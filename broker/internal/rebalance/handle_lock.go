@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -121,9 +121,9 @@ func (h *Locks) decode(r *rpc.Request) (q protocol.LockBatchRequest, asked []sta
 		return q, nil, err
 	}
 	q.MQSet = slices.DeleteFunc(q.MQSet, func(mq protocol.MessageQueue) bool {
-		if mq.BrokerName == statictopic.BrokerName {
+		if mq.BrokerName == topicattr.StaticBrokerName {
 			t := h.State.Topic(mq.Topic)
-			return t == nil || !statictopic.Of(t.Attributes).Hosts(mq.QueueID)
+			return t == nil || !topicattr.MappingOf(t.Attributes).Hosts(mq.QueueID)
 		}
 		return protocol.GroupOf(mq.BrokerName) != h.brokerName || message.ValidateTopic(mq.Topic) != nil
 	})

@@ -14,8 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -116,7 +115,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 		ext = ext.Set(protocol.RegisterTableField, label)
 	}
 	if retired := g.Topics.settings.RetiredGroups(); id == 0 && len(retired) > 0 {
-		ext = ext.Set(queuelayout.RetiredField, strings.Join(retired, ","))
+		ext = ext.Set(topicattr.RetiredField, strings.Join(retired, ","))
 	}
 	if ns.incremental && ns.kvGroup != "" {
 		ext = ext.Set(namesrvkv.GroupField, ns.kvGroup)
@@ -144,7 +143,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	} else {
 		delete(g.listsAliases, ns.addr)
 	}
-	_, knowsStatic := resp.Ext.Get(statictopic.Field)
+	_, knowsStatic := resp.Ext.Get(topicattr.StaticField)
 	g.lacksStatic[ns.addr] = !knowsStatic
 	changed := g.lastID != id
 	g.lastID = id

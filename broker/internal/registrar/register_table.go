@@ -9,8 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -145,12 +144,12 @@ func (l *topicLog) changedSince(label string) (names []string, now state.DataVer
 // autoTopics lets a send create topics from it.
 func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.TopicConfig {
 	c := topics.TopicConfig(t)
-	if placed := t.Attributes[queuelayout.Attribute]; placed != "" {
-		c.Attributes[queuelayout.Attribute] = placed // in a copy, which TopicConfig has made
+	if placed := t.Attributes[topicattr.AttributeLayout]; placed != "" {
+		c.Attributes[topicattr.AttributeLayout] = placed // in a copy, which TopicConfig has made
 	}
-	if mapping := statictopic.Of(t.Attributes); mapping.IsStatic() {
+	if mapping := topicattr.MappingOf(t.Attributes); mapping.IsStatic() {
 		// A logical queue is bound to one broker name, so its clients cannot use follower aliases. Other producers must see only hosted queues.
-		c.Attributes[statictopic.Attribute], c.Attributes[protocol.AttributeAliases] = t.Attributes[statictopic.Attribute], protocol.AliasesOff
+		c.Attributes[topicattr.AttributeStatic], c.Attributes[protocol.AttributeAliases] = t.Attributes[topicattr.AttributeStatic], protocol.AliasesOff
 		c.WriteQueueNums = mapping.LeadingHosted()
 	}
 	if permission != settings.PermReadWrite {

@@ -16,7 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -149,7 +149,7 @@ func (e *expirer) defaultRetention() time.Duration {
 }
 
 func (e *expirer) classOf(t *state.Topic, byDefault time.Duration) class {
-	own := topicretention.Of(t.Attributes)
+	own := topicattr.RetentionOf(t.Attributes)
 	return e.withUndo(class{retention: cmp.Or(own, byDefault), own: own > 0}, t)
 }
 

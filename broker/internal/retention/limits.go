@@ -7,7 +7,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -60,7 +60,7 @@ func logLimits(s *settings.Settings, st *state.State) func() Limits {
 				topics, version = st.Topics()
 				longest = 0
 				for _, t := range topics {
-					longest = max(longest, topicretention.Of(t.Attributes))
+					longest = max(longest, topicattr.RetentionOf(t.Attributes))
 				}
 			}
 			l.age = max(l.age, longest)

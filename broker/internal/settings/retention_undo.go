@@ -6,7 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/undo"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Undo says, at one moment, by which retentions messages must be kept so that recent changes can be undone (design
@@ -31,7 +31,7 @@ func (s *Settings) Undo(now int64) Undo {
 
 // Topic returns the longest retention that t had within Period.
 func (u Undo) Topic(t *state.Topic) time.Duration {
-	longest := cmp.Or(topicretention.Of(t.Attributes), u.BrokerGroup)
+	longest := cmp.Or(topicattr.RetentionOf(t.Attributes), u.BrokerGroup)
 	if u.Period > 0 {
 		longest = max(longest, u.settings.state.RetentionHistory(t.ID).Longest(u.now, u.Period))
 	}

@@ -5,8 +5,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/queuelayout"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -27,13 +26,13 @@ func TopicConfig(t *state.Topic) protocol.TopicConfig {
 
 // PublicAttributes returns the attributes of t without those of its placement. Tools copy attributes into updates, which refuse those.
 func PublicAttributes(t *state.Topic) map[string]string {
-	if t.Attributes[queuelayout.Attribute] == "" && t.Attributes[statictopic.Attribute] == "" {
+	if t.Attributes[topicattr.AttributeLayout] == "" && t.Attributes[topicattr.AttributeStatic] == "" {
 		return t.Attributes
 	}
 	public := maps.Clone(t.Attributes)
-	delete(public, queuelayout.Attribute)
-	delete(public, queuelayout.AttributeResize)
-	delete(public, statictopic.Attribute)
+	delete(public, topicattr.AttributeLayout)
+	delete(public, topicattr.AttributeResize)
+	delete(public, topicattr.AttributeStatic)
 	return public
 }
 

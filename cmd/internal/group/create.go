@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -50,7 +50,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			if retries < 0 {
 				return command.Usagef("--max-retries %d: use 0 or more", retries)
 			}
-			if _, err := priority.ParseFactor(strconv.Itoa(factor)); err != nil {
+			if _, err := topicattr.ParsePriorityFactor(strconv.Itoa(factor)); err != nil {
 				return command.Usagef("--priority-factor %d: %w", factor, err)
 			}
 			var binding lightadmin.Binding
@@ -75,7 +75,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 					if cmd.Flags().Changed("priority-factor") {
 						attributes := map[string]string{}
 						maps.Copy(attributes, g.Attributes)
-						attributes[priority.FactorAttribute] = strconv.Itoa(factor)
+						attributes[topicattr.AttributePriorityFactor] = strconv.Itoa(factor)
 						g.Attributes = attributes
 					}
 				})
@@ -96,7 +96,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 	f.add(cmd, env)
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")
-	cmd.Flags().IntVar(&factor, "priority-factor", priority.DefaultFactor, "`PERCENT` of the pops from priority topics that get the most urgent messages first")
+	cmd.Flags().IntVar(&factor, "priority-factor", topicattr.DefaultPriorityFactor, "`PERCENT` of the pops from priority topics that get the most urgent messages first")
 	cmd.Flags().StringVar(&parent, "lite-parent", "", "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group")
 	f.CompleteTopicFlag(cmd, "lite-parent")
 	cmd.Flags().StringVar(&mode, "lite-mode", lightadmin.ModeShared, "`MODE` of a lite group: shared, exclusive or wildcard")

@@ -9,8 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/priority"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -68,7 +67,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 func (p *plan) checkPriorities(old []broker) error {
 	for _, b := range old {
 		for name, t := range b.topics {
-			if to := p.queues[client.Queue{Topic: name, Broker: b.name}]; to.ID != 0 && priority.IsTopic(t.Attributes) {
+			if to := p.queues[client.Queue{Topic: name, Broker: b.name}]; to.ID != 0 && topicattr.IsPriority(t.Attributes) {
 				return fmt.Errorf("priority topic %s is on more old brokers than the new cluster has broker groups, and its messages would change priority; add broker groups, or leave the topic out", name)
 			}
 		}
@@ -113,10 +112,10 @@ func (p *plan) dropReserveTimes(new []broker) (topics []string) {
 		for i := range p.topics[b.name] {
 			t := &p.topics[b.name][i]
 			_, exists := b.topics[t.TopicName]
-			if hours, set := t.Attributes[protocol.AttributeReserveTime]; (set && hours != "-1" || t.Attributes[topicretention.Attribute] != "") && !exists {
+			if hours, set := t.Attributes[protocol.AttributeReserveTime]; (set && hours != "-1" || t.Attributes[topicattr.AttributeRetention] != "") && !exists {
 				t.Attributes = maps.Clone(t.Attributes)
 				delete(t.Attributes, protocol.AttributeReserveTime)
-				delete(t.Attributes, topicretention.Attribute)
+				delete(t.Attributes, topicattr.AttributeRetention)
 				topics = append(topics, t.TopicName)
 			}
 		}

@@ -8,14 +8,14 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/priority"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
 	// Group is the consumer group of the mirror in both clusters, and its producer group.
-	Group = priority.MigrationProducer
+	Group = topicattr.MigrationProducer
 	// PropertyOrigin is the property of a copy that says where its original is: TOPIC@BROKER@QUEUE@OFFSET.
 	PropertyOrigin = message.PropertyMirroredFrom
 	// propertyRewound marks the copies that were made after the copy of a queue was rewound. Its value is the old queue offset to which it was rewound.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/statictopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -25,8 +25,8 @@ type staticPart struct {
 // attempt that was interrupted.
 func updateStaticTopic(ctx context.Context, c *call) error {
 	topic, wanted := c.text('t', ""), c.number(letterOf("qn"), 0)
-	if wanted < 1 || wanted > statictopic.QueuesMax {
-		return fmt.Errorf("%w updateStaticTopic: -qn %d: want 1 to %d", ErrUsage, wanted, statictopic.QueuesMax)
+	if wanted < 1 || wanted > topicattr.StaticQueuesMax {
+		return fmt.Errorf("%w updateStaticTopic: -qn %d: want 1 to %d", ErrUsage, wanted, topicattr.StaticQueuesMax)
 	}
 	queues := int32(wanted)
 	if err := c.admin.Everywhere(ctx, c.text('c', ""), func() error { return nil }); err != nil { // one that is down may host logical queues
@@ -66,7 +66,7 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 		header := &protocol.CreateTopicHeader{
 			Topic: topic, ReadQueueNums: queues, WriteQueueNums: queues, Perm: config.Perm, TopicFilterType: config.TopicFilterType, TopicSysFlag: config.TopicSysFlag, Order: config.Order,
 		}
-		body := statictopic.New(epoch, queues, p.hosted).EncodeDetail(topic, p.group)
+		body := topicattr.NewMapping(epoch, queues, p.hosted).EncodeDetail(topic, p.group)
 		if _, err := c.client.Invoke(ctx, p.leader, protocol.CodeUpdateAndCreateStaticTopic, header, body); err != nil {
 			return fmt.Errorf("broker group %s: %w", p.group, err)
 		}
@@ -76,7 +76,7 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 }
 
 // readStaticTopic returns the topic's part in every broker group, and the highest epoch and number of logical queues among them.
-func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*staticPart, newest statictopic.Mapping, _ error) {
+func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*staticPart, newest topicattr.Mapping, _ error) {
 	brokers, err := c.admin.Cluster(ctx, "")
 	if err != nil {
 		return nil, newest, err
@@ -99,7 +99,7 @@ func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*stati
 			return nil, newest, fmt.Errorf("broker group %s: %w", b.Name, err)
 		}
 		p.config = &protocol.TopicConfig{}
-		mapping, err := statictopic.FromConfig(resp.Body, topic, b.Name)
+		mapping, err := topicattr.MappingFromConfig(resp.Body, topic, b.Name)
 		if err := cmp.Or(err, p.config.Decode(resp.Body)); err != nil {
 			return nil, newest, fmt.Errorf("broker group %s: %w", b.Name, err)
 		}

@@ -17,9 +17,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/litetopic"
-	"github.com/raftmq/raftmq/internal/priority"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // topicCreateCommand holds the flags of topic create. A flag that is omitted leaves that setting of an existing topic unchanged.
@@ -131,7 +129,7 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 }
 
 // messageTypes are the values of the topic attribute message.type.
-var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", priority.TopicType, litetopic.Type}
+var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", topicattr.TypePriority, topicattr.TypeLite}
 
 // change validates the flags and returns the change that they describe.
 func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.TopicChange, error) {
@@ -170,8 +168,8 @@ func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.To
 		if err != nil {
 			return c, command.Usagef("--lite-expiration %s: %w", o.expiration, err)
 		}
-		if o.kind != "" && o.kind != litetopic.Type {
-			return c, command.Usagef("--lite-expiration is only for a topic of type %s", litetopic.Type)
+		if o.kind != "" && o.kind != topicattr.TypeLite {
+			return c, command.Usagef("--lite-expiration is only for a topic of type %s", topicattr.TypeLite)
 		}
 		c.Attributes = strings.TrimPrefix(c.Attributes+","+lightadmin.SetExpiration(expiration), ",")
 	}
@@ -206,16 +204,16 @@ func dedupAttribute(text string) (string, error) {
 // retentionAttribute converts the value of --retention to an update of the topic attributes.
 func retentionAttribute(text string) (string, error) {
 	if text == "default" {
-		return topicretention.Remove, nil
+		return topicattr.RemoveRetention, nil
 	}
 	retention, err := config.ParseDuration(text)
 	if err == nil {
-		retention, err = topicretention.Parse(retention.String())
+		retention, err = topicattr.ParseRetention(retention.String())
 	}
 	if err != nil {
 		return "", command.Usagef("--retention %s: %w", text, err)
 	}
-	return topicretention.Set(retention), nil
+	return topicattr.SetRetention(retention), nil
 }
 
 func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *client.Client, change client.TopicChange) error {

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/litetopic"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -27,7 +27,7 @@ func (o *topicProduceCommand) addLightProperties(cmd *cobra.Command) error {
 		o.properties = map[string]string{}
 	}
 	if cmd.Flags().Changed("lite-topic") {
-		if err := litetopic.CheckName(o.liteTopic); err != nil {
+		if err := topicattr.CheckLiteName(o.liteTopic); err != nil {
 			return command.Usagef("--lite-topic %q: %w", o.liteTopic, err)
 		}
 		if cmd.Flags().Changed("broker") {
@@ -131,7 +131,7 @@ func lightBrokers(ctx context.Context, c *client.Client, queue string) (names []
 	for _, b := range brokers {
 		names = append(names, b.Name)
 	}
-	if parent, _, isLite := litetopic.Split(queue); isLite {
+	if parent, _, isLite := topicattr.SplitLiteQueue(queue); isLite {
 		route, err := consumeRoute(ctx, c, parent)
 		if err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -137,7 +137,7 @@ func (o *topicProduceCommand) queueOfKey(ctx context.Context, c *client.Client, 
 	if err != nil { // the send creates the topic, or fails too
 		return nil
 	}
-	layout := queuelayout.Layout{}
+	layout := topicattr.Layout{}
 	for _, b := range route.Brokers {
 		layout[b.Name] = b.WriteQueues
 		if addr, ok := route.Leader(b.Name); ok {
@@ -146,7 +146,7 @@ func (o *topicProduceCommand) queueOfKey(ctx context.Context, c *client.Client, 
 			}
 		}
 	}
-	if fixed, _ := queuelayout.Parse(route.FixedLayout); fixed != nil {
+	if fixed, _ := topicattr.ParseLayout(route.FixedLayout); fixed != nil {
 		layout = fixed
 	}
 	var queues []client.Queue

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // parseGroups returns the selection of --groups, which is zero without that flag.
@@ -65,10 +65,10 @@ type topicResizeCommand struct {
 
 // resized is the JSON output of raftmq topic resize.
 type resized struct {
-	Topic     string             `json:"topic"`
-	From      queuelayout.Layout `json:"from,omitempty"` // the write queues by broker group
-	To        queuelayout.Layout `json:"to,omitempty"`
-	Cancelled bool               `json:"cancelled,omitempty"`
+	Topic     string           `json:"topic"`
+	From      topicattr.Layout `json:"from,omitempty"` // the write queues by broker group
+	To        topicattr.Layout `json:"to,omitempty"`
+	Cancelled bool             `json:"cancelled,omitempty"`
 }
 
 func newTopicResize(env command.Environment) *cobra.Command {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // New returns the command "raftmq topic".
@@ -149,7 +149,7 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 						v.FollowerAliases = "off"
 					}
 					if s.Retention > 0 {
-						v.Retention = topicretention.Format(s.Retention)
+						v.Retention = topicattr.FormatRetention(s.Retention)
 					}
 					views = append(views, v)
 				}

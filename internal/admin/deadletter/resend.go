@@ -14,7 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	view "github.com/raftmq/raftmq/internal/deadletter"
-	"github.com/raftmq/raftmq/internal/litegroup"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -290,7 +290,7 @@ func (s *Resender) Check(ctx context.Context) error {
 func (s *Resender) orderly(ctx context.Context) error {
 	admin := s.Reader.Client.Admin()
 	switch g, err := admin.Group(ctx, s.Reader.Group); {
-	case g != nil && g.Attributes[litegroup.AttributeParent] != "":
+	case g != nil && g.Attributes[topicattr.AttributeLiteParent] != "":
 		return liteGroupError(s.Reader.Group)
 	case g == nil && !errors.Is(err, client.ErrNoGroup) && !client.IsCode(err, protocol.NoPermission):
 		return err

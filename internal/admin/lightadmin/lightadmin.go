@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/internal/litetopic"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -30,7 +30,7 @@ const GroupField = "offsetOfGroup"
 
 // Request is the header of all three requests.
 type Request struct {
-	// Topic is the light queue, with its prefix %LMQ%; litetopic.Queue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
+	// Topic is the light queue, with its prefix %LMQ%; topicattr.LiteQueue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
 	Topic string
 	// Prefix selects the names of CodeList. Unless it begins with %, it leaves out %LMQ%; for a parent of type LITE it then selects among the lite topics.
 	Prefix string
@@ -119,14 +119,14 @@ const QueuePrefix = "%LMQ%"
 // ParseName returns the light queue that a user means: a lite topic is written PARENT/NAME, and a light queue with or without its prefix.
 func ParseName(text string) string {
 	if parent, name, isLite := strings.Cut(text, "/"); isLite {
-		return litetopic.Queue(parent, name)
+		return topicattr.LiteQueue(parent, name)
 	}
 	return QueuePrefix + strings.TrimPrefix(text, QueuePrefix)
 }
 
 // FormatName is the inverse of ParseName.
 func FormatName(queue string) string {
-	if parent, name, isLite := litetopic.Split(queue); isLite {
+	if parent, name, isLite := topicattr.SplitLiteQueue(queue); isLite {
 		return parent + "/" + name
 	}
 	return queue

@@ -8,8 +8,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/keyqueue"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -26,9 +25,9 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 		if err != nil {
 			return err
 		}
-		if layout, _ := queuelayout.Parse(route.FixedLayout); layout != nil {
+		if layout, _ := topicattr.ParseLayout(route.FixedLayout); layout != nil {
 			home.Topic = parent
-			home.Broker, home.ID = keyqueue.Of(layout, message.HashCode(liteTopic))
+			home.Broker, home.ID = topicattr.KeyQueue(layout, message.HashCode(liteTopic))
 			return nil
 		}
 		if attempt++; len(route.Brokers) > 0 {

@@ -7,9 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/litegroup"
-	"github.com/raftmq/raftmq/internal/litetopic"
-	"github.com/raftmq/raftmq/internal/topicretention"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -20,9 +18,9 @@ func ParseExpiration(text string) (time.Duration, error) {
 	if text == "never" {
 		return 0, nil
 	}
-	d, err := topicretention.Parse(text)
+	d, err := topicattr.ParseRetention(text)
 	if err == nil {
-		_, err = litetopic.ParseExpiration(strconv.Itoa(int(d / time.Minute)))
+		_, err = topicattr.ParseExpiration(strconv.Itoa(int(d / time.Minute)))
 	}
 	if err != nil || d%time.Minute != 0 {
 		return 0, errExpiration
@@ -33,9 +31,9 @@ func ParseExpiration(text string) (time.Duration, error) {
 // SetExpiration returns the update of a topic's attributes that sets a result of ParseExpiration.
 func SetExpiration(d time.Duration) string {
 	if d == 0 {
-		return "-" + litetopic.AttributeExpiration
+		return "-" + topicattr.AttributeExpiration
 	}
-	return "+" + litetopic.AttributeExpiration + "=" + strconv.Itoa(int(d/time.Minute))
+	return "+" + topicattr.AttributeExpiration + "=" + strconv.Itoa(int(d/time.Minute))
 }
 
 // The modes of a lite group: how its clients divide the lite topics.
@@ -50,7 +48,7 @@ var Modes = []string{ModeShared, ModeExclusive, ModeWildcard}
 
 // BindingOf returns the parent topic and the mode of a consumer group with these attributes. Both are empty if it is no lite group.
 func BindingOf(attributes map[string]string) (parent, mode string) {
-	switch c := litegroup.Of(attributes); {
+	switch c := topicattr.LiteGroupOf(attributes); {
 	case c.Parent == "":
 		return "", ""
 	case c.Wildcard:
@@ -75,7 +73,7 @@ func (b Binding) Check(attributes map[string]string) error {
 		parent = *b.Parent
 	}
 	switch {
-	case litegroup.Check(litegroup.AttributeParent, parent) != nil:
+	case topicattr.CheckLiteGroupAttribute(topicattr.AttributeLiteParent, parent) != nil:
 		return errors.New("the parent topic has an invalid name")
 	case b.Mode != nil && !slices.Contains(Modes, *b.Mode):
 		return errors.New("the mode must be shared, exclusive or wildcard")
@@ -93,14 +91,14 @@ func (b Binding) Apply(g *protocol.SubscriptionGroupConfig) {
 	attributes := map[string]string{}
 	maps.Copy(attributes, g.Attributes)
 	if b.Parent != nil {
-		if attributes[litegroup.AttributeParent] = *b.Parent; *b.Parent == "" {
+		if attributes[topicattr.AttributeLiteParent] = *b.Parent; *b.Parent == "" {
 			b.Mode = new(ModeShared)
 		}
 	}
 	if b.Mode != nil {
-		attributes[litegroup.AttributeModel], attributes[litegroup.AttributeWildcard] = litegroup.Shared, strconv.FormatBool(*b.Mode == ModeWildcard)
+		attributes[topicattr.AttributeLiteModel], attributes[topicattr.AttributeLiteWildcard] = topicattr.LiteShared, strconv.FormatBool(*b.Mode == ModeWildcard)
 		if *b.Mode == ModeExclusive {
-			attributes[litegroup.AttributeModel] = litegroup.Exclusive
+			attributes[topicattr.AttributeLiteModel] = topicattr.LiteExclusive
 		}
 	}
 	g.Attributes = attributes

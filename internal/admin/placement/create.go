@@ -8,7 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -138,13 +138,13 @@ func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.Top
 const GroupQueuesMax = 16_384
 
 // checkLayout returns an error if the topic cannot get a fixed layout. groups are all that take part.
-func (c Cluster) checkLayout(ctx context.Context, s *survey, l queuelayout.Layout, groups []string) error {
+func (c Cluster) checkLayout(ctx context.Context, s *survey, l topicattr.Layout, groups []string) error {
 	for group, queues := range l {
 		if queues > GroupQueuesMax {
 			return refuse("broker group %s would have %d queues, at most %d", group, queues, GroupQueuesMax)
 		}
 	}
-	if _, err := queuelayout.Parse(l.String()); err != nil {
+	if _, err := topicattr.ParseLayout(l.String()); err != nil {
 		return refusal{err}
 	}
 	if message.IsRetryTopic(s.topic) || message.IsDLQTopic(s.topic) || message.IsSystemTopic(s.topic) {
@@ -160,8 +160,8 @@ func (c Cluster) checkLayout(ctx context.Context, s *survey, l queuelayout.Layou
 }
 
 // spread divides queues evenly among groups. The first ones get the remainder.
-func spread(groups []string, queues int64) queuelayout.Layout {
-	l, n := queuelayout.Layout{}, int64(len(groups))
+func spread(groups []string, queues int64) topicattr.Layout {
+	l, n := topicattr.Layout{}, int64(len(groups))
 	for i, group := range groups {
 		l[group] = int32((queues + n - 1 - int64(i)) / n)
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Subject names an operation: the resize of a topic or the retirement of a broker group. Each has one at a time.
@@ -28,8 +28,8 @@ type Wish struct {
 	Cancel   bool          `json:"cancel,omitempty"`
 	Patience time.Duration `json:"patience_ns,omitempty"` // for each phase; 0 is unlimited
 
-	To   queuelayout.Layout `json:"to,omitempty"` // of a resize; its keys are all broker groups that take part
-	Skip []string           `json:"skip,omitempty"`
+	To   topicattr.Layout `json:"to,omitempty"` // of a resize; its keys are all broker groups that take part
+	Skip []string         `json:"skip,omitempty"`
 
 	Force          bool `json:"force,omitempty"`
 	DiscardHistory bool `json:"discard_history,omitempty"`
@@ -107,7 +107,7 @@ func (op *Operation) Drive(ctx context.Context, c Cluster, report, overdue func(
 	}
 	run := (&Resizer{Cluster: c, Topic: op.Topic, Skip: op.Skip, Patience: patience, Report: report}).start()
 	run.overdue, run.persists = overdue, func() bool { return op.Cancel }
-	plan := &Plan{Topic: op.Topic, From: queuelayout.Layout{}, To: op.To, Begun: op.Begun}
+	plan := &Plan{Topic: op.Topic, From: topicattr.Layout{}, To: op.To, Begun: op.Begun}
 	for group := range op.To {
 		plan.From[group], run.groups[group] = 0, true
 	}

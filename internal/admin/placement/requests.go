@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // These requests are raftmq's own. Their bodies are JSON, and those about a topic name it in the extField "topic".
@@ -106,10 +106,10 @@ const (
 
 // Resize is a resize in progress. From and To have the same keys: all broker groups that take part.
 type Resize struct {
-	Phase    string             `json:"phase"`
-	From     queuelayout.Layout `json:"from"`
-	To       queuelayout.Layout `json:"to"`
-	Previous string             `json:"previous,omitempty"` // the fixed layout before the resize
+	Phase    string           `json:"phase"`
+	From     topicattr.Layout `json:"from"`
+	To       topicattr.Layout `json:"to"`
+	Previous string           `json:"previous,omitempty"` // the fixed layout before the resize
 }
 
 // Change sets the placement of a topic in all its broker groups at once.
@@ -125,11 +125,11 @@ type Change struct {
 
 // Names returns the broker groups that c mentions anywhere, sorted. Its layouts must be valid.
 func (c *Change) Names() []string {
-	fixed, _ := queuelayout.Parse(c.Layout)
+	fixed, _ := topicattr.ParseLayout(c.Layout)
 	names := slices.AppendSeq(fixed.Groups(), maps.Keys(c.Groups))
 	if rs := c.Resize; rs != nil {
-		previous, _ := queuelayout.Parse(rs.Previous)
-		for _, l := range []queuelayout.Layout{previous, rs.From, rs.To} {
+		previous, _ := topicattr.ParseLayout(rs.Previous)
+		for _, l := range []topicattr.Layout{previous, rs.From, rs.To} {
 			names = slices.AppendSeq(names, maps.Keys(l))
 		}
 	}

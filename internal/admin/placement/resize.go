@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Resizer changes the write queues of a topic, and keeps the order of each key.
@@ -33,11 +33,11 @@ type Target struct {
 
 // Plan is a resize.
 type Plan struct {
-	Topic   string             `json:"topic"`
-	From    queuelayout.Layout `json:"from"`
-	To      queuelayout.Layout `json:"to"`
-	Begun   bool               `json:"-"` // it is in progress
-	Reached bool               `json:"-"` // there is nothing to do
+	Topic   string           `json:"topic"`
+	From    topicattr.Layout `json:"from"`
+	To      topicattr.Layout `json:"to"`
+	Begun   bool             `json:"-"` // it is in progress
+	Reached bool             `json:"-"` // there is nothing to do
 }
 
 // ErrCancelled means that a resize was cancelled while Run was working on it.
@@ -119,7 +119,7 @@ func (r *Resizer) errCompleted(layout string) error {
 	return refusal{fmt.Errorf("%w: topic %s accepts sends to the queues %s", errCompleted, r.Topic, layout)}
 }
 
-func (t Target) layout(s *survey) (_ queuelayout.Layout, err error) {
+func (t Target) layout(s *survey) (_ topicattr.Layout, err error) {
 	groups := s.groups(func(s *Status) bool { return isActive(s) && isWritable(s) })
 	if !t.Groups.isZero() || len(groups) == 0 {
 		if groups, err = s.choose(t.Groups); err != nil {
@@ -139,7 +139,7 @@ func (t Target) layout(s *survey) (_ queuelayout.Layout, err error) {
 }
 
 // allows reports whether l has all that t asks for.
-func (t Target) allows(l queuelayout.Layout) bool {
+func (t Target) allows(l topicattr.Layout) bool {
 	groups := l.Groups()
 	return (t.Groups.Count == 0 || t.Groups.Count == len(groups)) &&
 		(len(t.Groups.Names) == 0 || slices.Equal(slices.Sorted(slices.Values(t.Groups.Names)), groups)) &&
@@ -148,7 +148,7 @@ func (t Target) allows(l queuelayout.Layout) bool {
 }
 
 // hasLayout reports whether the topic has the fixed layout l, and the write queues that go with it.
-func (s *survey) hasLayout(l queuelayout.Layout) bool {
+func (s *survey) hasLayout(l topicattr.Layout) bool {
 	_, t := s.newest()
 	return t.Layout == l.String() && s.writeQueues().String() == t.Layout
 }
@@ -264,7 +264,7 @@ func describePhase(rs *Resize) string {
 }
 
 // change replaces the placement, and returns errAgain if that has succeeded.
-func (r *resizing) change(ctx context.Context, s *survey, write queuelayout.Layout, fixed string, next *Resize) error {
+func (r *resizing) change(ctx context.Context, s *survey, write topicattr.Layout, fixed string, next *Resize) error {
 	if err := r.place(ctx, s, write, fixed, next); err != nil {
 		return err
 	}
@@ -275,7 +275,7 @@ func (r *resizing) change(ctx context.Context, s *survey, write queuelayout.Layo
 func (r *resizing) reconcile(ctx context.Context, s *survey, t *TopicStatus) error {
 	write := s.writeQueues()
 	if t.Layout != "" {
-		write, _ = queuelayout.Parse(t.Layout) // the broker has validated it
+		write, _ = topicattr.ParseLayout(t.Layout) // the broker has validated it
 	} else if t.Resize != nil {
 		write = t.Resize.From
 	}
@@ -319,7 +319,7 @@ func (r *resizing) advance(ctx context.Context, plan *Plan) error {
 		}
 		from := maps.Clone(plan.From)
 		maps.Copy(from, s.writeQueues())
-		if fixed, _ := queuelayout.Parse(t.Layout); fixed != nil { // it differs if the topic was deleted in one broker group
+		if fixed, _ := topicattr.ParseLayout(t.Layout); fixed != nil { // it differs if the topic was deleted in one broker group
 			for group := range from {
 				from[group] = fixed[group]
 			}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/queuelayout"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -162,8 +162,8 @@ func (s *survey) newest() (group string, topic *TopicStatus) {
 }
 
 // writeQueues returns the write queues of the broker groups that have the topic.
-func (s *survey) writeQueues() queuelayout.Layout {
-	l := queuelayout.Layout{}
+func (s *survey) writeQueues() topicattr.Layout {
+	l := topicattr.Layout{}
 	for _, group := range s.groups(hasTopic) {
 		l[group] = s.status[group].Topic.Write
 	}
@@ -205,7 +205,7 @@ func (s *survey) requireCatalog(groups []string) error {
 }
 
 // place replaces the placement that s has seen.
-func (c Cluster) place(ctx context.Context, s *survey, write queuelayout.Layout, fixed string, resize *Resize) error {
+func (c Cluster) place(ctx context.Context, s *survey, write topicattr.Layout, fixed string, resize *Resize) error {
 	via, newest := s.newest()
 	// A version from the clock is higher than those of a deleted topic of the same name, whose command may still run.
 	change := Change{Expected: newest.Version, Version: max(newest.Version+1, time.Now().UnixMilli()), Groups: map[string]Queues{}, Layout: fixed, Resize: resize}
@@ -275,11 +275,11 @@ func (s *survey) choose(sel Selection) ([]string, error) {
 	return slices.Sorted(slices.Values(active[:sel.Count])), nil
 }
 
-// versionRequest is a route request that asks for queuelayout.VersionField.
+// versionRequest is a route request that asks for topicattr.LayoutVersionField.
 type versionRequest struct{ protocol.RouteHeader }
 
 func (h *versionRequest) AppendFields(dst protocol.Fields) protocol.Fields {
-	return h.RouteHeader.AppendFields(dst).Set(queuelayout.VersionField, "true")
+	return h.RouteHeader.AppendFields(dst).Set(topicattr.LayoutVersionField, "true")
 }
 
 // requirePublished returns an error unless every NameServer that answers has at least that version of a topic's placement.
@@ -293,7 +293,7 @@ func (c Cluster) requirePublished(ctx context.Context, topic string, version int
 			}
 			continue
 		}
-		text, known := resp.Ext.Get(queuelayout.VersionField)
+		text, known := resp.Ext.Get(topicattr.LayoutVersionField)
 		if !known {
 			return fmt.Errorf("NameServer %s does not run raftmq 0.6 or later, and would ignore the topic's layout", addr)
 		}

@@ -1,15 +1,15 @@
-package priority
+package topicattr
 
 import "testing"
 
-func TestParse(t *testing.T) {
+func TestParsePriority(t *testing.T) {
 	for text, want := range map[string]int32{"": 0, " ": 0, "0": 0, "3": 3, "2147483647": 1<<31 - 1} {
-		if got, err := Parse(text); got != want || err != nil {
+		if got, err := ParsePriority(text); got != want || err != nil {
 			t.Errorf("Parse(%q) = %d, %v, want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"-1", "high", "1.5", "2147483648"} {
-		if got, err := Parse(text); got != Lowest || err == nil {
+		if got, err := ParsePriority(text); got != LowestPriority || err == nil {
 			t.Errorf("Parse(%q) = %d, %v, want the lowest priority and an error", text, got, err)
 		}
 	}
@@ -28,7 +28,7 @@ func TestQueue(t *testing.T) {
 		{"so does a topic that is no longer written", 7, 8, 0, 7},
 		{"a topic without queues has one level", 7, 0, 0, 0},
 	} {
-		if got := Queue(tt.priority, Levels(tt.read, tt.write)); got != tt.want {
+		if got := PriorityQueue(tt.priority, PriorityLevels(tt.read, tt.write)); got != tt.want {
 			t.Errorf("%s: queue %d, want %d", tt.name, got, tt.want)
 		}
 	}
@@ -36,12 +36,12 @@ func TestQueue(t *testing.T) {
 
 func TestFactor(t *testing.T) {
 	for text, want := range map[string]int{"0": 0, "30": 30, "100": 100, "101": 100, "-1": 100, "half": 100} {
-		if got := Factor(map[string]string{FactorAttribute: text}); got != want {
+		if got := PriorityFactor(map[string]string{AttributePriorityFactor: text}); got != want {
 			t.Errorf("factor %q counts as %d, want %d", text, got, want)
 		}
 	}
 	for range 1000 {
-		if Draw(0) || !Draw(Factor(nil)) {
+		if DrawPriority(0) || !DrawPriority(PriorityFactor(nil)) {
 			t.Fatal("a factor of 0 must never follow priorities, and the default always")
 		}
 	}

@@ -1,4 +1,4 @@
-package statictopic
+package topicattr
 
 import (
 	"fmt"
@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Attribute is the topic attribute that holds a Mapping. Clients can neither read nor set it.
-const Attribute = "placement.static"
+// AttributeStatic is the topic attribute that holds a Mapping. Clients can neither read nor set it.
+const AttributeStatic = "placement.static"
 
-// Field is an extField. A NameServer that knows static topics puts it on its response to a registration. On a route it is the number of logical queues.
-const Field = "raftmqStaticTopic"
+// StaticField is an extField. A NameServer that knows static topics puts it on its response to a registration. On a route it is the number of logical queues.
+const StaticField = "raftmqStaticTopic"
 
-// BrokerName is the broker name that clients give to logical queues. Source: TopicQueueMappingUtils#getMockBrokerName.
-const BrokerName = "__syslo__global__"
+// StaticBrokerName is the broker name that clients give to logical queues. Source: TopicQueueMappingUtils#getMockBrokerName.
+const StaticBrokerName = "__syslo__global__"
 
-// QueuesMax bounds the logical queues of a topic. It is the number of queues that a topic may have in one broker group.
-const QueuesMax = 16_384
+// StaticQueuesMax bounds the logical queues of a topic. It is the number of queues that a topic may have in one broker group.
+const StaticQueuesMax = 16_384
 
 // Mapping is a static topic in one broker group. The zero Mapping is that of a topic that is not static.
 type Mapping struct {
@@ -28,8 +28,8 @@ type Mapping struct {
 
 const digits = "0123456789abcdef"
 
-// New returns a mapping. queues must be between 1 and QueuesMax, and the hosted ids below it.
-func New(epoch int64, queues int32, hosted []int32) Mapping {
+// NewMapping returns a mapping. queues must be between 1 and StaticQueuesMax, and the hosted ids below it.
+func NewMapping(epoch int64, queues int32, hosted []int32) Mapping {
 	bits := make([]byte, (queues+3)/4)
 	for _, id := range hosted {
 		bits[id/4] |= 1 << (id % 4)
@@ -40,12 +40,12 @@ func New(epoch int64, queues int32, hosted []int32) Mapping {
 	return Mapping{epoch, queues, string(bits)}
 }
 
-// String returns the value of Attribute: the epoch, the number of logical queues and the hosted ones, separated by semicolons.
+// String returns the value of AttributeStatic: the epoch, the number of logical queues and the hosted ones, separated by semicolons.
 func (m Mapping) String() string { return fmt.Sprintf("%d;%d;%s", m.Epoch, m.Queues, m.hosted) }
 
-// Of returns the mapping of a topic with these attributes. It is zero if there is none, or if it is malformed.
-func Of(attributes map[string]string) Mapping {
-	text := attributes[Attribute]
+// MappingOf returns the mapping of a topic with these attributes. It is zero if there is none, or if it is malformed.
+func MappingOf(attributes map[string]string) Mapping {
+	text := attributes[AttributeStatic]
 	if text == "" {
 		return Mapping{}
 	}
@@ -53,7 +53,7 @@ func Of(attributes map[string]string) Mapping {
 	second, hosted, _ := strings.Cut(rest, ";")
 	epoch, err := strconv.ParseInt(first, 10, 64)
 	queues, _ := strconv.Atoi(second)
-	if err != nil || queues < 1 || queues > QueuesMax || len(hosted) != (queues+3)/4 {
+	if err != nil || queues < 1 || queues > StaticQueuesMax || len(hosted) != (queues+3)/4 {
 		return Mapping{}
 	}
 	return Mapping{epoch, int32(queues), hosted}

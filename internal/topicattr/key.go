@@ -1,10 +1,8 @@
-package keyqueue
+package topicattr
 
-import "github.com/raftmq/raftmq/internal/queuelayout"
-
-// Of returns the queue of a key in a fixed layout. hash is the key's Java hash code.
-func Of(layout queuelayout.Layout, hash int32) (brokerGroup string, queue int32) {
-	queue = Index(hash, int32(layout.Total()))
+// KeyQueue returns the queue of a key in a fixed layout. hash is the key's Java hash code.
+func KeyQueue(layout Layout, hash int32) (brokerGroup string, queue int32) {
+	queue = KeyIndex(hash, int32(layout.Total()))
 	for _, brokerGroup = range layout.Groups() {
 		if queue < layout[brokerGroup] {
 			break
@@ -14,10 +12,10 @@ func Of(layout queuelayout.Layout, hash int32) (brokerGroup string, queue int32)
 	return brokerGroup, queue
 }
 
-// Index chooses one of n queues by jump hashing. When queues are added, a key stays where it is or goes to a new one.
+// KeyIndex chooses one of n queues by jump hashing. When queues are added, a key stays where it is or goes to a new one.
 //
 // Source: Guava's Hashing#consistentHash, so that RocketMQ's own proxy chooses the same queue.
-func Index(hash, n int32) int32 {
+func KeyIndex(hash, n int32) int32 {
 	state, chosen := int64(hash), int32(0)
 	for {
 		state = 2862933555777941757*state + 1

@@ -1,4 +1,4 @@
-package queuelayout
+package topicattr
 
 import (
 	"fmt"
@@ -10,32 +10,32 @@ import (
 
 // The topic attributes that hold the placement. Clients can neither read nor set them.
 const (
-	// Attribute is the version of the placement in decimal, followed by a semicolon and the layout if the topic has a fixed one.
-	Attribute = "placement.layout"
+	// AttributeLayout is the version of the placement in decimal, followed by a semicolon and the layout if the topic has a fixed one.
+	AttributeLayout = "placement.layout"
 	// AttributeResize describes the resize that is in progress. The topic refuses sends while it is set.
 	AttributeResize = "placement.resize"
 )
 
 // The extFields with which brokers, NameServers and tools exchange the placement.
 const (
-	// VersionField in a route request asks for the same field in the response: the lowest version that a broker group in the route has registered.
-	VersionField = "raftmqLayoutVersion"
-	// FixedField in a route request asks for the same field in the response, which has it if the topic has a fixed layout. In a send it is the fixed layout by
-	// which the queue was chosen, or None; a broker whose topic was placed with another one refuses the send with RemarkOutdated.
-	FixedField = "raftmqLayout"
+	// LayoutVersionField in a route request asks for the same field in the response: the lowest version that a broker group in the route has registered.
+	LayoutVersionField = "raftmqLayoutVersion"
+	// LayoutField in a route request asks for the same field in the response, which has it if the topic has a fixed layout. In a send it is the fixed layout by
+	// which the queue was chosen, or NoLayout; a broker whose topic was placed with another one refuses the send with RemarkOutdated.
+	LayoutField = "raftmqLayout"
 	// RetiredField lists the retired broker groups, separated by commas: by name in a leader's registration, and as CLUSTER/NAME in the cluster list.
 	RetiredField = "raftmqRetiredGroups"
 )
 
 const (
-	// None is the value of FixedField in a send whose route has no fixed layout.
-	None = "none"
-	// RemarkOutdated is the remark of a send that was refused because of its FixedField.
+	// NoLayout is the value of LayoutField in a send whose route has no fixed layout.
+	NoLayout = "none"
+	// RemarkOutdated is the remark of a send that was refused because of its LayoutField.
 	RemarkOutdated = "the queue was chosen by a route from before the topic was resized"
 )
 
-// QueuesMax bounds the queues of a layout, because clients allocate something for each.
-const QueuesMax = 1 << 16
+// LayoutQueuesMax bounds the queues of a layout, because clients allocate something for each.
+const LayoutQueuesMax = 1 << 16
 
 // Layout has the number of write queues of each broker group. The queues are listed in the order of the broker groups' names.
 type Layout map[string]int32
@@ -62,8 +62,8 @@ func (l Layout) String() string {
 	return strings.Join(parts, ";")
 }
 
-// Parse is the inverse of String. It accepts only what String returns, because stock clients crash on a malformed orderTopicConf.
-func Parse(text string) (Layout, error) {
+// ParseLayout is the inverse of String. It accepts only what String returns, because stock clients crash on a malformed orderTopicConf.
+func ParseLayout(text string) (Layout, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -76,8 +76,8 @@ func Parse(text string) (Layout, error) {
 		}
 		l[group] = int32(queues)
 	}
-	if l.Total() > QueuesMax {
-		return nil, fmt.Errorf("layout: %d queues, at most %d", l.Total(), QueuesMax)
+	if l.Total() > LayoutQueuesMax {
+		return nil, fmt.Errorf("layout: %d queues, at most %d", l.Total(), LayoutQueuesMax)
 	}
 	if l.String() != text {
 		return nil, fmt.Errorf("layout: %.64q does not list each broker group once, sorted by name", text)
@@ -85,23 +85,25 @@ func Parse(text string) (Layout, error) {
 	return l, nil
 }
 
-// Join returns the value of Attribute. layout is "" for a topic without a fixed layout.
-func Join(version int64, layout string) string {
+// JoinLayout returns the value of AttributeLayout. layout is "" for a topic without a fixed layout.
+func JoinLayout(version int64, layout string) string {
 	return strings.TrimSuffix(strconv.FormatInt(version, 10)+";"+layout, ";")
 }
 
-// Split is the inverse of Join. The version of a topic that was never placed is 0.
-func Split(attribute string) (version int64, layout string) {
+// SplitLayout is the inverse of JoinLayout. The version of a topic that was never placed is 0.
+func SplitLayout(attribute string) (version int64, layout string) {
 	if attribute == "" {
 		return 0, ""
 	}
 	number, layout, _ := strings.Cut(attribute, ";")
-	version, _ = strconv.ParseInt(number, 10, 64) // Join wrote it
+	version, _ = strconv.ParseInt(number, 10, 64) // JoinLayout wrote it
 	return version, layout
 }
 
-// IsFixed reports whether a topic with these attributes has a fixed layout.
-func IsFixed(attributes map[string]string) bool { return strings.Contains(attributes[Attribute], ";") }
+// HasFixedLayout reports whether a topic with these attributes has a fixed layout.
+func HasFixedLayout(attributes map[string]string) bool {
+	return strings.Contains(attributes[AttributeLayout], ";")
+}
 
 // IsResizing reports whether a topic with these attributes is being resized.
 func IsResizing(attributes map[string]string) bool { return attributes[AttributeResize] != "" }

@@ -1,4 +1,4 @@
-package statictopic
+package topicattr
 
 import (
 	"encoding/json"
@@ -58,9 +58,9 @@ func (m Mapping) EncodeDetail(topic, group string) []byte {
 	return body
 }
 
-// DecodeDetail decodes a TopicQueueMappingDetail in standard JSON, which must be that of the topic in the broker group and must move no logical queue. It disregards the
+// DecodeMapping decodes a TopicQueueMappingDetail in standard JSON, which must be that of the topic in the broker group and must move no logical queue. It disregards the
 // physical queue ids, which are the broker's to choose.
-func DecodeDetail(body []byte, topic, group string) (Mapping, error) {
+func DecodeMapping(body []byte, topic, group string) (Mapping, error) {
 	var d detail
 	switch err := json.Unmarshal(body, &d); {
 	case err != nil:
@@ -71,8 +71,8 @@ func DecodeDetail(body []byte, topic, group string) (Mapping, error) {
 		return Mapping{}, fmt.Errorf("the scope %.64q is not supported, only %s", d.Scope, scope)
 	case d.Dirty:
 		return Mapping{}, errors.New("the mapping is marked as dirty")
-	case d.Queues < 1 || d.Queues > QueuesMax:
-		return Mapping{}, fmt.Errorf("%d logical queues, allowed are 1 to %d", d.Queues, QueuesMax)
+	case d.Queues < 1 || d.Queues > StaticQueuesMax:
+		return Mapping{}, fmt.Errorf("%d logical queues, allowed are 1 to %d", d.Queues, StaticQueuesMax)
 	}
 	var hosted []int32
 	for id, items := range d.Hosted {
@@ -84,7 +84,7 @@ func DecodeDetail(body []byte, topic, group string) (Mapping, error) {
 		}
 		hosted = append(hosted, id)
 	}
-	return New(d.Epoch, d.Queues, hosted), nil
+	return NewMapping(d.Epoch, d.Queues, hosted), nil
 }
 
 // AddToConfig adds the mapping to an encoded TopicConfig, which makes it a TopicConfigAndQueueMapping.
@@ -92,19 +92,19 @@ func (m Mapping) AddToConfig(config []byte, topic, group string) []byte {
 	return addMember(config, "mappingDetail", m.EncodeDetail(topic, group))
 }
 
-// FromConfig is the inverse of AddToConfig. The mapping is zero if the topic is not static.
-func FromConfig(config []byte, topic, group string) (Mapping, error) {
+// MappingFromConfig is the inverse of AddToConfig. The mapping is zero if the topic is not static.
+func MappingFromConfig(config []byte, topic, group string) (Mapping, error) {
 	var c struct {
 		Detail json.RawMessage `json:"mappingDetail"`
 	}
 	if err := json.Unmarshal(config, &c); err != nil || c.Detail == nil {
 		return Mapping{}, err
 	}
-	return DecodeDetail(c.Detail, topic, group)
+	return DecodeMapping(c.Detail, topic, group)
 }
 
-// AddToRoute adds the mappings, by broker group, to an encoded TopicRouteData.
-func AddToRoute(route []byte, topic string, mappings map[string]Mapping) []byte {
+// AddMappingsToRoute adds the mappings, by broker group, to an encoded TopicRouteData.
+func AddMappingsToRoute(route []byte, topic string, mappings map[string]Mapping) []byte {
 	infos := map[string]info{}
 	for group, m := range mappings {
 		infos[group] = m.info(topic, group)

@@ -1,4 +1,4 @@
-package statictopic
+package topicattr
 
 import (
 	"slices"
@@ -13,29 +13,29 @@ const fromTool = `{"bname":"g0","currIdMap":{},"dirty":false,"epoch":17,"hostedQ
 	`"scope":"__global__","topic":"T","totalQueues":5}`
 
 func TestAMappingSurvivesItsEncodings(t *testing.T) {
-	m, err := DecodeDetail([]byte(fromTool), "T", "g0")
+	m, err := DecodeMapping([]byte(fromTool), "T", "g0")
 	if err != nil || m.String() != "17;5;21" || !slices.Equal(m.Hosted(), []int32{1, 4}) {
 		t.Fatalf("decoded %v, %v", m, err)
 	}
-	if got := Of(map[string]string{Attribute: m.String()}); got != m {
+	if got := MappingOf(map[string]string{AttributeStatic: m.String()}); got != m {
 		t.Errorf("from the attribute: %v", got)
 	}
-	if got, err := FromConfig(m.AddToConfig([]byte(`{"perm":6}`), "T", "g0"), "T", "g0"); err != nil || got != m {
+	if got, err := MappingFromConfig(m.AddToConfig([]byte(`{"perm":6}`), "T", "g0"), "T", "g0"); err != nil || got != m {
 		t.Errorf("from the topic configuration: %v, %v", got, err)
 	}
 	const route = `{"a":1,"topicQueueMappingByBroker":{"g0":{"bname":"g0","currIdMap":{"1":1,"4":4},"dirty":false,"epoch":17,"scope":"__global__","topic":"T","totalQueues":5}}}`
-	if got := AddToRoute([]byte(`{"a":1}`), "T", map[string]Mapping{"g0": m}); string(got) != route {
+	if got := AddMappingsToRoute([]byte(`{"a":1}`), "T", map[string]Mapping{"g0": m}); string(got) != route {
 		t.Errorf("route %s", got)
 	}
 }
 
 func TestTheLargestMappingDecodes(t *testing.T) {
 	var all []int32
-	for id := range int32(QueuesMax) {
+	for id := range int32(StaticQueuesMax) {
 		all = append(all, id)
 	}
-	m := New(1, QueuesMax, all)
-	if got, err := DecodeDetail(m.EncodeDetail("T", "g0"), "T", "g0"); err != nil || got != m || got.LeadingHosted() != QueuesMax {
+	m := NewMapping(1, StaticQueuesMax, all)
+	if got, err := DecodeMapping(m.EncodeDetail("T", "g0"), "T", "g0"); err != nil || got != m || got.LeadingHosted() != StaticQueuesMax {
 		t.Errorf("%d leading queues, %v", got.LeadingHosted(), err)
 	}
 }
@@ -56,7 +56,7 @@ func TestDecodeDetailRefusals(t *testing.T) {
 		{`"logicOffset":0`, `"logicOffset":-1`, "remapping"},
 		{`"epoch":17`, `"epoch":[`, "does not decode"},
 	} {
-		if _, err := DecodeDetail([]byte(strings.Replace(fromTool, tt.is, tt.becomes, 1)), "T", "g0"); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if _, err := DecodeMapping([]byte(strings.Replace(fromTool, tt.is, tt.becomes, 1)), "T", "g0"); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("with %s: %v, want %q", tt.becomes, err, tt.want)
 		}
 	}
@@ -64,7 +64,7 @@ func TestDecodeDetailRefusals(t *testing.T) {
 
 func TestAMalformedAttributeIsNoMapping(t *testing.T) {
 	for _, text := range []string{"", "1", "x;4;f", "1;0;", "1;-4;", "1;5;f", "1;4;ff", "1;99999999999;f"} {
-		if m := Of(map[string]string{Attribute: text}); m.IsStatic() || m.Hosts(0) || m.Hides(0) {
+		if m := MappingOf(map[string]string{AttributeStatic: text}); m.IsStatic() || m.Hosts(0) || m.Hides(0) {
 			t.Errorf("%q gives %v", text, m)
 		}
 	}

@@ -1,4 +1,4 @@
-package topicretention
+package topicattr
 
 import (
 	"maps"
@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-func TestParse(t *testing.T) {
+func TestParseRetention(t *testing.T) {
 	for text, want := range map[string]string{"90m": "90m", "720h": "30d", "1d12h": "36h", "30D": "30d", "1h0m0s": "1h", "61s": "61s", "1.5h": "90m", "36500d": "36500d"} {
-		if d, err := Parse(text); err != nil || Format(d) != want {
-			t.Errorf("%s gives %s, %v; want %s", text, Format(d), err, want)
+		if d, err := ParseRetention(text); err != nil || FormatRetention(d) != want {
+			t.Errorf("%s gives %s, %v; want %s", text, FormatRetention(d), err, want)
 		}
 	}
 	for _, text := range []string{"", "0", "72", "59s", "1m500ms", "-1h", "d", "1d-1h", "3M", "36501d", "65535d2000000h", "soon"} {
-		if d, err := Parse(text); err == nil {
+		if d, err := ParseRetention(text); err == nil {
 			t.Errorf("%q is accepted as %s", text, d)
 		}
 	}
@@ -22,12 +22,12 @@ func TestParse(t *testing.T) {
 
 func TestParseHours(t *testing.T) {
 	for text, want := range map[string]time.Duration{"-1": 0, "0": 0, "72": 72 * time.Hour} {
-		if d, err := ParseHours(text); err != nil || d != want {
+		if d, err := ParseReserveTime(text); err != nil || d != want {
 			t.Errorf("%s gives %s, %v", text, d, err)
 		}
 	}
 	for _, text := range []string{"", "-2", "1h", "876001", "9223372036854775807"} {
-		if d, err := ParseHours(text); err == nil {
+		if d, err := ParseReserveTime(text); err == nil {
 			t.Errorf("%q is accepted as %s", text, d)
 		}
 	}
@@ -61,12 +61,12 @@ func TestAlign(t *testing.T) {
 		{"old hours are removed", "72/", "/", "/"},
 	} {
 		got := attributes(c.changed)
-		err := Align(attributes(c.old), got)
+		err := AlignRetention(attributes(c.old), got)
 		if (err != nil) != (c.want == "") || err == nil && !maps.Equal(got, attributes(c.want)) {
 			t.Errorf("%s: got %v, %v; want %s", c.name, got, err, c.want)
 		}
-		if err == nil && IsInactive(got) != (c.want == "72/") {
-			t.Errorf("%s: inactive is %v", c.name, IsInactive(got))
+		if err == nil && IsReserveTimeInactive(got) != (c.want == "72/") {
+			t.Errorf("%s: inactive is %v", c.name, IsReserveTimeInactive(got))
 		}
 	}
 }
