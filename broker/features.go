@@ -7,6 +7,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/lite"
+	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/nodes"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/placement"
@@ -104,6 +105,9 @@ var features = []feature{
 	}),
 	newFeature(lightqueue.Feature, func(m *member) lightqueue.Deps {
 		return lightqueue.Deps{Queues: m.lightQueues, Host: m.host, Now: m.wallClock.Now, Workers: m.workers, Topics: m.topics, Writer: m.writer, Quotas: m.quotas}
+	}),
+	newFeature(migration.Feature, func(m *member) migration.Deps {
+		return migration.Deps{Replicated: m.Replicated, Group: m.config.Name, InTerm: m.catalog.InTerm}
 	}),
 	newFeature(catalog.Feature, func(m *member) *catalog.Catalog { return m.catalog }),
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -59,10 +58,9 @@ type session struct {
 	*Catalog
 	ctx       context.Context       // ends with the term
 	server    *catalogserver.Server // nil unless this broker group holds the catalog
-	migration *migration.Server     // the same
+	migration *migration.Term
 	call      func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
 	tasks     sync.WaitGroup
-	copied    wait.Bell // the broker group has got a copy
 
 	turn    chan struct{} // holds a token during a sync, an adoption or a standalone change
 	begun   atomic.Uint64 // counts the syncs that have begun
@@ -72,6 +70,12 @@ type session struct {
 	refusals int     // how many offers in a row have failed; guarded by turn
 	refusal  failure // the last of them
 }
+
+// Feature runs the leader task.
+var Feature = rpc.Feature[*Catalog]{rpc.Factory(func(c **Catalog) *Catalog { return *c })}
+
+// Rules implements rpc.Handler. The requests that change the catalog belong to other features.
+func (*Catalog) Rules() []rpc.Rule { return nil }
 
 // New returns the catalog service of a member. It starts nothing.
 func New(d Deps) *Catalog { return &Catalog{deps: d} }
@@ -88,12 +92,12 @@ func (c *Catalog) SubscriptionsChanged() { c.subscriptions.Store(true) }
 func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 	d, closeClient := &c.deps, func() {}
 	ctx, cancel := context.WithCancel(ctx)
-	s = &session{Catalog: c, ctx: ctx, copied: wait.NewBell(), turn: make(chan struct{}, 1)}
+	s = &session{Catalog: c, ctx: ctx, turn: make(chan struct{}, 1)}
 	c.SubscriptionsChanged()
+	s.migration = s.newMigration()
 	if c.holdsCatalog() {
-		s.migration = migration.NewServer(d.Group, d.State, s.foundFirst)
 		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.migration)
-		s.call = s.server.Call
+		s.call, s.migration.Server = s.server.Call, s.server
 	} else {
 		client := catalogserver.NewClient(d.Group, d.Addresses, func(ctx context.Context, addr string) (net.Conn, error) {
 			return d.Node.DialGuest(ctx, addr, d.Group, d.Secret)
@@ -114,27 +118,8 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 func (c *Catalog) Lead(ctx context.Context) {
 	s, end := c.newSession(ctx)
 	defer end()
-	if !c.hasIdentity() {
-		s.tasks.Go(s.syncAfterUpgrade)
-		if c.position().Epoch == "" {
-			select {
-			case <-s.copied:
-			case <-ctx.Done():
-			}
-		}
-	}
+	s.migration.AwaitCatalog(&s.tasks)
 	s.follow()
-}
-
-// syncAfterUpgrade syncs as soon as the broker group reaches feature level 13.
-func (s *session) syncAfterUpgrade() {
-	for !s.hasIdentity() {
-		if s.pause(5 * retryMin); s.ctx.Err() != nil {
-			return
-		}
-	}
-	s.retry(func() error { return s.sync(s.ctx) })
-	s.copied.Ring()
 }
 
 func (c *Catalog) setSession(s *session) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
-	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
@@ -206,7 +205,7 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 // subscriptions of a consumer group again that the catalog has deleted and this broker group still has.
 func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Response, error) {
 	sync := s.sync
-	if change.Cleanup != nil || s.position().Epoch == "" {
+	if change.Cleanup != nil || s.migration.IsStandalone() {
 		if err := s.takeTurn(ctx); err != nil {
 			return nil, &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: err.Error()}
 		}
@@ -218,8 +217,7 @@ func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Res
 		return nil, err
 	}
 	if req.Epoch == "" {
-		alone := migration.Standalone{State: s.deps.State, Group: s.deps.Config.Name, Effect: s.effect, Propose: s.deps.Proposer.ProposeReserved}
-		if err = alone.Write(s.ctx, req); err == nil && change.Cleanup != nil {
+		if err = s.migration.WriteAlone(req); err == nil && change.Cleanup != nil {
 			err = s.cleanUp(change)
 		}
 		return &catalogserver.Response{}, err

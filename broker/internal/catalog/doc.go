@@ -18,7 +18,7 @@
 //	apply.go      the commands that give fetched records their effect
 //	change.go     an admin request: sync, run the handler, write to the catalog, sync, answer
 //	placement.go  the same for the placement of a topic and the state of a broker group
-//	adopt.go      the requests of raftmq cluster adopt
+//	migration.go  what package migration needs of a session
 //	holder.go     what package nodes needs of the catalog on its leader
 //	records.go    the values of records, and the records that describe a broker group
 //

@@ -33,18 +33,6 @@ func (c *Catalog) serving(term context.Context) (*session, error) {
 	return c.session, nil
 }
 
-// Found creates the catalog of a single broker group that has never had one, and returns its epoch. Only a leader task may call it, with its context.
-func (c *Catalog) Found(term context.Context) (string, error) {
-	s, err := c.serving(term)
-	if err == nil {
-		err = s.foundFirst()
-	}
-	if err != nil {
-		return "", &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: err.Error()}
-	}
-	return c.Epoch(), nil
-}
-
 // Put writes a record to the catalog of an epoch, and waits until it is applied. Only a leader task may call it, with its context.
 func (c *Catalog) Put(term context.Context, epoch string, rec *state.CatalogRecord) error {
 	s, err := c.serving(term)

@@ -106,10 +106,8 @@ func (s *session) endTurn() { <-s.turn }
 
 // sync returns once the broker group has applied every change that the catalog had acknowledged before the call. Concurrent calls share one fetch.
 func (s *session) sync(ctx context.Context) error {
-	if s.server == nil && s.position().Epoch == "" { // its admin changes must not wait for a catalog that is down
-		if _, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpProbe}); catalogserver.FailureOf(err) != catalogserver.Diverged {
-			return err
-		}
+	if err := s.migration.Probe(ctx); err != nil {
+		return err
 	}
 	before := s.begun.Load()
 	if err := s.takeTurn(ctx); err != nil {
@@ -142,7 +140,6 @@ func (s *session) switchTo(epoch string) {
 	s.deps.Logger.Info("following the cluster catalog", "catalogGroup", s.deps.Group, "epoch", epoch)
 	s.applied.Store(0)
 	s.SubscriptionsChanged()
-	s.copied.Ring()
 }
 
 // propose waits until commands are applied, and returns an error unless the last one had its effect.

@@ -23,9 +23,8 @@ type Node interface {
 
 // Migration decides about broker groups and catalogs from before feature level 13. Package migration implements it.
 type Migration interface {
-	Found() error
+	Prepare(ctx context.Context, req *Request) error
 	Check(epoch string, req *Request) error
-	IsBehind(req *Request) bool
 	CheckConflicts(req *Request) error
 	PlanAdoption(req *Request) ([]*state.CatalogRecord, error)
 }
@@ -83,7 +82,7 @@ var errNotLeader = &Error{NotLeader, "the leader of the catalog group has change
 
 // Call answers a request. ctx must end no later than the term. It limits waiting, but does not interrupt a write.
 func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
-	if err := s.migrate(ctx, req); err != nil {
+	if err := s.migration.Prepare(ctx, req); err != nil {
 		return nil, err
 	}
 	if successor, err := s.checkLineages(req); err != nil || successor != "" {
@@ -128,16 +127,11 @@ func (s *Server) Epoch() string {
 	return ""
 }
 
-// migrate founds or invalidates a catalog for a request, if the catalog group or the sender is from before release 0.8.
-func (s *Server) migrate(ctx context.Context, req *Request) (err error) {
-	switch {
-	case req.Op == OpJoin && !s.hasIdentity():
-		err = s.migration.Found()
-	case (req.Lineage == "" || !s.hasIdentity()) && s.migration.IsBehind(req):
-		_, err = s.write(ctx, &Request{Epoch: req.Epoch}, func(*Request) ([]*state.CatalogRecord, error) {
-			return nil, s.invalidate() // which fails on a deposed leader, who may merely not know the changes
-		})
-	}
+// Invalidate ends the epoch of a catalog that has lost changes, and returns the error for the request that has shown it.
+func (s *Server) Invalidate(ctx context.Context, epoch string) error {
+	_, err := s.write(ctx, &Request{Epoch: epoch}, func(*Request) ([]*state.CatalogRecord, error) {
+		return nil, s.invalidate() // which fails on a deposed leader, who may merely not know the changes
+	})
 	return err
 }
 

@@ -8,6 +8,8 @@
 //
 // # Flow
 //
+//	term.go        what a leader does until its broker group has a catalog; founding one
+//	adopt.go       the requests of raftmq cluster adopt
 //	standalone.go  the admin changes of a broker group that follows no catalog
 //	server.go      a catalog without a history: its checks, and the adoption of broker groups
 //	layout.go      a layout that only commands store
@@ -21,5 +23,5 @@
 //
 // # Concurrency
 //
-// The methods of Server may be called from any goroutine. The callers of Standalone take turns.
+// The methods of Term may be called from any goroutine. Adoptions and standalone changes take turns with the syncs.
 package migration

@@ -23,9 +23,9 @@ func compared(records []*state.CatalogRecord) []*state.CatalogRecord {
 	})
 }
 
-// Inventory lists one page of a broker group's cluster-wide records. Their digests are keyed with the catalog group's
+// inventoryOf lists one page of a broker group's cluster-wide records. Their digests are keyed with the catalog group's
 // secret, so that they can be compared but give no means to guess a password.
-func Inventory(records []*state.CatalogRecord, skip int, secret []byte) (inv admin.Inventory) {
+func inventoryOf(records []*state.CatalogRecord, skip int, secret []byte) (inv admin.Inventory) {
 	records = compared(records)
 	slices.SortFunc(records, func(a, b *state.CatalogRecord) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))

@@ -17,15 +17,46 @@ func notReady(format string, args ...any) error {
 // OnDemand is the layout of a cluster in which the first command that changes something stores it. Until then the
 // cluster file describes it.
 type OnDemand struct {
+	Epoch      string         // of the catalog; "" if there is no valid one
 	Stored     *layout.Layout // or nil
 	Own        *layout.Report // of the catalog's leader
 	Observed   *layout.Observed
-	HasCatalog bool // a valid one
 	HadCatalog bool
+
+	Found func() (epoch string, err error)
+	Store func(epoch string, l *layout.Layout) error
 }
 
-// Apply returns the layout after a command, and whether the catalog must store it.
-func (d OnDemand) Apply(command *layout.Command) (l *layout.Layout, store bool, err error) {
+// Advance takes the next steps of the moves in a stored layout.
+func (d OnDemand) Advance() error {
+	if err := CheckNotBehind(d.Stored, slices.Collect(maps.Values(d.Observed.Reports))...); err != nil || d.Stored == nil {
+		return err
+	}
+	if next := layout.Advance(d.Stored, d.Observed); next != nil {
+		return d.Store(d.Epoch, next)
+	}
+	return nil
+}
+
+// Execute returns the status after a command. It founds a catalog if it has to store the first layout.
+func (d OnDemand) Execute(command *layout.Command, dryRun bool) (*layout.Status, error) {
+	l, store, err := d.apply(command)
+	if err == nil && store && !dryRun {
+		if d.Epoch == "" {
+			d.Epoch, err = d.Found()
+		}
+		if err == nil {
+			err = d.Store(d.Epoch, l)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return layout.Describe(l, d.Observed), nil
+}
+
+// apply returns the layout after a command, and whether the catalog must store it.
+func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, err error) {
 	if err := CheckNotBehind(d.Stored, slices.Collect(maps.Values(d.Observed.Reports))...); err != nil {
 		return nil, false, notReady("%s", err) // a write with an unknown outcome may just have been applied
 	}
@@ -41,7 +72,7 @@ func (d OnDemand) Apply(command *layout.Command) (l *layout.Layout, store bool, 
 		return nil, false, layout.ErrUnheard
 	case command.IsZero():
 		return l, false, nil
-	case !d.HasCatalog && (len(l.Groups) > 1 || d.HadCatalog):
+	case d.Epoch == "" && (len(l.Groups) > 1 || d.HadCatalog):
 		return nil, false, notReady("the cluster has no valid catalog; run raftmq cluster adopt")
 	}
 	if err := verifyLayout(l, unverified, d.Observed); err != nil {

@@ -1,60 +1,48 @@
 package migration
 
 import (
+	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-// Server implements catalogserver.Migration during one term of the catalog group's leader.
-type Server struct {
-	group string
-	state *state.State
-	found func() error
-
-	mu      sync.Mutex
-	permits map[string]bool // the broker groups that may be adopted; true for the one whose records replace the catalog's
-}
-
-// NewServer returns a server. found makes a catalog from the catalog group's tables.
-func NewServer(group string, s *state.State, found func() error) *Server {
-	return &Server{group: group, state: s, found: found}
-}
-
 func unavailable(format string, args ...any) error {
 	return &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: fmt.Sprintf(format, args...)}
 }
 
-// Found founds a catalog for a new broker group that wants to join, unless the catalog group has ever followed one.
-func (s *Server) Found() error {
-	if s.state.CatalogCopy().Position().Epoch != "" {
-		return nil
-	}
-	return s.found()
-}
-
-// Check refuses a request unless its sender follows the catalog of epoch, which is "" if there is no valid one.
-func (s *Server) Check(epoch string, req *catalogserver.Request) error {
+// Prepare founds or invalidates a catalog for a request, if the catalog group or the sender is from before release 0.8.
+func (t *Term) Prepare(ctx context.Context, req *catalogserver.Request) error {
 	switch {
-	case epoch == "":
-		return unavailable("broker group %s has no valid catalog: it was restored, recovered or replaced, or has lost changes; run raftmq cluster adopt", s.group)
-	case req.Op == catalogserver.OpJoin || req.Op == catalogserver.OpAdopt:
-	case req.Op == catalogserver.OpProbe || req.Op == catalogserver.OpOffer:
-		return unavailable("broker group %s does not follow the catalog in %s; run raftmq cluster adopt", req.Group, s.group)
-	case req.Epoch != epoch || req.Revision > s.state.Catalog().Position().Revision:
-		return unavailable("broker group %s followed another catalog than the one in %s; run raftmq cluster adopt", req.Group, s.group)
+	case req.Op == catalogserver.OpJoin && !t.isUpgraded():
+		return t.FoundFirst()
+	case (req.Lineage == "" || !t.isUpgraded()) && t.isBehind(req):
+		return t.Server.Invalidate(ctx, req.Epoch)
 	}
 	return nil
 }
 
-// IsBehind reports whether the sender of req has copied a revision or a topic that the catalog has never had, as after a
+// Check refuses a request unless its sender follows the catalog of epoch, which is "" if there is no valid one.
+func (t *Term) Check(epoch string, req *catalogserver.Request) error {
+	switch {
+	case epoch == "":
+		return unavailable("broker group %s has no valid catalog: it was restored, recovered or replaced, or has lost changes; run raftmq cluster adopt", t.Group)
+	case req.Op == catalogserver.OpJoin || req.Op == catalogserver.OpAdopt:
+	case req.Op == catalogserver.OpProbe || req.Op == catalogserver.OpOffer:
+		return unavailable("broker group %s does not follow the catalog in %s; run raftmq cluster adopt", req.Group, t.Group)
+	case req.Epoch != epoch || req.Revision > t.State.Catalog().Position().Revision:
+		return unavailable("broker group %s followed another catalog than the one in %s; run raftmq cluster adopt", req.Group, t.Group)
+	}
+	return nil
+}
+
+// isBehind reports whether the sender of req has copied a revision or a topic that the catalog has never had, as after a
 // power failure with asynchronous flushing. The catalog would issue those revisions again, and the broker group would
 // take an updated topic for a re-created one.
-func (s *Server) IsBehind(req *catalogserver.Request) bool {
-	catalog := s.state.Catalog()
+func (t *Term) isBehind(req *catalogserver.Request) bool {
+	catalog := t.State.Catalog()
 	p := catalog.Position()
 	if req.Epoch == "" || req.Epoch != p.Epoch || req.Detached {
 		return false
@@ -70,8 +58,8 @@ func (s *Server) IsBehind(req *catalogserver.Request) bool {
 
 // CheckConflicts returns an error if raftmq cluster adopt would find a conflict between the catalog and the tables in
 // req. It names no record, because the status shows it to anybody.
-func (s *Server) CheckConflicts(req *catalogserver.Request) error {
-	ours, theirs := catalogserver.Index(compared(s.state.Catalog().Records(""))), catalogserver.Index(compared(req.Records))
+func (t *Term) CheckConflicts(req *catalogserver.Request) error {
+	ours, theirs := catalogserver.Index(compared(t.State.Catalog().Records(""))), catalogserver.Index(compared(req.Records))
 	for _, side := range [][2]catalogserver.Records{{ours, theirs}, {theirs, ours}} {
 		for k, rec := range side[0] {
 			if other := side[1][k]; other == nil && catalogserver.IsAccessControl(k) || other != nil && other.Value != rec.Value {
@@ -82,25 +70,25 @@ func (s *Server) CheckConflicts(req *catalogserver.Request) error {
 	return nil
 }
 
-// Permit lets groups be adopted during this term, and withdraws earlier permits. The records of preferred, if it is one of them, replace the catalog's.
-func (s *Server) Permit(groups []string, preferred string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.permits = map[string]bool{}
+// permit lets groups be adopted during this term, and withdraws earlier permits. The records of preferred, if it is one of them, replace the catalog's.
+func (t *Term) permit(groups []string, preferred string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.permits = map[string]bool{}
 	for _, g := range groups {
-		s.permits[g] = g == preferred
+		t.permits[g] = g == preferred
 	}
 }
 
 // PlanAdoption merges the records of a broker group into the catalog. Its own records replace those of its scope. Of the cluster-wide ones it adds those
 // that the catalog lacks, except for access control. If the group is the preferred one, its values win and its access control replaces the catalog's.
-func (s *Server) PlanAdoption(req *catalogserver.Request) (records []*state.CatalogRecord, _ error) {
-	s.mu.Lock()
-	preferred, permitted := s.permits[req.Group]
-	delete(s.permits, req.Group)
-	s.mu.Unlock()
+func (t *Term) PlanAdoption(req *catalogserver.Request) (records []*state.CatalogRecord, _ error) {
+	t.mu.Lock()
+	preferred, permitted := t.permits[req.Group]
+	delete(t.permits, req.Group)
+	t.mu.Unlock()
 	if !permitted {
-		return nil, unavailable("the leader of %s has no permit to adopt broker group %s; run raftmq cluster adopt again", s.group, req.Group)
+		return nil, unavailable("the leader of %s has no permit to adopt broker group %s; run raftmq cluster adopt again", t.Group, req.Group)
 	}
 	member := catalogserver.OfferedMembership(req)
 	req.Records = slices.DeleteFunc(req.Records, func(rec *state.CatalogRecord) bool { return catalogserver.IsBookkeeping(rec.CatalogKey) })
@@ -108,13 +96,13 @@ func (s *Server) PlanAdoption(req *catalogserver.Request) (records []*state.Cata
 	for _, rec := range req.Records {
 		offered[rec.CatalogKey] = true
 	}
-	for _, rec := range s.state.Catalog().Records("") {
+	for _, rec := range t.State.Catalog().Records("") {
 		if !offered[rec.CatalogKey] && (rec.Scope == req.Group || preferred && catalogserver.IsAccessControl(rec.CatalogKey)) {
 			records = append(records, &state.CatalogRecord{CatalogKey: rec.CatalogKey})
 		}
 	}
 	for _, rec := range req.Records {
-		if rec.Scope == req.Group || preferred || !catalogserver.IsAccessControl(rec.CatalogKey) && s.state.Catalog().Get(rec.CatalogKey) == nil {
+		if rec.Scope == req.Group || preferred || !catalogserver.IsAccessControl(rec.CatalogKey) && t.State.Catalog().Get(rec.CatalogKey) == nil {
 			records = append(records, rec)
 		}
 	}

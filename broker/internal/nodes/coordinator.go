@@ -86,17 +86,11 @@ func (c *coordinator) advance() error {
 		_, _, err := c.reconcile(observed)
 		return err
 	}
-	epoch, l, err := c.stored()
-	if l == nil {
+	d, err := c.onDemand(observed)
+	if err != nil {
 		return err
 	}
-	if err := migration.CheckNotBehind(l, slices.Collect(maps.Values(observed.Reports))...); err != nil {
-		return err
-	}
-	if next := layout.Advance(l, observed); next != nil {
-		return c.store(epoch, next)
-	}
-	return nil
+	return d.Advance()
 }
 
 func (c *coordinator) reconciles() bool { return c.State.FeatureLevel() >= layout.ReconcileLevel }

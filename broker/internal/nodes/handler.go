@@ -194,30 +194,24 @@ func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Sta
 
 // executeOnDemand is execute below layout.ReconcileLevel, where the first command that changes something stores the layout.
 func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, observed *layout.Observed) (*layout.Status, error) {
-	epoch, stored, err := c.stored()
+	d, err := c.onDemand(observed)
 	if err != nil {
 		return nil, err
 	}
 	if observed.File == nil {
 		return nil, errUnheard
 	}
-	l, store, err := migration.OnDemand{
-		Stored: stored, Own: observed.Reports[c.Config.Node], Observed: observed,
-		HasCatalog: epoch != "", HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
-	}.Apply(command)
-	if err == nil && store && !dryRun {
-		if epoch == "" {
-			epoch, err = c.Catalog.Found(c.term)
-		}
-		if err == nil {
-			err = c.store(epoch, l)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	if command.IsZero() {
+	status, err := d.Execute(command, dryRun)
+	if err == nil && command.IsZero() {
 		c.releasePolls()
 	}
-	return layout.Describe(l, observed), nil
+	return status, err
+}
+
+func (c *coordinator) onDemand(o *layout.Observed) (migration.OnDemand, error) {
+	epoch, stored, err := c.stored()
+	return migration.OnDemand{
+		Epoch: epoch, Stored: stored, Own: o.Reports[c.Config.Node], Observed: o, HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
+		Found: func() (string, error) { return c.Catalog.Found(c.term) }, Store: c.store,
+	}, err
 }
