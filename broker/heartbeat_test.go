@@ -188,6 +188,10 @@ func TestNobodyIsToldAListWithoutHim(t *testing.T) {
 		g.start(next)
 		g.eventually("the restarted member", func() bool { return g.members[next].broker.Status().Serving })
 		consumers[0].beat(next)
+		g.eventually("the other members' reports of their clients", func() bool {
+			_, found := g.members[next].broker.member.Load().clients.Consumers.Find("g", "c2")
+			return found
+		})
 		g.alike()
 		if err := g.members[leader].broker.Node().TransferLeadership(t.Context(), g.members[next].name); err != nil {
 			t.Fatal(err)
