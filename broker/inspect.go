@@ -267,6 +267,8 @@ type LagPoint struct {
 
 // LagHistory returns the lag of a consumer group since this member started, oldest sample first, for at most a week. The last hour has one sample per
 // minute. Before that, each sample is the maximum of 15 minutes.
+//
+// Deprecated: The console's charts have the same data, and keep it across restarts.
 func (i *Inspector) LagHistory(group string) []LagPoint {
 	points := i.lagHistory.Of(group)
 	all := make([]LagPoint, len(points))

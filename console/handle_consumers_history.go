@@ -33,6 +33,7 @@ type lagHistory struct {
 func (h *consumerHandler) getLagHistory() http.HandlerFunc {
 	return serveQuery(h.router, nil, func(i *broker.Inspector, r *http.Request) ([]broker.LagPoint, bool, error) {
 		group, consumer := r.PathValue("group"), r.PathValue("consumer")
+		//lint:ignore SA1019 this released route serves it
 		seen := i.LagHistory(consumer)
 		if r.URL.Query().Get("own") == "" {
 			seen = mergeHistories(seen, h.peerHistories(r.Context(), h.peers.onBehalfOf(r), group, consumer), time.Now())

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -209,7 +210,7 @@ func readNothing(*broker.Inspector, *http.Request) (struct{}, error) { return st
 func (to target) awaitApplied(ctx context.Context, applied func(i *broker.Inspector) bool) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	for to.inspector != nil && !applied(to.inspector) && pause(ctx, appliedEvery) {
+	for to.inspector != nil && !applied(to.inspector) && wait.Sleep(ctx, appliedEvery) {
 	}
 }
 

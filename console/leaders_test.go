@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -106,7 +107,7 @@ func TestUnreachableNameServerIsNotWaitedFor(t *testing.T) {
 			began := time.Now()
 			answers, err := askNameServers(t.Context(), servers, func(ctx context.Context, server string) (string, error) {
 				takes, _ := time.ParseDuration(server)
-				pause(ctx, takes)
+				wait.Sleep(ctx, takes)
 				return server, ctx.Err()
 			})
 			if got := fmt.Sprint(answers, " after ", time.Since(began)); got != tt.want || err != nil {

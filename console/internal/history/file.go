@@ -29,20 +29,13 @@ var errBadFile = errors.New("not a history file of this release")
 
 // Save replaces a file with the history, and returns its size. It does not fsync, because Load detects a torn file.
 func (r *Recorder) Save(fsys vfs.FS, name string) (size int64, err error) {
-	temporary := name + ".tmp"
-	_ = fsys.Remove(temporary) // left over from a crash, if it exists
-	f, err := fsys.Create(temporary)
-	if err != nil {
-		return 0, err
-	}
-	err = r.store.encode(io.NewOffsetWriter(f, 0))
-	if err == nil {
-		size, err = f.Size()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return 0, errors.Join(err, fsys.Remove(temporary))
-	}
-	return size, fsys.Rename(temporary, name)
+	err = vfs.Replace(fsys, name, func(f vfs.File) (err error) {
+		if err = r.store.encode(io.NewOffsetWriter(f, 0)); err == nil {
+			size, err = f.Size()
+		}
+		return err
+	})
+	return size, err
 }
 
 // Load replaces the history with that in a file. After an error the history is unchanged.

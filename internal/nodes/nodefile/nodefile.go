@@ -48,24 +48,16 @@ func Write(fsys vfs.FS, dir string, id Identity) error {
 
 // Replace writes a file of a node's directory so that it has its old or its new content after a crash.
 func Replace(fsys vfs.FS, dir, name string, content []byte) error {
-	temporary := path.Join(dir, name+".tmp")
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}
-	if err := fsys.RemoveAll(temporary); err != nil {
-		return err
-	}
-	f, err := fsys.Create(temporary)
+	err := vfs.Replace(fsys, path.Join(dir, name), func(f vfs.File) error {
+		if _, err := f.WriteAt(content, 0); err != nil {
+			return err
+		}
+		return f.Sync()
+	})
 	if err != nil {
-		return err
-	}
-	if _, err = f.WriteAt(content, 0); err == nil {
-		err = f.Sync()
-	}
-	if err := cmp.Or(err, f.Close()); err != nil {
-		return err
-	}
-	if err := fsys.Rename(temporary, path.Join(dir, name)); err != nil {
 		return err
 	}
 	return cmp.Or(fsys.SyncDir(dir), fsys.SyncDir(vfs.Parent(dir)))
