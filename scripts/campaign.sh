@@ -8,7 +8,7 @@
 # What fails is counted as a violation and its output kept in campaign-failures/; the others go on. Seeds never come twice. The round that is under way
 # when the time is over is finished. Exit 1 if there was a violation.
 #
-# SCALE (default 1) multiplies the counts of a round, and PERCENT (default 100) takes a part of them.
+# SCALE (default 1) multiplies the counts of a round. It may be a fraction, such as 0.2.
 # PARTS (default "cluster sim sweeps fuzz") says what is run.
 #
 # Columns of the ledger: date, commit, minutes, histories, power cuts, process histories, crash states, corruptions, fuzz executions, violations.
@@ -43,7 +43,7 @@ part() {
 count() { sed -nE "s/.*$2.*/\1/p" "$out/$1" | awk '{ n += $1 } END { print n + 0 }'; }
 
 # share N: a count of a round, at least 1.
-share() { echo $((($1 * scale * ${PERCENT:-100} + 99) / 100)); }
+share() { awk -v n="$1" -v scale="$scale" 'BEGIN { n = int(n * scale + 0.5); print (n < 1 ? 1 : n) }'; }
 
 round() {
   local began=$SECONDS seed violations
@@ -54,7 +54,7 @@ round() {
     part sim env HISTORIES="$(share 100)" CUTS="$(share 300)" SUCCESSIONS="$(share 30)" TIER="$(share 15)" RACE="$(share 10)" SEED="$seed" KEEP="$PWD/campaign-failures" nice -n 5 scripts/sim.sh
     part sweeps nice -n 5 scripts/sweeps.sh "$(share 30)"
   } &
-  part cluster go test -count=1 -timeout "$((60 * scale))m" ./test/cluster -run 'TestHistories|TestRot' -v -parallel 3 -histories "$(share 10)" -length 30s -rot "$(share 12)" -seed "$seed"
+  part cluster go test -count=1 -timeout "$((20 + $(share 60)))m" ./test/cluster -run 'TestHistories|TestRot' -v -parallel 3 -histories "$(share 10)" -length 30s -rot "$(share 12)" -seed "$seed"
   wait
   violations=$(find "$out" -name '*.violation' | wc -l)
   [ -s "$ledger" ] || printf 'date\tcommit\tminutes\thistories\tpower cuts\tprocess histories\tcrash states\tcorruptions\tfuzz executions\tviolations\n' >"$ledger"

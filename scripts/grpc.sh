@@ -11,21 +11,20 @@ cd "$(dirname "$0")/.."
 
 rounds=${1:-5} concurrency=${CONCURRENCY:-1 16 128 1024} seconds=${SECONDS_EACH:-3} port=${PORT:-25000}
 case $rounds in *[!0-9]* | 0 | '') sed -n '5,8s/^# \{0,1\}//p' "$0" >&2; exit 2 ;; esac
-work=$(mktemp -d)
-raftmq=$work/raftmq
+# shellcheck source=scripts/members.sh
+. scripts/members.sh
+unset NAMESRV_ADDR # RocketMQ would read it
 peer=$((port + 100)) proxy=$((port + 190)) # its name server, and its port for gRPC
 running=() # process groups of RocketMQ
 
-finish() {
-  "$raftmq" dev down --wipe --dir "$work/dev" >/dev/null 2>&1 || true
+stop_rocketmq() {
   for group in "${running[@]}"; do
     kill -CONT -- "-$group" 2>/dev/null || true
     kill "$group" 2>/dev/null || true
   done
   wait
-  rm -rf "$work"
 }
-trap finish EXIT
+trap 'stop_rocketmq; finish' EXIT
 
 # background COMMAND...: runs it in a process group of its own, the last one of running.
 background() {
@@ -63,7 +62,7 @@ ready() {
   done
 }
 
-CGO_ENABLED=0 go build -trimpath -o "$raftmq" ./cmd/raftmq
+build "$raftmq"
 if [ -n "${PEERS-rocketmq}" ]; then
   scripts/peers/rocketmq/proxy.sh fetch "$work/peer"
   background scripts/peers/rocketmq/run.sh "$peer" "$work/peer"
@@ -75,7 +74,7 @@ if [ -n "${PEERS-rocketmq}" ]; then
 fi
 
 for round in $(seq "$rounds"); do
-  echo "round $round, load average $(cut -d' ' -f1 /proc/loadavg)" >&2
+  say "round $round"
   if [ ${#running[@]} -gt 0 ]; then
     signal CONT
     ready
@@ -83,10 +82,10 @@ for round in $(seq "$rounds"); do
     signal STOP
     sync
   fi
-  "$raftmq" dev up --dir "$work/dev" --port-base "$port" >/dev/null
-  endpoint=$("$raftmq" dev status --dir "$work/dev" -o json | sed -n 's/.*"grpc": *"\([^"]*\)".*/\1/p' | head -n 1)
+  "$raftmq" dev up --dir "$dir" --port-base "$port" >/dev/null
+  endpoint=$("$raftmq" dev status --dir "$dir" -o json | sed -n 's/.*"grpc": *"\([^"]*\)".*/\1/p' | head -n 1)
   measure raftmq "127.0.0.1:$port" "$endpoint"
-  "$raftmq" dev down --wipe --dir "$work/dev" >/dev/null
+  "$raftmq" dev down --wipe --dir "$dir" >/dev/null
 done
 
 echo '| System | Step | In flight | msg/s, median (lowest–highest) | p50, ms | p99, ms |'

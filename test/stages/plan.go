@@ -110,7 +110,7 @@ func checks(campaign bool) []phase {
 // with fresh seeds, and shows that the tests find the known ones.
 // Unless full is set, it takes a sample of the seeds and the mutants.
 func search(full bool) []phase {
-	divisor, hours, round, mutants := 5, "0", "PERCENT=20 PARTS='cluster sim sweeps' ", " -sample 40"
+	divisor, hours, round, mutants := 5, "0", "SCALE=0.2 PARTS='cluster sim sweeps' ", " -sample 40"
 	if full {
 		divisor, hours, round, mutants = 1, "1", "", ""
 	}
