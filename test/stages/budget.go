@@ -1,12 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -61,4 +63,22 @@ func (j *journal) endedAt(s stage) time.Time {
 	text, _ := os.ReadFile(j.endFile(s)) // without it, the stage goes first
 	at, _ := time.Parse(time.RFC3339Nano, string(text))
 	return at
+}
+
+// faultReport matches what go test, campaign.sh and the mutants print when they find a fault.
+var faultReport = regexp.MustCompile(`--- FAIL|VIOLATION|SURVIVED`)
+
+// faultWatcher notices whether a stage reports a fault before ctx ends. Such a stage has failed even if it is stopped
+// for lack of time. Later reports may be caused by the stop.
+type faultWatcher struct {
+	ctx   context.Context
+	line  []byte // not yet ended
+	found bool
+}
+
+func (w *faultWatcher) Write(p []byte) (int, error) {
+	w.line = append(w.line, p...)
+	w.found = w.found || w.ctx.Err() == nil && faultReport.Match(w.line)
+	w.line = w.line[bytes.LastIndexByte(w.line, '\n')+1:]
+	return len(p), nil
 }

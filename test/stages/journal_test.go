@@ -90,3 +90,19 @@ func TestCampaignsThatRunOutOfTimeTakeTurns(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyFaultsBeforeTheTimeLimitCount(t *testing.T) {
+	const output = "ok\n--- FAIL"
+	for stop := range len(output) + 1 {
+		ctx, cancel := context.WithCancel(t.Context())
+		w := &faultWatcher{ctx: ctx}
+		for i := range stop {
+			io.WriteString(w, output[i:i+1])
+		}
+		cancel()
+		io.WriteString(w, output[stop:])
+		if w.found != (stop == len(output)) {
+			t.Errorf("stopped after %q: found is %t", output[:stop], w.found)
+		}
+	}
+}

@@ -55,13 +55,14 @@ func (r runner) runStage(ctx context.Context, s stage, nice int) result {
 	began := time.Now()
 	res := result{stage: s}
 	log := filepath.Join(r.logs, s.name+".log")
+	faults := &faultWatcher{ctx: ctx}
 	if s.tests != nil {
 		events := newEventReader(r.out)
-		res.cpu, res.err = execute(ctx, s.command()+" -json", nice, log, events)
+		res.cpu, res.err = execute(ctx, s.command()+" -json", nice, log, io.MultiWriter(faults, events))
 		res.tests = events.finish()
 		res.repeat = s.tests.repeatCommands(res.tests)
 	} else {
-		res.cpu, res.err = execute(ctx, s.command(), nice, log, io.Discard)
+		res.cpu, res.err = execute(ctx, s.command(), nice, log, faults)
 		output, _ := os.ReadFile(log) // if there is none, res.err says why
 		lines := linesAfterPass
 		if res.err != nil {
@@ -77,7 +78,7 @@ func (r runner) runStage(ctx context.Context, s stage, nice int) result {
 	if len(res.repeat) == 0 {
 		res.repeat = []string{s.command()}
 	}
-	if errors.Is(context.Cause(ctx), errTimeIsUp) {
+	if errors.Is(context.Cause(ctx), errTimeIsUp) && !faults.found {
 		res.err = errTimeIsUp
 		r.announce(s, "is stopped: "+res.err.Error())
 		return res
