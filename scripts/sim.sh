@@ -43,7 +43,7 @@ run() {
 }
 
 # A history that hangs ends the run after a while that no busy machine needs.
-run "scripted interleavings" ./test/sim -timeout 20m -run TestInterleaving
+run "scripted interleavings and wrong guesses of a death" ./test/sim -timeout 20m -run 'TestInterleaving|Follower|TheLeader'
 run "$histories histories" ./test/sim -v -timeout "$((20 + histories / 5))m" -run 'TestHistories' -histories "$histories" -seed "$seed" -keep "$keep"
 run "$cuts power cuts" ./test/sim -v -timeout "$((20 + cuts / 30))m" -run 'TestPowerCuts' -cuts "$cuts" -seed "$seed" -keep "$keep"
 run "$successions successions" ./test/sim -timeout "$((20 + successions / 30))m" -run 'TestSuccessions' -histories "$successions" -seed "$seed" -keep "$keep"

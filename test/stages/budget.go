@@ -66,7 +66,7 @@ func (j *journal) endedAt(s stage) time.Time {
 }
 
 // faultReport matches what go test, campaign.sh and the mutants print when they find a fault.
-var faultReport = regexp.MustCompile(`--- FAIL|VIOLATION|SURVIVED`)
+var faultReport = regexp.MustCompile(`--- FAIL|VIOLATION|\*\*nothing\*\*`)
 
 // faultWatcher notices whether a stage reports a fault before ctx ends. Such a stage has failed even if it is stopped
 // for lack of time. Later reports may be caused by the stop.

@@ -55,10 +55,13 @@ func only(phases []phase, names []string) ([]phase, error) {
 // build makes the program that all stages with real processes run.
 var build = stage{name: "build", script: `go build -o "${TEST_BINARY:-raftmq}" ./cmd/raftmq`}
 
-// quick is "make test". It needs nothing but Go.
+// lessGC trades memory for CPU time. The real-time suites do without it, so that their nodes run as users' do.
+const lessGC = "GOGC=400 GOMEMLIMIT=4GiB "
+
+// quick is "make test". It needs nothing but Go. The packages that it leaves out have stages of their own.
 func quick() []phase {
 	return []phase{{lanes: 1, stages: []stage{
-		{name: "test", tests: &goTest{flags: "-short", packages: "./..."}},
+		{name: "test", tests: &goTest{env: lessGC, flags: "-short", packages: "$(go list ./... | grep -v -e /test/catalog -e /test/tier -e /test/fulldisk)"}},
 	}}}
 }
 
@@ -77,9 +80,9 @@ func checks(campaign bool) []phase {
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
-		{name: "scenarios", tests: &goTest{flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
+		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
-		{name: "fuzz-wire", script: "scripts/fuzz.sh 3 '^./remoting'"},
+		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
 		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
@@ -96,11 +99,11 @@ func checks(campaign bool) []phase {
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
-		{name: "lint", script: "scripts/form.sh" + pick("", " -all-releases")},
-		{name: "sim", script: pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
+		{name: "lint", script: lessGC + "scripts/form.sh" + pick("", " -all-releases")},
+		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
-		{name: "cross", script: "scripts/cross.sh"},
-		{name: "vulnerabilities", script: "scripts/vulncheck.sh"},
+		{name: "cross", script: lessGC + "scripts/cross.sh"},
+		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh"},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
 	return []phase{busy, realTime}
