@@ -5,6 +5,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -14,7 +15,7 @@ func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.
 		return nil, err
 	}
 	if len(req.Entries) == 0 {
-		return nil, refuse(pb.Code_BAD_REQUEST, "the request has no entries, which name the messages to acknowledge")
+		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "the request has no entries, which name the messages to acknowledge")
 	}
 	s := sessionOf(ctx)
 	resp := &pb.AckMessageResponse{Entries: make([]*pb.AckMessageResultEntry, len(req.Entries))}
@@ -23,7 +24,7 @@ func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.
 		resp.Entries[i] = &pb.AckMessageResultEntry{MessageId: e.MessageId, ReceiptHandle: e.ReceiptHandle}
 		l, err := leaseOf(req.Group, req.Topic, e.ReceiptHandle, e.GetLiteTopic())
 		if err != nil {
-			resp.Entries[i].Status = statusOf(err)
+			resp.Entries[i].Status = convert.StatusOf(err)
 			continue
 		}
 		name := l.receipt.BrokerName

@@ -9,6 +9,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -40,7 +41,7 @@ func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held ack
 		return
 	}
 	for _, a := range held {
-		a.entry.Status = statusOf(k.acknowledge(ctx, a.lease, false))
+		a.entry.Status = convert.StatusOf(k.acknowledge(ctx, a.lease, false))
 	}
 }
 
@@ -67,11 +68,11 @@ func (k *leaseKeeper) acknowledgeBatch(ctx context.Context, broker string, held 
 		r := a.lease.receipt
 		switch {
 		case err != nil:
-			a.entry.Status = statusOf(err)
+			a.entry.Status = convert.StatusOf(err)
 		case lost[place{r.Mark, r.QueueID, r.QueueOffset}]:
-			a.entry.Status = statusOf(refuse(pb.Code_INVALID_RECEIPT_HANDLE, "the lease has ended, and somebody else has taken the message since"))
+			a.entry.Status = convert.StatusOf(convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "the lease has ended, and somebody else has taken the message since"))
 		default:
-			a.entry.Status = statusOf(nil)
+			a.entry.Status = convert.StatusOf(nil)
 			k.renewals.settle(a.lease)
 		}
 	}

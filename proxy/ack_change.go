@@ -6,13 +6,15 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // ChangeInvisibleDuration changes how long a message is its client's: that is how push consumers say that they failed, and when they want it again.
 // An answer always has a receipt: Go's simple consumer keeps what it finds there, also after a failure.
 func (p *Proxy) ChangeInvisibleDuration(ctx context.Context, req *pb.ChangeInvisibleDurationRequest) (*pb.ChangeInvisibleDurationResponse, error) {
 	handle, err := p.changeInvisible(ctx, req)
-	return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: handle}, nil
+	return &pb.ChangeInvisibleDurationResponse{Status: convert.StatusOf(err), ReceiptHandle: handle}, nil
 }
 
 func (p *Proxy) changeInvisible(ctx context.Context, req *pb.ChangeInvisibleDurationRequest) (handle string, err error) {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	_ "github.com/raftmq/raftmq/internal/bubble"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -49,7 +50,7 @@ func TestAcknowledgements(t *testing.T) {
 	if len(s.acks) != 2 || len(s.batches) != 1 || len(s.batches[0].Acks) != 2 {
 		t.Errorf("the broker was asked %v, %v", s.acks, s.batches)
 	}
-	if _, err := s.proxy.AckMessage(s.client(t.Context()), &pb.AckMessageRequest{Group: groupG, Topic: topicT}); codeOf(err) != pb.Code_BAD_REQUEST {
+	if _, err := s.proxy.AckMessage(s.client(t.Context()), &pb.AckMessageRequest{Group: groupG, Topic: topicT}); convert.CodeOf(err) != pb.Code_BAD_REQUEST {
 		t.Errorf("a request without entries: %v", err)
 	}
 }
@@ -100,7 +101,7 @@ func TestDeadLetters(t *testing.T) {
 		t.Errorf("the broker was asked %+v", s.acks)
 	}
 	_, err = s.proxy.ForwardMessageToDeadLetterQueue(s.client(t.Context()), &pb.ForwardMessageToDeadLetterQueueRequest{Group: groupG, Topic: topicT, MessageId: "id"})
-	if codeOf(err) != pb.Code_INVALID_RECEIPT_HANDLE {
+	if convert.CodeOf(err) != pb.Code_INVALID_RECEIPT_HANDLE {
 		t.Errorf("a message that the client does not have: %v", err)
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // answers has the type of the answer to each method, by its full name. All of them have a field "status".
@@ -35,7 +37,7 @@ var answers = func() map[string]protoreflect.MessageType {
 // failure is the answer of a method that failed.
 func failure(method string, err error) proto.Message {
 	answer := answers[method].New()
-	setStatus(answer, statusOf(err))
+	setStatus(answer, convert.StatusOf(err))
 	return answer.Interface()
 }
 
@@ -67,7 +69,7 @@ func (i *interceptor) answerUnary(ctx context.Context, req any, info *grpc.Unary
 		GetStatus() *pb.Status
 	})
 	if answer.GetStatus() == nil {
-		setStatus(answer.ProtoReflect(), statusOf(nil))
+		setStatus(answer.ProtoReflect(), convert.StatusOf(nil))
 	}
 	i.ended(info.FullMethod, answer.GetStatus().GetCode())
 	return resp, nil
@@ -81,7 +83,7 @@ func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc
 			return nil, serve(srv, &sessionStream{stream, withSession(stream.Context(), s)})
 		})
 	}
-	i.ended(info.FullMethod, codeOf(err))
+	i.ended(info.FullMethod, convert.CodeOf(err))
 	switch {
 	case err == nil:
 		return nil
@@ -96,7 +98,7 @@ func streamError(err error) error {
 	if _, own := status.FromError(err); own {
 		return err
 	}
-	if code := codeOf(err); code >= 40000 && code < 50000 {
+	if code := convert.CodeOf(err); code >= 40000 && code < 50000 {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	return status.Error(codes.Internal, err.Error())
@@ -107,7 +109,7 @@ func (i *interceptor) guard(method string, serve func() (any, error)) (resp any,
 	defer func() {
 		if cause := recover(); cause != nil {
 			i.logger.Error("panic in a method", "method", method, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
-			err = refuse(pb.Code_INTERNAL_SERVER_ERROR, "internal error, see the log of the broker or proxy")
+			err = convert.Refuse(pb.Code_INTERNAL_SERVER_ERROR, "internal error, see the log of the broker or proxy")
 		}
 	}()
 	return serve()

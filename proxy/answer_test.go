@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // serve runs a proxy on loopback until the test ends, and returns a client of it.
@@ -90,7 +92,7 @@ func TestEveryMethodHasAStatus(t *testing.T) {
 		t.Errorf("%d methods", len(answers))
 	}
 	for method := range answers {
-		answer, ok := failure(method, refuse(pb.Code_ILLEGAL_TOPIC, "no")).(interface{ GetStatus() *pb.Status })
+		answer, ok := failure(method, convert.Refuse(pb.Code_ILLEGAL_TOPIC, "no")).(interface{ GetStatus() *pb.Status })
 		if !ok || answer.GetStatus().GetCode() != pb.Code_ILLEGAL_TOPIC || answer.GetStatus().GetMessage() != "no" {
 			t.Errorf("%s: %v", method, answer)
 		}
@@ -102,7 +104,7 @@ func TestAPanicEndsOneRequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.interceptor.guard("m", func() (any, error) { panic("x") }); codeOf(err) != pb.Code_INTERNAL_SERVER_ERROR {
+	if _, err := p.interceptor.guard("m", func() (any, error) { panic("x") }); convert.CodeOf(err) != pb.Code_INTERNAL_SERVER_ERROR {
 		t.Error(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -49,7 +50,7 @@ func newAuthenticator(p *Proxy) *authenticator {
 // accepts returns the verdict of the first broker group that answers. The one that a session has used last comes first, if there is one: each has users of its own.
 func (a *authenticator) accepts(ctx context.Context, c credentials, used string) (accepted bool, err error) {
 	if slices.ContainsFunc(c, func(f protocol.Field) bool { return len(f.Value) > credentialBytesMax }) {
-		return false, refuse(pb.Code_BAD_REQUEST, "a part of header authorization or x-mq-date-time is longer than %d bytes", credentialBytesMax)
+		return false, convert.Refuse(pb.Code_BAD_REQUEST, "a part of header authorization or x-mq-date-time is longer than %d bytes", credentialBytesMax)
 	}
 	if used != "" {
 		if accepted, err = a.acceptedBy(ctx, used, c); err == nil {
@@ -108,7 +109,7 @@ func (a *authenticator) ask(broker string, c credentials) (accepted bool, err er
 	return false, err
 }
 
-var errStreamRevoked = refuse(pb.Code_UNAUTHORIZED, "the credentials with which this stream was opened are not valid")
+var errStreamRevoked = convert.Refuse(pb.Code_UNAUTHORIZED, "the credentials with which this stream was opened are not valid")
 
 // checkStream returns errStreamRevoked if a broker group now refuses the credentials with which a stream was opened, whatever their age. Another error means
 // that it did not answer.

@@ -8,7 +8,7 @@
 // # Flow
 //
 // gRPC reads a request and calls the method of the same name (one file for each family). Before that an interceptor (answer.go) finds the session of the
-// client by its id (session.go); what the method returns as an error becomes the status of its answer (status.go). The method asks the NameServers for
+// client by its id (session.go); what the method returns as an error becomes the status of its answer (internal/convert). The method asks the NameServers for
 // routes, and brokers through the session (invoke.go): to them each client looks like one of their own, with its id, address, language and groups.
 //
 // A session has five parts: brokerClient sends its requests, registration sends its heartbeats, telemetryRelay passes the requests of brokers to the client,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -90,7 +91,7 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 		return nil, fmt.Errorf("broker %s: %w", broker, err)
 	}
 	if resp.Code != protocol.Success && !slices.Contains(ok, resp.Code) {
-		return nil, &client.ResponseError{Code: resp.Code, Remark: text(resp.Remark), Addr: "broker " + broker} // a binary header may quote bytes that are not UTF-8
+		return nil, &client.ResponseError{Code: resp.Code, Remark: convert.ValidText(resp.Remark), Addr: "broker " + broker} // a binary header may quote bytes that are not UTF-8
 	}
 	if own != nil && b.session != b.session.proxy.own {
 		b.admitted.Store(&admission{own, broker})

@@ -10,6 +10,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -38,7 +39,7 @@ func (c *liteConsumer) parentOf(ctx context.Context, group string) string {
 // checkGroup refuses a consumer group that is no lite group.
 func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
 	if c.parentOf(ctx, group) == "" {
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, topicattr.AttributeLiteParent)
+		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, topicattr.AttributeLiteParent)
 	}
 	return nil
 }
@@ -47,7 +48,7 @@ func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
 func (r *receive) forLiteTopics(brokers []string, named string) error {
 	h, s := &r.header, r.session
 	if expression := strings.TrimSpace(h.Expression); h.ExpressionType != "TAG" || expression != "" && expression != "*" {
-		return refuse(pb.Code_ILLEGAL_FILTER_EXPRESSION, "a lite consumer cannot filter messages, but its filter is %q", clip(h.Expression))
+		return convert.Refuse(pb.Code_ILLEGAL_FILTER_EXPRESSION, "a lite consumer cannot filter messages, but its filter is %q", convert.Clip(h.Expression))
 	}
 	r.lite = true
 	// The Go push consumer does not ask for renewals, and goes on with the next message while a failed one waits.
@@ -92,7 +93,7 @@ func (r *receive) decodeLite(ctx context.Context, resp *remoting.Command) ([]rec
 	all := make([]received, len(messages))
 	for i := range messages {
 		m := &messages[i]
-		name, _ := message.Property(m.Properties, propertyLiteTopic)
+		name, _ := message.Property(m.Properties, convert.PropertyLiteTopic)
 		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name), receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
 	}
 	return all, nil

@@ -10,31 +10,12 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A lite topic is placed like a message group: its name chooses one queue of the parent topic's fixed layout. That queue's broker group is its home.
-
-// checkLiteTopic refuses names that no lite topic may have. Source: GrpcValidator#validateLiteTopic.
-func checkLiteTopic(name string) error {
-	if err := topicattr.CheckLiteName(name); err != nil {
-		return refuse(pb.Code_ILLEGAL_LITE_TOPIC, "lite topic %q: %s", clip(name), err)
-	}
-	return nil
-}
-
-// checkLiteMessage refuses a message for a lite topic that has an illegal name, or that also asks for another kind of delivery.
-func checkLiteMessage(system *pb.SystemProperties) error {
-	if system.GetLiteTopic() == "" && system.GetMessageType() != pb.MessageType_LITE {
-		return nil
-	}
-	if is := typeOf(system); is != pb.MessageType_LITE && is != pb.MessageType_NORMAL {
-		return refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a message for a lite topic cannot also be of type %v", is)
-	}
-	return checkLiteTopic(system.GetLiteTopic())
-}
 
 // orderKey returns the key whose messages must stay in one queue, or "" if the message may go to any.
 func orderKey(system *pb.SystemProperties) string {
@@ -46,7 +27,7 @@ func orderKey(system *pb.SystemProperties) string {
 func (s *session) withFixedLayout(ctx context.Context, route *client.Route) (_ *client.Route, err error) {
 	for attempt := 0; route.FixedLayout == ""; attempt++ {
 		if attempt > 0 && !wait.Sleep(ctx, retryPause) {
-			return nil, cmp.Or(err, refuse(pb.Code_PROXY_TIMEOUT, "topic %s has no fixed layout yet, which lite topics need; it may be being resized", route.Topic))
+			return nil, cmp.Or(err, convert.Refuse(pb.Code_PROXY_TIMEOUT, "topic %s has no fixed layout yet, which lite topics need; it may be being resized", route.Topic))
 		}
 		if len(route.Brokers) == 0 {
 			return nil, fmt.Errorf("topic %s: %w", route.Topic, client.ErrNoRoute)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -70,15 +71,15 @@ func subscriptionOf(clientID string, req *pb.SyncLiteSubscriptionRequest) (chang
 	}
 	change = protocol.LiteSubscription{Action: liteActions[req.Action], ClientID: clientID, Group: req.Group.Name, Topic: req.Topic.Name, LiteTopics: req.LiteTopicSet}
 	for _, name := range req.LiteTopicSet {
-		if err := checkLiteTopic(name); err != nil {
+		if err := convert.CheckLiteTopic(name); err != nil {
 			return change, err
 		}
 	}
 	switch change.OffsetOption, err = offsetOptionOf(req.OffsetOption); {
 	case change.Action == "":
-		err = refuse(pb.Code_BAD_REQUEST, "action %d is unknown", req.Action)
+		err = convert.Refuse(pb.Code_BAD_REQUEST, "action %d is unknown", req.Action)
 	case change.OffsetOption != nil && change.Action != protocol.LitePartialAdd:
-		err = refuse(pb.Code_BAD_REQUEST, "only the action PARTIAL_ADD can have an offset_option")
+		err = convert.Refuse(pb.Code_BAD_REQUEST, "only the action PARTIAL_ADD can have an offset_option")
 	}
 	return change, err
 }
@@ -98,7 +99,7 @@ func offsetOptionOf(option *pb.OffsetOption) (*protocol.LiteOffsetOption, error)
 		o.Type, o.Value = protocol.LiteOffsetTimestamp, of.Timestamp
 	}
 	if o.Value < 0 || o.Type == protocol.LiteOffsetPolicy && o.Value > protocol.LitePolicyMax {
-		return nil, refuse(pb.Code_BAD_REQUEST, "an offset_option of type %s cannot have the value %d", o.Type, o.Value)
+		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "an offset_option of type %s cannot have the value %d", o.Type, o.Value)
 	}
 	return &o, nil
 }
@@ -107,17 +108,17 @@ func offsetOptionOf(option *pb.OffsetOption) (*protocol.LiteOffsetOption, error)
 func (c *liteConsumer) explain(ctx context.Context, err error, group, topic string) error {
 	switch {
 	case client.IsCode(err, protocol.SubscriptionGroupNotExist):
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
+		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
 	case !client.IsCode(err, protocol.InvalidParameter):
 		return err
 	}
 	switch c.parentOf(ctx, group) {
 	case "":
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
+		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err)
 	case topic:
 		return err
 	}
-	return refuse(pb.Code_ILLEGAL_TOPIC, "%v", err)
+	return convert.Refuse(pb.Code_ILLEGAL_TOPIC, "%v", err)
 }
 
 // apply sends a change to the broker groups of its parent topic.

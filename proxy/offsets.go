@@ -6,6 +6,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -26,7 +27,7 @@ func (p *Proxy) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest) (
 		return nil, err
 	}
 	if req.Offset < first || req.Offset > end {
-		return nil, refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is outside of queue %d of topic %s, which has messages from %d to %d",
+		return nil, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is outside of queue %d of topic %s, which has messages from %d to %d",
 			req.Offset, req.MessageQueue.Id, req.MessageQueue.Topic.Name, first, end)
 	}
 	h := protocol.UpdateConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name, QueueID: req.MessageQueue.Id, CommitOffset: req.Offset}
@@ -42,7 +43,7 @@ func (p *Proxy) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.Ge
 	h := protocol.QueryConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name, QueueID: req.MessageQueue.Id}
 	at, err := p.queues.queueOffset(ctx, req.MessageQueue, protocol.CodeQueryConsumerOffset, &h)
 	if client.IsCode(err, protocol.QueryNotFound) {
-		err = refuse(pb.Code_OFFSET_NOT_FOUND, "group %s has no offset in queue %d of topic %s", h.ConsumerGroup, h.QueueID, h.Topic)
+		err = convert.Refuse(pb.Code_OFFSET_NOT_FOUND, "group %s has no offset in queue %d of topic %s", h.ConsumerGroup, h.QueueID, h.Topic)
 	}
 	return &pb.GetOffsetResponse{Offset: at}, err
 }
@@ -50,7 +51,7 @@ func (p *Proxy) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.Ge
 // QueryOffset returns the offset of the first message, of the next one, or of the first that was stored at a time or later.
 func (p *Proxy) QueryOffset(ctx context.Context, req *pb.QueryOffsetRequest) (*pb.QueryOffsetResponse, error) {
 	q := req.GetMessageQueue()
-	if err := checkTopic(q.GetTopic()); err != nil {
+	if err := convert.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
 	code, header := protocol.CodeGetMinOffset, minOffsetOf(q)
@@ -60,11 +61,11 @@ func (p *Proxy) QueryOffset(ctx context.Context, req *pb.QueryOffsetRequest) (*p
 		code, header = protocol.CodeGetMaxOffset, maxOffsetOf(q)
 	case pb.QueryOffsetPolicy_TIMESTAMP:
 		if req.Timestamp == nil {
-			return nil, refuse(pb.Code_BAD_REQUEST, "policy TIMESTAMP needs a timestamp")
+			return nil, convert.Refuse(pb.Code_BAD_REQUEST, "policy TIMESTAMP needs a timestamp")
 		}
 		code, header = protocol.CodeSearchOffsetByTimestamp, &protocol.SearchOffsetHeader{Topic: q.Topic.Name, QueueID: q.Id, Timestamp: req.Timestamp.AsTime().UnixMilli()}
 	default:
-		return nil, refuse(pb.Code_BAD_REQUEST, "policy %d is unknown; BEGINNING, END and TIMESTAMP are possible", req.QueryOffsetPolicy)
+		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "policy %d is unknown; BEGINNING, END and TIMESTAMP are possible", req.QueryOffsetPolicy)
 	}
 	at, err := p.queues.queueOffset(ctx, q, code, header)
 	return &pb.QueryOffsetResponse{Offset: at}, err
@@ -115,5 +116,5 @@ func (qr *queueReader) brokerOf(ctx context.Context, q *pb.MessageQueue) (string
 			return named, nil
 		}
 	}
-	return "", refuse(pb.Code_BAD_REQUEST, "topic %s has no queue %d on broker %q that can be read", q.Topic.Name, q.Id, named)
+	return "", convert.Refuse(pb.Code_BAD_REQUEST, "topic %s has no queue %d on broker %q that can be read", q.Topic.Name, q.Id, named)
 }

@@ -5,6 +5,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -16,7 +17,7 @@ func (p *Proxy) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingServi
 		return err
 	}
 	if req.BatchSize < 1 {
-		return refuse(pb.Code_BAD_REQUEST, "batch_size is %d, it has to be 1 or more", req.BatchSize)
+		return convert.Refuse(pb.Code_BAD_REQUEST, "batch_size is %d, it has to be 1 or more", req.BatchSize)
 	}
 	kind, expression, err := filterOf(req.FilterExpression)
 	if err != nil {
@@ -30,7 +31,7 @@ func (p *Proxy) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingServi
 		if err != nil {
 			return err
 		}
-		return writePulled(stream, refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is negative", req.Offset), nil, first)
+		return writePulled(stream, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is negative", req.Offset), nil, first)
 	}
 	h := protocol.PullMessageHeader{
 		ConsumerGroup: req.Group.Name, Topic: q.Topic.Name, QueueID: q.Id, QueueOffset: req.Offset, MaxMsgNums: min(req.BatchSize, batchMax),
@@ -59,7 +60,7 @@ func (qr *queueReader) pull(ctx context.Context, q *pb.MessageQueue, h *protocol
 		case protocol.PullNotFound:
 			return writePulled(stream, errNoMessage, nil, at.NextBeginOffset)
 		case protocol.PullOffsetMoved:
-			return writePulled(stream, refuse(pb.Code_ILLEGAL_OFFSET, "queue %d of topic %s has messages from %d to %d, not at %d",
+			return writePulled(stream, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "queue %d of topic %s has messages from %d to %d, not at %d",
 				q.Id, q.Topic.Name, at.MinOffset, at.MaxOffset, h.QueueOffset), nil, at.NextBeginOffset)
 		}
 		h.QueueOffset = at.NextBeginOffset
@@ -68,14 +69,14 @@ func (qr *queueReader) pull(ctx context.Context, q *pb.MessageQueue, h *protocol
 
 // writePulled answers with a status, the messages of a broker's answer, and where to go on.
 func writePulled(stream pb.MessagingService_PullMessageServer, verdict error, resp *remoting.Command, next int64) error {
-	elements := []*pb.PullMessageResponse{{Content: &pb.PullMessageResponse_Status{Status: statusOf(verdict)}}}
+	elements := []*pb.PullMessageResponse{{Content: &pb.PullMessageResponse_Status{Status: convert.StatusOf(verdict)}}}
 	if resp != nil {
 		messages, err := messagesOf(resp)
 		if err != nil {
 			return err
 		}
 		for i := range messages {
-			elements = append(elements, &pb.PullMessageResponse{Content: &pb.PullMessageResponse_Message{Message: delivery(&messages[i])}})
+			elements = append(elements, &pb.PullMessageResponse{Content: &pb.PullMessageResponse_Message{Message: convert.Delivery(&messages[i])}})
 		}
 	}
 	elements = append(elements, &pb.PullMessageResponse{Content: &pb.PullMessageResponse_NextOffset{NextOffset: next}})

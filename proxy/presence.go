@@ -10,6 +10,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -44,7 +45,7 @@ func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.He
 	s := sessionOf(ctx)
 	var mismatch error
 	if req.GetClientType() != pb.ClientType_PRODUCER && req.GetGroup() != nil {
-		if err := checkGroup(req.Group); err != nil {
+		if err := convert.CheckGroup(req.Group); err != nil {
 			return nil, err
 		}
 		s.registration.setGroup(req.Group.Name, req.ClientType)

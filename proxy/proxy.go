@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -85,7 +86,7 @@ func New(o Options) (*Proxy, error) {
 	p.types, p.groups = newSettings(everyType, p.askTypes), newSettings(protocol.DefaultSubscriptionGroupConfig(""), p.askGroup)
 	p.routes = router{client: c}
 	p.queues = queueReader{routes: &p.routes}
-	p.validator = sendValidator{bodyBytesMax: o.MessageBytesMax, delayMax: o.DelayMax, types: p.types}
+	p.validator = sendValidator{limits: convert.Limits{BodyBytesMax: o.MessageBytesMax, DelayMax: o.DelayMax}, types: p.types}
 	p.interceptor = interceptor{sessions: p.sessions, logger: logger}
 	if err := p.interceptor.register(o.Metrics); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -166,7 +167,7 @@ func (t *telemetryRelay) consumeDirectly(r *remoting.Request) {
 		replyJSON(r, result)
 	})
 	if !t.send(broker, &pb.TelemetryCommand{Command: &pb.TelemetryCommand_VerifyMessageCommand{
-		VerifyMessageCommand: &pb.VerifyMessageCommand{Nonce: nonce, Message: delivery(&m)}}}) {
+		VerifyMessageCommand: &pb.VerifyMessageCommand{Nonce: nonce, Message: convert.Delivery(&m)}}}) {
 		t.questions.answer(nonce, nil)
 	}
 }

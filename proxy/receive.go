@@ -13,11 +13,12 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // errNoMessage is no failure to a client: it asks again.
-var errNoMessage = refuse(pb.Code_MESSAGE_NOT_FOUND, "no new message")
+var errNoMessage = convert.Refuse(pb.Code_MESSAGE_NOT_FOUND, "no new message")
 
 // elementMax is gRPC's default limit for one element of a stream, which the clients for C#, Node and Rust keep. They fail the whole receive on a larger one. Such
 // a message is therefore sent alone, and each failure counts as a delivery: it reaches a client that can read it, or becomes a dead letter.
@@ -38,7 +39,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 		s.leases.giveBack(lost)
 		s.leases.failDelivery(oversize)
 		if s.leases.renewals.full() {
-			return refuse(pb.Code_TOO_MANY_REQUESTS, "this client has %d messages that it has not acknowledged", heldMax)
+			return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "this client has %d messages that it has not acknowledged", heldMax)
 		}
 	}
 	ctx, cancel := context.WithDeadline(stream.Context(), r.answerBy)
@@ -50,7 +51,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 	case err != nil && r.lite:
 		return s.lite.explain(ctx, err, r.header.ConsumerGroup, r.topic.Name)
 	case client.IsCode(err, protocol.NoPermission) && strings.Contains(err.Error(), topicattr.AttributeLiteParent):
-		return refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err) // an ordinary consumer in a lite group
+		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "%v", err) // an ordinary consumer in a lite group
 	case err != nil:
 		return err
 	}
@@ -109,7 +110,7 @@ func messageElement(m received) *pb.ReceiveMessageResponse {
 
 // writeMessages returns how many of the messages may have reached the client.
 func writeMessages(stream pb.MessagingService_ReceiveMessageServer, messages []received) (written int, err error) {
-	if err := stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Status{Status: statusOf(nil)}}); err != nil {
+	if err := stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Status{Status: convert.StatusOf(nil)}}); err != nil {
 		return 0, err
 	}
 	for i, m := range messages {

@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -134,5 +135,5 @@ func (r *receive) awaitMessage(ctx context.Context) error {
 	if err := news.Decode(resp.Ext); err != nil || !news.PollingFull {
 		return err
 	}
-	return refuse(pb.Code_TOO_MANY_REQUESTS, "too many requests wait for messages at broker %s", r.broker)
+	return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "too many requests wait for messages at broker %s", r.broker)
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -41,11 +42,11 @@ func (l lease) handle() string {
 func leaseOf(group, topic *pb.Resource, handle, named string) (lease, error) {
 	handle, liteTopic, _ := strings.Cut(handle, liteHandleMark)
 	if named != "" && named != liteTopic {
-		return lease{}, refuse(pb.Code_INVALID_RECEIPT_HANDLE, "the receipt handle does not belong to a message of lite topic %q", clip(named))
+		return lease{}, convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "the receipt handle does not belong to a message of lite topic %q", convert.Clip(named))
 	}
 	receipt, err := protocol.ParseReceipt(handle)
 	if err != nil {
-		return lease{}, refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
+		return lease{}, convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
 	}
 	return lease{group.GetName(), topic.GetName(), liteTopic, receipt}, nil
 }
@@ -93,7 +94,7 @@ func (k *leaseKeeper) nextPopTime(l lease) int64 {
 // leaseError has clients forget the handle of a message that is not theirs, or of a queue that is not there: they try again after any other code.
 func leaseError(err error) error {
 	if client.IsCode(err, protocol.NoMessage, protocol.MessageIllegal) {
-		return refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
+		return convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
 	}
 	return err
 }

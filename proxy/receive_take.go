@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -125,7 +126,7 @@ func (r *receive) one(h *protocol.PopMessageResponseHeader, m *message.Message) 
 
 // delivered returns a message as the client gets it under a lease.
 func (r *receive) delivered(m *message.Message, l lease) received {
-	out, handle := delivery(m), l.handle()
+	out, handle := convert.Delivery(m), l.handle()
 	if out.Topic.Name == r.topic.Name {
 		out.Topic = r.topic // with the namespace that the client knows
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -134,8 +136,8 @@ func (s *script) give(r *remoting.Request, offsets ...int64) {
 	h.AddQueue(protocol.MarkTopic, 1, offsets)
 	var body []byte
 	for _, at := range offsets {
-		m := stored("UNIQ_KEY", "id")
-		m.QueueID = 1
+		host := netip.MustParseAddrPort("10.0.0.1:10911")
+		m := &message.Message{Topic: "T", QueueID: 1, Body: []byte("body"), Properties: "UNIQ_KEY\x01id\x02", BornHost: host, StoreHost: host}
 		start := len(body)
 		body = message.AppendStored(body, m)
 		message.StampOffsets(body[start:], offset.Queue(at), 4096)
@@ -288,7 +290,7 @@ func TestNoBrokerWaitsLongerThanTheClient(t *testing.T) {
 			t.Errorf("the second waits for %d ms", h.PollTime)
 		}
 		second.ReplyCode(protocol.PollingTimeout, "")
-		if err := <-done; codeOf(err) != pb.Code_MESSAGE_NOT_FOUND {
+		if err := <-done; convert.CodeOf(err) != pb.Code_MESSAGE_NOT_FOUND {
 			t.Error(err)
 		}
 	})
@@ -301,7 +303,7 @@ func TestAnEmptyAnswerLeavesInTime(t *testing.T) {
 		defer cancel()
 		_, done := s.receive(ctx, 0)
 		begin := time.Now()
-		if err := <-done; codeOf(err) != pb.Code_MESSAGE_NOT_FOUND { // the broker does not answer at all
+		if err := <-done; convert.CodeOf(err) != pb.Code_MESSAGE_NOT_FOUND { // the broker does not answer at all
 			t.Error(err)
 		}
 		if took := time.Since(begin); took < 4*time.Second || took > 4900*time.Millisecond {
@@ -324,7 +326,7 @@ func TestReceiveRefusesWhatCannotBe(t *testing.T) {
 	} {
 		req := receiveRequest("")
 		change(req)
-		if err := s.proxy.ReceiveMessage(req, &answerStream{ctx: s.client(t.Context())}); codeOf(err) != want {
+		if err := s.proxy.ReceiveMessage(req, &answerStream{ctx: s.client(t.Context())}); convert.CodeOf(err) != want {
 			t.Errorf("%v: %v, want %v", req, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -74,7 +75,7 @@ func (k *leaseKeeper) renewDue() {
 		switch {
 		case err == nil:
 			k.renewals.renewed(l, now)
-		case codeOf(err) == pb.Code_INVALID_RECEIPT_HANDLE: // done, or somebody else's
+		case convert.CodeOf(err) == pb.Code_INVALID_RECEIPT_HANDLE: // done, or somebody else's
 			k.renewals.release(l)
 		}
 	})

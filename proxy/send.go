@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -36,7 +37,7 @@ func (p *Proxy) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (*p
 	for _, m := range req.Messages {
 		entry, err := s.send(ctx, route, m)
 		if err != nil {
-			entry = &pb.SendResultEntry{Status: statusOf(err)}
+			entry = &pb.SendResultEntry{Status: convert.StatusOf(err)}
 		}
 		if resp.Entries = append(resp.Entries, entry); resp.Status == nil {
 			resp.Status = entry.Status
@@ -47,23 +48,29 @@ func (p *Proxy) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (*p
 	return resp, nil
 }
 
+// sendValidator refuses messages that are malformed, too large, or of a type that their topic does not accept.
+type sendValidator struct {
+	limits convert.Limits
+	types  *settings[[]pb.MessageType]
+}
+
 // checkSend refuses a request whose messages cannot be stored.
 func (v *sendValidator) checkSend(ctx context.Context, messages []*pb.Message) error {
 	if len(messages) == 0 {
-		return refuse(pb.Code_MESSAGE_CORRUPTED, "no message to send")
+		return convert.Refuse(pb.Code_MESSAGE_CORRUPTED, "no message to send")
 	}
 	topic := messages[0].GetTopic()
-	if err := checkTopic(topic); err != nil {
+	if err := convert.CheckTopic(topic); err != nil {
 		return err
 	}
 	for _, m := range messages {
 		if m.GetTopic().GetName() != topic.GetName() {
-			return refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same: a request may have messages of one topic only")
+			return convert.Refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same: a request may have messages of one topic only")
 		}
-		if err := v.checkMessage(m); err != nil {
+		if err := v.limits.Check(m); err != nil {
 			return err
 		}
-		if err := v.checkType(ctx, topic.GetName(), typeOf(m.SystemProperties)); err != nil {
+		if err := v.checkType(ctx, topic.GetName(), convert.TypeOf(m.SystemProperties)); err != nil {
 			return err
 		}
 	}
@@ -75,7 +82,7 @@ var storedCodes = []int32{protocol.FlushDiskTimeout, protocol.SlaveNotAvailable,
 
 // send stores one message. Every SDK makes a new message id for each call, and keeps it for its retries, so the send is idempotent.
 func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) (*pb.SendResultEntry, error) {
-	isHalf := typeOf(m.SystemProperties) == pb.MessageType_TRANSACTION
+	isHalf := convert.TypeOf(m.SystemProperties) == pb.MessageType_TRANSACTION
 	if isHalf {
 		s.registration.addTopic(ctx, route.Topic) // else nobody could ask it what became of the transaction
 	}
@@ -93,7 +100,7 @@ func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) 
 	if err := stored.Decode(resp.Ext); err != nil {
 		return nil, err
 	}
-	code := answerCodes[resp.Code]
+	code := convert.AnswerCode(resp.Code)
 	entry := &pb.SendResultEntry{
 		Status: &pb.Status{Code: code, Message: code.String()}, MessageId: m.SystemProperties.MessageId, Offset: stored.QueueOffset,
 	}
@@ -204,10 +211,10 @@ func storedProperties(m *pb.Message) string {
 	put(message.PropertyTags, system.GetTag())
 	put(message.PropertyKeys, joinKeys(system.Keys))
 	put(message.PropertyShardingKey, system.GetMessageGroup())
-	put(propertyLiteTopic, system.GetLiteTopic())
+	put(convert.PropertyLiteTopic, system.GetLiteTopic())
 	put(message.PropertyProducerGroup, m.Topic.Name)
-	put(propertyTraceContext, system.GetTraceContext())
-	put(propertyBornHost, system.BornHost)
+	put(convert.PropertyTraceContext, system.GetTraceContext())
+	put(convert.PropertyBornHost, system.BornHost)
 	if system.MessageType == pb.MessageType_TRANSACTION {
 		put(message.PropertyTransaction, "true")
 	}
@@ -218,7 +225,7 @@ func storedProperties(m *pb.Message) string {
 		put(message.PropertyTimerDeliverMillis, strconv.FormatInt(at.AsTime().UnixMilli(), 10))
 	}
 	if system.Priority != nil {
-		put(propertyPriority, strconv.Itoa(int(*system.Priority)))
+		put(convert.PropertyPriority, strconv.Itoa(int(*system.Priority)))
 	}
 	return string(dst)
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -117,7 +118,7 @@ func (s *session) poll(ask func()) error {
 	return nil
 }
 
-var errLeft = refuse(pb.Code_PROXY_TIMEOUT, "the client has said good-bye, or was silent for long")
+var errLeft = convert.Refuse(pb.Code_PROXY_TIMEOUT, "the client has said good-bye, or was silent for long")
 
 // leave ends the session: what others wanted done is done, then its connections close.
 func (s *session) leave(ctx context.Context) {
@@ -174,9 +175,9 @@ func (t *sessions) of(ctx context.Context) (*session, error) {
 	id := header(ctx, "x-mq-client-id")
 	switch {
 	case strings.TrimSpace(id) == "":
-		return nil, refuse(pb.Code_CLIENT_ID_REQUIRED, "header x-mq-client-id is missing: it has to name the client")
+		return nil, convert.Refuse(pb.Code_CLIENT_ID_REQUIRED, "header x-mq-client-id is missing: it has to name the client")
 	case len(id) > clientIDMax:
-		return nil, refuse(pb.Code_CLIENT_ID_REQUIRED, "header x-mq-client-id has %d bytes, at most %d are possible", len(id), clientIDMax)
+		return nil, convert.Refuse(pb.Code_CLIENT_ID_REQUIRED, "header x-mq-client-id has %d bytes, at most %d are possible", len(id), clientIDMax)
 	}
 	key, err := t.identify(ctx, id)
 	if err != nil {
@@ -227,7 +228,7 @@ func (t *sessions) enter(ctx context.Context, id sessionID) (*session, error) {
 		return s, nil
 	}
 	if most := t.proxy.options.SessionsMax; len(t.byID) >= most {
-		return nil, refuse(pb.Code_TOO_MANY_REQUESTS, "%d clients are connected, no more are possible", most)
+		return nil, convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "%d clients are connected, no more are possible", most)
 	}
 	s := newSession(t.proxy, id, protocol.LanguageOf(strings.ToUpper(header(ctx, "x-mq-language"))))
 	s.version = header(ctx, "x-mq-client-version")

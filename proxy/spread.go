@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -53,7 +54,7 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 		}
 	}
 	if len(brokers) == 0 {
-		return nil, refuse(pb.Code_FORBIDDEN, "topic %s has no writable queue", route.Topic)
+		return nil, convert.Refuse(pb.Code_FORBIDDEN, "topic %s has no writable queue", route.Topic)
 	}
 	if messageGroup != "" {
 		return []target{queues[topicattr.KeyIndex(message.HashCode(messageGroup), int32(len(queues)))]}, nil

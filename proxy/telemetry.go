@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // telemetryRelay holds the telemetry streams of a session, and relays the requests of brokers to the client over them.
@@ -188,7 +189,7 @@ func (t *telemetryRelay) handleSettings(ctx context.Context, settings *pb.Settin
 	}
 	t.session.registration.applySettings(settings)
 	t.session.registration.register(ctx)
-	return &pb.TelemetryCommand{Status: statusOf(nil), Command: &pb.TelemetryCommand_Settings{Settings: t.session.proxy.complete(ctx, t.session, settings)}}, nil
+	return &pb.TelemetryCommand{Status: convert.StatusOf(nil), Command: &pb.TelemetryCommand_Settings{Settings: t.session.proxy.complete(ctx, t.session, settings)}}, nil
 }
 
 // checkSettings refuses settings that say nothing, or name what cannot be.
@@ -196,21 +197,21 @@ func checkSettings(settings *pb.Settings) error {
 	switch of := settings.GetPubSub().(type) {
 	case *pb.Settings_Publishing:
 		for _, topic := range of.Publishing.GetTopics() {
-			if err := checkTopic(topic); err != nil {
+			if err := convert.CheckTopic(topic); err != nil {
 				return err
 			}
 		}
 	case *pb.Settings_Subscription:
-		if err := checkGroup(of.Subscription.GetGroup()); err != nil {
+		if err := convert.CheckGroup(of.Subscription.GetGroup()); err != nil {
 			return err
 		}
 		for _, subscription := range of.Subscription.GetSubscriptions() {
-			if err := checkTopic(subscription.GetTopic()); err != nil {
+			if err := convert.CheckTopic(subscription.GetTopic()); err != nil {
 				return err
 			}
 		}
 	default:
-		return refuse(pb.Code_BAD_REQUEST, "the settings say neither what the client sends nor what it receives")
+		return convert.Refuse(pb.Code_BAD_REQUEST, "the settings say neither what the client sends nor what it receives")
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -46,25 +47,6 @@ func typesOf(attribute string) []pb.MessageType {
 	return everyType
 }
 
-// typeOf is what a message is, by what it carries.
-//
-// Source: TopicMessageType#parseFromMessageProperty.
-func typeOf(system *pb.SystemProperties) pb.MessageType {
-	switch {
-	case system.GetMessageType() == pb.MessageType_TRANSACTION:
-		return pb.MessageType_TRANSACTION
-	case system.DeliveryTimestamp != nil:
-		return pb.MessageType_DELAY
-	case system.GetMessageGroup() != "":
-		return pb.MessageType_FIFO
-	case system.Priority != nil:
-		return pb.MessageType_PRIORITY
-	case system.GetLiteTopic() != "":
-		return pb.MessageType_LITE
-	}
-	return pb.MessageType_NORMAL
-}
-
 // checkType refuses a message that its topic does not take.
 func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.MessageType) error {
 	if message.IsRetryTopic(topic) || message.IsDLQTopic(topic) {
@@ -74,7 +56,7 @@ func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.Messa
 	if slices.Contains(takes, is) || is == pb.MessageType_PRIORITY && len(takes) == len(everyType) {
 		return nil
 	}
-	return refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)", is, topic, takes, typeAttribute)
+	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)", is, topic, takes, typeAttribute)
 }
 
 // command is a request to a broker.

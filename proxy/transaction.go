@@ -10,6 +10,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -33,7 +34,7 @@ func parseHalf(id string) (h half, err error) {
 			}
 		}
 	}
-	return h, refuse(pb.Code_INVALID_TRANSACTION_ID, "transaction id %q is not one that a send returned", clip(id))
+	return h, convert.Refuse(pb.Code_INVALID_TRANSACTION_ID, "transaction id %q is not one that a send returned", convert.Clip(id))
 }
 
 // transactionID names the half message that a broker has stored.
@@ -46,7 +47,7 @@ func transactionID(broker string, stored *protocol.SendMessageResponseHeader) (s
 //
 // Source: EndTransactionActivity. Difference: the answer comes when the transaction has ended.
 func (p *Proxy) EndTransaction(ctx context.Context, req *pb.EndTransactionRequest) (*pb.EndTransactionResponse, error) {
-	if err := checkTopic(req.GetTopic()); err != nil {
+	if err := convert.CheckTopic(req.GetTopic()); err != nil {
 		return nil, err
 	}
 	h, err := parseHalf(req.GetTransactionId())
@@ -83,7 +84,7 @@ func (t *telemetryRelay) checkTransaction(r *remoting.Request) {
 	check := outgoing{broker: h.BrokerName, expires: time.Now().Add(questionTime)}
 	check.command = &pb.TelemetryCommand{Command: &pb.TelemetryCommand_RecoverOrphanedTransactionCommand{
 		RecoverOrphanedTransactionCommand: &pb.RecoverOrphanedTransactionCommand{
-			Message: delivery(&m), TransactionId: half{h.BrokerName, h.HalfOffset, h.Position}.String(),
+			Message: convert.Delivery(&m), TransactionId: half{h.BrokerName, h.HalfOffset, h.Position}.String(),
 		},
 	}}
 	check.done = func(written bool) {
@@ -102,7 +103,7 @@ func (t *telemetryRelay) checkTransaction(r *remoting.Request) {
 //
 // Source: RecallMessageActivity.
 func (p *Proxy) RecallMessage(ctx context.Context, req *pb.RecallMessageRequest) (*pb.RecallMessageResponse, error) {
-	if err := checkTopic(req.GetTopic()); err != nil {
+	if err := convert.CheckTopic(req.GetTopic()); err != nil {
 		return nil, err
 	}
 	topic := req.Topic.Name
@@ -112,7 +113,7 @@ func (p *Proxy) RecallMessage(ctx context.Context, req *pb.RecallMessageRequest)
 	text, err := base64.URLEncoding.DecodeString(req.GetRecallHandle())
 	parts := strings.Split(string(text), " ") // version, topic, broker, time and id
 	if err != nil || len(parts) != 5 || parts[1] != topic {
-		return nil, refuse(pb.Code_BAD_REQUEST, "recall handle %q is not one that a send to topic %s returned", clip(req.GetRecallHandle()), topic)
+		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "recall handle %q is not one that a send to topic %s returned", convert.Clip(req.GetRecallHandle()), topic)
 	}
 	header := protocol.RecallMessageHeader{ProducerGroup: topic, Topic: topic, Handle: req.RecallHandle}
 	resp, err := sessionOf(ctx).brokers.invoke(ctx, parts[2], command(protocol.CodeRecallMessage, &header, nil))

@@ -5,6 +5,8 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // unanswered counts the bytes of the sends that have come and have no answer yet, over all clients.
@@ -19,7 +21,7 @@ func (u *unanswered) enter(req *pb.SendMessageRequest) (leave func(), err error)
 	leave = func() { u.bytes.Add(-size) }
 	if all := u.bytes.Add(size); all > u.most && all > size {
 		leave()
-		return nil, refuse(pb.Code_TOO_MANY_REQUESTS, "%d bytes of messages wait to be stored, at most %d are possible", all-size, u.most)
+		return nil, convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "%d bytes of messages wait to be stored, at most %d are possible", all-size, u.most)
 	}
 	return leave, nil
 }

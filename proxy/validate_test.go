@@ -9,13 +9,15 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
 // TestWhatIsWrongWithAMessage has the limits of RocketMQ's proxy, each with what is just possible and what is not.
 func TestWhatIsWrongWithAMessage(t *testing.T) {
 	o := Options{MessageBytesMax: 100}
 	o.EnsureDefaults()
-	v := &sendValidator{bodyBytesMax: o.MessageBytesMax, delayMax: o.DelayMax}
+	limits := convert.Limits{BodyBytesMax: o.MessageBytesMax, DelayMax: o.DelayMax}
 	long := func(n int) string { return strings.Repeat("x", n) }
 	properties := func(n, size int) func(*pb.Message) {
 		return func(m *pb.Message) {
@@ -82,7 +84,7 @@ func TestWhatIsWrongWithAMessage(t *testing.T) {
 	} {
 		m := newMessage("T", "id")
 		tt.with(m)
-		if err := v.checkMessage(m); codeOf(err) != tt.want {
+		if err := limits.Check(m); convert.CodeOf(err) != tt.want {
 			t.Errorf("%s: %v, want %v", tt.name, err, tt.want)
 		}
 	}

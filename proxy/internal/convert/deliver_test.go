@@ -1,4 +1,4 @@
-package proxy
+package convert
 
 import (
 	"bytes"
@@ -30,7 +30,7 @@ func stored(pairs ...string) *message.Message {
 }
 
 func TestDelivery(t *testing.T) {
-	got := delivery(stored("UNIQ_KEY", "01AB", "TAGS", "a", "KEYS", "k1  k2", "color", "red", "WAIT", "true", "CLUSTER", "c", "MSG_REGION", "r",
+	got := Delivery(stored("UNIQ_KEY", "01AB", "TAGS", "a", "KEYS", "k1  k2", "color", "red", "WAIT", "true", "CLUSTER", "c", "MSG_REGION", "r",
 		"TRACE_ON", "true", "__SHARDINGKEY", "g", "TRACE_CONTEXT", "00-1", "TIMER_DELIVER_MS", "1700000001000", "__BORNHOST", "pod-1",
 		"DLQ_ORIGIN_TOPIC", "T0", "DLQ_ORIGIN_MESSAGE_ID", "01CD", "_SYS_MSG_PRIORITY_", "4"))
 	var want pb.Message
@@ -58,7 +58,7 @@ func TestDelivery(t *testing.T) {
 }
 
 func TestDeliveryOfAMessageWithoutProperties(t *testing.T) {
-	s := delivery(stored()).SystemProperties
+	s := Delivery(stored()).SystemProperties
 	if s.Tag != nil || s.MessageGroup != nil || s.DeliveryTimestamp != nil || s.DeadLetterQueue != nil || s.Priority != nil || len(s.Keys) != 0 {
 		t.Errorf("fields that nobody set: %v", s)
 	}
@@ -76,7 +76,7 @@ func TestMessageTypes(t *testing.T) {
 		pb.MessageType_PRIORITY:    {"_SYS_MSG_PRIORITY_", "1"},
 		pb.MessageType_LITE:        {"__LITE_TOPIC", "l"},
 	} {
-		if got := delivery(stored(properties...)).SystemProperties.MessageType; got != want {
+		if got := Delivery(stored(properties...)).SystemProperties.MessageType; got != want {
 			t.Errorf("%q is %v, want %v", properties, got, want)
 		}
 	}
@@ -84,11 +84,11 @@ func TestMessageTypes(t *testing.T) {
 
 func TestRetriedMessagesHaveTheirOriginalTopic(t *testing.T) {
 	m := stored("RETRY_TOPIC", "Orders")
-	if got := delivery(m).Topic.Name; got != "T" {
+	if got := Delivery(m).Topic.Name; got != "T" {
 		t.Errorf("a message of T was delivered as one of %s", got)
 	}
 	m.Topic = "%RETRY%g"
-	if got := delivery(m).Topic.Name; got != "Orders" {
+	if got := Delivery(m).Topic.Name; got != "Orders" {
 		t.Errorf("a retried message of Orders was delivered as one of %s", got)
 	}
 }
@@ -109,7 +109,7 @@ func TestCompressedBodies(t *testing.T) {
 	} {
 		m := stored()
 		m.Body, m.SysFlag = c.body, message.FlagCompressed
-		got := delivery(m)
+		got := Delivery(m)
 		if !bytes.Equal(got.Body, c.want) || got.SystemProperties.BodyEncoding != pb.Encoding_IDENTITY {
 			t.Errorf("%s: %d bytes, %v", name, len(got.Body), got.SystemProperties.BodyEncoding)
 		}
@@ -121,7 +121,7 @@ func TestWhateverIsStoredCanBeSent(t *testing.T) {
 	m := stored("UNIQ_KEY", "\xff", "TAGS", "\xfe\x80", "KEYS", "a\xc3 b", "k\xff", "v\xff", "__SHARDINGKEY", "\xf0", "TRACE_CONTEXT", "\xf0", "__BORNHOST", "\xf0",
 		"TIMER_DELIVER_MS", "soon", "_SYS_MSG_PRIORITY_", "99999999999", "DLQ_ORIGIN_TOPIC", "\xf1", "DLQ_ORIGIN_MESSAGE_ID", "\xf1", "__LITE_TOPIC", "\xf1")
 	m.BornTimestamp, m.StoreTimestamp = -1<<63, 1<<62
-	got := delivery(m)
+	got := Delivery(m)
 	if _, err := proto.Marshal(got); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
-package proxy
+package convert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +23,8 @@ type refusal struct {
 
 func (e *refusal) Error() string { return e.text }
 
-// refuse returns an error whose status has this code.
-func refuse(code pb.Code, format string, args ...any) error {
+// Refuse returns an error whose status has this code.
+func Refuse(code pb.Code, format string, args ...any) error {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
@@ -56,8 +57,11 @@ var answerCodes = map[int32]pb.Code{
 	protocol.LiteSubscriptionQuotaExceeded: pb.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
 }
 
-// codeOf is the code for the client of whatever a method failed with.
-func codeOf(err error) pb.Code {
+// AnswerCode returns the client's code for a broker's response code.
+func AnswerCode(code int32) pb.Code { return cmp.Or(answerCodes[code], pb.Code_INTERNAL_SERVER_ERROR) }
+
+// CodeOf is the code for the client of whatever a method failed with.
+func CodeOf(err error) pb.Code {
 	var ours *refusal
 	var answer *client.ResponseError
 	switch {
@@ -66,9 +70,7 @@ func codeOf(err error) pb.Code {
 	case errors.As(err, &ours):
 		return ours.code
 	case errors.As(err, &answer):
-		if code, known := answerCodes[answer.Code]; known {
-			return code
-		}
+		return AnswerCode(answer.Code)
 	case errors.Is(err, client.ErrNoRoute):
 		return pb.Code_TOPIC_NOT_FOUND
 	case errors.Is(err, client.ErrNoNameServer), errors.Is(err, remoting.ErrTimeout), errors.Is(err, remoting.ErrNotSent), errors.Is(err, remoting.ErrConnClosed),
@@ -80,10 +82,10 @@ func codeOf(err error) pb.Code {
 	return pb.Code_INTERNAL_SERVER_ERROR
 }
 
-// statusOf is what a client is told of err; nil is a success.
-func statusOf(err error) *pb.Status {
+// StatusOf is what a client is told of err; nil is a success.
+func StatusOf(err error) *pb.Status {
 	if err == nil {
 		return &pb.Status{Code: pb.Code_OK, Message: pb.Code_OK.String()}
 	}
-	return &pb.Status{Code: codeOf(err), Message: err.Error()}
+	return &pb.Status{Code: CodeOf(err), Message: err.Error()}
 }

@@ -1,4 +1,4 @@
-package proxy
+package convert
 
 import (
 	"bytes"

@@ -1,13 +1,13 @@
-package proxy
+package convert
 
 import "strings"
 
 // Names of properties that only RocketMQ 5 has. Source: MessageConst.
 const (
-	propertyBornHost     = "__BORNHOST"
-	propertyTraceContext = "TRACE_CONTEXT"
-	propertyPriority     = "_SYS_MSG_PRIORITY_"
-	propertyLiteTopic    = "__LITE_TOPIC"
+	PropertyBornHost     = "__BORNHOST"
+	PropertyTraceContext = "TRACE_CONTEXT"
+	PropertyPriority     = "_SYS_MSG_PRIORITY_"
+	PropertyLiteTopic    = "__LITE_TOPIC"
 )
 
 // reserved are the properties that brokers and clients set for themselves: applications may not send them, and do not see them.
@@ -35,7 +35,7 @@ func userProperties(properties map[string]string) map[string]string {
 	own := make(map[string]string, len(properties))
 	for name, value := range properties {
 		if !reserved[name] {
-			own[text(name)] = text(value)
+			own[ValidText(name)] = ValidText(value)
 		}
 	}
 	return own

@@ -1,4 +1,4 @@
-package proxy
+package convert
 
 import (
 	"strconv"
@@ -11,16 +11,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// delivery is a stored message as clients of RocketMQ 5 read it, without a receipt. Every text is valid UTF-8 and every time within the range of its
+// Delivery is a stored message as clients of RocketMQ 5 read it, without a receipt. Every text is valid UTF-8 and every time within the range of its
 // type: clients refuse a whole answer for one field.
-func delivery(m *message.Message) *pb.Message {
+func Delivery(m *message.Message) *pb.Message {
 	properties := message.ParseProperties(m.Properties)
 	system := systemProperties(m, properties)
 	body := plainBody(m)
 	system.BodyEncoding = pb.Encoding_IDENTITY
 	system.BodyDigest = &pb.Digest{Type: pb.DigestType_MD5, Checksum: md5Hex(body)}
 	return &pb.Message{
-		Topic:            &pb.Resource{Name: text(originalTopic(m.Topic, properties))},
+		Topic:            &pb.Resource{Name: ValidText(originalTopic(m.Topic, properties))},
 		UserProperties:   userProperties(properties),
 		SystemProperties: system,
 		Body:             body,
@@ -39,19 +39,19 @@ func systemProperties(m *message.Message, properties map[string]string) *pb.Syst
 	attempt, offset := m.ReconsumeTimes+1, int64(m.QueueOffset)
 	s := &pb.SystemProperties{
 		Tag:             optional(properties, message.PropertyTags),
-		Keys:            strings.FieldsFunc(text(properties[message.PropertyKeys]), func(r rune) bool { return r == ' ' }),
-		MessageId:       text(properties[message.PropertyUniqueKey]),
+		Keys:            strings.FieldsFunc(ValidText(properties[message.PropertyKeys]), func(r rune) bool { return r == ' ' }),
+		MessageId:       ValidText(properties[message.PropertyUniqueKey]),
 		MessageType:     messageType(properties),
 		BornTimestamp:   timestamp(m.BornTimestamp),
-		BornHost:        text(properties[propertyBornHost]),
+		BornHost:        ValidText(properties[PropertyBornHost]),
 		StoreTimestamp:  timestamp(m.StoreTimestamp),
 		StoreHost:       m.StoreHost.String(),
 		QueueId:         m.QueueID,
 		QueueOffset:     &offset,
 		DeliveryAttempt: &attempt,
 		MessageGroup:    optional(properties, message.PropertyShardingKey),
-		TraceContext:    optional(properties, propertyTraceContext),
-		LiteTopic:       optional(properties, propertyLiteTopic),
+		TraceContext:    optional(properties, PropertyTraceContext),
+		LiteTopic:       optional(properties, PropertyLiteTopic),
 		DeadLetterQueue: deadLetterOrigin(properties),
 	}
 	if s.MessageId == "" {
@@ -63,7 +63,7 @@ func systemProperties(m *message.Message, properties map[string]string) *pb.Syst
 	if due, err := strconv.ParseInt(properties[message.PropertyTimerDeliverMillis], 10, 64); err == nil {
 		s.DeliveryTimestamp = timestamp(due)
 	}
-	if priority, err := strconv.ParseInt(properties[propertyPriority], 10, 32); err == nil {
+	if priority, err := strconv.ParseInt(properties[PropertyPriority], 10, 32); err == nil {
 		p := int32(priority)
 		s.Priority = &p
 	}
@@ -75,7 +75,7 @@ func deadLetterOrigin(properties map[string]string) *pb.DeadLetterQueue {
 	if topic == "" || id == "" {
 		return nil
 	}
-	return &pb.DeadLetterQueue{Topic: text(topic), MessageId: text(id)}
+	return &pb.DeadLetterQueue{Topic: ValidText(topic), MessageId: ValidText(id)}
 }
 
 // messageType is told by what a message carries. Source: GrpcConverter#buildSystemProperties.
@@ -95,9 +95,9 @@ func messageType(properties map[string]string) pb.MessageType {
 		return pb.MessageType_DELAY
 	case has(message.PropertyShardingKey):
 		return pb.MessageType_FIFO
-	case has(propertyPriority):
+	case has(PropertyPriority):
 		return pb.MessageType_PRIORITY
-	case has(propertyLiteTopic):
+	case has(PropertyLiteTopic):
 		return pb.MessageType_LITE
 	}
 	return pb.MessageType_NORMAL
@@ -108,12 +108,12 @@ func optional(properties map[string]string, name string) *string {
 	if !ok {
 		return nil
 	}
-	value = text(value)
+	value = ValidText(value)
 	return &value
 }
 
-// text is s with a replacement character for what is not UTF-8, which clients of RocketMQ 4 may store.
-func text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+// ValidText is s with a replacement character for what is not UTF-8, which clients of RocketMQ 4 may store.
+func ValidText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 // The range of a protobuf timestamp in ms.
 var (

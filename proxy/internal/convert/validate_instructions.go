@@ -1,4 +1,4 @@
-package proxy
+package convert
 
 import (
 	"crypto/md5"
@@ -17,7 +17,7 @@ func checkInstructions(m *pb.Message) error {
 		return err
 	}
 	if _, known := pb.Encoding_name[int32(system.GetBodyEncoding())]; !known {
-		return refuse(pb.Code_BAD_REQUEST, "body_encoding %d is unknown; IDENTITY and GZIP are possible", system.GetBodyEncoding())
+		return Refuse(pb.Code_BAD_REQUEST, "body_encoding %d is unknown; IDENTITY and GZIP are possible", system.GetBodyEncoding())
 	}
 	return checkDigest(system.GetBodyDigest(), m.GetBody())
 }
@@ -27,7 +27,7 @@ func checkDeclaredType(system *pb.SystemProperties) error {
 	declared, missing := system.GetMessageType(), ""
 	switch _, known := pb.MessageType_name[int32(declared)]; {
 	case !known:
-		return refuse(pb.Code_BAD_REQUEST, "message_type %d is unknown", declared)
+		return Refuse(pb.Code_BAD_REQUEST, "message_type %d is unknown", declared)
 	case declared == pb.MessageType_FIFO && system.MessageGroup == nil: // an empty one, as from Go's SetMessageGroup(""), asks for no order
 		missing = "message_group"
 	case declared == pb.MessageType_DELAY && system.DeliveryTimestamp == nil:
@@ -37,7 +37,7 @@ func checkDeclaredType(system *pb.SystemProperties) error {
 	default:
 		return nil
 	}
-	return refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a message of type %v needs a %s", declared, missing)
+	return Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a message of type %v needs a %s", declared, missing)
 }
 
 // checkDigest verifies the checksum of a body, if the producer sent one. Clients write it in hexadecimal, in either case, some without leading zeros.
@@ -54,10 +54,10 @@ func checkDigest(digest *pb.Digest, body []byte) error {
 	case pb.DigestType_SHA1:
 		sum = fmt.Sprintf("%X", sha1.Sum(body))
 	default:
-		return refuse(pb.Code_BAD_REQUEST, "the type %v of body_digest is unknown; CRC32, MD5 and SHA1 are possible", digest.Type)
+		return Refuse(pb.Code_BAD_REQUEST, "the type %v of body_digest is unknown; CRC32, MD5 and SHA1 are possible", digest.Type)
 	}
 	if !strings.EqualFold(strings.TrimLeft(sum, "0"), strings.TrimLeft(digest.Checksum, "0")) {
-		return refuse(pb.Code_MESSAGE_CORRUPTED, "the %v of the body is %s, but body_digest says %q", digest.Type, sum, clip(digest.Checksum))
+		return Refuse(pb.Code_MESSAGE_CORRUPTED, "the %v of the body is %s, but body_digest says %q", digest.Type, sum, Clip(digest.Checksum))
 	}
 	return nil
 }
