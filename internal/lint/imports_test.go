@@ -27,7 +27,7 @@ var arrows = map[string][]string{
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/wait"},
 	"cmd/internal/process":       {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/preamble", "cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
 	"cmd/internal/command":       {"internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
-	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/admin/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
+	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},
 	"cmd/internal/commandtest":   {"cmd/internal/command", "cmd/internal/dev", "config", "internal/vfs", "internal/wait"},
@@ -150,8 +150,8 @@ var arrows = map[string][]string{
 
 	"internal/tier": {"internal/objectstore", "internal/offset", "consumequeue"},
 
-	"internal/tier/backup":   {"internal/objectstore", "internal/offset", "internal/tier"},
-	"internal/admin/restore": {"broker/state", "raftlog", "internal/objectstore", "internal/offset", "internal/tier", "internal/tier/backup"},
+	"internal/tier/backup": {"internal/objectstore", "internal/offset", "internal/tier"},
+	"internal/restore":     {"broker/state", "raftlog", "internal/objectstore", "internal/offset", "internal/tier", "internal/tier/backup"},
 
 	"cmd/internal/floating":       {"config", "internal/wait"},
 	"cmd/internal/floating/netif": {"cmd/internal/floating"},

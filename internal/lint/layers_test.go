@@ -1,24 +1,51 @@
 package lint
 
 import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// The directory internal holds two layers: internal/admin is above the client, and all its other packages are below everything else. Only
-// internal/tier may also use the units and queue keys of package consumequeue.
-// internal/simcluster is in neither layer, because only tests import it.
-func TestInternalHasTwoLayers(t *testing.T) {
+// architectureRows returns the row of each name in the first column of the table of packages in ARCHITECTURE.md.
+func architectureRows(t *testing.T) map[string]int {
+	page, err := os.ReadFile(filepath.Join(root(t), "ARCHITECTURE.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "| Package | Owns |\n")
+	table, _, _ = strings.Cut(table, "\n\n")
+	rows, quoted := map[string]int{}, regexp.MustCompile("`([^`]+)`")
+	for i, line := range strings.Split(table, "\n") {
+		names, _, _ := strings.Cut(line, " | ")
+		for _, name := range quoted.FindAllStringSubmatch(names, -1) {
+			rows[name[1]] = i + 1
+		}
+	}
+	return rows
+}
+
+func TestImportsFollowTheArchitecture(t *testing.T) {
+	rows := architectureRows(t)
+	rowOf := func(pkg string) int { // 0 if it has none
+		row := rows[pkg]
+		for ; row == 0 && pkg != "."; pkg = path.Dir(pkg) {
+			row = rows[pkg+"/…"]
+		}
+		return row
+	}
 	for _, s := range sources(t) {
-		if s.test || !within(s.pkg, "internal") || within(s.pkg, "internal/admin", "internal/simcluster") {
+		if s.test || within(s.pkg, "test") {
 			continue
 		}
+		if rowOf(s.pkg) == 0 {
+			t.Errorf("%s: ARCHITECTURE.md has no row for this package", s.path)
+		}
 		for _, imp := range s.imports {
-			if within(s.pkg, "internal/tier") && imp == module+"/consumequeue" {
-				continue
-			}
-			if rel, ours := strings.CutPrefix(imp, module+"/"); ours && (!within(rel, "internal") || within(rel, "internal/admin")) {
-				t.Errorf("%s imports %s, which is in a higher layer; code that needs the client belongs in internal/admin", s.path, rel)
+			if rel, ours := strings.CutPrefix(imp, module+"/"); ours && rowOf(rel) < rowOf(s.pkg) {
+				t.Errorf("%s imports %s, which is above it in ARCHITECTURE.md", s.path, rel)
 			}
 		}
 	}

@@ -25,12 +25,12 @@ var bucketBackupMutants = []mutant{
 	},
 	{
 		name: "restore-hides-gap", what: "a restore silently ends at a missing chunk",
-		file: "internal/admin/restore/find.go", is: "case chain.Missing > 0:", becomes: "case false:",
+		file: "internal/restore/find.go", is: "case chain.Missing > 0:", becomes: "case false:",
 		pkg: "test/tier", test: "TestRestoreNamesUnusableObjects",
 	},
 	{
 		name: "restore-expects-old-log", what: "a restored broker group believes that it has the log before its snapshot",
-		file: "internal/admin/restore/restore.go", is: "state.AppendRetain(nil, snapshot)", becomes: "state.AppendRetain(nil, 0)",
+		file: "internal/restore/restore.go", is: "state.AppendRetain(nil, snapshot)", becomes: "state.AppendRetain(nil, 0)",
 		pkg: "test/tier", test: "TestRestoreOfAnOldGroupWhoseTierIsNew",
 	},
 	{
@@ -45,7 +45,7 @@ var bucketBackupMutants = []mutant{
 	},
 	{
 		name: "rehearsal-takes-over", what: "the broker group of a rehearsal claims the archive when it starts",
-		file: "internal/admin/restore/restore.go", is: "readOnly.ReadOnly = true", becomes: "readOnly.ReadOnly = false",
+		file: "internal/restore/restore.go", is: "readOnly.ReadOnly = true", becomes: "readOnly.ReadOnly = false",
 		pkg: "test/tier", test: "TestRehearsalWritesNothing",
 	},
 	{

@@ -17,11 +17,11 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/admin/restore"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/tier/backup"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/admin/restore"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
+	"github.com/raftmq/raftmq/internal/restore"
 )
 
 // harm deletes an object, or corrupts or truncates it.

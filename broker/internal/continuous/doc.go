@@ -3,7 +3,7 @@
 // # What it is not
 //
 // It does not archive messages. It watches the archive in the replicated state, and adds what a restore needs besides: a snapshot, and the log after it.
-// Package internal/tier/backup has the objects and their invariants, and internal/admin/restore reads them.
+// Package internal/tier/backup has the objects and their invariants, and internal/restore reads them.
 //
 // # Flow
 //

@@ -2,7 +2,7 @@
 //
 // # What it is not
 //
-// It does not decide when to upload (broker/internal/continuous does), and does not create a member's directory (internal/admin/restore does). The copies
+// It does not decide when to upload (broker/internal/continuous does), and does not create a member's directory (internal/restore does). The copies
 // of snapshots and of the log are opaque to it; package raftlog writes and reads them.
 //
 // # Flow
