@@ -79,7 +79,7 @@ func (k *leaseKeeper) acknowledgeBatch(ctx context.Context, broker string, held 
 	return true
 }
 
-// place is where a message of a topic, or of its retries, lies.
+// place locates a message in a topic or its retry topic.
 type place struct {
 	mark   string
 	queue  int32

@@ -93,7 +93,7 @@ func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc
 	return stream.SendMsg(failure(info.FullMethod, err))
 }
 
-// streamError is how a telemetry stream ends. Clients wait a second and open another one.
+// streamError returns the gRPC error that ends a telemetry stream. Clients wait a second and open another one.
 func streamError(err error) error {
 	if _, own := status.FromError(err); own {
 		return err

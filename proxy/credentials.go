@@ -10,7 +10,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// credentials are what proves to a broker who the client is: fields that go with each request. A client signs the date header of a request and nothing else, so the
+// credentials are the request fields that authenticate the client to a broker. A client signs the date header of a request and nothing else, so the
 // proof is handed on and checked by the broker, which knows the users.
 type credentials protocol.Fields
 
@@ -78,7 +78,7 @@ func (c credentials) key() string {
 	return key.String()
 }
 
-// user is who the client says it is, "" if it does not.
+// user returns the user name that the client claims, or "".
 func (c credentials) user() string {
 	name, _ := protocol.Fields(c).Get(protocol.FieldAccessKey)
 	return name

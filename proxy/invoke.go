@@ -99,7 +99,7 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 	return resp, nil
 }
 
-// effect is what is known of a request that failed.
+// effect says whether a failed request may have been executed.
 type effect int
 
 const (

@@ -18,7 +18,7 @@ import (
 //
 // Source: GrpcClientChannel, LocalGrpcClient.
 
-// questionTime is how long a client may think; a broker waits a little longer. Every question ends then, which also bounds how many are pending.
+// questionTime is the timeout of a request to a client; a broker waits a little longer. Every question ends then, which also bounds how many are pending.
 const questionTime = 8 * time.Second
 
 // questions are the commands that a client has not answered yet, by nonce.
@@ -137,7 +137,7 @@ func replyJSON(r *remoting.Request, body any) {
 	r.Reply(&remoting.Command{Body: text})
 }
 
-// consumed is what became of a message that was to be consumed once. Source: ConsumeMessageDirectlyResult.
+// consumed is the result of a request to consume one message directly. Source: ConsumeMessageDirectlyResult.
 type consumed struct {
 	AutoCommit bool   `json:"autoCommit"`
 	Order      bool   `json:"order"`

@@ -51,7 +51,7 @@ func leaseOf(group, topic *pb.Resource, handle, named string) (lease, error) {
 	return lease{group.GetName(), topic.GetName(), liteTopic, receipt}, nil
 }
 
-// leaseChange is how a lease goes on.
+// leaseChange describes a change of the invisibility timeout.
 type leaseChange struct {
 	lasts   time.Duration // from now on; 0: others may have the message at once
 	keeps   bool          // the receipt stays valid

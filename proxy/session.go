@@ -256,7 +256,7 @@ func (t *sessions) remove(s *session) bool {
 	return true
 }
 
-// end is for a client that has gone.
+// end closes the session of a client that has left.
 func (t *sessions) end(ctx context.Context, s *session) {
 	if t.remove(s) {
 		s.leave(ctx)

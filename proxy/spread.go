@@ -107,5 +107,5 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// joinKeys is how keys are stored: a blank separates them.
+// joinKeys returns keys in their stored form, separated by spaces.
 func joinKeys(keys []string) string { return strings.Join(keys, " ") }

@@ -17,7 +17,7 @@ import (
 // typeAttribute is the attribute of a topic that says which messages it takes.
 const typeAttribute = "message.type"
 
-// everyType is what a topic takes that does not say it: topics of RocketMQ 4 have messages of all kinds.
+// everyType lists the message types that a topic without a declared type accepts: topics of RocketMQ 4 have messages of all kinds.
 var everyType = []pb.MessageType{pb.MessageType_NORMAL, pb.MessageType_FIFO, pb.MessageType_DELAY, pb.MessageType_TRANSACTION}
 
 // askTypes asks a broker which messages a topic takes.

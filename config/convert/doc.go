@@ -20,8 +20,4 @@
 //  1. What Convert returns without an error is valid: written by config.Write, it loads.
 //  2. Every key of every file is taken over, or has a remark.
 //  3. Two files that say different things about what a cluster or a group has once are an error that names both places.
-//
-// # Concurrency
-//
-// There is no shared state.
 package convert

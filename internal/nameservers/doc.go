@@ -11,8 +11,4 @@
 // # Invariants
 //
 //  1. The order of the addresses stays, and each is there once.
-//
-// # Concurrency
-//
-// There is no state.
 package nameservers

@@ -16,8 +16,4 @@
 // # Invariants
 //
 //  1. What Zoned writes, Parse reads as the same second.
-//
-// # Concurrency
-//
-// Functions keep no state.
 package when

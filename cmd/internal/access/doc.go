@@ -15,8 +15,4 @@
 //
 //  1. A change that fails in some groups says in which, and can be repeated as it is.
 //  2. No password is an argument, or is printed.
-//
-// # Concurrency
-//
-// A command runs on one goroutine.
 package access

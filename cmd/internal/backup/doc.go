@@ -21,8 +21,4 @@
 //
 //  1. A file with the name that the user gave is whole, and was verified while it was written.
 //  2. A restore changes no directory that exists.
-//
-// # Concurrency
-//
-// Commands run once, on one goroutine.
 package backup

@@ -15,8 +15,4 @@
 // # Invariants
 //
 //  1. No text of a message reaches a terminal or a spreadsheet as anything but text.
-//
-// # Concurrency
-//
-// A command runs on one goroutine.
 package dlq

@@ -16,8 +16,4 @@
 //
 //  1. An event is shown once, whichever member tells of it.
 //  2. No text of an event reaches a terminal as anything but text.
-//
-// # Concurrency
-//
-// One goroutine.
 package events

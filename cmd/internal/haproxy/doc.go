@@ -13,8 +13,4 @@
 //
 //  1. HAProxy sends PROXY protocol headers exactly if the cluster file accepts them.
 //  2. The sessions of a failed member are reset; those of a member that is only leaving are kept.
-//
-// # Concurrency
-//
-// It starts no goroutine.
 package haproxy

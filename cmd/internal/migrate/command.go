@@ -16,7 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
 
-// patience is how long an answer of either cluster may take. RocketMQ looks at held pulls every five seconds only.
+// patience is the timeout of a request to either cluster. RocketMQ looks at held pulls every five seconds only.
 const patience = 10 * time.Second
 
 type options struct {

@@ -40,7 +40,7 @@ type lane struct {
 	interrupt context.CancelFunc // ends the pull that waits for new messages; may be nil
 }
 
-// laneState is what others look at.
+// laneState is the part of a queue copier that other goroutines read.
 type laneState struct {
 	place
 	begun    bool         // place is known

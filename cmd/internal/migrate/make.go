@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// plan is where everything of the old cluster goes.
+// plan maps the source cluster to the target.
 type plan struct {
 	queues map[client.Queue]client.Queue                 // by the old one; no two go to the same, except pop retries
 	pops   map[client.Queue]subscription                 // whose pop retries an old queue holds

@@ -50,7 +50,7 @@ var (
 	ErrNoTopic = errors.New("the old cluster has no such topic")
 )
 
-// Mirror follows one cluster with another.
+// Mirror continuously copies a source cluster to a target cluster.
 type Mirror struct {
 	from, to          *client.Client
 	originals, copies *client.PullConsumer
@@ -214,7 +214,7 @@ func (m *Mirror) setTrouble(err error) {
 	m.trouble = err
 }
 
-// start looks at the clusters and makes what the new one lacks. After an error it returns what was seen before.
+// start reads both clusters' metadata and creates what the target lacks. After an error it returns what was seen before.
 func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	old, new, p, err := m.look(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// broker is what one broker of a cluster has at a moment.
+// broker is a snapshot of one broker's metadata.
 type broker struct {
 	name, addr     string
 	cluster        string

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// place is how far the copy of a queue is. It is not stored as a whole: locate derives it from the two clusters.
+// place is the progress of a queue's copy. It is not stored as a whole: locate derives it from the two clusters.
 type place struct {
 	first, end offset.Queue // the old queue's bounds, as far as they are known
 	floor      offset.Queue // of the old queue: the messages from here to next have been copied, in their order

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// Report is how far a mirror is. Left and Delayed are both 0 only if nothing in the old cluster can still become a message that the new one lacks.
+// Report describes the progress of a mirror. Left and Delayed are both 0 only if nothing in the old cluster can still become a message that the new one lacks.
 type Report struct {
 	Topics  []TopicReport `json:"topics"`
 	Groups  []GroupReport `json:"groups"`
@@ -145,7 +145,7 @@ func (m *Mirror) addTopics(r *Report, lanes []measured) {
 	m.ends, m.reported = ends, true
 }
 
-// askedAtOnce is for how many groups the consumers are counted at the same time. raftmq waits for a heartbeat before it answers that a group has none.
+// askedAtOnce limits the concurrent requests for consumer lists. raftmq waits for a heartbeat before it answers that a group has none.
 const askedAtOnce = 32
 
 // addGroups adds the groups that read one of the topics. What a group with consumers in the old cluster has not read there can still become a retry.

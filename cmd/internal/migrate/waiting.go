@@ -40,7 +40,7 @@ var kindNames = map[string]string{
 // settleTime lies between two counts of a RocketMQ broker. It takes a message from one place before the message shows in the next, so one count of 0 proves nothing.
 const settleTime = time.Second
 
-// tally is what waits in a cluster.
+// tally counts the pending messages of a cluster.
 type tally struct {
 	counts  map[string]int64 // by kind
 	unknown []string         // what could not be counted, and why

@@ -13,8 +13,4 @@
 //
 //  1. Nothing is changed if a rate is invalid, if no broker group knows the subject, or if a broker group does not support quotas.
 //  2. A change that fails in some broker groups says so, and can be repeated as it is.
-//
-// # Concurrency
-//
-// A command runs on one goroutine.
 package quota

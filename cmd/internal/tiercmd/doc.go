@@ -13,8 +13,4 @@
 //
 //  1. Nothing is given up before the command has said what is lost, and the operator has confirmed it or passed --yes.
 //  2. verify exits with 0 only if every selected object of every selected broker group was checked.
-//
-// # Concurrency
-//
-// A command runs on one goroutine.
 package tiercmd

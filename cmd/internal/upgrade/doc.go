@@ -15,8 +15,4 @@
 //  1. One node at a time: the next one is touched when every member answers, is in touch with its leader and has what was committed.
 //  2. Nothing about an upgrade is stored. What is done follows from the versions that run, so that it can be stopped anywhere and run again.
 //  3. A node that was not restarted after all takes part again.
-//
-// # Concurrency
-//
-// Everything runs on the goroutine of the command.
 package upgrade

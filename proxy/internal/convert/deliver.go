@@ -27,7 +27,7 @@ func Delivery(m *message.Message) *pb.Message {
 	}
 }
 
-// originalTopic is where a message was before it was sent back.
+// originalTopic returns the topic that a message had before its retries.
 func originalTopic(topic string, properties map[string]string) string {
 	if first := properties[message.PropertyRetryTopic]; first != "" && message.IsRetryTopic(topic) {
 		return first
@@ -78,7 +78,7 @@ func deadLetterOrigin(properties map[string]string) *pb.DeadLetterQueue {
 	return &pb.DeadLetterQueue{Topic: ValidText(topic), MessageId: ValidText(id)}
 }
 
-// messageType is told by what a message carries. Source: GrpcConverter#buildSystemProperties.
+// messageType derives the type of a stored message from its properties. Source: GrpcConverter#buildSystemProperties.
 func messageType(properties map[string]string) pb.MessageType {
 	has := func(names ...string) bool {
 		for _, name := range names {

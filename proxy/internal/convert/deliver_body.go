@@ -38,7 +38,7 @@ func md5Hex(body []byte) string {
 	return string(text[:])
 }
 
-// gunzip is for clients that mean what they say: the encoding of RocketMQ 5 is called GZIP, and most who set it send zlib.
+// gunzip decompresses a body that really is gzip. Most clients that declare GZIP send zlib.
 func gunzip(body []byte) ([]byte, bool) {
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// refusal is an error that says itself what the client is told.
+// refusal is an error that carries its status code.
 type refusal struct {
 	code pb.Code
 	text string
@@ -28,7 +28,7 @@ func Refuse(code pb.Code, format string, args ...any) error {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
-// answerCodes is what becomes of a broker's answer. What is missing is an INTERNAL_SERVER_ERROR.
+// answerCodes maps a broker's response codes to status codes. Any other becomes INTERNAL_SERVER_ERROR.
 //
 // Source: ResponseBuilder of RocketMQ's proxy, GrpcConverter.
 var answerCodes = map[int32]pb.Code{
@@ -60,7 +60,7 @@ var answerCodes = map[int32]pb.Code{
 // AnswerCode returns the client's code for a broker's response code.
 func AnswerCode(code int32) pb.Code { return cmp.Or(answerCodes[code], pb.Code_INTERNAL_SERVER_ERROR) }
 
-// CodeOf is the code for the client of whatever a method failed with.
+// CodeOf returns the status code of err.
 func CodeOf(err error) pb.Code {
 	var ours *refusal
 	var answer *client.ResponseError
@@ -82,7 +82,7 @@ func CodeOf(err error) pb.Code {
 	return pb.Code_INTERNAL_SERVER_ERROR
 }
 
-// StatusOf is what a client is told of err; nil is a success.
+// StatusOf returns the status that reports err to a client; nil is a success.
 func StatusOf(err error) *pb.Status {
 	if err == nil {
 		return &pb.Status{Code: pb.Code_OK, Message: pb.Code_OK.String()}

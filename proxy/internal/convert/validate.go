@@ -11,7 +11,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Limits of what a client may say. A message beyond one is refused at once, in the words of RocketMQ's proxy, and holds nothing else up.
+// Limits of a message. A message beyond one is refused at once, in the words of RocketMQ's proxy, and holds nothing else up.
 //
 // Source: GrpcValidator and SendMessageActivity of RocketMQ's proxy.
 const (
@@ -91,7 +91,7 @@ func (l Limits) checkBody(body []byte) error {
 	return nil
 }
 
-// checkProperties looks at what the application may name as it likes.
+// checkProperties validates the user properties.
 func checkProperties(m *pb.Message) error {
 	size := len(m.GetSystemProperties().GetTag())
 	for _, key := range m.GetSystemProperties().GetKeys() {
@@ -117,7 +117,7 @@ func checkProperties(m *pb.Message) error {
 	return nil
 }
 
-// checkLabels looks at tag, keys and message group.
+// checkLabels validates tag, keys and message group.
 func checkLabels(system *pb.SystemProperties) error {
 	tag, group := system.GetTag(), system.GetMessageGroup()
 	if err := checkLabel(pb.Code_ILLEGAL_MESSAGE_TAG, "tag", tag); err != nil {
@@ -178,7 +178,7 @@ func checkLiteMessage(system *pb.SystemProperties) error {
 	return CheckLiteTopic(system.GetLiteTopic())
 }
 
-// TypeOf is what a message is, by what it carries.
+// TypeOf derives the type of a sent message from its properties.
 //
 // Source: TopicMessageType#parseFromMessageProperty.
 func TypeOf(system *pb.SystemProperties) pb.MessageType {

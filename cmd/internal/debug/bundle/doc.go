@@ -13,8 +13,4 @@
 //
 //  1. Every byte of the archive has passed the redactor, names of files too.
 //  2. No secret of the cluster file, its secret files, the token file or the environment is in the archive, in any usual encoding.
-//
-// # Concurrency
-//
-// The command runs once, on one goroutine.
 package bundle
