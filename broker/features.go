@@ -41,9 +41,9 @@ var features = []feature{
 	}),
 	newFeature(pop.Feature, func(m *member) pop.Deps {
 		return pop.Deps{
-			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
-			Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Writer: m.writer, InitialOffsets: m.initialOffsets, Metrics: m.metrics,
-			Logger: m.logger, Quotas: m.quotas,
+			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Now: m.wallClock.Now, GroupClock: m.groupClock,
+			Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Leases: m.leases, InitialOffsets: m.initialOffsets, Metrics: m.metrics,
+			Quotas: m.quotas,
 		}
 	}),
 	newFeature(txn.Feature, func(m *member) txn.Deps {
@@ -63,7 +63,7 @@ var features = []feature{
 	newFeature(offsets.Feature, func(m *member) offsets.Deps {
 		return offsets.Deps{
 			Replicated: m.Replicated, Config: m.config, Consumers: m.clients.Consumers, InitialOffsets: m.initialOffsets, Committer: m.committer,
-			WakePulls: m.longPolls.Wake, FanOuts: m.fanOuts,
+			WakePulls: m.longPolls.Wake, FanOuts: m.fanOuts, Backlog: m.backlog, Workers: m.workers, Auth: m.auth,
 		}
 	}),
 	newFeature(auth.Feature, func(m *member) auth.Deps {
@@ -85,7 +85,7 @@ var features = []feature{
 		return admin.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Roles: m.roles, Node: m.node, Started: m.started,
 			Now: m.wallClock.Now, Workers: m.workers, Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients,
-			Topics: m.topics, Scheduled: m.scheduled, InitialOffsets: m.initialOffsets, Committer: m.committer, LongPollCount: m.longPolls.Count,
+			Topics: m.topics, Scheduled: m.scheduled, Backlog: m.backlog, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
 			WithoutStaticTopics: func() []string { return registrar.WithoutStaticTopics(m.registrar) },
@@ -99,12 +99,12 @@ var features = []feature{
 	}),
 	newFeature(lite.Feature, func(m *member) lite.Deps {
 		return lite.Deps{
-			Replicated: m.Replicated, Settings: m.settings, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock, Workers: m.workers, Auth: m.auth,
-			Clients: m.clients, FanOuts: m.fanOuts, Writer: m.writer, Metrics: m.metrics, Quotas: m.quotas, Logger: m.logger,
+			Replicated: m.Replicated, Settings: m.settings, Now: m.wallClock.Now, GroupClock: m.groupClock, Workers: m.workers, Auth: m.auth,
+			Clients: m.clients, FanOuts: m.fanOuts, Leases: m.leases, Metrics: m.metrics, Quotas: m.quotas, Logger: m.logger,
 		}
 	}),
 	newFeature(lightqueue.Feature, func(m *member) lightqueue.Deps {
-		return lightqueue.Deps{Queues: m.lightQueues, Host: m.host, Now: m.wallClock.Now, Workers: m.workers, Topics: m.topics, Writer: m.writer, Quotas: m.quotas}
+		return lightqueue.Deps{Queues: m.lightQueues, Now: m.wallClock.Now, Workers: m.workers, Topics: m.topics, Leases: m.leases, Quotas: m.quotas}
 	}),
 	newFeature(migration.Feature, func(m *member) migration.Deps {
 		return migration.Deps{Replicated: m.Replicated, Group: m.config.Name, InTerm: m.catalog.InTerm}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
@@ -25,14 +26,14 @@ type Inspector struct {
 	// LightQueues lists and describes light queues and lite topics.
 	LightQueues lightadmin.Inspector
 
-	state          *state.State
-	initialOffsets *offsets.Initial
-	clients        *clients.Registry
-	groups         groupInspector
-	lagHistory     *offsets.LagHistory
-	groupClock     *clock.Group
-	delayLevels    message.DelayLevels
-	settings       *settings.Settings
+	state       *state.State
+	backlog     *backlog.View
+	clients     *clients.Registry
+	groups      groupInspector
+	lagHistory  *offsets.LagHistory
+	groupClock  *clock.Group
+	delayLevels message.DelayLevels
+	settings    *settings.Settings
 
 	Authority
 }
@@ -41,8 +42,8 @@ type Inspector struct {
 func (b *Broker) Inspector() *Inspector {
 	if m := b.member.Load(); m != nil {
 		return &Inspector{
-			state: m.State, initialOffsets: m.initialOffsets, clients: m.clients,
-			groups:     groupInspector{m.State, m.initialOffsets, m.clients.Consumers, m.queueOwners},
+			state: m.State, backlog: m.backlog, clients: m.clients,
+			groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
 			lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
 			LightQueues: m.lightQueues.Inspector(),
 		}
@@ -61,10 +62,10 @@ func waitingReader(ctx context.Context, s *state.State, wait time.Duration) (sta
 
 // groupInspector computes the progress of consumer groups.
 type groupInspector struct {
-	state          *state.State
-	initialOffsets *offsets.Initial
-	consumers      clients.Consumers
-	queueOwners    *clients.QueueOwners
+	state       *state.State
+	backlog     *backlog.View
+	consumers   clients.Consumers
+	queueOwners *clients.QueueOwners
 }
 
 // ConsumerGroup is the summary of a consumer group.
@@ -152,12 +153,12 @@ type GroupQueue struct {
 // queues returns the progress of a consumer group in its retry topic and in each topic in which it has committed an offset, grouped by topic. Topics
 // from which its clients have unsubscribed are omitted.
 func (i groupInspector) queues(group string) (all []GroupQueue) {
-	names, retry := offsets.TopicsWithOffsets(i.state, group), message.RetryTopic(group)
+	names, retry := i.backlog.Topics(group), message.RetryTopic(group)
 	if !slices.Contains(names, retry) { // retries count even before the first commit
 		names = append(names, retry)
 	}
 	for _, name := range names {
-		if t := i.state.Topic(name); t != nil && (name == retry || offsets.IsLiteGroupOf(i.state, group, name) || !i.consumers.HasUnsubscribed(group, name)) {
+		if t := i.state.Topic(name); t != nil && (name == retry || !i.backlog.HasLeft(group, name)) {
 			for queue := range t.ReadQueues {
 				all = append(all, i.queue(group, t, queue))
 			}
@@ -168,7 +169,7 @@ func (i groupInspector) queues(group string) (all []GroupQueue) {
 
 // queue returns the progress of a consumer group in one queue, without the fields that only Inspector.Consumer fills in.
 func (i groupInspector) queue(group string, t *state.Topic, queue int32) GroupQueue {
-	lag := i.initialOffsets.Lag(group, t, queue)
+	lag := i.backlog.QueueLag(group, t, queue)
 	q := GroupQueue{Topic: t.Name, Queue: queue, Retry: message.IsRetryTopic(t.Name), Offset: int64(lag.Next), Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight}
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	if committed, _, ok := i.state.ConsumerOffset(group, t.Name, queue); ok && committed > i.state.Origin(k) {

@@ -40,18 +40,10 @@ func (i deliveryTracer) setLiteStatus(f *Fate, g *state.Group, t *state.Topic, m
 
 // findReference returns the offset at which a light queue lists a message, if that is not below from.
 func findReference(view light.View, queue string, from offset.Queue, wanted light.Reference) (at offset.Queue, found bool) {
-	var references []light.Reference
-	for at = from; ; {
-		var q light.Queue
-		if references, q = view.References(references[:0], queue, at, 1024); len(references) == 0 {
-			return 0, false
-		}
-		at = max(at, q.First)
-		for _, r := range references {
-			if r.Queue == wanted.Queue && r.Ordinal >= wanted.Ordinal { // the ordinals of one queue ascend
-				return at, r == wanted
-			}
-			at++
+	for at, r := range view.Walk(queue, from, light.End) {
+		if r.Queue == wanted.Queue && r.Ordinal >= wanted.Ordinal { // the ordinals of one queue ascend
+			return at, r == wanted
 		}
 	}
+	return 0, false
 }

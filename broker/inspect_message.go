@@ -9,6 +9,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -279,7 +280,7 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub clients.GroupSubs
 	}
 	q := state.GroupQueue{Group: g.Name, Topic: t.Name, Queue: m.QueueID}
 	standing, lease := i.state.Standing(q, m.QueueOffset)
-	next, known := i.initialOffsets.Next(g.Name, t.Name, m.QueueID)
+	next, known := backlog.Next(i.state, g.Name, t.Name, m.QueueID)
 	switch {
 	case sub.Broadcasting:
 		f.Fate = FateBroadcast

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -91,7 +90,7 @@ func (i *Inspector) Topic(name string) *Topic {
 // consumes reports whether a consumer group has a recorded subscription to t or an offset in it, and its clients have not unsubscribed since. A lite
 // group always consumes its parent topic.
 func (i groupInspector) consumes(group string, t *state.Topic) bool {
-	if offsets.IsLiteGroupOf(i.state, group, t.Name) {
+	if i.backlog.ReadsLight(group, t.Name) {
 		return true
 	}
 	if i.consumers.HasUnsubscribed(group, t.Name) {

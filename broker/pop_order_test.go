@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/pop"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/race"
@@ -111,7 +112,7 @@ func TestAGroupThatIsDeletedWhileItWaits(t *testing.T) {
 		polls := make(chan bool)
 		go func() {
 			defer close(polls)
-			_, _ = g.try(0, protocol.CodePopMessage, ordered.Set("pollTime", fmt.Sprint(pop.PollTimeMax.Milliseconds())), nil)
+			_, _ = g.try(0, protocol.CodePopMessage, ordered.Set("pollTime", fmt.Sprint(lease.PollTimeMax.Milliseconds())), nil)
 		}()
 		g.pass(time.Second)
 		g.administer(0, protocol.CodeDeleteSubscriptionGroup, fields("groupName", "g", "cleanOffset", false))

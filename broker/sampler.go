@@ -119,6 +119,14 @@ func (s *Sampler) addProgress(c *ConsumerSample, m *member, lags map[stats.Group
 		lag, oldest := measure(t)
 		c.Retries, c.OldestRetry = lag.Messages, oldest
 	}
+	for _, name := range m.backlog.Topics(c.Name) {
+		if t := m.State.Topic(name); t != nil && m.backlog.ReadsLight(c.Name, name) {
+			lag, oldest := measure(t)
+			c.Topics = append(c.Topics, TopicProgress{
+				Topic: name, TopicID: t.ID, Position: storedCount(m.State, t) - lag.Messages, Lag: lag.Messages, InFlight: lag.InFlight, Oldest: oldest,
+			})
+		}
+	}
 	for commits := m.State.ConsumerOffsets(c.Name); len(commits) > 0; { // sorted by topic
 		p := TopicProgress{Topic: commits[0].Topic}
 		for ; len(commits) > 0 && commits[0].Topic == p.Topic; commits = commits[1:] {
@@ -128,7 +136,7 @@ func (s *Sampler) addProgress(c *ConsumerSample, m *member, lags map[stats.Group
 			}
 		}
 		t := m.State.Topic(p.Topic)
-		if t == nil || t.Name == retryTopic || m.clients.Consumers.HasUnsubscribed(c.Name, t.Name) {
+		if t == nil || t.Name == retryTopic || m.backlog.ReadsLight(c.Name, t.Name) || m.clients.Consumers.HasUnsubscribed(c.Name, t.Name) {
 			continue
 		}
 		lag, oldest := measure(t)

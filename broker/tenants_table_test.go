@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
-	"github.com/raftmq/raftmq/broker/internal/pop"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/produce"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -189,7 +189,7 @@ func newScene(g *testGroup, admin *tenant, leader int) *scene {
 	s.renew()
 	plain := pay.store(leader, "payroll", secretText, "KEYS", "k", "UNIQ_KEY", "PAY1", "RETRY_TOPIC", "orders", "REAL_TOPIC", "orders")
 	positions := []int64{plain, pay.store(leader, "payroll", secretText+" request", "REPLY_TO_CLIENT", "pay@1", "CORRELATION_ID", "c1")}
-	taken := pay.pop(leader, popFields("hr", "payroll", "invisibleTime", pop.InvisibleMillisMax))
+	taken := pay.pop(leader, popFields("hr", "payroll", "invisibleTime", lease.InvisibleMillisMax))
 	if len(taken) != 2 {
 		g.t.Fatalf("popped %v", taken)
 	}

@@ -169,9 +169,10 @@ var brokerLayers = [][]string{
 	{"quota", "catalog"},
 	{"auth", "ingest", "registrar"},
 	{"clients", "dispatch"},
-	{"compaction", "events", "offsets"},
-	{"backlog"},
-	{"retention", "lightqueue"},
+	{"compaction", "events", "backlog"},
+	{"offsets", "retention"},
+	{"lease"},
+	{"lightqueue"},
 }
 
 // brokerImports returns what package broker or one of its internal packages may import.

@@ -32,7 +32,7 @@ func TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages(t *testing.T) {
 		var waited queuePull // across the expiry of its queue
 		wait := c.inBackground(func() { waited, _ = to.pullQueue("%LMQ%read", 2, time.Minute) })
 		to.wantPopped("%LMQ%polled", deviceGroup, pastExpiry-45*time.Second, "")
-		to.wantQueues("%LMQ%leased %LMQ%polled %LMQ%unread")
+		to.wantQueues("%LMQ%leased %LMQ%nobody %LMQ%polled %LMQ%unread")
 		to.dispatchAll("%LMQ%read", "m2")
 		if wait(); bodiesOf(waited.messages) != "m2" {
 			t.Errorf("the long poll got %+v", waited)

@@ -125,14 +125,14 @@ func TestPopsOfLightQueues(t *testing.T) {
 			c.Must(to.ackQueue(queueA, "g", rest[0]))
 		}
 		c.Must(to.ask(protocol.CodeChangeMessageInvisibleTime, receiptFields(queueA, "g", rest[1], "invisibleTime", 12_000), nil))
-		c.refused(to.ackQueue(queueA, "g", rest[1]), protocol.NoMessage, "not leased with this receipt")
+		c.refused(to.ackQueue(queueA, "g", rest[1]), protocol.NoMessage, "somebody else")
 
 		c.Leader().Node.Crash()
 		to = c.at()
 		if again := to.wantPopped(queueA, "g", 10*time.Second, "m0"); again[0].ReconsumeTimes != 1 {
 			t.Errorf("the second delivery counts %d earlier ones", again[0].ReconsumeTimes)
 		}
-		c.refused(to.ackQueue(queueA, "g", first[0]), protocol.NoMessage, "not leased with this receipt")
+		c.refused(to.ackQueue(queueA, "g", first[0]), protocol.NoMessage, "somebody else")
 		last := to.wantPopped(queueA, "g", 20*time.Second, "m2") // meanwhile m0 has used up its retries
 		c.Must(to.ackQueue(queueA, "g", last[0]))
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 3, "consumerGroup", "g")

@@ -34,7 +34,7 @@ var coldReadMutants = []mutant{
 	},
 	{
 		name: "outage-loses-dead-letter", what: "a message that cannot be read from the archive is settled without a dead letter",
-		file: "broker/internal/pop/dead_letters.go", is: "if lost || errors.Is(err, consumequeue.ErrOutOfRange) ||", becomes: "if err != nil || errors.Is(err, consumequeue.ErrOutOfRange) ||",
+		file: "broker/internal/lease/dead_letters.go", is: "case err != nil && !lost:", becomes: "case err != nil && lost:",
 		pkg: "test/tier", test: "TestLeasedMessagesLeaveTheLogAndAreRedeliveredAndDeadLetteredFromTheArchive",
 	},
 	{

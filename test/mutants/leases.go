@@ -29,7 +29,7 @@ var leaseMutants = []mutant{
 	},
 	{
 		name: "never-dead", what: "a message is delivered once more than it may be",
-		file: "broker/internal/pop/dead_letters.go", is: "int(max(g.RetryMaxTimes, 0))", becomes: "1 + int(max(g.RetryMaxTimes, 0))",
+		file: "broker/internal/lease/lease.go", is: "int(max(g.RetryMaxTimes, 0))", becomes: "1 + int(max(g.RetryMaxTimes, 0))",
 		pkg: "broker", test: "TestExhaustedMessagesBecomeDeadLetters",
 	},
 }

@@ -44,12 +44,12 @@ var lightQueueMutants = []mutant{
 	},
 	{
 		name: "light-expire-unread", what: "an idle light queue expires with unread messages",
-		file: "broker/internal/lightqueue/expiry.go", is: "return !hasReaders || lowest >= q.Next", becomes: "return !hasReaders || lowest >= q.First",
+		file: "broker/internal/lightqueue/expiry.go", is: "(lowest >= q.Next ||", becomes: "(lowest >= q.First ||",
 		pkg: "test/light", test: "TestLiteTopicsExpireByTheAttributesOfTheirParent",
 	},
 	{
 		name: "light-pop-unleased", what: "the lease of a popped message does not keep it from other pops",
-		file: "broker/internal/lightqueue/handle_pop.go", is: "h.Now().UnixMilli()), leaseDuration(p.header.InvisibleTime)", becomes: "h.Now().UnixMilli()), 0",
+		file: "broker/internal/lightqueue/handle_pop.go", is: "h.Now().UnixMilli()), lease.Duration(p.header.InvisibleTime)", becomes: "h.Now().UnixMilli()), 0",
 		pkg: "test/light", test: "TestPopsOfLightQueues",
 	},
 }

@@ -29,12 +29,12 @@ var liteMutants = []mutant{
 	},
 	{
 		name: "lite-unfair", what: "one lite topic fills a batch although others are ready",
-		file: "broker/internal/lite/batch.go", is: "(room - b.count + others) / (1 + others)", becomes: "room - b.count + 0*others",
+		file: "broker/internal/lite/batch.go", is: "(room-b.count+others)/(1+others)", becomes: "room - b.count + 0*others",
 		pkg: "test/light", test: "TestLiteTopicsShareABatchAndTakeTurns",
 	},
 	{
 		name: "lite-lease-short", what: "the lease of a lite message ends after a tenth of its time",
-		file: "broker/internal/lite/batch.go", is: "time.Duration(invisibleMillis+1)", becomes: "time.Duration(invisibleMillis/10+1)",
+		file: "broker/internal/lease/lease.go", is: "time.Duration(invisibleMillis+1)", becomes: "time.Duration(invisibleMillis/10+1)",
 		pkg: "test/light", test: "TestLiteHistories",
 	},
 	{

@@ -19,17 +19,17 @@ var popMutants = []mutant{
 	},
 	{
 		name: "pop-holds-no-log", what: "retention removes a popped message",
-		file: "broker/internal/pop/retention.go", is: "if position > 0 && (first == 0 || position < first) {", becomes: "if position < first {",
+		file: "broker/internal/lease/retention.go", is: "if position > 0 && (first == 0 || position < first) {", becomes: "if position < first {",
 		pkg: "broker", test: "TestRetentionWaitsForAPoppedMessage",
 	},
 	{
 		name: "pop-holds-full-disk", what: "a popped message keeps the disk full",
-		file: "broker/internal/pop/retention.go", is: "diskShort || h.diskFull() ||", becomes: "diskShort && !h.diskFull() ||",
+		file: "broker/internal/lease/retention.go", is: "diskShort || m.Self.DiskFull() ||", becomes: "diskShort && !m.Self.DiskFull() ||",
 		pkg: "broker", test: "TestPoppedMessagesLeaveAFullDisk",
 	},
 	{
 		name: "pop-during-removal", what: "a message is popped while retention removes it",
-		file: "broker/internal/pop/retention.go", is: "h.scanner.removingBefore.Store(int64(end.End))", becomes: "h.scanner.removingBefore.Store(0)",
+		file: "broker/internal/pop/queue.go", is: "h.scanner.removingBefore.Store(int64(end))", becomes: "h.scanner.removingBefore.Store(0)",
 		pkg: "broker", test: "TestAPopAndTheRemovalOfItsMessageExcludeEachOther",
 	},
 	{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/events"
@@ -36,7 +37,7 @@ type Deps struct {
 	Clients             *clients.Registry
 	Topics              *topics.Creator
 	Scheduled           ingest.Pending
-	InitialOffsets      *offsets.Initial
+	Backlog             *backlog.View
 	Committer           *offsets.Committer
 	LongPollCount       func() int
 	ViaAlias            func(*rpc.Request) bool // reports whether the request may have come through a follower alias

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -48,9 +47,9 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 	groups, _ := a.state.Groups()
 	for _, g := range groups {
 		var all []protocol.ConsumeStats
-		for _, topic := range offsets.TopicsWithOffsets(a.state, g.Name) {
+		for _, topic := range a.backlog.Topics(g.Name) {
 			t := a.state.Topic(topic)
-			if t == nil || h.Order && !t.Order || a.clients.Consumers.HasUnsubscribed(g.Name, topic) {
+			if t == nil || h.Order && !t.Order || a.backlog.HasLeft(g.Name, topic) {
 				continue
 			}
 			stats := a.topicProgress(times, g.Name, t)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
@@ -23,15 +23,15 @@ import (
 
 // consumerStats serves views of clients and their progress.
 type consumerStats struct {
-	state          *state.State
-	clients        *clients.Registry
-	initialOffsets *offsets.Initial
-	traffic        *stats.Traffic
-	brokerName     string
+	state      *state.State
+	clients    *clients.Registry
+	backlog    *backlog.View
+	traffic    *stats.Traffic
+	brokerName string
 }
 
 func newConsumerStats(d *Deps) *consumerStats {
-	return &consumerStats{state: d.State, clients: d.Clients, initialOffsets: d.InitialOffsets, traffic: &d.Metrics.Traffic, brokerName: d.Config.Name}
+	return &consumerStats{state: d.State, clients: d.Clients, backlog: d.Backlog, traffic: &d.Metrics.Traffic, brokerName: d.Config.Name}
 }
 
 func (a *consumerStats) Rules() []rpc.Rule {
@@ -99,7 +99,7 @@ func (a *consumerStats) progress(r *rpc.Request) error {
 	stats := protocol.ConsumeStats{OffsetTable: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
 	for _, topic := range a.topicsOf(&h) {
 		t := a.state.Topic(topic)
-		if t == nil || h.Topic == "" && a.clients.Consumers.HasUnsubscribed(h.ConsumerGroup, topic) {
+		if t == nil || h.Topic == "" && a.backlog.HasLeft(h.ConsumerGroup, topic) {
 			continue
 		}
 		part := a.topicProgress(times, h.ConsumerGroup, t)
@@ -129,20 +129,20 @@ func (a *consumerStats) topicsOf(h *protocol.ConsumeStatsHeader) []string {
 	if h.TopicList != "" {
 		return strings.Split(h.TopicList, ";")
 	}
-	return offsets.TopicsWithOffsets(a.state, h.ConsumerGroup)
+	return a.backlog.Topics(h.ConsumerGroup)
 }
 
 func (a *consumerStats) queueProgress(times *storeTimes, group string, t *state.Topic, queue int32) protocol.OffsetWrapper {
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	held := a.state.Range(k)
 	o, _, ok := a.state.ConsumerOffset(group, t.Name, queue)
-	lag := a.initialOffsets.Lag(group, t, queue)
-	if offsets.IsLiteGroupOf(a.state, group, t.Name) {
+	lag := a.backlog.QueueLag(group, t, queue)
+	if a.backlog.ReadsLight(group, t.Name) {
 		o, ok, held.Max = lag.Next, true, lag.End
 	}
 	if !ok {
 		o = a.state.Origin(k)
-		if first, begins := a.initialOffsets.Next(group, t.Name, queue); begins {
+		if first, begins := backlog.Next(a.state, group, t.Name, queue); begins {
 			o = first
 		}
 	}

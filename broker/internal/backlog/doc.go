@@ -1,14 +1,16 @@
-// Package backlog is a broker group's one view of which stored messages are still wanted (design D46).
+// Package backlog is a broker group's one view of its consumers' progress, and so of which stored messages are still
+// wanted (design D46). It covers pull and pop consumers, lite topics and light queues.
 //
 // # What it is not
 //
-// It removes nothing and refuses nothing. Package retention and the commands decide what to do with its answers. The
-// lag in the metrics comes from package offsets, which shows no lag where this package is in doubt.
+// It removes nothing and refuses nothing. Package retention and the commands decide what to do with its answers.
 //
 // # Flow
 //
 //	view.go     the subscribers of each topic, and the oldest unread message of the log
 //	unread.go   who has not read a given part of a topic; light.go: the same for light queues and lite topics
+//	lag.go      the lag that tools and metrics show, and what consumer groups have lost
+//	            light_progress.go: the same, and the leases, for light queues; measured.go paces those scans
 //	check.go    which part of each topic a change removes, and the report on it
 //	pending.go  the pending messages of the broker group, or of one topic
 //	age.go      where the messages of a given age end in each queue
@@ -17,7 +19,7 @@
 //
 //  1. When in doubt, a message is unread. A subscriber without an offset has read nothing, and neither has a connected
 //     broadcasting consumer group. A message that a filter rejects is unread until the consumer offset has passed it,
-//     because filters change and are unknown while the consumers are offline.
+//     because filters change and are unknown while the consumers are offline. Only QueueLag shows no lag when in doubt.
 //  2. Only the functions that take a state.MessageReader wait for the object store.
 //
 // # Concurrency

@@ -11,36 +11,27 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// pageSize is how many references or consumers of a light queue are read at a time.
+// pageSize is how many consumers of a light queue are read at a time.
 const pageSize = 1024
 
 // lightScan finds the messages of a window that are unread in the light queues of its topic. It reads only memory, and
 // serves one call.
 type lightScan struct {
-	view    light.View
-	parent  *state.Topic
-	window  window
-	origins []offset.Queue // by queue id
-	found   []span         // by queue id
-	page    []light.Reference
+	locator
+	view   light.View
+	parent *state.Topic
+	window window
+	found  []span // by queue id
 }
 
 func lightScanOf(s *state.State, t *state.Topic, w window) *lightScan {
-	scan := &lightScan{view: s.Light(), parent: t, window: w, found: make([]span, len(w))}
-	for queue := range w {
-		scan.origins = append(scan.origins, s.Origin(keyOf(t, int32(queue))))
-	}
-	return scan
+	return &lightScan{locator: newLocator(s), view: s.Light(), parent: t, window: w, found: make([]span, len(w))}
 }
 
 // eachLiteLag visits what a lite group has not acknowledged.
 func (l *lightScan) eachLiteLag(group string, visit func(span)) {
-	for p := range l.view.Progress(light.Filter{Parent: l.parent.ID, Prefix: topicattr.LiteQueue(l.parent.Name, "")}, group, true) {
-		l.walk(p.Queue, p.Consumer.Offset(), func(at offset.Queue, queue int32, stored offset.Queue) {
-			if at >= p.Consumer.Next || p.Consumer.Lease(at) != nil {
-				l.add(group, queue, stored)
-			}
-		})
+	for p := range l.view.Progress(liteTopicsOf(l.parent), group, true) {
+		l.walk(p.Queue, p.Consumer, l.add)
 	}
 	l.report(loss.Lag, visit)
 }
@@ -49,8 +40,8 @@ func (l *lightScan) eachLiteLag(group string, visit func(span)) {
 // has none.
 func (l *lightScan) eachUnread(visit func(span)) {
 	for q := range l.queues() {
-		group, from := l.slowest(q)
-		l.walk(q, from, func(_ offset.Queue, queue int32, stored offset.Queue) { l.add(group, queue, stored) })
+		group, from := SlowestReader(l.view, q)
+		l.walk(q, light.Consumer{Group: group, Next: from}, l.add)
 	}
 	l.report(loss.LightQueues, visit)
 }
@@ -62,7 +53,7 @@ func (l *lightScan) eachUnlisted(visit func(span)) {
 		listed[queue] = make([]byte, max(r.Max-r.Min, 0)/8+1)
 	}
 	for q := range l.queues() {
-		l.walk(q, q.First, func(_ offset.Queue, queue int32, stored offset.Queue) {
+		l.walk(q, light.Consumer{}, func(_ string, queue int32, stored offset.Queue) {
 			i := stored - l.window[queue].Min
 			listed[queue][i/8] |= 1 << (i % 8)
 		})
@@ -88,10 +79,11 @@ func (l *lightScan) queues() iter.Seq[light.Queue] {
 	}
 }
 
-func (l *lightScan) slowest(q light.Queue) (group string, from offset.Queue) {
+// SlowestReader returns the lowest consumer offset in a light queue, or no group and the first message if it has none.
+func SlowestReader(view light.View, q light.Queue) (group string, from offset.Queue) {
 	from = q.First
 	for after := ""; ; {
-		page := l.view.Consumers(q.Name, after, pageSize)
+		page := view.Consumers(q.Name, after, pageSize)
 		for _, c := range page {
 			if after = c.Group; group == "" || c.Offset() < from {
 				group, from = c.Group, c.Offset()
@@ -103,21 +95,11 @@ func (l *lightScan) slowest(q light.Queue) (group string, from offset.Queue) {
 	}
 }
 
-// walk visits the messages of q from an offset on that lie in the window, with their places in the parent topic.
-func (l *lightScan) walk(q light.Queue, from offset.Queue, visit func(at offset.Queue, queue int32, stored offset.Queue)) {
-	for at := from; at < q.Next; {
-		var now light.Queue
-		if l.page, now = l.view.References(l.page[:0], q.Name, at, pageSize); len(l.page) == 0 {
-			return
-		}
-		at = max(at, now.First)
-		for _, ref := range l.page {
-			if int(ref.Queue) < len(l.window) {
-				if stored, r := ref.Ordinal+l.origins[ref.Queue], l.window[ref.Queue]; stored >= r.Min && stored < r.Max {
-					visit(at, ref.Queue, stored)
-				}
-			}
-			at++
+// walk visits the messages of q in the window that c has not consumed, with their places in the parent topic.
+func (l *lightScan) walk(q light.Queue, c light.Consumer, visit func(group string, queue int32, stored offset.Queue)) {
+	for m := range l.unconsumed(light.Progress{Queue: q, Consumer: c}, q.Next) {
+		if queue := m.Key.Queue; int(queue) < len(l.window) && m.Offset >= l.window[queue].Min && m.Offset < l.window[queue].Max {
+			visit(c.Group, queue, m.Offset)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package backlog
 import (
 	"slices"
 
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/loss"
@@ -67,7 +66,7 @@ func (v *View) eachUnread(t *state.Topic, r readers, w window, visit func(span))
 }
 
 func (v *View) eachLag(t *state.Topic, group string, w window, visit func(span)) {
-	if offsets.IsLiteGroupOf(v.state, group, t.Name) {
+	if IsLiteGroupOf(v.state, group, t.Name) {
 		lightScanOf(v.state, t, w).eachLiteLag(group, visit)
 	} else {
 		v.eachSpan(t, v.after(t, group, w), loss.Lag, group, visit)
@@ -105,7 +104,7 @@ func (v *View) count(k consumequeue.Key, r offset.Range) int64 {
 }
 
 // Lag returns how many messages below ends, by queue id, the consumer groups have not consumed. It leaves out the
-// consumer groups without lag.
+// consumer groups without lag, and adds those that were created and read light queues of t.
 func (v *View) Lag(t *state.Topic, groups []string, ends []int64) map[string]int64 {
 	w := windowOf(t, v.state.Range)
 	w = w[:min(len(w), len(ends))]
@@ -115,6 +114,14 @@ func (v *View) Lag(t *state.Topic, groups []string, ends []int64) map[string]int
 	lag := map[string]int64{}
 	for _, group := range groups {
 		v.eachLag(t, group, w, func(s span) { lag[group] += s.messages })
+	}
+	if v.state.Light().Count(t.ID) > 0 {
+		scan := lightScanOf(v.state, t, w)
+		for p := range v.lightQueueReaders {
+			if p.Queue.Parent == t.ID {
+				scan.walk(p.Queue, p.Consumer, func(group string, _ int32, _ offset.Queue) { lag[group]++ })
+			}
+		}
 	}
 	return lag
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/clients"
-	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -29,6 +29,7 @@ const (
 // Consumers is what a View needs to know of the connected consumers; see clients.Consumers.
 type Consumers interface {
 	Subscriptions() []protocol.ConsumerData
+	HasUnsubscribed(group, topic string) bool
 	AllHaveUnsubscribed(group, topic string) bool
 }
 
@@ -40,6 +41,10 @@ type View struct {
 	groupTime func() int64    // ms
 	system    map[string]bool // the names of this broker group's own topics
 	last      atomic.Pointer[finding]
+
+	liteLags, queueLags measured[lightLags]
+	lightLost           measured[map[stats.GroupTopic]int64]
+	lightLeased         measured[map[consumequeue.Key]offset.Queue]
 }
 
 type finding struct {
@@ -114,7 +119,7 @@ func (v *View) Subscribers() map[string][]string {
 	groups, _ := v.state.Groups()
 	for _, g := range groups {
 		subscribed := append(v.state.SubscribedTopics(g.Name), message.RetryTopic(g.Name))
-		for _, topic := range append(subscribed, offsets.TopicsWithOffsets(v.state, g.Name)...) {
+		for _, topic := range append(subscribed, TopicsWithOffsets(v.state, g.Name)...) {
 			all[topic] = append(all[topic], g.Name)
 		}
 	}
@@ -155,7 +160,7 @@ func (v *View) readers() map[string]readers {
 func (v *View) withoutUnsubscribed(t *state.Topic, all readers) readers {
 	r := readers{broadcasting: all.broadcasting}
 	for _, group := range all.subscribed {
-		if v.consumers.AllHaveUnsubscribed(group, t.Name) && t.Name != message.RetryTopic(group) && !offsets.IsLiteGroupOf(v.state, group, t.Name) {
+		if v.consumers.AllHaveUnsubscribed(group, t.Name) && t.Name != message.RetryTopic(group) && !IsLiteGroupOf(v.state, group, t.Name) {
 			r.unsubscribed = append(r.unsubscribed, group)
 		} else {
 			r.subscribed = append(r.subscribed, group)

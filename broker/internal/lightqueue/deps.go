@@ -1,10 +1,9 @@
 package lightqueue
 
 import (
-	"net/netip"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -13,11 +12,10 @@ import (
 // Deps is what the handlers of this package need from the member.
 type Deps struct {
 	*Queues
-	Host    func() netip.AddrPort // the advertised address
-	Now     func() time.Time      // the wall clock
+	Now     func() time.Time // the wall clock
 	Workers *rpc.Workers
 	Topics  *topics.Creator
-	Writer  *ingest.Writer
+	Leases  *lease.Manager
 	Quotas  *quota.Limiter
 }
 

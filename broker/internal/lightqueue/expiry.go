@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
-	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 )
@@ -18,8 +18,6 @@ const (
 	sweepInterval = 30 * time.Second
 	// sweepPause follows each step of a pass, which examines about a thousand queues. A pass over a million takes 20 s longer for it.
 	sweepPause = 20 * time.Millisecond
-	// consumersPage is how many consumers are read at a time.
-	consumersPage = 256
 )
 
 // expirer removes idle light queues and lite topics, and the references to messages that retention has removed.
@@ -53,7 +51,8 @@ func (e *expirer) Lead(ctx context.Context) {
 func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
 	now := e.groupTime()
 	isIdle := now-q.LastUse >= e.settings.Config().LightQueueIdle.Milliseconds()
-	if _, _, isLite := topicattr.SplitLiteQueue(q.Name); isLite {
+	_, _, isLite := topicattr.SplitLiteQueue(q.Name)
+	if isLite {
 		parent := e.State.TopicByID(q.Parent)
 		if parent == nil {
 			return isIdle
@@ -69,8 +68,8 @@ func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
 	if !isIdle || q.First == q.Next {
 		return isIdle
 	}
-	lowest, hasReaders := lowestOffset(e.State.Light(), q, bound)
-	return !hasReaders || lowest >= q.Next // invariant 3
+	reader, lowest := backlog.SlowestReader(e.State.Light(), q)
+	return (lowest >= q.Next || isLite && reader == "") && !e.isAwaited(q, bound) // invariant 3
 }
 
 // isAwaited reports whether a consumer group is bound to the parent of a lite topic and has no offset in it yet.
@@ -101,24 +100,4 @@ func boundGroups(s *state.State) bindings {
 func (b bindings) of(queue string) []string {
 	parent, _, _ := topicattr.SplitLiteQueue(queue)
 	return b[parent]
-}
-
-// lowestOffset returns the first message of q that one of its readers has not consumed, or the end of q. Its readers are the consumer groups that have an
-// offset in it or are bound to its parent.
-func lowestOffset(view light.View, q light.Queue, bound bindings) (lowest offset.Queue, hasReaders bool) {
-	lowest = q.Next
-	for _, group := range bound.of(q.Name) {
-		_, c, _ := view.Consumer(q.Name, group)
-		lowest, hasReaders = min(lowest, c.Offset()), true
-	}
-	for after := ""; lowest > q.First; {
-		page := view.Consumers(q.Name, after, consumersPage)
-		for _, c := range page {
-			lowest, hasReaders, after = min(lowest, c.Offset()), true, c.Group
-		}
-		if len(page) < consumersPage {
-			break
-		}
-	}
-	return lowest, hasReaders
 }

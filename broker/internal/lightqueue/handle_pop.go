@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"hash/fnv"
-	"strconv"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -28,14 +29,8 @@ import (
 //
 // Source: PopMessageProcessor. The differences and the limits are those of package pop. An ordered pop blocks the whole light queue.
 
-const (
-	popMessagesMax     = 32
-	popBytesMax        = 256 << 10
-	pollTimeMax        = time.Minute
-	invisibleMillisMax = int64(30 * 24 * time.Hour / time.Millisecond)
-	// archiveWaitMax is how long one attempt of a pop waits for the object store, and how long a pop without a poll time waits for its turn.
-	archiveWaitMax = 2 * time.Second
-)
+// archiveWaitMax is how long one attempt of a pop waits for the object store, and how long a pop without a poll time waits for its turn.
+const archiveWaitMax = 2 * time.Second
 
 type popHandler struct {
 	*Deps
@@ -52,7 +47,7 @@ func (h *popHandler) Rules() []rpc.Rule {
 	needs := rpc.OnTopicAndGroup(access.Sub)
 	rules := []rpc.Rule{{
 		Code: protocol.CodePopMessage, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.pop,
-		RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: pollTime,
+		RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime,
 		ErrorFields: func(*rpc.Request) protocol.Fields { return (&protocol.PopMessageResponseHeader{}).AppendFields(nil) },
 	}}
 	for _, code := range []int32{protocol.CodePeekMessage, protocol.CodeNotification, protocol.CodePollingInfo} {
@@ -72,12 +67,6 @@ func (h *popHandler) Lead(ctx context.Context) {
 // LightChanged implements rpc.LightListener.
 func (h *popHandler) LightChanged(changes []light.Change) { h.watches.notify(changes) }
 
-func pollTime(ext protocol.Fields) time.Duration {
-	text, _ := ext.Get("pollTime")
-	ms, _ := strconv.ParseInt(text, 10, 32) // the handler refuses a value that is not a number
-	return min(max(time.Duration(ms)*time.Millisecond, 0), pollTimeMax)
-}
-
 // pop is a POP_MESSAGE that is being served.
 type pop struct {
 	r        *rpc.Request
@@ -93,7 +82,7 @@ type pop struct {
 }
 
 func (h *popHandler) pop(r *rpc.Request) (err error) {
-	p := &pop{r: r, deadline: r.WaitUntil(pollTime(r.Ext))}
+	p := &pop{r: r, deadline: r.WaitUntil(lease.PollTime(r.Ext))}
 	if err := p.header.Decode(r.Ext); err != nil {
 		return err
 	}
@@ -121,10 +110,8 @@ func checkPopHeader(h *protocol.PopMessageHeader) error {
 	switch {
 	case strings.HasPrefix(h.Topic, topicattr.LiteQueuePrefix):
 		return rpc.Refuse(rpc.ErrBadParameter, "a lite topic is popped by lite consumers, through its parent topic")
-	case h.MaxMsgNums < 1 || h.MaxMsgNums > popMessagesMax:
-		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", h.MaxMsgNums, popMessagesMax)
-	case h.InvisibleTime < 1 || h.InvisibleTime > invisibleMillisMax:
-		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, 1 to %d are possible", h.InvisibleTime, invisibleMillisMax)
+	case h.MaxMsgNums < 1 || h.MaxMsgNums > lease.MessagesMax:
+		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", h.MaxMsgNums, lease.MessagesMax)
 	case h.InitMode != protocol.InitFromFirst && h.InitMode != protocol.InitFromLast:
 		return rpc.Refuse(rpc.ErrBadParameter, "initMode is %d, it has to be %d (from the first message) or %d (from the last)", h.InitMode, protocol.InitFromFirst, protocol.InitFromLast)
 	}
@@ -134,7 +121,7 @@ func checkPopHeader(h *protocol.PopMessageHeader) error {
 	if h.OnePerMessageGroup && h.Order {
 		h.MaxMsgNums = 1
 	}
-	return nil
+	return lease.CheckInvisibleTime(h.InvisibleTime, 1)
 }
 
 // validate makes the checks whose outcome may change while a pop waits.
@@ -179,7 +166,7 @@ func (h *popHandler) start(p *pop) {
 const (
 	answered    time.Duration = -1 // or taken over by a quota
 	atOnce      time.Duration = 0
-	untilChange               = pollTimeMax
+	untilChange               = lease.PollTimeMax
 )
 
 // poll makes attempts until p is answered or its time is over.
@@ -241,13 +228,15 @@ func (h *popHandler) attempt(messages state.MessageReader, p *pop) (pause time.D
 	now := h.groupTime()
 	q, c, started := h.State.Light().Consumer(p.queue.Name, p.group.Name)
 	again, room := c.Deliverable(now, p.ordered, p.attemptHash())
-	switch exhausted := h.findExhausted(p.group, c.Leases, now); {
+	created := h.State.Group(p.group.Name)
+	exhausted := slices.IndexFunc(c.Leases, func(l light.Lease) bool { return l.End <= now && lease.IsExhausted(created, int(l.Deliveries)) })
+	switch {
 	case q.Parent != p.queue.Parent:
 		return atOnce, nil
 	case !started:
 		return atOnce, h.setInitialOffset(p)
-	case exhausted != nil:
-		return atOnce, h.moveToDeadLetters(messages, p, exhausted)
+	case exhausted >= 0:
+		return atOnce, h.Leases.MoveNow(p.term, h.ChargedTo(p.r), messages, lease.InLightQueue(q, p.group.Name).Popped(c.Leases[exhausted]))
 	case len(again) > 0 || room > 0 && c.Next < q.Next:
 		return h.lease(messages, p, now)
 	}
@@ -293,7 +282,7 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	}
 	take, batch, err := messages.PlanLightPop(state.LightPop{
 		LightRead: state.LightRead{
-			Queue: p.queue.Name, Count: grant.Messages(int(p.header.MaxMsgNums)), BytesMax: grant.Bytes(popBytesMax), WantsTag: p.filter.MayMatch, Wants: p.filter.StoredFilter(),
+			Queue: p.queue.Name, Count: grant.Messages(int(p.header.MaxMsgNums)), BytesMax: grant.Bytes(lease.ResponseBytesMax), WantsTag: p.filter.MayMatch, Wants: p.filter.StoredFilter(),
 		},
 		Group: p.group.Name, Ordered: p.ordered, Attempt: p.attemptHash(), GroupTime: now,
 	})
@@ -308,7 +297,8 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	case take.IsEmpty():
 		return untilChange, err
 	}
-	take.Fence, take.Lease = max(take.Fence, h.Now().UnixMilli()), leaseDuration(p.header.InvisibleTime)
+	h.Leases.NoteConsumer(p.r, p.group, p.queue.Topic.ID)
+	take.Fence, take.Lease = max(take.Fence, h.Now().UnixMilli()), lease.Duration(p.header.InvisibleTime)
 	results, err := rpc.ProposeAndWait(p.term, h.ChargedTo(p.r).ProposeReserved, light.AppendTake(nil, &take), 1)
 	switch {
 	case err != nil:
@@ -328,18 +318,10 @@ func (h *popHandler) admit(p *pop) (*quota.Grant, bool) {
 	}
 	return h.Quotas.AdmitRead(p.r, quota.Read{
 		Subjects: quota.Subjects{User: p.r.Account.UserName(), Topic: p.queue.Topic.Name, Group: p.group.Name},
-		Messages: int(p.header.MaxMsgNums), Bytes: popBytesMax, PollTime: pollTime(p.r.Ext),
+		Messages: int(p.header.MaxMsgNums), Bytes: lease.ResponseBytesMax, PollTime: lease.PollTime(p.r.Ext),
 		Resume: func() { h.start(p) },
 		Expire: func(remark string) { p.respondEmpty(protocol.PollingTimeout, remark) },
 	})
-}
-
-// leaseDuration converts an invisibility timeout in ms. Group time has a resolution of one millisecond, so one is added to keep a lease from expiring early.
-func leaseDuration(invisible int64) time.Duration {
-	if invisible == 0 {
-		return 0
-	}
-	return time.Duration(invisible+1) * time.Millisecond
 }
 
 // deliver sends leased messages. If the client is gone or has lost its permission meanwhile, the leases end and do not count.
@@ -348,12 +330,7 @@ func (h *popHandler) deliver(p *pop, take *light.Take, batch *state.LightBatch, 
 	if err == nil && p.queue.IsParentOf(batch) && !p.r.Conn.Closed() {
 		return h.respond(p, take.Fence, batch, leases)
 	}
-	undo := light.Renewal{Queue: take.Queue, Group: take.Group, Suspend: true}
-	for _, l := range leases {
-		undo.Messages = append(undo.Messages, light.Delivery{Offset: l.Offset, Fence: l.Fence})
-	}
-	payer := h.ChargedTo(p.r).Unavoidable()
-	_ = payer.ProposeReserved(light.AppendRenewal(nil, &undo), 1, rpc.OutcomeFunc(func(raftlog.Outcome) {})) // if this fails, they expire
+	lease.GiveBack(h.ChargedTo(p.r), take)
 	if err == nil {
 		p.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/stats"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -87,15 +88,8 @@ func (q *Queue) IsParentOf(read *state.LightBatch) bool {
 	return read.Queue.Parent == 0 || q.Topic != nil && q.Topic.ID == read.Queue.Parent
 }
 
-// Group returns the consumer group with which a client reads light queues, or nil if it has to be created. Those that have the prefix of light queues need
-// no creation, so there may be one for each device.
-func (s *Queues) Group(name string) *state.Group {
-	g := s.State.Group(name)
-	if g == nil && strings.HasPrefix(name, msginfo.LightPrefix) && len(name) <= light.NameBytesMax {
-		return new(state.DefaultGroup(strings.Clone(name)))
-	}
-	return g
-}
+// Group is topics.LightReader.
+func (s *Queues) Group(name string) *state.Group { return topics.LightReader(s.State, name) }
 
 // Commit proposes a commit to which the client expects no response, unless it changes nothing. Like one for a topic, it only raises the offset if it came
 // through another member, and so may be late, or if the consumer group has leases. The client repeats a commit that is lost.

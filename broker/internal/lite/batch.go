@@ -6,8 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
+	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/quota"
-	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
@@ -17,7 +18,7 @@ import (
 )
 
 // topicsPerBatchMax is how many lite topics a pop tries before it lets other polls have their turn.
-const topicsPerBatchMax = 2 * messagesMax
+const topicsPerBatchMax = 2 * lease.MessagesMax
 
 // batch is the messages that one pop has selected. It is also the completion of their leases' proposal.
 type batch struct {
@@ -42,10 +43,10 @@ type part struct {
 // collect selects and reads messages. Ready lite topics get equal shares of the batch, so that a long one does not fill the client's room.
 func (b *batch) collect(grant *quota.Grant) {
 	p := b.poll
-	repeated, room := p.begin(grant.Messages(int(p.header.MaxMsgNum)))
+	repeated, room, prefetch := p.begin(grant.Messages(int(p.header.MaxMsgNum)))
 	for _, t := range repeated {
 		if count := min(t.count, int(p.header.MaxMsgNum)-b.count); count > 0 {
-			b.read(t.name, nil, count, responseBytesMax)
+			b.read(t.name, nil, count, lease.ResponseBytesMax)
 		}
 	}
 	for tried := 0; tried < topicsPerBatchMax && b.count < room && (b.count == 0 || b.bytes < b.bytesMax); tried++ {
@@ -53,20 +54,22 @@ func (b *batch) collect(grant *quota.Grant) {
 		if !ok {
 			return
 		}
-		share := (room - b.count + others) / (1 + others)
+		share := min((room-b.count+others)/(1+others), 1+prefetch)
 		if p.header.OnePerLiteTopic {
 			share = 1
 		}
-		_, c, _ := b.State.Light().Consumer(p.binding.queue(name), p.binding.group.Name)
-		if count := b.limitRetries(name, c.Leases, share); count > 0 {
+		q, c, _ := b.State.Light().Consumer(p.binding.queue(name), p.binding.group.Name)
+		if count := b.limitRetries(name, q, c.Leases, share); count > 0 {
+			before := b.count
 			b.read(name, c.Leases, count, b.bytesMax-b.bytes)
+			prefetch -= max(b.count-before-1, 0)
 		}
 	}
 }
 
 // limitRetries returns how many of the wanted messages a ready lite topic may give. A message whose delivery has failed comes again alone: if it keeps failing,
 // it must not use up the retries of those behind it. After its last retry it is moved to the dead-letter queue, and the result is 0.
-func (b *batch) limitRetries(name string, expired []light.Lease, wanted int) int {
+func (b *batch) limitRetries(name string, q light.Queue, expired []light.Lease, wanted int) int {
 	bound := &b.poll.binding
 	failed := slices.IndexFunc(expired, func(l light.Lease) bool { return !l.Suspended })
 	switch {
@@ -74,10 +77,10 @@ func (b *batch) limitRetries(name string, expired []light.Lease, wanted int) int
 		return wanted
 	case failed > 0:
 		return min(wanted, failed)
-	case expired[0].Deliveries <= max(bound.group.RetryMaxTimes, 0):
+	case !lease.IsExhausted(bound.group, int(expired[0].Deliveries)):
 		return 1
 	case expired[0].End <= b.GroupClock.Now(): // otherwise its holder has just renewed it
-		b.poll.startJob(name, exhaustedJob(b.ChargedTo(b.poll.rpc).Deferrable(), bound.queue(name), bound.group.Name, expired[0]))
+		b.poll.startJob(name, exhaustedJob(b.ChargedTo(b.poll.rpc).Deferrable(), lease.InLightQueue(q, bound.group.Name).Popped(expired[0])))
 	}
 	return 0
 }
@@ -110,6 +113,7 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 // propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every earlier delivery of these messages. Expired
 // leases behind them get the new fence too. Their previous holder could otherwise renew one, and the lite topic would have two holders.
 func (b *batch) propose() {
+	b.Leases.NoteConsumer(b.poll.rpc, b.poll.binding.group, b.poll.binding.parent.ID)
 	b.fence = b.Now().UnixMilli()
 	for i := range b.parts {
 		b.fence = max(b.fence, b.parts[i].take.Fence)
@@ -118,7 +122,7 @@ func (b *batch) propose() {
 	count := 0
 	for i := range b.parts {
 		one, take := &b.parts[i], &b.parts[i].take
-		take.Fence, take.Lease, take.Followed = b.fence, leaseDuration(b.poll.header.InvisibleTime), len(one.behind) > 0
+		take.Fence, take.Lease, take.Followed = b.fence, lease.Duration(b.poll.header.InvisibleTime), len(one.behind) > 0
 		commands, one.result, count = light.AppendTake(commands, take), count, count+1
 		if take.Followed {
 			commands, count = light.AppendRenewal(commands, &light.Renewal{Queue: take.Queue, Group: take.Group, Fence: b.fence, Messages: one.behind}), count+1
@@ -128,14 +132,6 @@ func (b *batch) propose() {
 		b.poll.leave()
 		b.Gate.RetryOrFail(b.poll.rpc, err)
 	}
-}
-
-// leaseDuration converts an invisibility timeout. Group time has a resolution of one millisecond, so a lease that is one longer never expires early.
-func leaseDuration(invisibleMillis int64) time.Duration {
-	if invisibleMillis == 0 {
-		return 0
-	}
-	return time.Duration(invisibleMillis+1) * time.Millisecond
 }
 
 // Done implements raftlog.Completion.
@@ -154,7 +150,7 @@ func (b *batch) Done(o raftlog.Outcome) {
 		switch one.leases, _ = result.Detail.([]light.Lease); {
 		case result.Code == state.Stale: // for example after a reset of the offset
 		case result.Code != state.OK:
-			failure = resultError(result)
+			failure = offsets.LightResultError(result)
 		case len(one.messages) == 0:
 		case p.group.receives(p.session, one.liteTopic):
 			granted = append(granted, one)
@@ -169,7 +165,9 @@ func (b *batch) Done(o raftlog.Outcome) {
 	if failure != nil || closed {
 		unwanted = append(unwanted, granted...)
 	}
-	b.giveBack(unwanted)
+	for i := range unwanted {
+		lease.GiveBack(b.ChargedTo(p.rpc), &unwanted[i].take)
+	}
 	switch {
 	case closed:
 		p.leave()
@@ -181,21 +179,6 @@ func (b *batch) Done(o raftlog.Outcome) {
 		p.wait()
 	default:
 		b.respond(granted)
-	}
-}
-
-// giveBack ends leases whose messages are not sent, without counting the delivery. If that fails, they expire.
-func (b *batch) giveBack(parts []part) {
-	var commands []byte
-	for _, one := range parts {
-		end := light.Renewal{Queue: one.take.Queue, Group: one.take.Group, Suspend: true}
-		for _, l := range one.leases {
-			end.Messages = append(end.Messages, light.Delivery{Offset: l.Offset, Fence: l.Fence})
-		}
-		commands = light.AppendRenewal(commands, &end)
-	}
-	if len(parts) > 0 {
-		_ = b.ChargedTo(b.poll.rpc).Unavoidable().ProposeReserved(commands, len(parts), rpc.OutcomeFunc(func(raftlog.Outcome) {}))
 	}
 }
 

@@ -1,7 +1,6 @@
 package lite
 
 import (
-	"net/netip"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -9,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
-	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -21,14 +20,13 @@ import (
 type Deps struct {
 	rpc.Replicated
 	Settings   *settings.Settings
-	Host       func() netip.AddrPort // the advertised address, as message ids carry it
-	Now        func() time.Time      // the wall clock
+	Now        func() time.Time // the wall clock
 	GroupClock *clock.Group
 	Workers    *rpc.Workers
 	Auth       *auth.Authorizer
 	Clients    *clients.Registry
 	FanOuts    *registrar.FanOuts
-	Writer     *ingest.Writer
+	Leases     *lease.Manager
 	Metrics    *stats.Metrics
 	Quotas     *quota.Limiter
 	Logger     hclog.Logger

@@ -17,7 +17,7 @@
 // A subscription request is proposed only if it changes something (handle_subscribe.go); silent clients expire (expiry.go). Every change of a light queue makes
 // the leader inspect that lite topic (index.go, group.go) and, if it is ready, hand it to a parked poll or list it in inboxes (offer.go). A pop
 // (handle_pop.go) reserves lite topics from its inbox (poll.go), reads them, proposes their leases and responds (batch.go). Archived messages and dead letters
-// are dealt with in the background (jobs.go). Acknowledgements only propose a command (handle_ack.go).
+// are dealt with in the background (jobs.go). Package lease serves acknowledgements (handle_ack.go).
 //
 // A new leader builds the index when it is first needed: it inspects a client's lite topics at its first poll, and scans the parent's for a wildcard group.
 // After that, the work for a message, an acknowledgement or a poll does not depend on the number of lite topics or clients.
@@ -28,7 +28,8 @@
 //  2. A ready lite topic is reserved, or is in the inbox of every subscriber that has a session, or has a timer that offers it again. So no message is overlooked.
 //  3. Messages are sent only after their leases are applied, and only to a client that is subscribed at that time.
 //  4. A lite topic gives out nothing while a lease on it runs, except to the repetition of the pop that took it.
-//  5. A client holds at most UnackedMax messages of a consumer group. Suspended messages and expired leases do not count.
+//  5. A client holds at most prefetchMax messages of a consumer group besides the first of each lite topic.
+//     Suspended messages and expired leases do not count.
 //  6. Inboxes are first in, first out, and a lite topic that has been served goes to the end.
 //
 // # Concurrency

@@ -1,7 +1,6 @@
 package lite
 
 import (
-	"container/list"
 	"hash/fnv"
 	"slices"
 	"strings"
@@ -13,8 +12,10 @@ import (
 	"github.com/raftmq/raftmq/broker/state/litesub"
 )
 
-// UnackedMax is how many unacknowledged messages one client may hold in one consumer group. Source: RocketMQ's maxLiteRenewNumPerChannel.
-const UnackedMax = 100
+// prefetchMax is how many unacknowledged messages one client may hold in one consumer group, besides the first of each
+// lite topic. That one never counts: the broker cannot tell whether it is being processed or keeps failing, and a
+// failure must hold up only its own lite topic.
+const prefetchMax = 100
 
 // group is the index of one lite group. index.mu guards it, and all methods need that lock.
 type group struct {
@@ -31,6 +32,7 @@ type group struct {
 
 	sessions map[string]*session        // by client id
 	holders  map[uint32]*holder         // by holderKey
+	attempts map[uint64][]string        // the lite topics in which each pop has running leases, in the order of delivery
 	topics   map[string]*busyTopic      // those that are reserved or have a running lease
 	unlisted map[string]*fifo[*session] // see offer
 	fetched  map[string]chan struct{}   // see job.offerFetched
@@ -48,10 +50,8 @@ type session struct {
 
 // holder counts what a client holds. A lease names its client only by a hash, so that a new leader can count too.
 type holder struct {
-	topics   []string // in which it has running leases, in the order of delivery
-	held     int      // messages
-	promised int      // room that its polls are filling
-	stalled  list.List
+	held     int // messages that count against prefetchMax
+	promised int // room that its polls are filling
 	sessions int
 }
 
@@ -82,7 +82,7 @@ func holderKey(attempt uint64) uint32              { return uint32(attempt >> 32
 func newGroup(ix *index, b *binding) *group {
 	g := &group{
 		ix: ix, name: b.group.Name, config: b.group, parent: b.parent.ID, prefix: b.queue(""), sessions: map[string]*session{}, holders: map[uint32]*holder{},
-		topics: map[string]*busyTopic{}, unlisted: map[string]*fifo[*session]{}, fetched: map[string]chan struct{}{},
+		topics: map[string]*busyTopic{}, unlisted: map[string]*fifo[*session]{}, fetched: map[string]chan struct{}{}, attempts: map[uint64][]string{},
 	}
 	if b.Wildcard {
 		g.shared = &inbox{}
@@ -121,16 +121,6 @@ func (g *group) holder(key uint32) *holder {
 		g.holders[key] = &holder{}
 	}
 	return g.holders[key]
-}
-
-// room returns how many more messages the client may get.
-func (h *holder) room() int { return UnackedMax - h.held - h.promised }
-
-// wakeStalled serves the polls that wait for room, if there is some.
-func (h *holder) wakeStalled() {
-	for h.room() > 0 && h.stalled.Len() > 0 {
-		h.stalled.Front().Value.(*poll).wakeLocked()
-	}
 }
 
 // wakeAll serves the client's parked polls.
@@ -238,20 +228,21 @@ func (g *group) setHold(name string, t *busyTopic, now hold) {
 	if t.hold = now; now == before {
 		return
 	}
-	sameAttempt := before.count > 0 && now.count > 0 && before.attempt == now.attempt
 	if now.count > 0 {
-		h := g.holder(holderKey(now.attempt))
-		if h.held += now.count; !sameAttempt {
-			h.topics = append(h.topics, name)
-		}
+		g.holder(holderKey(now.attempt)).held += now.count - 1
 	}
 	if before.count > 0 {
-		h := g.holder(holderKey(before.attempt))
-		if h.held -= before.count; !sameAttempt {
-			at := slices.Index(h.topics, name)
-			h.topics = slices.Delete(h.topics, at, at+1)
-		}
-		h.wakeStalled()
+		g.holder(holderKey(before.attempt)).held -= before.count - 1
+	}
+	if now.attempt == before.attempt {
+		return
+	}
+	if now.count > 0 {
+		g.attempts[now.attempt] = append(g.attempts[now.attempt], name)
+	}
+	rest := slices.DeleteFunc(g.attempts[before.attempt], func(other string) bool { return other == name })
+	if g.attempts[before.attempt] = rest; len(rest) == 0 {
+		delete(g.attempts, before.attempt)
 	}
 }
 

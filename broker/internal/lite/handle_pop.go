@@ -2,9 +2,8 @@ package lite
 
 import (
 	"math/rand/v2"
-	"strconv"
-	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -15,34 +14,19 @@ import (
 // Source: PopLiteMessageProcessor. Differences from RocketMQ:
 //   - A consumer group without an offset starts at the first message of a lite topic.
 //   - A pop that repeats an attempt id gets the same messages.
-//   - A client at its limit of unacknowledged messages waits, and is not refused.
+//   - A client at its limit of unacknowledged messages is not refused, but gets one message of each lite topic at a time.
 //   - A client of a wildcard group needs no subscription.
-
-// These limits are those of other pops.
-const (
-	messagesMax        = 32
-	responseBytesMax   = 256 << 10 // the first message of a lite topic may exceed it
-	pollTimeMax        = time.Minute
-	invisibleMillisMax = int64(30 * 24 * time.Hour / time.Millisecond)
-)
-
-// pollTime returns how long a request asks to wait for a message, at most pollTimeMax.
-func pollTime(ext protocol.Fields) time.Duration {
-	text, _ := ext.Get("pollTime")
-	ms, _ := strconv.ParseInt(text, 10, 32) // the handler refuses a value that is not a number
-	return min(max(time.Duration(ms)*time.Millisecond, 0), pollTimeMax)
-}
 
 func (h *handler) pop(r *rpc.Request) error {
 	p := &poll{rpc: r}
 	if err := p.header.Decode(r.Ext); err != nil {
 		return err
 	}
-	if n := p.header.MaxMsgNum; n < 1 || n > messagesMax {
-		return rpc.Refuse(rpc.ErrBadParameter, "maxMsgNum is %d, 1 to %d are possible", n, messagesMax)
+	if n := p.header.MaxMsgNum; n < 1 || n > lease.MessagesMax {
+		return rpc.Refuse(rpc.ErrBadParameter, "maxMsgNum is %d, 1 to %d are possible", n, lease.MessagesMax)
 	}
-	if ms := p.header.InvisibleTime; ms < 1 || ms > invisibleMillisMax {
-		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, 1 to %d are possible", ms, invisibleMillisMax)
+	if err := lease.CheckInvisibleTime(p.header.InvisibleTime, 1); err != nil {
+		return err
 	}
 	return h.admit(p)
 }
@@ -71,7 +55,7 @@ func (h *handler) admit(p *poll) error {
 		pop = hash32(p.header.AttemptID)
 	}
 	p.attempt = attemptOf(p.header.ClientID, pop)
-	if p.deadline = p.rpc.Received.Add(pollTime(p.rpc.Ext)); p.rpc.Deadline.Before(p.deadline) {
+	if p.deadline = p.rpc.Received.Add(lease.PollTime(p.rpc.Ext)); p.rpc.Deadline.Before(p.deadline) {
 		p.deadline = p.rpc.Deadline
 	}
 	ix, err := h.currentIndex()
@@ -134,7 +118,7 @@ func (h *handler) serve(p *poll) {
 		p.leave()
 		return
 	}
-	b := &batch{Deps: h.Deps, poll: p, bytesMax: grant.Bytes(responseBytesMax)}
+	b := &batch{Deps: h.Deps, poll: p, bytesMax: grant.Bytes(lease.ResponseBytesMax)}
 	b.collect(grant)
 	grant.Settle(b.count, b.bytes)
 	if len(b.parts) == 0 {
@@ -152,7 +136,7 @@ func (h *handler) admitRead(p *poll) (grant *quota.Grant, admitted bool) {
 	r, empty := p.rpc, p.responseHeader(0, "")
 	return h.Quotas.AdmitRead(r, quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: p.binding.parent.Name, Group: p.binding.group.Name},
-		Messages: int(p.header.MaxMsgNum), Bytes: responseBytesMax, PollTime: pollTime(r.Ext),
+		Messages: int(p.header.MaxMsgNum), Bytes: lease.ResponseBytesMax, PollTime: lease.PollTime(r.Ext),
 		Resume: func() {
 			err := h.Auth.Reauthorize(r)
 			if err == nil {

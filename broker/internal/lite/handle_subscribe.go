@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
@@ -126,7 +127,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	case o.TableFull:
 		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "this broker group has reached its limit of %d lite subscriptions", litesub.SubscriptionsMax)
 	}
-	return resultError(results[count-1])
+	return offsets.LightResultError(results[count-1])
 }
 
 // propose updates the index when the change is applied, even if the request no longer waits. It looks the index up then, because this member may have been

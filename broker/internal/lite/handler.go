@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
@@ -29,18 +30,16 @@ func (h *handler) Rules() []rpc.Rule {
 	onParent := rpc.OnTopic(access.Get, "parentTopic")
 	return []rpc.Rule{
 		{Code: protocol.CodePopLiteMessage, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.pop,
-			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: pollTime, ErrorFields: emptyFields(&protocol.PopLiteMessageResponseHeader{}),
+			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.PopLiteMessageResponseHeader{}),
 			Note: "Leases and delivery counts are replicated. The response field unsubscribed takes the place of request 200073"},
 		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions, Follower: rpc.FollowerForwards, ConfirmLeader: true, MayPropose: true, SearchesArchive: true, Handle: h.subscribe,
 			Note: "Subscriptions are replicated. A full sync never takes a lite topic from another client"},
 
 		{Code: protocol.CodeNotification, Claims: isLiteNotification, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.notify,
-			PollTime: pollTime, ErrorFields: emptyFields(&protocol.NotificationResponseHeader{})},
+			PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.NotificationResponseHeader{})},
 		{Code: protocol.CodeAckMessage, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.ack},
 		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime,
 			ErrorFields: emptyFields(&protocol.ChangeInvisibleTimeResponseHeader{})},
-		{Code: protocol.CodeInvokeBrokerToResetOffset, Claims: h.isLiteReset, Class: protocol.Admin, Needs: resetPermissions, Follower: rpc.FollowerForwards,
-			ConfirmLeader: true, SearchesArchive: true, Handle: h.reset},
 
 		{Code: protocol.CodeGetBrokerLiteInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.broker,
 			Note: "offsetTableSize is always 0. eventMapSize counts the polling clients"},
@@ -162,12 +161,4 @@ func checkName(name string) error {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "lite topic %q is illegal: %s", rpc.Truncate(name), err)
 	}
 	return nil
-}
-
-// resultError is rpc.ResultError for the commands of light queues.
-func resultError(r raftlog.Result) error {
-	if r.Code == light.Full {
-		return rpc.Refuse(rpc.ErrLightLimit, "the consumer offsets of this broker group's light queues have reached their limit of %d MiB; delete lite topics or let them expire", light.ConsumerBytesMax>>20)
-	}
-	return rpc.ResultError(r)
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -108,22 +108,6 @@ func (j *job) offerFetched(ctx context.Context) {
 }
 
 // exhaustedJob moves a message that has had its last retry to the dead-letter queue.
-func exhaustedJob(payer rpc.Payer, queue, group string, lease light.Lease) func(context.Context, *job) error {
-	return func(ctx context.Context, j *job) error {
-		if create := createDeadLetterTopic(j.State, group); create != nil {
-			if _, err := rpc.ProposeAndWait(ctx, payer.Unavoidable().ProposeReserved, create, 1); err != nil {
-				return err
-			}
-		}
-		done := make(rpc.OutcomeChan, 1)
-		if err := moveToDeadLetters(j.Deps, payer, j.State.Blocking(ctx), queue, group, lease, done); err != nil {
-			return err
-		}
-		select {
-		case o := <-done:
-			return o.Err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+func exhaustedJob(payer rpc.Payer, p lease.Popped) func(context.Context, *job) error {
+	return func(ctx context.Context, j *job) error { return j.Leases.MoveNow(ctx, payer, j.State.Blocking(ctx), p) }
 }

@@ -58,13 +58,13 @@ func (g *group) offerTo(in *inbox, name string) (woken, listed bool) {
 	if in.deferred.has(name) {
 		return false, true
 	}
-	if p := firstWithRoom(&in.pops); p != nil {
+	if p := firstParked(&in.pops); p != nil {
 		p.reserveLocked(name)
 		p.wakeLocked()
 		return true, false
 	}
 	in.ready.push(name)
-	p := firstWithRoom(&in.notifications)
+	p := firstParked(&in.notifications)
 	if p != nil {
 		p.wakeLocked()
 		g.refreshAfter(name, notifyNextAfter)
@@ -72,18 +72,12 @@ func (g *group) offerTo(in *inbox, name string) (woken, listed bool) {
 	return p != nil, true
 }
 
-// firstWithRoom returns the first of the parked polls whose client may get a message. Those before it go on waiting at their holders.
-func firstWithRoom(polls *list.List) *poll {
-	for polls.Len() > 0 {
-		p := polls.Front().Value.(*poll)
-		holder := p.session.holder
-		if holder.room() > 0 {
-			return p
-		}
-		polls.Remove(p.element)
-		p.parkedIn, p.element = &holder.stalled, holder.stalled.PushBack(p)
+// firstParked returns the poll that has waited longest, or nil.
+func firstParked(polls *list.List) *poll {
+	if polls.Len() == 0 {
+		return nil
 	}
-	return nil
+	return polls.Front().Value.(*poll)
 }
 
 // unlistedSessions returns g.unlisted[name]. If that is missing, it begins with all subscribers that have a session.
@@ -133,7 +127,7 @@ func (in *inbox) resumeDeferred() {
 		return
 	}
 	for _, polls := range []*list.List{&in.pops, &in.notifications} {
-		if p := firstWithRoom(polls); p != nil {
+		if p := firstParked(polls); p != nil {
 			p.wakeLocked()
 			return
 		}

@@ -74,25 +74,27 @@ type repeatedTopic struct {
 	count int
 }
 
-// begin reserves the lite topics that p has to deliver again. If there are none, it sets aside room for up to wanted new messages.
-func (p *poll) begin(wanted int) (repeated []repeatedTopic, room int) {
+// begin reserves the lite topics that p has to deliver again. If there are none, p has room for wanted new
+// messages, of which prefetch may follow another of the same lite topic.
+func (p *poll) begin(wanted int) (repeated []repeatedTopic, room, prefetch int) {
 	p.ix.mu.Lock()
 	defer p.ix.mu.Unlock()
 	g, holder := p.group, p.session.holder
 	if g.dropped || p.successor != nil {
-		return nil, 0
+		return nil, 0, 0
 	}
-	for _, name := range holder.topics {
-		if t := g.topics[name]; t.hold.attempt == p.attempt && !t.reserved && g.receives(p.session, name) {
+	for _, name := range g.attempts[p.attempt] {
+		if t := g.topics[name]; !t.reserved && g.receives(p.session, name) {
 			p.reserveLocked(name)
 			repeated = append(repeated, repeatedTopic{name, t.hold.count})
 		}
 	}
-	if repeated == nil {
-		p.promised = max(min(wanted, holder.room()), 0)
-		holder.promised += p.promised
+	if repeated != nil {
+		return repeated, 0, 0
 	}
-	return repeated, p.promised
+	p.promised = max(min(wanted-1, prefetchMax-holder.held-holder.promised), 0)
+	holder.promised += p.promised
+	return nil, wanted, p.promised
 }
 
 func (p *poll) reserveLocked(name string) {
@@ -131,7 +133,6 @@ func (p *poll) releaseLocked() {
 	}
 	holder.promised -= p.promised
 	p.reserved, p.claimed, p.promised = nil, 0, 0
-	holder.wakeStalled()
 }
 
 func (p *poll) leave() { p.ix.locked(p.leaveLocked) }
@@ -189,8 +190,7 @@ func (p *poll) parkLocked() *emptyResponse {
 		return nil
 	}
 	resp := &emptyResponse{code: protocol.PollingTimeout}
-	hasRoom := s.holder.room() > 0
-	ready := hasRoom && p.group.nextReady(s) != nil
+	ready := p.group.nextReady(s) != nil
 	if p.notify {
 		resp.hasMessage = ready || s.lost.len() > 0
 	} else {
@@ -208,8 +208,6 @@ func (p *poll) parkLocked() *emptyResponse {
 	case ix.parked >= ix.Settings.Config().PullsParkedMax || !p.rpc.Park():
 		resp.code = protocol.PollingFull
 		return resp
-	case !hasRoom:
-		p.parkedIn = &s.holder.stalled
 	case p.notify:
 		p.parkedIn = &s.inbox.notifications
 	default:

@@ -1,6 +1,8 @@
 package offsets
 
 import (
+	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -17,7 +19,12 @@ type Deps struct {
 	Committer      *Committer
 	WakePulls      func(consumequeue.Key) // makes the long polls of a queue check it again
 	FanOuts        *registrar.FanOuts
+	Backlog        *backlog.View
+	Workers        *rpc.Workers
+	Auth           *auth.Authorizer
 }
 
 // Feature lists the handlers of this package.
-var Feature = rpc.Feature[Deps]{rpc.Factory(newOffsetHandler), rpc.Factory(newQueueQueries), rpc.Factory(newResets), rpc.Factory(newCloneHandler)}
+var Feature = rpc.Feature[Deps]{
+	rpc.Factory(newOffsetHandler), rpc.Factory(newQueueQueries), rpc.Factory(newResets), rpc.Factory(newLightOffsets), rpc.Factory(newCloneHandler),
+}

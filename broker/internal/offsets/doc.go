@@ -2,15 +2,17 @@
 //
 // # What it is not
 //
-// It does not store offsets (broker/state does), track the acknowledgements of pop consumers (package pop), or redirect a pull after a reset (package pull).
+// It does not store offsets (broker/state does), compute lag (package backlog),
+// track the acknowledgements of pop consumers (package pop), or redirect a pull after a reset (package pull).
 //
 // # Flow
 //
 //   - Commits and queries arrive in handle_offset.go, and copies between consumer groups in handle_clone.go. [Committer] (offsets.go) proposes a two-way
 //     commit at once, and buffers one-way commits to propose them together.
-//   - handle_reset.go proposes resets. handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
+//   - handle_reset.go proposes resets, and handle_light.go those of lite topics and light queues.
+//   - handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
 //   - [Initial] (initial.go) records where a consumer group starts when its first heartbeat with a topic arrives.
-//   - lag.go computes the lag in one queue. [LagMonitor] (lag_monitor.go) measures all consumer groups for the metrics, and [LagHistory]
+//   - [LagMonitor] (lag_monitor.go) measures all consumer groups for the metrics, and [LagHistory]
 //     (lag_history.go) keeps up to a week of samples.
 //
 // # Invariants

@@ -1,15 +1,20 @@
 package offsets
 
 import (
+	"cmp"
+	"context"
 	"math"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -25,10 +30,11 @@ type cloneHandler struct {
 	consumers clients.Consumers
 	committer *Committer
 	gate      *rpc.Gate
+	light     *lightOffsets
 }
 
 func newCloneHandler(d *Deps) *cloneHandler {
-	return &cloneHandler{state: d.State, consumers: d.Consumers, committer: d.Committer, gate: d.Gate}
+	return &cloneHandler{state: d.State, consumers: d.Consumers, committer: d.Committer, gate: d.Gate, light: newLightOffsets(d)}
 }
 
 func (h *cloneHandler) Rules() []rpc.Rule {
@@ -47,19 +53,32 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 	if h.state.Group(q.To) == nil {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(q.To))
 	}
-	if q.Topic != "" && h.state.Topic(q.Topic) == nil {
+	if q.Topic != "" && h.state.Topic(q.Topic) == nil && !h.light.isLightQueue(q.Topic) {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(q.Topic))
 	}
+	for _, topic := range h.light.Backlog.Topics(q.From) {
+		if cmp.Or(q.Topic, topic) == topic && backlog.IsLiteGroupOf(h.state, q.To, topic) && !h.light.Backlog.ReadsLight(q.From, topic) {
+			return rpc.Refuse(rpc.ErrBadParameter, "lite group %s cannot use the offsets that %s has in the queues of topic %s", q.To, q.From, topic)
+		}
+	}
+	return h.light.inBackground(r, func(ctx context.Context, payer rpc.Payer) error {
+		committed := func(p light.Progress) (offset.Queue, error) { return p.Consumer.Offset(), nil }
+		if err := h.light.set(ctx, payer, q.To, h.light.Backlog.LightProgress(q.From, q.Topic), committed); err != nil {
+			return err
+		}
+		h.cloneQueues(r, &q, payer)
+		return nil
+	})
+}
+
+// cloneQueues copies the offsets in the queues of topics, and answers r.
+func (h *cloneHandler) cloneQueues(r *rpc.Request, q *protocol.CloneOffsetHeader, payer rpc.Payer) {
 	copies := slices.DeleteFunc(h.state.ConsumerOffsets(q.From), func(c state.OffsetCommit) bool {
 		return q.Topic != "" && c.Topic != q.Topic || h.state.Topic(c.Topic) == nil || !q.Offline && h.consumers.HasUnsubscribed(q.From, c.Topic)
 	})
 	if len(copies) == 0 {
 		r.Succeed(nil, nil)
-		return nil
-	}
-	payer, err := h.committer.log.ChargedTo(r).AdmitSeries()
-	if err != nil {
-		return err
+		return
 	}
 	done := &cloneCompletion{Responder: rpc.Responder{Request: r, Gate: h.gate}, remaining: len(copies)}
 	for _, c := range copies {
@@ -68,7 +87,6 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 			done.Done(raftlog.Outcome{Err: err})
 		}
 	}
-	return nil
 }
 
 // cloneCompletion is the shared completion of the commits of one 314. It responds after the last one: with the first failure if all failed, and with a general

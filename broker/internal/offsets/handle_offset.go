@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -56,7 +57,7 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		r.Succeed(offsetField(c.Offset), nil)
 		return nil
 	}
-	if o, ok := h.initial.Next(q.ConsumerGroup, q.Topic, q.QueueID); ok {
+	if o, ok := backlog.Next(h.initial.State, q.ConsumerGroup, q.Topic, q.QueueID); ok {
 		r.Succeed(offsetField(o), nil)
 		return nil
 	}

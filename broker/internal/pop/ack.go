@@ -3,10 +3,9 @@ package pop
 import (
 	"math/bits"
 	"slices"
-	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
-	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
@@ -18,14 +17,11 @@ import (
 // smaller requests acknowledge them.
 const batchAckMax = state.PassedMax
 
-// ackHandler serves acknowledgements and changes of the invisibility timeout.
+// ackHandler serves batch acknowledgements, and resolves the other requests on leases for package lease.
 type ackHandler struct {
 	rpc.Replicated
-	topics      *topics.Creator
-	now         func() time.Time
-	queueTable  *queueTable
-	polls       *longPolls
-	deadLetters *deadLetterWriter
+	queueTable *queueTable
+	polls      *longPolls
 }
 
 // ackTarget is the set of deliveries from one queue that an acknowledgement or a change of the invisibility timeout refers to.
@@ -69,71 +65,29 @@ func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, del
 	return target, nil
 }
 
-// parseReceipt parses a receipt and checks that it names the same queue and offset as the request header.
-func parseReceipt(text string, queueID int32, queueOffset int64) (protocol.Receipt, error) {
-	receipt, err := protocol.ParseReceipt(text)
+// resolve is the lease.Resolver for topics.
+func (a *ackHandler) resolve(_ *rpc.Request, req lease.Request) (lease.Target, error) {
+	receipt, err := req.Receipt()
 	if err != nil {
-		return receipt, rpc.Refuse(rpc.ErrNoMessage, "%s", err)
+		return lease.Target{}, err
 	}
-	if receipt.QueueID != queueID || receipt.QueueOffset != queueOffset {
-		return receipt, rpc.Refuse(rpc.ErrNoMessage, "the receipt is for offset %d of queue %d, the request for offset %d of queue %d", receipt.QueueOffset, receipt.QueueID, queueOffset, queueID)
-	}
-	return receipt, nil
-}
-
-// ack serves ACK_MESSAGE.
-func (a *ackHandler) ack(r *rpc.Request) error {
-	var header protocol.AckMessageHeader
-	if err := header.Decode(r.Ext); err != nil {
-		return err
-	}
-	receipt, err := parseReceipt(header.Receipt, header.QueueID, header.Offset)
+	target, err := a.resolveTarget(req.Group, req.Topic, receipt.Mark, req.QueueID, []state.Delivery{{Message: offset.Queue(req.Offset)}})
 	if err != nil {
-		return err
+		return lease.Target{}, err
 	}
-	delivery := state.Delivery{Message: offset.Queue(header.Offset), Fence: receipt.PopTime}
-	target, err := a.resolveTarget(header.ConsumerGroup, header.Topic, receipt.Mark, header.QueueID, []state.Delivery{delivery})
-	if err != nil {
-		return err
-	}
-	done := rpc.OutcomeFunc(func(o raftlog.Outcome) {
-		defer r.Recover()
-		switch {
-		case o.Err != nil:
-			a.Gate.RetryOrFail(r, o.Err)
-		case a.finishAck(target, o.Results[0]) != nil:
-			r.Fail(errLeaseLost)
-		default:
-			r.Succeed(nil, nil)
+	q, entries := target.queue, target.laneEntries
+	return lease.Target{Queue: lease.InTopic(q.GroupQueue, q.key.Topic), Receipt: receipt, Applied: func(settled bool) {
+		if settled {
+			a.polls.onSettled(q.GroupQueue, entries)
+		} else {
+			a.polls.wakeQueue(q.GroupQueue)
 		}
-	})
-	if header.DeadLetter {
-		return a.ackAsDeadLetter(r, header.ConsumerGroup, target, done)
-	}
-	return a.ChargedTo(r).ProposeReserved(state.AppendSettleMessages(nil, target.queue.GroupQueue, target.deliveries, false), 1, done)
+	}}, nil
 }
 
-// errLeaseLost is the response to an acknowledgement that arrives after the message has been popped again.
-var errLeaseLost = rpc.Refuse(rpc.ErrNoMessage, "the lease has ended, and somebody else has taken the message since")
-
-// ackAsDeadLetter moves a message to the dead-letter queue at its consumer's request. If the dead-letter topic is missing, it is created first and the
-// request is served again.
-func (a *ackHandler) ackAsDeadLetter(r *rpc.Request, group string, target ackTarget, done raftlog.Completion) error {
-	g := a.State.Group(group)
-	if g == nil {
-		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(group))
-	}
-	status, lease := a.State.Standing(target.queue.GroupQueue, target.deliveries[0].Message)
-	if status == state.Done {
-		r.Succeed(nil, nil)
-		return nil
-	}
-	dlq := a.State.Topic(message.DLQTopic(group))
-	if dlq == nil {
-		return a.topics.CreateFor(r, []state.Topic{topics.DeadLetter(group)}, nil)
-	}
-	lease.Message, lease.Fence = target.deliveries[0].Message, target.deliveries[0].Fence
-	return a.deadLetters.move(a.ChargedTo(r), a.State.NonBlocking(), dlq, leasedMessage{target.queue.GroupQueue, target.queue.key, lease}, done)
+// Settled implements lease.Scanner.
+func (h *handler) Settled(q state.GroupQueue, l state.Lease) {
+	h.polls.onSettled(q, []candidate{{offset: l.Message, lane: l.Lane}})
 }
 
 // onSettled removes settled messages from the queue's lane index and wakes its long polls, because the next messages of those lanes can now be popped.
@@ -227,55 +181,4 @@ func deliveriesOf(ack *protocol.BatchAck) (all []state.Delivery) {
 		}
 	}
 	return all
-}
-
-// popTimeStepMax bounds how far (ms) a client may advance the popTime of a receipt in one change.
-const popTimeStepMax = 10_000
-
-// changeInvisibleTime serves CHANGE_MESSAGE_INVISIBLETIME. Unless the request only renews the lease, the lease gets a new fence, which invalidates the
-// old receipt.
-func (a *ackHandler) changeInvisibleTime(r *rpc.Request) error {
-	var header protocol.ChangeInvisibleTimeHeader
-	if err := header.Decode(r.Ext); err != nil {
-		return err
-	}
-	if header.InvisibleTime < 0 || header.InvisibleTime > InvisibleMillisMax {
-		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, 0 to %d are possible", header.InvisibleTime, InvisibleMillisMax)
-	}
-	receipt, err := parseReceipt(header.Receipt, header.QueueID, header.Offset)
-	if err != nil {
-		return err
-	}
-	target, err := a.resolveTarget(header.ConsumerGroup, header.Topic, receipt.Mark, header.QueueID, []state.Delivery{{Message: offset.Queue(header.Offset), Fence: receipt.PopTime}})
-	if err != nil {
-		return err
-	}
-	change := state.LeaseChange{GroupQueue: target.queue.GroupQueue, Lease: leaseDuration(header.InvisibleTime), Uncounted: header.Suspend, Messages: target.deliveries}
-	next := protocol.ChangeInvisibleTimeResponseHeader{PopTime: receipt.PopTime, InvisibleTime: header.InvisibleTime, ReviveQueue: receipt.ReviveQueue}
-	var commands []byte
-	count := 1
-	switch {
-	case header.Renew:
-	case header.NextPopTime == 0:
-		change.Fence = max(a.now().UnixMilli(), receipt.PopTime+1)
-		next.PopTime = change.Fence
-	case header.NextPopTime <= receipt.PopTime || header.NextPopTime-receipt.PopTime > popTimeStepMax:
-		return rpc.Refuse(rpc.ErrBadParameter, "nextPopTime is %d, it must be 1 to %d ms after the receipt's %d", header.NextPopTime, popTimeStepMax, receipt.PopTime)
-	default: // if an earlier attempt was applied, the lease already has the new fence, and repeated takes effect instead of change
-		change.Fence, next.PopTime = header.NextPopTime, header.NextPopTime
-		repeated := state.LeaseChange{GroupQueue: change.GroupQueue, Lease: change.Lease, Messages: []state.Delivery{{Message: offset.Queue(header.Offset), Fence: change.Fence}}}
-		commands, count = state.AppendChangeLeases(nil, &repeated), 2
-	}
-	return a.ChargedTo(r).ProposeReserved(state.AppendChangeLeases(commands, &change), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
-		defer r.Recover()
-		switch {
-		case o.Err != nil:
-			a.Gate.RetryOrFail(r, o.Err)
-		case o.Results[0].Code != state.OK && o.Results[count-1].Code != state.OK:
-			r.Fail(rpc.Refuse(rpc.ErrNoMessage, "the message is done, or somebody else has taken it since"))
-		default:
-			a.polls.wakeQueue(target.queue.GroupQueue)
-			r.Succeed(next.AppendFields(nil), nil)
-		}
-	}))
 }

@@ -1,18 +1,14 @@
 package pop
 
 import (
-	"net/netip"
 	"time"
-
-	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
-	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/quota"
-	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/stats"
@@ -24,18 +20,15 @@ type Deps struct {
 	rpc.Replicated
 	Config         *settings.Config // the configuration at startup
 	Settings       *settings.Settings
-	Self           *replica.Member
-	Host           func() netip.AddrPort // the advertised address, as message ids carry it
-	Now            func() time.Time      // the wall clock
+	Now            func() time.Time // the wall clock
 	GroupClock     *clock.Group
 	Auth           *auth.Authorizer
 	Consumers      clients.Consumers
 	Topics         *topics.Creator
-	Writer         *ingest.Writer
+	Leases         *lease.Manager
 	InitialOffsets *offsets.Initial
 	Metrics        *stats.Metrics
 	Quotas         *quota.Limiter
-	Logger         hclog.Logger
 }
 
 // Feature lists the handlers of this package.

@@ -16,8 +16,8 @@
 // A pop is validated (handle_pop.go), and its consumer group is given offsets if it has none (initial_offsets.go). A scan (scan.go) then reserves
 // (queue.go) and reads messages; ordered queues and retry topics are scanned by lane (lanes.go, lanes_scan.go, retry_topic.go). The leases are
 // proposed, and the response follows when they are applied (response.go). A pop that finds nothing is parked (long_polls.go) until a message is
-// appended, settled or released, or a lease expires. A lease ends with an acknowledgement (ack.go) or, after the last retry, as a dead letter
-// (dead_letters.go). Leased messages hold back retention (retention.go). Peeks and notifications scan without leasing (peek.go).
+// appended, settled or released, or a lease expires. Package lease ends and changes leases, with the help of ack.go.
+// Peeks and notifications scan without leasing (peek.go).
 // A pop that is over quota waits in package quota before it scans (quota.go). Archived messages are fetched in the background (archive.go).
 // The queues of a priority topic are scanned from the highest to the lowest (priority.go).
 //
@@ -25,7 +25,7 @@
 //
 //  1. A popped message is sent only after its lease has been applied. It stays reserved until then, so two pops never select the same message.
 //  2. An ordered pop gets no message while an earlier message of the same message group is leased to another pop.
-//  3. Retention removes no leased message; if it cannot wait any longer, the message becomes a dead letter first.
+//  3. No message is popped while retention removes it.
 //  4. Reservations, lane indexes and wait queues last for one term as leader. The next leader needs only the replicated state.
 //  5. A message that the object store fails to deliver is neither leased nor skipped, so it keeps its place and its delivery attempts.
 //

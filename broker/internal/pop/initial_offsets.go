@@ -1,6 +1,7 @@
 package pop
 
 import (
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -88,7 +89,7 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 
 // initialOffset returns where a consumer group starts in a queue in which it has no offset.
 func (h *handler) initialOffset(req *request, q *queue, bounds offset.Range) (offset.Queue, error) {
-	recorded, ok := h.initialOffsets.Next(q.Group, q.Topic, q.Queue)
+	recorded, ok := backlog.Next(h.State, q.Group, q.Topic, q.Queue)
 	switch {
 	case ok:
 		return recorded, nil

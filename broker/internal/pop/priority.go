@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -70,7 +71,7 @@ func (b *batch) levelOf(q *queue) int32 {
 	return q.Queue
 }
 
-// rankRetryQueue gives a queue of the retry topic the level of the most urgent among its next messagesMax messages for b's topic. The queue mixes priorities
+// rankRetryQueue gives a queue of the retry topic the level of the most urgent among its next lease.MessagesMax messages for b's topic. The queue mixes priorities
 // and is read in order, so an urgent message lends its priority to those before it. If the messages cannot be read, the queue gets the highest level: its
 // scan then meets the same error, and fetches or reports.
 func (b *batch) rankRetryQueue(h *handler, q *queue) {
@@ -80,7 +81,7 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 	}
 	h.scanner.indexAhead(b, q, end)
 	probe := *b
-	probe.remaining = messagesMax
+	probe.remaining = lease.MessagesMax
 	candidates, err := h.scanner.reserveFromRetryTopic(&probe, q, end)
 	highest := topicattr.LowestPriority
 	for i := 0; i < len(candidates) && err == nil; i++ {
@@ -109,7 +110,7 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 func (sc *scanner) indexAhead(b *batch, q *queue, end offset.Queue) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(sc.lanesOf(q).byLane[b.retryLane]) < 2*messagesMax { // the lane may still hold the messages of the last pop
+	if len(sc.lanesOf(q).byLane[b.retryLane]) < 2*lease.MessagesMax { // the lane may still hold the messages of the last pop
 		_, _ = sc.lookAhead(q, end, originLane)
 	}
 }

@@ -1,11 +1,12 @@
 package pop
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
-	"github.com/raftmq/raftmq/broker/internal/users"
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -26,8 +27,6 @@ type queue struct {
 	state.GroupQueue
 	key         consumequeue.Key
 	receiptMark string // marks the topic as the original or the retry topic in receipts
-
-	consumer atomic.Pointer[users.Account] // who last popped from the queue, and pays for its dead letters
 
 	lookAheadLock wait.Lock // serializes scanner.lookAhead; acquired before mu
 
@@ -85,16 +84,6 @@ func (h *handler) queuesToScan(req *request) []*queue {
 // undoRotation takes back the step of a queuesToScan whose queues are not scanned. If every pop took two steps, half of an even number of queues would never come first.
 func (wq *waitQueue) undoRotation() { wq.nextQueue.Add(^uint32(0)) }
 
-// consumerOf returns the user who last popped from a queue in this term, or "".
-func (qt *queueTable) consumerOf(name state.GroupQueue) string {
-	qt.mu.Lock()
-	defer qt.mu.Unlock()
-	if q := qt.queues[name]; q != nil {
-		return q.consumer.Load().UserName()
-	}
-	return ""
-}
-
 func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, mark string) *queue {
 	name := state.GroupQueue{Group: group, Topic: t.Name, Queue: queueID}
 	qt.mu.Lock()
@@ -129,6 +118,27 @@ func (q *queue) reserve(s *state.State, from, end offset.Queue, limit int) offse
 	}
 	return offset.Range{}
 }
+
+// Exclude implements lease.Scanner. A pop reserves a message before it loads removingBefore, and its lease is applied
+// before the reservation ends. So the pop sees this store, or this check sees its reservation, or the caller its lease.
+func (h *handler) Exclude(end offset.Physical) bool {
+	if h.scanner.removingBefore.Store(int64(end)); end == 0 {
+		return true
+	}
+	h.queueTable.mu.Lock()
+	queues := slices.Collect(maps.Values(h.queueTable.queues))
+	h.queueTable.mu.Unlock()
+	return !slices.ContainsFunc(queues, func(q *queue) bool {
+		at, ok := q.firstReserved()
+		if !ok {
+			return false
+		}
+		position, err := lease.PositionOf(h.State, q.key, at)
+		return err != nil || position < end
+	})
+}
+
+func isExhausted(g *state.Group, l *state.Lease) bool { return lease.IsExhausted(g, l.Deliveries) }
 
 // firstReserved returns the lowest reserved offset, if there is one.
 func (q *queue) firstReserved() (first offset.Queue, ok bool) {

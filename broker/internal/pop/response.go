@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
@@ -24,9 +25,9 @@ func (h *handler) proposeLeases(b *batch) error {
 		}
 	}
 	for _, part := range b.parts {
-		part.queue.consumer.Store(b.rpc.Account)
+		h.leases.NoteConsumer(b.rpc, b.group, part.queue.key.Topic)
 		part.Fence = fence
-		part.Lease = leaseDuration(b.header.InvisibleTime)
+		part.Lease = lease.Duration(b.header.InvisibleTime)
 		commands = state.AppendTakeMessages(commands, &part.Take)
 	}
 	err := h.ChargedTo(b.rpc).ProposeReserved(commands, len(b.parts), &leaseCompletion{h, b, fence})
@@ -34,15 +35,6 @@ func (h *handler) proposeLeases(b *batch) error {
 		h.releaseParts(b.parts)
 	}
 	return err
-}
-
-// leaseDuration converts an invisibility timeout in milliseconds to the duration of a lease. Group time has a resolution of one millisecond, so the
-// lease is one millisecond longer to make sure that it never expires early.
-func leaseDuration(invisible int64) time.Duration {
-	if invisible == 0 {
-		return 0
-	}
-	return time.Duration(invisible+1) * time.Millisecond
 }
 
 // leaseCompletion responds to a pop when the proposal of its leases has ended.

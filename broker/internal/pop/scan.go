@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -18,8 +19,6 @@ import (
 )
 
 const (
-	// responseBytesMax limits the total size of the messages in one response, unless the first message alone is larger. Pulls have the same limit.
-	responseBytesMax = 256 << 10
 	// unitsPerRead is how many ConsumeQueue units are read at once.
 	unitsPerRead = 128
 	// scanTimeSlice is how long one scan may run before it yields to other requests.
@@ -50,7 +49,7 @@ type batch struct {
 	now                int64  // group time, ms
 	retryLane          uint32 // the lane of the requested topic in the consumer group's retry topic
 	remaining          int    // how many more messages the request accepts
-	bodyFull           bool   // the next message would exceed responseBytesMax
+	bodyFull           bool   // the next message would exceed lease.ResponseBytesMax
 	incomplete         bool   // the scan ended early, so another one may find more
 	peek               bool   // the messages are only read, not leased
 	blockedByRetention bool   // retention is removing messages that the scan selected
@@ -434,9 +433,9 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 			return !rejected[len(rejected)-1]
 		}
 	} else {
-		b.body = slices.Grow(b.body, min(sizeOf(run), responseBytesMax)) // growing by append would copy the messages several times
+		b.body = slices.Grow(b.body, min(sizeOf(run), lease.ResponseBytesMax)) // growing by append would copy the messages several times
 	}
-	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(responseBytesMax), accept)
+	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(lease.ResponseBytesMax), accept)
 	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
 	for i := range n {
 		at := first + offset.Queue(i)

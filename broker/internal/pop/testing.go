@@ -1,9 +1,6 @@
 package pop
 
 import (
-	"time"
-
-	"github.com/raftmq/raftmq/broker/internal/retention"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 )
@@ -30,14 +27,3 @@ func (t Probe) AttemptCount(q state.GroupQueue) int {
 
 // FillLookAhead pretends that the look-ahead of an ordered queue has reached its limit.
 func (t Probe) FillLookAhead(q state.GroupQueue) { t.p.queueTable.queues[q].lanes.size = lookAheadMax }
-
-// ShortenHold pretends that popped messages have held up retention for so long that only left remains.
-func (t Probe) ShortenHold(left time.Duration) {
-	h := t.p.retentionHold
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.overdueSince = h.overdueSince.Add(left - retentionHoldMax)
-}
-
-// Evicter returns the handler as a retention.Evicter.
-func (t Probe) Evicter() retention.Evicter { return t.p }

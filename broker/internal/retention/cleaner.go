@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/backlog"
-	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
@@ -74,7 +73,6 @@ type Deps struct {
 	State      *state.State
 	Settings   *settings.Settings
 	Backlog    *backlog.View
-	Consumers  clients.Consumers
 	Events     *events.Recorder
 	Headroom   *ingest.Headroom
 	Now        func() time.Time
@@ -93,8 +91,9 @@ func New(d Deps) *Cleaner {
 		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, settings: d.Settings, backlog: d.Backlog, holds: all, pending: d.Pending,
 		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
 		headroom: d.Headroom, proposer: d.Node,
-		losses: newLossReporter(d.State, d.Consumers, d.Events), logger: d.Logger, compactor: d.Compactor,
-		expirer: &expirer{backlog: d.Backlog,
+		logger: d.Logger, compactor: d.Compactor,
+		losses: &lossReporter{state: d.State, backlog: d.Backlog, events: d.Events},
+		expirer: &expirer{backlog: d.Backlog, roundsDone: wait.NewBell(),
 			state: d.State, settings: d.Settings, proposer: d.Node, groupTime: d.GroupClock.Now, wall: d.Now, holds: all, compactor: d.Compactor, logger: d.Logger},
 	}
 }
@@ -129,6 +128,10 @@ func (t *Cleaner) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-t.expirer.roundsDone: // at once, before consumers and the sweep of light queues pass over what is gone
+			if t.expirer.expired.Swap(false) {
+				t.losses.report()
+			}
 		case <-tick.C:
 			removed := false
 			if time.Since(lastTick) < voterSilence {

@@ -47,6 +47,7 @@ type expirer struct {
 	backlog   *backlog.View
 	logger    hclog.Logger
 
+	roundsDone wait.Bell
 	expired    atomic.Bool // messages have expired since the Cleaner last looked for losses
 	needsSpace atomic.Bool // the disk has been short of space for shortageTime
 
@@ -115,6 +116,7 @@ func (e *expirer) run(ctx context.Context) {
 				nextRound[c] = now + e.serve(ctx, c, topics, now, open).Milliseconds()
 			}
 		}
+		e.roundsDone.Ring()
 	}
 }
 
@@ -175,13 +177,14 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 	}
 	due, findErr := backlog.FindOld(ctx, e.state, e.state.Blocking(ctx), e.queuesOf(topics), cutoff)
 	findErr = errors.Join(findErr, e.compactExpiring(ctx, due)) // after a failure, Apply stops those queues at their horizons
+	stopped := e.stopAtLightLeases(due)
 	proposed, err := e.propose(ctx, state.AppendExpireQueues, c, due)
 	if err != nil {
 		return err
 	}
 	var held []consumequeue.Key
 	for _, one := range proposed {
-		if e.state.FirstOrdinal(one.Queue) < one.First {
+		if stopped[one.Queue] || e.state.FirstOrdinal(one.Queue) < one.First {
 			held = append(held, one.Queue)
 		}
 	}
@@ -194,6 +197,21 @@ func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cut
 		e.holds.evictLeases(ctx, below)
 	}
 	return errors.Join(findErr, err)
+}
+
+// stopAtLightLeases keeps the messages that are leased through light queues out of due, as Apply does for other leases.
+// It returns the queues that have one.
+func (e *expirer) stopAtLightLeases(due []state.Expiry) map[consumequeue.Key]bool {
+	if !slices.ContainsFunc(due, func(one state.Expiry) bool { return e.state.Light().Count(one.Queue.Topic) > 0 }) {
+		return nil
+	}
+	leased, stopped := e.backlog.FirstLightLeased(), map[consumequeue.Key]bool{}
+	for i, one := range due {
+		if at, ok := leased[one.Queue]; ok && at-e.state.Origin(one.Queue) < one.First {
+			due[i].First, stopped[one.Queue] = at-e.state.Origin(one.Queue), true
+		}
+	}
+	return stopped
 }
 
 // queuesOf returns the queues of the topics that have messages, hidden or not.

@@ -120,6 +120,13 @@ func decodeConsumer(group string, b []byte, h *header) (c Consumer, ok bool) {
 	return c, r.done()
 }
 
+// hasLeases reports whether an encoded consumer has more than its next offset.
+func hasLeases(b []byte) bool {
+	r := reader{src: b}
+	r.offset()
+	return len(r.src) > 0
+}
+
 func isConsumer(key, value []byte) bool {
 	_, ok := decodeConsumer("", value, &header{})
 	return ok && len(key) > idBytes && len(key) <= idBytes+NameBytesMax

@@ -2,6 +2,7 @@ package light
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -85,6 +86,26 @@ func (v View) References(dst []Reference, name string, from offset.Queue, count 
 	return dst, v.t.describe(name, &h, exists)
 }
 
+// Walk yields the references of a light queue in [from, end) with their offsets. No lock is held while the loop's body
+// runs.
+func (v View) Walk(name string, from, end offset.Queue) iter.Seq2[offset.Queue, Reference] {
+	return func(yield func(offset.Queue, Reference) bool) {
+		var buffer [4 * runLength]Reference
+		for at := from; at < end; {
+			page, q := v.References(buffer[:0], name, at, int(min(end-at, offset.Queue(len(buffer)))))
+			if at = max(at, q.First); len(page) == 0 {
+				return
+			}
+			for _, ref := range page {
+				if at >= end || !yield(at, ref) {
+					return
+				}
+				at++
+			}
+		}
+	}
+}
+
 // Filter selects light queues. The zero value selects all.
 type Filter struct {
 	Parent uint32 // topic id; 0 is any
@@ -114,6 +135,51 @@ func (v View) Progress(f Filter, group string, unreadOnly bool) iter.Seq[Progres
 		}
 		return Progress{h.describe(string(name)), c, started}, true
 	})
+}
+
+// ConsumerFilter selects consumers. The zero value selects all.
+type ConsumerFilter struct {
+	Groups map[string]bool // nil is any
+	Leased bool            // only those that have a lease
+}
+
+// AllConsumers yields the consumers of all light queues that f selects, and passes over the others without decoding
+// them. No lock is held while the loop's body runs.
+func (v View) AllConsumers(f ConsumerFilter) iter.Seq[Progress] {
+	return func(yield func(Progress) bool) {
+		var batch []Progress
+		for from := idKey(nil, 0); from != nil; {
+			batch, from = v.t.selectConsumers(batch[:0], f, from)
+			for _, p := range batch {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// selectConsumers examines scanBatch consumers from a key on. next is nil after the last one.
+func (t *Table) selectConsumers(dst []Progress, f ConsumerFilter, from []byte) (_ []Progress, next []byte) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	examined := 0
+	t.consumers.ascend(from, func(key, value []byte) bool {
+		if examined++; examined > scanBatch {
+			next = bytes.Clone(key)
+			return false
+		}
+		if f.Leased && !hasLeases(value) || f.Groups != nil && !f.Groups[string(key[idBytes:])] {
+			return true
+		}
+		id := binary.BigEndian.Uint32(key)
+		if h, _ := t.header(id); !t.isOrphan(&h) {
+			c, _ := decodeConsumer(string(key[idBytes:]), value, &h)
+			dst = append(dst, Progress{h.describe(string(t.names.get(id))), c, true})
+		}
+		return true
+	})
+	return dst, next
 }
 
 func scan[T any](t *Table, f Filter, pick func(name []byte, id uint32, h *header) (T, bool)) iter.Seq[T] {

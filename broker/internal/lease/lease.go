@@ -1,0 +1,89 @@
+package lease
+
+import (
+	"net/netip"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/replica"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+const (
+	// MessagesMax is the most messages that one pop may ask for.
+	MessagesMax = 32
+	// ResponseBytesMax limits the size of the messages in one response, unless the first alone is larger.
+	ResponseBytesMax = 256 << 10
+	// PollTimeMax ends a longer long poll with an empty response, after which the client polls again.
+	PollTimeMax = time.Minute
+	// InvisibleMillisMax is the longest invisibility timeout.
+	InvisibleMillisMax = int64(30 * 24 * time.Hour / time.Millisecond)
+)
+
+// Manager ends and changes the leases of a member's broker group. It is a leader task and a retention.Hold.
+type Manager struct {
+	rpc.Replicated
+	Self      *replica.Member
+	Host      func() netip.AddrPort // the advertised address, as message ids carry it
+	Now       func() time.Time      // the wall clock
+	GroupTime func() int64          // ms
+	Topics    *topics.Creator
+	Writer    *ingest.Writer
+	Backlog   *backlog.View
+	Events    *events.Recorder
+	Logger    hclog.Logger
+	Scanner   Scanner // set by package pop
+
+	consumers sync.Map // by stats.GroupTopic, the name of the user who last popped
+	hold      holdTimer
+}
+
+// Scanner is what the leader keeps in memory about the pops from topics. The pops from light queues need none, because
+// they follow the changes of the state.
+type Scanner interface {
+	// Settled reports that the leader has ended a lease.
+	Settled(q state.GroupQueue, l state.Lease)
+	// Exclude keeps new pops from the log before end, or from nothing if end is 0. It reports whether no pop in
+	// progress reads there.
+	Exclude(end offset.Physical) bool
+}
+
+// PollTime returns how long a request asks to wait for a message, at most PollTimeMax.
+func PollTime(ext protocol.Fields) time.Duration {
+	text, _ := ext.Get("pollTime")
+	ms, _ := strconv.ParseInt(text, 10, 32) // the handler refuses a value that is not a number
+	return min(max(time.Duration(ms)*time.Millisecond, 0), PollTimeMax)
+}
+
+// CheckInvisibleTime refuses an invisibility timeout below least or above InvisibleMillisMax.
+func CheckInvisibleTime(millis, least int64) error {
+	if millis < least || millis > InvisibleMillisMax {
+		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, %d to %d are possible", millis, least, InvisibleMillisMax)
+	}
+	return nil
+}
+
+// Duration converts an invisibility timeout. Group time has a resolution of one millisecond, so a lease that is one
+// longer never expires early.
+func Duration(invisibleMillis int64) time.Duration {
+	if invisibleMillis == 0 {
+		return 0
+	}
+	return time.Duration(invisibleMillis+1) * time.Millisecond
+}
+
+// IsExhausted reports whether a message must not be delivered again once its lease has expired. g is nil for a consumer
+// group that was never created, which has no limit. In a topic the count of deliveries stops at 65535.
+func IsExhausted(g *state.Group, deliveries int) bool { return g != nil && deliveries > retryLimit(g) }
+
+func retryLimit(g *state.Group) int { return int(max(g.RetryMaxTimes, 0)) }
