@@ -85,3 +85,31 @@ func TestALetterThatCannotBeSentHoldsUpNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyIsRecognizedAfterARestore(t *testing.T) {
+	const restored = 1<<50 + 5
+	for _, tt := range []struct {
+		name       string
+		offset     int64
+		mark, body string
+		stored     int64
+		want       bool
+	}{
+		{"its mark", 5, "G/b/0/5", "x", 9, true},
+		{"its mark before a restore", restored, "G/b/0/5", "x", 11, true},
+		{"before the second restore", restored + 1<<24, fmt.Sprint("G/b/0/", int64(restored)), "x", 11, true},
+		{"a later letter with the same id", 5 + renumberUnit, "G/b/0/5", "x", 11, false},
+		{"its neighbour", restored, "G/b/0/4", "x", 11, false},
+		{"the copy that then became this letter", restored, "G/b/0/5", "x", 9, false},
+		{"another body", restored, "G/b/0/5", "y", 11, false},
+		{"another consumer group", restored, "H/b/0/5", "x", 11, false},
+		{"no mark", 0, "", "x", 11, false},
+	} {
+		s := Resender{Reader: Reader{Group: "G"}}
+		f := &Found{Letter{Broker: "b", Offset: tt.offset, Died: time.UnixMilli(10)}, &message.Message{Body: []byte("x")}}
+		c := &message.Message{Body: []byte(tt.body), StoreTimestamp: tt.stored, Properties: message.SetProperty("", propertyDeadLetter, tt.mark)}
+		if s.isCopyOf(f, c) != tt.want {
+			t.Errorf("%s: want %v", tt.name, tt.want)
+		}
+	}
+}

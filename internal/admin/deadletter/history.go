@@ -1,14 +1,12 @@
 package deadletter
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -34,9 +32,9 @@ func (h *History) List(ctx context.Context, all []Found) []Listed {
 		l := &listed[i]
 		l.Letter = all[i].Letter
 		g.Go(func() error {
-			h.search(ctx, l, "group", message.RetryTopic(h.Reader.Group))
+			h.search(ctx, &all[i], l, "group", message.RetryTopic(h.Reader.Group))
 			if l.Topic != "" {
-				h.search(ctx, l, "topic", l.Topic)
+				h.search(ctx, &all[i], l, "topic", l.Topic)
 			}
 			return nil
 		})
@@ -45,14 +43,13 @@ func (h *History) List(ctx context.Context, all []Found) []Listed {
 	return listed
 }
 
-func (h *History) search(ctx context.Context, l *Listed, place, topic string) {
+func (h *History) search(ctx context.Context, f *Found, l *Listed, place, topic string) {
 	if _, failed := h.failed.Load(topic); failed {
 		l.ResentUnknown = true
 		return
 	}
 	s := Resender{Reader: h.Reader}
-	mark := s.mark(&l.Letter)
-	sent, err := s.wasSent(ctx, &client.Message{Topic: topic, UniqueID: cmp.Or(l.ID, mark), Properties: map[string]string{propertyDeadLetter: mark}})
+	sent, err := s.wasSent(ctx, topic, f)
 	switch {
 	case sent:
 		l.Resent = append(l.Resent, place)

@@ -1,11 +1,15 @@
 package deadletter
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,7 +70,7 @@ func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
 	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
 	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
 	err := s.Reader.Read(ctx, func(all []Found) error {
-		return s.together(slices.DeleteFunc(all, cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
+		return s.together(slices.DeleteFunc(all, s.cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
 	})
 	if err == nil && s.unfit.count > 0 && !s.Dry {
 		err = fmt.Errorf("%d cannot be sent, the first: %w", s.unfit.count, s.unfit.first)
@@ -142,7 +146,7 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 		return false, err
 	}
 	if !s.Again {
-		was, err := s.wasSent(ctx, m)
+		was, err := s.wasSent(ctx, m.Topic, f)
 		if err != nil || was {
 			if was {
 				s.before.Add(1)
@@ -244,13 +248,25 @@ func (s *Resender) message(f *Found) (*client.Message, error) {
 // copiesMax is how many messages with the id of a dead letter are looked at.
 const copiesMax = 64
 
-// wasSent looks for m, with its mark, where it would go. Whoever retries it keeps the mark.
-func (s *Resender) wasSent(ctx context.Context, m *client.Message) (bool, error) {
-	copies, err := s.withID(ctx, m.Topic, m.UniqueID)
-	return slices.ContainsFunc(copies, func(c *message.Message) bool {
-		mark, _ := message.Property(c.Properties, propertyDeadLetter)
-		return mark == m.Properties[propertyDeadLetter]
-	}), err
+// wasSent looks for a copy of a dead letter in a topic.
+func (s *Resender) wasSent(ctx context.Context, topic string, f *Found) (bool, error) {
+	copies, err := s.withID(ctx, topic, cmp.Or(f.ID, s.mark(&f.Letter)))
+	return slices.ContainsFunc(copies, func(c *message.Message) bool { return s.isCopyOf(f, c) }), err
+}
+
+// A restore or a recovery raises the offsets of a queue to the clock in microseconds, so by more than renumberMin, and
+// by a multiple of renumberUnit (renumberQueues in docs/format/state.md).
+const renumberUnit, renumberMin = 256, 1 << 16
+
+// isCopyOf reports whether c, which has the id of a dead letter, has its mark, or the one that it had before a restore.
+// Whoever retries a copy keeps the mark.
+func (s *Resender) isCopyOf(f *Found, c *message.Message) bool {
+	mark, _ := message.Property(c.Properties, propertyDeadLetter)
+	then := f.Letter
+	then.Offset, _ = strconv.ParseInt(mark[strings.LastIndexByte(mark, '/')+1:], 10, 64)
+	shift := f.Offset - then.Offset
+	renumbered := shift > renumberMin && shift%renumberUnit == 0 && c.StoreTimestamp >= f.Died.UnixMilli() && bytes.Equal(c.Body, f.Message.Body)
+	return mark == s.mark(&then) && (shift == 0 || renumbered)
 }
 
 // withID returns the messages of a topic that have a unique id, the newest first.
@@ -325,4 +341,6 @@ func (s *Resender) arrived(ctx context.Context, r client.SendResult) error {
 }
 
 // cameBack reports whether a dead letter is what a broker made of one that was sent again, without a consumer: the first is still there.
-func cameBack(f Found) bool { return f.Attempts == 0 && f.Properties[propertyDeadLetter] != "" }
+func (s *Resender) cameBack(f Found) bool {
+	return f.Attempts == 0 && strings.HasPrefix(f.Properties[propertyDeadLetter], s.Reader.Group+"/")
+}
