@@ -124,8 +124,12 @@ func TestWhereUnsupportedPropertiesAreData(t *testing.T) {
 	const priority = "_SYS_MSG_PRIORITY_\x013\x02"
 	const all = priority + "__LITE_TOPIC\x01a\x02INNER_MULTI_DISPATCH\x01%LMQ%a\x02TIMER_DEL_UNIQKEY\x01A\x02"
 	one(t, nil, func(t *testing.T, g *testGroup) {
-		g.send(0, "T", 0, all+"MIGRATED_FROM\x01T@a@0@0\x02", "x", protocol.Success)
-		g.send(0, "T", 0, all+"DEAD_LETTER\x01a\x02", "x", protocol.Success)
+		for producer, mark := range map[string]string{"raftmq_migrate": "MIGRATED_FROM\x01T@a@0@0\x02", "raftmq-dlq": "DEAD_LETTER\x01G/a/0/0\x02"} {
+			g.send(0, "T", 0, all+mark, "x", protocol.MessageIllegal)
+			if resp := g.call(0, protocol.CodeSendMessageV2, sendFields("T", 0, all+mark, "a", producer), []byte("x")); resp.Code != protocol.Success {
+				t.Errorf("a copy by %s is answered %d %q", producer, resp.Code, resp.Remark)
+			}
+		}
 		g.send(0, message.RetryTopic("G"), 0, all, "x", protocol.Success)
 		g.send(0, "T", 0, priority+"__SHARDINGKEY\x01a\x02", "x", protocol.Success)
 		for _, properties := range []string{priority, "TIMER_DEL_UNIQKEY\x01A\x02"} {

@@ -29,6 +29,7 @@ type Request struct {
 
 	answered atomic.Bool
 	parked   bool
+	counter  *atomic.Int64 // see CountIn
 	size     int64
 	room     *fieldRoom // nil while it is packed
 	packed   string     // Ext, then
@@ -56,7 +57,7 @@ func (r *Request) Recycle() {
 		putLarge(r.body)
 		r.body = nil
 	}
-	r.Command, r.Conn, r.size, r.parked = Command{}, nil, 0, false
+	r.Command, r.Conn, r.size, r.parked, r.counter = Command{}, nil, 0, false, nil
 	if r.room != nil {
 		*r.room = fieldRoom{}
 	}
@@ -84,6 +85,7 @@ func (r *Request) Reply(resp *Command) {
 	if !r.answered.CompareAndSwap(false, true) {
 		return
 	}
+	r.uncount()
 	if !r.IsOneway() {
 		r.Conn.writer.respond(r, *resp)
 	}
@@ -98,6 +100,7 @@ func (r *Request) ReplyCode(code int32, remark string) {
 // Discard ends the request without a reply, where RocketMQ sends none. The peer runs into its timeout.
 func (r *Request) Discard() {
 	if r.answered.CompareAndSwap(false, true) {
+		r.uncount()
 		r.Conn.flow.release(r.size, r.parked)
 	}
 }
@@ -118,6 +121,21 @@ func (r *Request) Park() bool {
 	r.parked = true
 	c.flow.leave()
 	return true
+}
+
+// CountIn adds 1 to counter until the request ends. Only the first call has an effect. Like Park, it is for the one
+// who may answer the request.
+func (r *Request) CountIn(counter *atomic.Int64) {
+	if r.counter == nil && !r.Answered() {
+		r.counter = counter
+		counter.Add(1)
+	}
+}
+
+func (r *Request) uncount() {
+	if r.counter != nil {
+		r.counter.Add(-1)
+	}
 }
 
 // Answered reports whether Reply or Discard was called.

@@ -86,14 +86,20 @@ func TestDeadLettersAreStoredResentAndPurgedOnAFullDisk(t *testing.T) {
 	simulate(t, oneGroup, func(c *cluster) {
 		c.start(8, 8, 8)
 		g := c.Groups[0]
+		group := consumers
 		toRetryTopic := func(producerGroup string, reconsumed int32) error {
-			h := protocol.SendMessageHeader{ProducerGroup: producerGroup, Topic: message.RetryTopic(consumers), ReconsumeTimes: reconsumed, MaxReconsumeTimes: 16}
+			h := protocol.SendMessageHeader{ProducerGroup: producerGroup, Topic: message.RetryTopic(group), ReconsumeTimes: reconsumed, MaxReconsumeTimes: 16}
+			h.Properties = message.SetProperty("", message.PropertyDeadLetter, group+"/b/0/0")
 			_, err := c.Client.Invoke(c.Ctx, g.Leader().Address, protocol.CodeSendMessage, &h, make([]byte, bodyBytes))
 			return err
 		}
 		c.fill(0)
 		c.Must(toRetryTopic("CLIENT_INNER_PRODUCER", 17))
 		c.Must(toRetryTopic(letter.ProducerGroup, 0))
+		if group = "bystander"; toRetryTopic("CLIENT_INNER_PRODUCER", 17) == nil {
+			c.T.Error("the dead letter of a consumer group that holds no log has used the reserve")
+		}
+		group = consumers
 		for toRetryTopic("CLIENT_INNER_PRODUCER", 17) == nil { // they leave room for all that follows
 		}
 		if count, err := deadletter.Purge(c.Ctx, c.Client, consumers, false); count == 0 || err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	lightstate "github.com/raftmq/raftmq/broker/state/light"
+	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -81,7 +82,6 @@ func TestRefusedSendsToLightQueuesStoreNothing(t *testing.T) {
 		c.Must(to.dispatchBatch("", queueA, "", queueA))
 		to.dispatchAll(queueA, "at-the-limit")
 		to.wantQueue(queueA, 0, "part1 part3 at-the-limit")
-		c.refused(to.commitQueue(queueB, deviceGroup, 0), limit, "limits.light_queues")
 		c.Must(to.ask(protocol.CodeDeleteTopicInBroker, fields{"topic", queueA}, nil))
 		to.dispatchAll(queueB, "room-again")
 	})
@@ -113,7 +113,7 @@ func TestPendingMessagesAreListedWhenTheyAreReleased(t *testing.T) {
 
 func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
-		c.configure(func(o *broker.Options) { o.LightQueuesMax = 24 })
+		c.configure(func(o *broker.Options) { o.LightQueuesMax, o.Raft.Level = 24, state.LevelSafeguards-1 })
 		c.startWithParent()
 		to := c.at()
 		names := func(prefix string, count int) (list string) {
@@ -173,7 +173,7 @@ func TestLightQueuesInTheHeaderOfABatchAreRefused(t *testing.T) {
 		for _, lite := range []string{"s2", "s3"} {
 			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte(lite), Properties: migrated(lite)})
 		}
-		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
+		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", topicattr.MigrationProducer, "b", "chat", "e", 0, "m", true, "i", migrated("s2")}, body))
 		to.wantQueue(topicattr.LiteQueue("chat", "s3"), 0, "s3")
 	})
 }
@@ -192,11 +192,9 @@ func TestCopiesAreNotListedAgain(t *testing.T) {
 		}
 		for _, delay := range []string{"0", "1"} {
 			c.Must(to.send("%RETRY%g", "retry", message.PropertyMultiDispatch, queueB, message.PropertyDelay, delay))
-			for _, mark := range []string{message.PropertyMirroredFrom, message.PropertyDeadLetter} {
-				c.Must(to.dispatch(queueA+","+queueB, "copy", mark, "x", message.PropertyDelay, delay))
-			}
+			c.Must(to.sendMarked(deadletter.ProducerGroup, parentTopic, "copy", message.PropertyMultiDispatch, queueA+","+queueB, message.PropertyDelay, delay))
 		}
-		c.Must(to.send("chat", "migrated", message.PropertyMirroredFrom, "x", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, queueB))
+		c.Must(to.sendMarked(deadletter.ProducerGroup, "chat", "resent", message.PropertyLiteTopic, "s1", message.PropertyMultiDispatch, queueB))
 		for range 2 {
 			c.Must(to.send("chat", "once", message.PropertyLiteTopic, "s1", message.PropertyUniqueKey, "01"))
 			c.Must(to.putTopic("chat", 1, "+dedup.window=1m"))
@@ -206,7 +204,7 @@ func TestCopiesAreNotListedAgain(t *testing.T) {
 		to.wantOffset(protocol.CodeGetMaxOffset, "%RETRY%g", 3)
 		to.wantQueues(topicattr.LiteQueue("chat", "s1") + " " + queueA)
 		to.wantQueue(queueA, 0, "original")
-		to.wantQueue(topicattr.LiteQueue("chat", "s1"), 0, "migrated once once")
+		to.wantQueue(topicattr.LiteQueue("chat", "s1"), 0, "resent once once")
 	})
 }
 

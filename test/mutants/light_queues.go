@@ -18,8 +18,8 @@ var lightQueueMutants = []mutant{
 		pkg: "test/light", test: "TestLightQueuesWaitForTheUpgrade",
 	},
 	{
-		name: "light-copy-listed", what: "a migrated or resent copy is listed in its light queues again",
-		file: "broker/internal/msginfo/light.go", is: "case IsResend(t.Name, properties):", becomes: "case IsGroupTopic(t.Name):",
+		name: "light-copy-listed", what: "a resent copy is listed in its light queues again",
+		file: "broker/internal/produce/light.go", is: "dispatch := d.intent == publish", becomes: "dispatch := d.intent != retry",
 		pkg: "test/light", test: "TestCopiesAreNotListedAgain",
 	},
 	{

@@ -39,7 +39,7 @@ var remotingMutants = []mutant{
 	},
 	{
 		name: "parked-pulls-count", what: "parked pulls stop the reading of their connection",
-		file: "broker/internal/pull/handle_pull.go", is: "if r.Park() {", becomes: "if true {",
+		file: "broker/internal/pull/handle_pull.go", is: "if r.ParkPoll(p.longPolls.count.Load()+1, p.longPolls.max) {", becomes: "if true {",
 		pkg: "broker", test: "TestParkedPullsHoldUpNoRequest",
 	},
 	{

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -54,7 +55,9 @@ func TestThePriorityChoosesTheQueue(t *testing.T) {
 			{"a word in another topic", "plain", word, 1},
 			{"a redriven dead letter in another topic", "plain", redriven + withPriority(2), 1},
 		} {
-			g.expectQueue(tt.name, sendHeader(tt.topic, tt.properties), []byte("x"), tt.want)
+			h := sendHeader(tt.topic, tt.properties)
+			h.ProducerGroup = deadletter.ProducerGroup // has no effect without the mark
+			g.expectQueue(tt.name, h, []byte("x"), tt.want)
 		}
 		h := sendHeader(topic, migrated)
 		h.ProducerGroup = topicattr.MigrationProducer

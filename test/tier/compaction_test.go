@@ -94,6 +94,9 @@ func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
 			if g.must(err); len(found) != 1 || found[0].QueueOffset != 5 {
 				g.t.Fatalf("by the key %s: %+v", key, found)
 			}
+			if unique { // as a consumer got it before it moved
+				_, found[0].PhysicalOffset, _ = message.ParseOffsetID(want[1].SendResult.OffsetID)
+			}
 			g.must(g.client.SendBack(g.ctx, "slow", q, found[0], -1, 16))
 		}
 		if letters := g.pullAll(queue("%DLQ%slow", 0)); len(letters) != 2 || !bytes.Equal(letters[0].Body, want[1].Body) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -32,7 +33,7 @@ var oldProperties = [][]string{
 	{message.PropertyPriority, "high"},
 	{message.PropertyPriority, "3", message.PropertyShardingKey, "a"},
 	{message.PropertyKeys, "a", "TOMBSTONE", "true"},
-	{message.PropertyMirroredFrom, "elsewhere", message.PropertyPriority, "3", message.PropertyLiteTopic, "a", message.PropertyMultiDispatch, oldLightQueue},
+	{message.PropertyDeadLetter, "g/b/0/0", message.PropertyPriority, "3", message.PropertyLiteTopic, "a", message.PropertyMultiDispatch, oldLightQueue},
 }
 
 // topicKinds follows what release 0.7 adds through a rolling upgrade from 0.6: priorities, light queues, lite, compacted and static topics, and the
@@ -78,6 +79,9 @@ func sendTo(topic, body string, flags int32, properties ...string) call {
 		all = append(all, message.KeyValue{Name: pair[0], Value: pair[1]})
 	}
 	h := &protocol.SendMessageHeader{ProducerGroup: featuresTopic, Topic: topic, QueueID: oldQueue, SysFlag: flags, Properties: message.EncodeProperties(all...)}
+	if slices.Contains(properties, message.PropertyDeadLetter) {
+		h.ProducerGroup = deadletter.ProducerGroup
+	}
 	return call{protocol.CodeSendMessageV2, h, []byte(body)}
 }
 

@@ -8,8 +8,6 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
-	"github.com/raftmq/raftmq/internal/deadletter"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -17,14 +15,8 @@ import (
 // Messages that are stored already still survive, so retention never waits for this limit.
 const SurvivorsMax = 10_000_000
 
-// CheckSend refuses a message of a producer group, with the given encoded properties, that the compacted topic t cannot take.
-func CheckSend(s *state.State, t *state.Topic, producerGroup, properties string) error {
-	switch producerGroup {
-	case topicattr.MigrationProducer: // RocketMQ has accepted it, and the migration would stop at it
-		return nil
-	case deadletter.ProducerGroup:
-		return rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted, so a dead letter could replace a newer value; resend it to its consumer group", t.Name)
-	}
+// CheckSend refuses a new message, with the given encoded properties, that the compacted topic t cannot take.
+func CheckSend(s *state.State, t *state.Topic, properties string) error {
 	return checkSend(t.Name, s.Survivors().TopicCount(t.ID), properties)
 }
 

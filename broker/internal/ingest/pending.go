@@ -85,7 +85,8 @@ const keyMatchesMax = 4096
 
 var errTooManyKeyMatches = rpc.Refuse(rpc.ErrIllegal, "more than %d stored messages have this message id or key, give each message an id of its own", keyMatchesMax)
 
-var errKeyIndexIncomplete = rpc.Refuse(rpc.ErrUnavailable, "the keys of older messages are being indexed again, try again later")
+// ErrKeyIndexIncomplete refuses a search by message id while the key index is being rebuilt.
+var ErrKeyIndexIncomplete = rpc.Refuse(rpc.ErrUnavailable, "the keys of older messages are being indexed again, try again later")
 
 // FindByID calls matches for the messages of the staging topic in the log that have the given unique key, newest first, until it returns true. These include ended
 // messages, and every copy of a message that was moved.
@@ -101,7 +102,7 @@ func (p *Pending) FindByID(unique string, matches func(m *message.Message) bool)
 	}
 	switch {
 	case !complete:
-		return false, errKeyIndexIncomplete
+		return false, ErrKeyIndexIncomplete
 	case len(positions) > keyMatchesMax:
 		return false, errTooManyKeyMatches
 	}

@@ -45,7 +45,7 @@ func ScanProperties(properties string) (p Properties) {
 			delivered = true
 		case message.PropertyTimerDeleteKey:
 			p.CancelID, p.HasInstructions = value, true
-		case message.PropertyPriority, message.PropertyLiteTopic, message.PropertyMultiDispatch, message.PropertyInnerNum:
+		case message.PropertyPriority, message.PropertyLiteTopic, message.PropertyMultiDispatch, message.PropertyInnerNum, PropertyReserved:
 			p.HasInstructions = true
 		case message.PropertyPopCheckpoint:
 			p.PopCheckpoint = true

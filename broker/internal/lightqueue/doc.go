@@ -17,6 +17,7 @@
 //  3. A queue does not expire while a consumer group that has an offset in it, or is bound to its parent, has a message to read, unless the parent says so.
 //     Nor does a light queue with messages that nobody has begun to read.
 //  4. A popped message is sent only after its lease has been applied.
+//  5. Reading creates no queue. An offset in a queue that does not exist could only mean its first message.
 //
 // # Concurrency
 //

@@ -35,8 +35,9 @@ func (e *expirer) Lead(ctx context.Context) {
 		}
 		bound := boundGroups(e.State)
 		sweep := light.Sweep{
-			Expired: func(q light.Queue) bool { return e.isExpired(q, bound) },
-			Awaited: func(q light.Queue) bool { return e.isAwaited(q, bound) },
+			GroupTime: e.groupTime(),
+			Expired:   func(q light.Queue) bool { return e.isExpired(q, bound) },
+			Awaited:   func(q light.Queue) bool { return e.isAwaited(q, bound) },
 		}
 		for more := true; more && wait.Sleep(ctx, sweepPause); {
 			var command []byte

@@ -72,13 +72,13 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoGroup, "Group %s not exist!", rpc.Truncate(header.ConsumerGroup))
 	case header.CommitOffset < 0:
 		return rpc.Refuse(rpc.ErrBadParameter, "Offset %d is negative", header.CommitOffset)
-	case r.IsOneway():
+	case r.IsOneway(), !q.exists:
 		h.Commit(r, &q, header.ConsumerGroup, offset.Queue(header.CommitOffset))
 		r.Succeed(nil, nil)
 		return nil
 	}
 	// An offset beyond the end must not pass over the messages that are appended before the command is applied.
-	command, err := h.commitCommand(&q, header.ConsumerGroup, light.Advance, min(offset.Queue(header.CommitOffset), q.Next))
+	command, err := h.commitCommand(r, &q, header.ConsumerGroup, light.Advance, min(offset.Queue(header.CommitOffset), q.Next))
 	if err != nil {
 		return err
 	}

@@ -188,7 +188,7 @@ func (h *popHandler) poll(ctx context.Context, p *pop, w *watch) error {
 		if left <= 0 {
 			break
 		}
-		if h.watches.pops.Load() > int64(h.settings.Config().PullsParkedMax) || !p.r.Park() {
+		if !p.r.ParkPoll(h.watches.pops.Load(), int64(h.settings.Config().PullsParkedMax)) {
 			p.respondEmpty(protocol.PollingFull, "too many pops are waiting")
 			return nil
 		}
@@ -233,6 +233,8 @@ func (h *popHandler) attempt(messages state.MessageReader, p *pop) (pause time.D
 	switch {
 	case q.Parent != p.queue.Parent:
 		return atOnce, nil
+	case !p.queue.exists:
+		return untilChange, nil
 	case !started:
 		return atOnce, h.setInitialOffset(p)
 	case exhausted >= 0:
@@ -260,7 +262,7 @@ func (p *pop) attemptHash() uint64 {
 // setInitialOffset makes a consumer group begin at the first message, even if it asks for the end, as stock consumers do by default. The group may have lost
 // its offset when an earlier queue of the name expired, and nothing tells it from a new one.
 func (h *popHandler) setInitialOffset(p *pop) error {
-	command, err := h.commitCommand(&p.queue, p.group.Name, light.Start, h.State.LightRange(p.queue.Name).Min)
+	command, err := h.commitCommand(p.r, &p.queue, p.group.Name, light.Start, h.State.LightRange(p.queue.Name).Min)
 	if err != nil {
 		return err
 	}

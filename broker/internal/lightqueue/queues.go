@@ -53,6 +53,8 @@ func (s *Queues) claims(ext protocol.Fields) bool {
 type Queue struct {
 	light.Queue
 	Topic *state.Topic // the parent; nil until the first message, except for a lite topic
+
+	exists bool
 }
 
 // Open validates the name and the queue id of a request, and checks that its client may do one of the actions on the parent topic (invariant 1). The rule of
@@ -67,7 +69,7 @@ func (s *Queues) Open(r *rpc.Request, name string, queueID int32, actions access
 	if queueID != 0 {
 		return q, rpc.Refuse(rpc.ErrBadParameter, "queueId[%d] is illegal, a light queue has only queue 0", queueID)
 	}
-	q.Queue, _ = s.State.Light().Queue(name)
+	q.Queue, q.exists = s.State.Light().Queue(name)
 	if parent, _, isLite := topicattr.SplitLiteQueue(name); isLite {
 		if q.Topic = s.State.Topic(parent); q.Topic == nil {
 			return q, rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(parent))
@@ -94,12 +96,15 @@ func (s *Queues) Group(name string) *state.Group { return topics.LightReader(s.S
 // Commit proposes a commit to which the client expects no response, unless it changes nothing. Like one for a topic, it only raises the offset if it came
 // through another member, and so may be late, or if the consumer group has leases. The client repeats a commit that is lost.
 func (s *Queues) Commit(r *rpc.Request, q *Queue, group string, at offset.Queue) {
+	if !q.exists { // invariant 5
+		return
+	}
 	now, c, started := s.State.Light().Consumer(q.Name, group)
 	at = min(max(at, now.First), now.Next)
 	if started && (at == c.Offset() && !s.isNearExpiry(now) || at < c.Offset() && (r.Forwarded || len(c.Leases) > 0)) {
 		return
 	}
-	if command, err := s.commitCommand(q, group, light.Advance, at); err == nil {
+	if command, err := s.commitCommand(r, q, group, light.Advance, at); err == nil {
 		payer := s.commitPayer(r, q, group, at).Deferrable()
 		_ = payer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(raftlog.Outcome) {}))
 	}
@@ -126,14 +131,10 @@ func (s *Queues) requireEnabled() error {
 	return nil
 }
 
-// commitCommand returns the command that sets a consumer offset. That creates the queue if it does not exist, so it counts against the limit.
-func (s *Queues) commitCommand(q *Queue, group string, mode light.CommitMode, at offset.Queue) ([]byte, error) {
-	if err := s.requireEnabled(); err != nil {
-		return nil, err
-	}
-	view := s.State.Light()
-	if _, exists := view.Queue(q.Name); !exists && view.Usage().Queues >= s.settings.Config().LightQueuesMax {
-		return nil, s.resultError(raftlog.Result{Code: light.TooManyQueues})
+// commitCommand returns the command that sets a consumer offset in a queue that exists.
+func (s *Queues) commitCommand(r *rpc.Request, q *Queue, group string, mode light.CommitMode, at offset.Queue) ([]byte, error) {
+	if err := r.TakeOffsetShare(s.State, q.Name, group); err != nil {
+		return nil, s.metrics.CountLightRefusal(err)
 	}
 	c := light.Commit{Queue: q.Name, Group: group, Mode: mode, Offset: at}
 	if q.Topic != nil {

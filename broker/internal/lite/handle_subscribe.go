@@ -105,6 +105,9 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := s.takeShares(r, change, resets); err != nil {
+		return err
+	}
 	var commands []byte
 	count := min(len(resets), 1)
 	if !change.IsEmpty() {
@@ -128,6 +131,25 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "this broker group has reached its limit of %d lite subscriptions", litesub.SubscriptionsMax)
 	}
 	return offsets.LightResultError(results[count-1])
+}
+
+// takeShares refuses subscriptions and offsets that would take from the shares of other tenants.
+func (s *subscription) takeShares(r *rpc.Request, c *litesub.Change, resets []light.Commit) error {
+	st := s.handler.State
+	l := rpc.SharedLimit{Name: "lite subscriptions", Refusal: rpc.ErrLiteSubscriptionQuota, Max: litesub.SubscriptionsMax, Actions: access.Sub}
+	st.ReadLiteSubscriptions(func(t *litesub.Table) { l.Used = int64(t.Count()) })
+	l.Owners = func(count func(access.Resource, int64)) {
+		var counts map[string]int
+		st.ReadLiteSubscriptions(func(t *litesub.Table) { counts = t.CountByGroup() })
+		for group, n := range counts {
+			count(rpc.GroupResource(group), int64(n))
+		}
+	}
+	_, err := r.TakeShare(l, int64(len(c.Add)-len(c.Remove)))
+	for i := 0; i < len(resets) && s.adds() && err == nil; i++ {
+		err = r.TakeOffsetShare(st, resets[i].Queue, s.Group)
+	}
+	return err
 }
 
 // propose updates the index when the change is applied, even if the request no longer waits. It looks the index up then, because this member may have been

@@ -205,7 +205,7 @@ func (p *poll) parkLocked() *emptyResponse {
 		return nil
 	case left <= 0:
 		return resp
-	case ix.parked >= ix.Settings.Config().PullsParkedMax || !p.rpc.Park():
+	case !p.rpc.ParkPoll(int64(ix.parked)+1, int64(ix.Settings.Config().PullsParkedMax)):
 		resp.code = protocol.PollingFull
 		return resp
 	case p.notify:

@@ -1,6 +1,7 @@
 package msginfo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -38,44 +39,24 @@ func CheckLightName(name string) error {
 	return nil
 }
 
-// copyMarks are the properties with which `raftmq migrate` and `raftmq dlq` mark a copy of a stored message.
-var copyMarks = []string{message.PropertyMirroredFrom, message.PropertyDeadLetter}
-
-// IsResend reports whether a send repeats a message that a broker has already accepted. The instructions in its properties were meant for the first send, and
-// refusing them now would strand the message.
-func IsResend(topic, properties string) bool {
-	return IsGroupTopic(topic) || slices.ContainsFunc(copyMarks, func(mark string) bool { _, marked := message.Property(properties, mark); return marked })
-}
-
-// LightQueues returns the light queues in which a message with these properties is listed when it becomes visible in topic t. The error says why the
-// properties are invalid. A send and the release of a pending message both use it, so a release lists only names for which the sender was authorized.
-//
-// A resent message never causes an error, and its INNER_MULTI_DISPATCH has no effect. A resend to the parent of lite topics does join its lite topic, because
-// lite consumers would not see it otherwise.
-func LightQueues(t *state.Topic, properties string) (names []string, err error) {
-	lite, _ := message.Property(properties, message.PropertyLiteTopic)
-	list, _ := message.Property(properties, message.PropertyMultiDispatch)
-	hasLite, hasList := strings.TrimSpace(lite) != "", strings.TrimSpace(list) != ""
-	if !hasLite && !hasList {
-		return nil, nil
-	}
-	if hasLite {
+// LightQueues returns the light queues that the properties of a message for topic t name: its lite topic, and with
+// dispatch those of INNER_MULTI_DISPATCH. The error says why a property is invalid; names then has those of the other.
+func LightQueues(t *state.Topic, properties string, dispatch bool) (names []string, err error) {
+	if lite, _ := message.Property(properties, message.PropertyLiteTopic); strings.TrimSpace(lite) != "" {
 		if err = checkLiteTopic(t, lite); err == nil {
 			names = []string{topicattr.LiteQueue(t.Name, lite)}
+		} else {
+			err = fmt.Errorf("property %s is refused: %w", message.PropertyLiteTopic, err)
 		}
 	}
-	switch {
-	case IsResend(t.Name, properties):
-		return names, nil
-	case err != nil:
-		return nil, fmt.Errorf("property %s is refused: %w", message.PropertyLiteTopic, err)
-	case !hasList:
-		return names, nil
+	if list, _ := message.Property(properties, message.PropertyMultiDispatch); dispatch && strings.TrimSpace(list) != "" {
+		all, invalid := appendDispatched(names, t, list)
+		if invalid != nil {
+			return names, cmp.Or(err, fmt.Errorf("property %s is refused: %w", message.PropertyMultiDispatch, invalid))
+		}
+		names = all
 	}
-	if names, err = appendDispatched(names, t, list); err != nil {
-		return nil, fmt.Errorf("property %s is refused: %w", message.PropertyMultiDispatch, err)
-	}
-	return names, nil
+	return names, err
 }
 
 func checkLiteTopic(t *state.Topic, name string) error {

@@ -220,7 +220,7 @@ func (lp *longPolls) park(req *request, seen uint64) {
 		req.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 		return
 	}
-	if lp.waiting.Add(1) > int64(lp.settings.Config().PullsParkedMax) || !req.rpc.Park() {
+	if !req.rpc.ParkPoll(lp.waiting.Add(1), int64(lp.settings.Config().PullsParkedMax)) {
 		lp.waiting.Add(-1)
 		req.respondEmpty(protocol.PollingFull, "[OVERLOAD]too many requests wait for messages here")
 		return

@@ -38,6 +38,8 @@ type Deps struct {
 	Events     *events.Recorder
 	Metrics    *stats.Metrics
 	Quotas     *quota.Limiter
+
+	HolderGroup func() string // the consumer group whose unread messages keep the oldest log, or ""
 }
 
 // Feature lists the handlers of this package.

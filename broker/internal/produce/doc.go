@@ -18,7 +18,8 @@
 //  1. A send succeeds only after its entry, or that of the message which it duplicates, was applied (invariant 1 of package broker).
 //  2. A send that is not idempotent is never dropped as a duplicate. An idempotent one is dropped only after an equal stored message was read.
 //  3. At most one attempt of an idempotent send is in flight at a time.
-//  4. A property on which RocketMQ acts is honoured or refused, never ignored, except on a resent message.
+//  4. A property on which RocketMQ acts is honoured or refused, never ignored, except on a copy of a stored message.
+//  5. Whether a send is such a copy is decided once, by the permissions of its user (intent.go).
 //
 // # Concurrency
 //

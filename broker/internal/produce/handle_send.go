@@ -17,7 +17,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -55,6 +54,7 @@ type sender struct {
 	producers       clients.Producers
 	auth            *auth.Authorizer
 	quotas          *sendQuotas
+	holderGroup     func() string
 
 	proposed     proposedSends
 	ids          message.UniqueIDs
@@ -68,8 +68,8 @@ func newSender(d *Deps) *sender {
 	s := &sender{
 		Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, brokerProps: newBrokerProperties(d.Config.Cluster),
 		consumesInOrder: func(group string) bool { return d.State.HasLocks(group, d.GroupClock.Now()) },
-		scheduled:       d.Scheduled,
-		router:          d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
+		scheduled:       d.Scheduled, holderGroup: d.HolderGroup,
+		router: d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
 		proposed: proposedSends{findStored: d.State.FindSend, hasAbandoned: d.Node.HasAbandonedEntries},
 	}
 	s.quotas = newSendQuotas(s, d.Quotas, s.serve)
@@ -94,6 +94,7 @@ func sendErrorFields(*rpc.Request) protocol.Fields {
 type draft struct {
 	r      *rpc.Request
 	header protocol.SendMessageHeader
+	intent intent
 	*ingest.Record
 	props       ingest.Properties         // the properties of a single message; for a batch only HasInstructions
 	hasIDs      bool                      // for an idempotent send: the client gave each message an id
@@ -155,7 +156,7 @@ func (s *sender) serve(r *rpc.Request) error {
 		done.recallHandle = ingest.RecallHandle(d.header.Topic, s.brokerName, due, d.props.UniqueKey)
 	}
 	err := s.writer.Put(d.records, done)
-	if err != nil && d.movesDeadLetter() {
+	if err != nil && s.freesDisk(d) {
 		err = s.writer.PutReturned(d.records[0], done)
 	}
 	if err != nil {
@@ -163,12 +164,6 @@ func (s *sender) serve(r *rpc.Request) error {
 		done.release()
 	}
 	return err
-}
-
-// movesDeadLetter reports whether the send stores or resends a dead letter. Either may be needed to free a full disk: an
-// orderly consumer cannot pass the message before, and an operator resends dead letters before purging them.
-func (d *draft) movesDeadLetter() bool {
-	return len(d.records) == 1 && (message.IsDLQTopic(d.Topic.Name) || d.header.ProducerGroup == deadletter.ProducerGroup)
 }
 
 // sendCompletion answers a send when its proposal has an outcome. It holds only what the response needs: a thousand sends are in flight at a time, and their

@@ -1,6 +1,8 @@
 package produce
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"net/netip"
 	"strconv"
@@ -16,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -73,14 +76,13 @@ func (s *redelivery) sendBack(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
-	stored, err := s.State.MessageAt(offset.Physical(h.Offset))
+	m, err := msginfo.Read(s.State, offset.Physical(h.Offset))
+	if errors.Is(err, commitlog.ErrNotFound) {
+		m, err = s.findMoved(r, &h)
+	}
 	if errors.Is(err, commitlog.ErrNotFound) {
 		return rpc.Refuse(rpc.ErrSystem, "%s", protocol.RemarkSendBackMissing(h.Offset))
 	}
-	if err != nil {
-		return err
-	}
-	m, _, err := message.DecodeStored(stored)
 	if err != nil {
 		return err
 	}
@@ -91,6 +93,37 @@ func (s *redelivery) sendBack(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrSystem, "%s", protocol.RemarkSendBackMissing(h.Offset))
 	}
 	return s.store(r, g, &h, &m)
+}
+
+// findMoved finds a message of a compacted topic by its id, after compaction has moved it from the position at which
+// the consumer got it. The error is commitlog.ErrNotFound unless the id names one message.
+func (s *redelivery) findMoved(r *rpc.Request, h *protocol.SendBackHeader) (found message.Message, _ error) {
+	t := s.State.Topic(h.OriginTopic)
+	if namespace, _, ok := strings.Cut(h.Group, "%"); ok { // clients omit it from the topic
+		t = cmp.Or(s.State.Topic(namespace+"%"+h.OriginTopic), t)
+	}
+	if t == nil || !t.Compacted() || s.auth.Check(r.Account, r.Client.Addr(), rpc.TopicResource(t.Name), access.Sub).Denied() {
+		return found, commitlog.ErrNotFound
+	}
+	positions, whole, err := s.State.FindEver(msginfo.KeyHash(t.Name, h.OriginMsgID), msginfo.KeyLookupMax)
+	if err != nil || !whole {
+		return found, cmp.Or(err, ingest.ErrKeyIndexIncomplete)
+	}
+	missing := commitlog.ErrNotFound
+	for _, at := range positions {
+		m, err := msginfo.Read(s.State, at)
+		switch id, _ := message.Property(m.Properties, message.PropertyUniqueKey); {
+		case err != nil && !errors.Is(err, commitlog.ErrNotFound):
+			return found, err
+		case m.Topic != t.Name || id != h.OriginMsgID:
+		case m.QueueOffset >= s.State.DenseFrom(consumequeue.Key{Topic: t.ID, Queue: m.QueueID}): // it has never moved
+		case missing == nil && (m.Properties != found.Properties || !bytes.Equal(m.Body, found.Body)):
+			return found, commitlog.ErrNotFound
+		default:
+			found, missing = m, nil
+		}
+	}
+	return found, missing
 }
 
 // store puts m into the group's retry topic by way of the schedule topic, or into its dead-letter topic.

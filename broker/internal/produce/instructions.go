@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
-	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -15,12 +14,12 @@ import (
 // and this broker does not. Package admin does the same for topic attributes and consumer group settings. docs/instructions.md lists
 // them all, and a test compares that page with the code.
 
-// checkInstructions refuses a message that asks for an unsupported feature. A resent message is never refused, and its sent.CancelID is cleared.
-func checkInstructions(topic, properties string, sent *ingest.Properties, hasPriorities bool) error {
+// checkInstructions refuses a message that asks for an unsupported feature. A copy is never refused, and its sent.CancelID is cleared.
+func checkInstructions(purpose intent, properties string, sent *ingest.Properties, hasPriorities bool) error {
 	if !sent.HasInstructions {
 		return nil
 	}
-	if msginfo.IsResend(topic, properties) {
+	if purpose.isCopy() {
 		sent.CancelID = ""
 		return nil
 	}

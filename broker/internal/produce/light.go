@@ -1,10 +1,13 @@
 package produce
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -29,13 +32,33 @@ func (d *draft) listMessage(s *sender) error {
 	if len(names) == 0 {
 		return err
 	}
-	if d.props.Delayed() || d.props.Scheduled || d.props.Half(d.header.Topic) {
-		if err := d.admitPending(s, names); err != nil {
-			return err
+	queuesMax, err := d.takeShares(s, names, len(names))
+	d.Dispatches = []*light.Dispatch{{Names: names, QueuesMax: queuesMax}}
+	return err
+}
+
+// About how many bytes a light queue takes beside its name, and how many each of its messages takes.
+const queueBytes, referenceBytes = 12, 3
+
+// takeShares refuses a send whose light queues would take from the shares of other tenants. It returns the limit on all
+// light queues that Apply enforces for it.
+func (d *draft) takeShares(s *sender, names []string, references int) (queuesMax uint32, err error) {
+	limit := int64(s.settings.Config().LightQueuesMax)
+	if !d.r.HasShare() {
+		return uint32(limit), nil
+	}
+	created, bytes := int64(0), references*referenceBytes
+	for _, name := range names {
+		if _, exists := s.State.Light().Queue(name); !exists {
+			created, bytes = created+1, bytes+len(name)+queueBytes
 		}
 	}
-	d.Dispatches = []*light.Dispatch{{Names: names, QueuesMax: uint32(s.settings.Config().LightQueuesMax)}}
-	return nil
+	count, size := func(u light.Usage) int64 { return int64(u.Queues) }, func(u light.Usage) int64 { return u.QueueBytes }
+	limit, err = d.r.TakeShare(rpc.LightLimit(s.State, "light queues and lite topics (limits.light_queues)", limit, access.Pub, count), created)
+	if err == nil {
+		_, err = d.r.TakeShare(rpc.LightLimit(s.State, "bytes for light queues", light.QueueBytesMax, access.Pub, size), int64(bytes))
+	}
+	return uint32(limit), s.metrics.CountLightRefusal(err)
 }
 
 // listBatch is listMessage for a batch. The first message is admitted for all, so the batch is stored as a whole or not at all.
@@ -57,10 +80,15 @@ func (d *draft) listBatch(s *sender) error {
 	if slices.Sort(all); len(all) == 0 {
 		return nil
 	}
+	references := len(all)
 	if all = slices.Compact(all); len(all) > light.NamesMax {
 		return s.metrics.RefuseLight("the batch names %d light queues, the limit is %d", len(all), light.NamesMax)
 	}
-	first := &light.Dispatch{QueuesMax: uint32(s.settings.Config().LightQueuesMax), BatchNames: all, BatchRest: uint16(len(d.Batch) - 1)}
+	queuesMax, err := d.takeShares(s, all, references)
+	if err != nil {
+		return err
+	}
+	first := &light.Dispatch{QueuesMax: queuesMax, BatchNames: all, BatchRest: uint16(len(d.Batch) - 1)}
 	if dispatches[0] != nil {
 		first.Names = dispatches[0].Names
 	}
@@ -75,7 +103,7 @@ func (d *draft) checkBatchHeader() error {
 		if name != message.PropertyMultiDispatch && name != message.PropertyLiteTopic || strings.TrimSpace(value) == "" {
 			continue
 		}
-		if msginfo.IsResend(d.header.Topic, d.header.Properties) {
+		if d.intent.isCopy() {
 			return nil
 		}
 		for i := range d.Batch {
@@ -89,12 +117,19 @@ func (d *draft) checkBatchHeader() error {
 
 // lightQueuesOf returns the light queues of one message, if its sender may list it there. It then removes the offsets that the sender has claimed.
 func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
-	names, err := msginfo.LightQueues(d.Topic, *properties)
+	*properties = message.RemoveProperty(*properties, ingest.PropertyReserved)
+	// The light queues of a retry or a resend have had the message. A resend does join its lite topic, because lite
+	// consumers would not see it otherwise.
+	dispatch := d.intent == publish || d.intent == migration && s.State.FeatureLevel() >= state.LevelSafeguards
+	names, err := msginfo.LightQueues(d.Topic, *properties, dispatch)
+	if d.intent.isCopy() {
+		names, err = slices.DeleteFunc(names, func(name string) bool { return !d.canJoin(s, name) }), nil
+	}
 	enabled := s.State.FeatureLevel() >= state.LevelTopicKinds
 	switch {
 	case err != nil:
 		return nil, rpc.Refuse(rpc.ErrIllegalMessage, "%s", err)
-	case len(names) == 0, !enabled && msginfo.IsResend(d.Topic.Name, *properties):
+	case len(names) == 0, !enabled && d.intent.isCopy():
 		return nil, nil
 	case !enabled:
 		return nil, rpc.Refuse(rpc.ErrIllegalMessage, "%s", rpc.RemarkLightNotEnabled)
@@ -123,18 +158,55 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	return names, nil
 }
 
+// canJoin reports whether a light queue would take the message. A copy leaves out the others instead of being refused.
+func (d *draft) canJoin(s *sender, name string) bool {
+	q, _ := s.State.Light().Queue(name)
+	return (q.Parent == 0 || q.Parent == d.Topic.ID) && s.State.Topic(name) == nil && s.permits(d, name, access.Pub)
+}
+
 // The light queues of one delayed, scheduled or half message: their number, and the bytes of all their names.
 const pendingNamesMax, pendingNameBytesMax = 8, light.NameBytesMax
 
-// admitPending makes the checks of Apply for a message that will be listed only when it is released, because it cannot be refused then.
+// reserveMargin is how long a reservation outlasts the time at which its message is due, or is first checked.
+const reserveMargin = 24 * time.Hour
+
+// reserveQueues makes a message that waits for delay ms in a staging topic reserve its light queues instead of being
+// listed in them. They count against the limits from now on, and no other topic can take them. d.Topic is still the
+// real topic.
+func (d *draft) reserveQueues(s *sender, delay int64) error {
+	if d.Dispatches == nil {
+		return nil
+	}
+	dispatch := d.Dispatches[0]
+	names, list := dispatch.Names, strings.Join(dispatch.Names, ",")
+	if size := len(list) - len(names) + 1; d.intent != migration && (len(names) > pendingNamesMax || size > pendingNameBytesMax) {
+		return s.metrics.RefuseLight("the message names %d light queues in %d bytes; for a delayed, scheduled or half message the limits are %d and %d",
+			len(names), size, pendingNamesMax, pendingNameBytesMax)
+	}
+	if s.State.FeatureLevel() < state.LevelSafeguards {
+		d.Dispatches = nil
+		return d.admitUnreserved(s, names)
+	}
+	d.Msg.Properties = message.SetProperty(d.Msg.Properties, ingest.PropertyReserved, list)
+	dispatch.ReserveFor, dispatch.ReserveTime = d.Topic.ID, time.Duration(delay)*time.Millisecond+reserveMargin
+	if d.Msg.Topic != message.HalfTopic {
+		return nil
+	}
+	committed := d.Msg // its own delay begins with the commit
+	committed.Topic = d.Topic.Name
+	_, delay, err := s.router.Route(&committed, &d.props)
+	dispatch.ReserveTime += time.Duration(delay) * time.Millisecond
+	return cmp.Or(err, ingest.CheckProperties(committed.Properties))
+}
+
+// admitUnreserved makes the checks of Apply for a pending message while a member does not know reservations.
 //
 // It also bounds what releases can add beyond the limits. Any pending message may name pendingNamesMax queues that do not exist by then, so one more is admitted
 // only while all of them together could create fewer queues than the limit. Apart from sends in flight, there are thus at most twice as many queues as the limit.
-func (d *draft) admitPending(s *sender, names []string) error {
+func (d *draft) admitUnreserved(s *sender, names []string) error {
 	pending := pendingMessages(s.State) // before the queues, so that a message that is released meanwhile is not missed by both counts
-	view, created, nameBytes := s.State.Light(), 0, 0
+	view, created := s.State.Light(), 0
 	for _, name := range names {
-		nameBytes += len(name)
 		q, exists := view.Queue(name)
 		if !exists {
 			created++
@@ -143,9 +215,9 @@ func (d *draft) admitPending(s *sender, names []string) error {
 		}
 	}
 	switch usage, limit := view.Usage(), s.settings.Config().LightQueuesMax; {
-	case len(names) > pendingNamesMax || nameBytes > pendingNameBytesMax:
-		return s.metrics.RefuseLight("the message names %d light queues in %d bytes; for a delayed, scheduled or half message the limits are %d and %d",
-			len(names), nameBytes, pendingNamesMax, pendingNameBytesMax)
+	case len(ingest.UnreservedQueues(d.Topic, d.Msg.Properties)) < len(names):
+		return rpc.Refuse(rpc.ErrIllegalMessage, "until every member runs release 0.8, a delayed, scheduled or half message for a light queue cannot have %s or %s",
+			message.PropertyMirroredFrom, message.PropertyDeadLetter)
 	case created > 0 && usage.Queues+created > limit:
 		return s.metrics.LightError(light.TooManyQueues, limit)
 	case usage.QueueBytes >= light.QueueBytesMax:

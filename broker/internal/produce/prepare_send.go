@@ -34,6 +34,7 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 	if err := s.settings.RequireOpen(h.Topic); err != nil {
 		return false, err
 	}
+	d.intent = s.decideIntent(d)
 	topic := h.Topic
 	if group, isRetry := strings.CutPrefix(topic, message.RetryPrefix); isRetry {
 		g := s.State.Group(group)
@@ -129,14 +130,14 @@ func (s *sender) fill(d *draft, topic string) error {
 	}
 	h.Properties = s.markOrigin(d, h.Properties)
 	d.props = ingest.ScanProperties(h.Properties)
-	if err := checkInstructions(topic, h.Properties, &d.props, d.hasPriorities); err != nil {
+	if err := checkInstructions(d.intent, h.Properties, &d.props, d.hasPriorities); err != nil {
 		return err
 	}
 	if err := d.chooseQueueByPriority(); err != nil {
 		return err
 	}
 	if d.Topic.Compacted() && d.props.CancelID == "" {
-		if err := compaction.CheckSend(s.State, d.Topic, h.ProducerGroup, h.Properties); err != nil {
+		if err := s.checkCompacted(d, h.Properties); err != nil {
 			return err
 		}
 	}
@@ -176,6 +177,18 @@ func (s *sender) pickQueue(h *protocol.SendMessageHeader, t *state.Topic) error 
 	return nil
 }
 
+// checkCompacted refuses a message that the compacted topic of d cannot take.
+func (s *sender) checkCompacted(d *draft, properties string) error {
+	switch d.intent {
+	case migration: // RocketMQ has accepted it, and the migration would stop at it
+		return nil
+	case resend:
+		return rpc.Refuse(rpc.ErrIllegalMessage,
+			"topic %s is compacted, so a dead letter could replace a newer value; resend it to its consumer group", d.Topic.Name)
+	}
+	return compaction.CheckSend(s.State, d.Topic, properties)
+}
+
 func (s *sender) tooLong(n int) error {
 	return rpc.Refuse(rpc.ErrIllegalMessage, "the message is illegal, maybe msg body or properties length not matched. msg body length limit is %dB, it is %dB", s.settings.MessageBytesMax(), n)
 }
@@ -211,7 +224,8 @@ func (s *sender) routeToStaging(d *draft) (err error) {
 	}
 	topic, delay, err := route(&d.Msg, &d.props)
 	if topic != nil {
-		d.Topic, d.Delay, d.Dispatches = topic, delay, nil // it is listed in light queues when it is released
+		err = d.reserveQueues(s, delay)
+		d.Topic, d.Delay = topic, delay
 	}
 	return err
 }
@@ -236,7 +250,7 @@ func (s *sender) fillBatch(d *draft) error {
 		}
 	}
 	for i := 0; d.Topic.Compacted() && i < len(parts); i++ {
-		if err := compaction.CheckSend(s.State, d.Topic, d.header.ProducerGroup, parts[i].Properties); err != nil {
+		if err := s.checkCompacted(d, parts[i].Properties); err != nil {
 			return err
 		}
 	}
@@ -261,7 +275,7 @@ func (s *sender) fillPart(d *draft, part *message.BatchPart) error {
 		}
 	}
 	sent := ingest.ScanProperties(part.Properties)
-	if err := checkInstructions(d.Msg.Topic, part.Properties, &sent, d.hasPriorities); err != nil {
+	if err := checkInstructions(d.intent, part.Properties, &sent, d.hasPriorities); err != nil {
 		return err
 	}
 	d.props.HasInstructions = d.props.HasInstructions || sent.HasInstructions
@@ -285,7 +299,7 @@ func (s *sender) markOrigin(d *draft, properties string) string {
 	}
 	for _, name := range []string{message.PropertyRetryTopic, message.PropertyDLQOriginTopic} {
 		origin, named := message.Property(properties, name)
-		if named && s.auth.Check(d.r.Account, d.r.Client.Addr(), rpc.TopicResource(origin), access.Pub).Denied() {
+		if named && !s.permits(d, origin, access.Pub) {
 			return message.SetProperty(properties, message.PropertyUnverifiedOrigin, d.r.Actor())
 		}
 	}

@@ -3,7 +3,6 @@ package produce
 import (
 	"strings"
 
-	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -16,17 +15,17 @@ import (
 // topic, which records the queue.
 func (d *draft) chooseQueueByPriority() error {
 	h := &d.header
-	if !d.hasPriorities || h.ProducerGroup == topicattr.MigrationProducer {
+	if !d.hasPriorities || d.intent == migration {
 		return nil
 	}
 	levels := topicattr.PriorityLevels(d.Topic.ReadQueues, d.Topic.WriteQueues)
-	p, err := priorityOf(h.Topic, h.Properties, topicattr.LowestPriority)
+	p, err := priorityOf(d.intent, h.Properties, topicattr.LowestPriority)
 	if err != nil {
 		return err
 	}
 	queue := topicattr.PriorityQueue(p, levels)
 	for i := range d.Batch { // the priority in the header of a batch applies to the messages that have none
-		own, err := priorityOf(h.Topic, d.Batch[i].Properties, p)
+		own, err := priorityOf(d.intent, d.Batch[i].Properties, p)
 		if err != nil {
 			return err
 		}
@@ -35,13 +34,16 @@ func (d *draft) chooseQueueByPriority() error {
 		}
 		queue = topicattr.PriorityQueue(own, levels)
 	}
+	if queue != h.QueueID && d.claimsMigration() { // the migration would translate consumer offsets for the wrong queue
+		return rpc.Refuse(rpc.ErrNoPermission, "a migration to priority topic %s needs the permission to create or update it", h.Topic)
+	}
 	h.QueueID, d.Msg.QueueID = queue, queue
 	return nil
 }
 
 // priorityOf returns the priority of a message for a priority topic, or otherwise if it has none. A resent message is never refused: an invalid priority
 // counts as the lowest.
-func priorityOf(topic, properties string, otherwise int32) (int32, error) {
+func priorityOf(purpose intent, properties string, otherwise int32) (int32, error) {
 	text, _ := message.Property(properties, message.PropertyPriority)
 	if strings.TrimSpace(text) == "" {
 		return otherwise, nil
@@ -49,7 +51,7 @@ func priorityOf(topic, properties string, otherwise int32) (int32, error) {
 	p, err := topicattr.ParsePriority(text)
 	messageGroup, _ := message.Property(properties, message.PropertyShardingKey)
 	switch {
-	case err == nil && messageGroup == "", msginfo.IsResend(topic, properties):
+	case err == nil && messageGroup == "", purpose.isCopy():
 		return p, nil
 	case err != nil:
 		return 0, refusePriority(err.Error())

@@ -187,7 +187,7 @@ func (p *puller) first(r *rpc.Request, q *pull) {
 		if home && q.pinned { // otherwise the existing messages would end the wait, and the client would pull again at once
 			q.checked.Store(int64(max(q.from, q.held(p.State).Max)))
 		}
-		if r.Park() {
+		if r.ParkPoll(p.longPolls.count.Load()+1, p.longPolls.max) {
 			w := &parked{r: r, pull: q, key: q.key, deadline: time.Now().Add(wait)}
 			if w.compact(); p.longPolls.park(w) {
 				return

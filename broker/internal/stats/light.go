@@ -23,6 +23,14 @@ func (m *Metrics) LightError(code int32, queuesMax int) error {
 	return nil
 }
 
+// CountLightRefusal counts err, unless it is nil, as a refusal at a limit of light queues, and returns it.
+func (m *Metrics) CountLightRefusal(err error) error {
+	if err != nil {
+		m.lightRefused.Add(1)
+	}
+	return err
+}
+
 func (c *collector) collectLight(out output) {
 	usage := c.sources.State.Light().Usage()
 	out.put(metricLightQueues, float64(usage.Queues))

@@ -81,7 +81,6 @@ func (t *Table) ensure(e Entry, to target, parent uint32) (uint32, header) {
 	}
 	id, h := t.names.add(to.name), header{parent: parent, origin: t.floor, lastWrite: e.GroupTime, lastUse: e.GroupTime}
 	t.putHeader(id, &h)
-	t.countQueue(parent, 1)
 	return id, h
 }
 
@@ -89,12 +88,7 @@ func (t *Table) ensure(e Entry, to target, parent uint32) (uint32, header) {
 func (t *Table) putHeader(id uint32, h *header) {
 	t.scratch = h.append(t.scratch[:0])
 	t.headers.set(id, t.scratch)
-}
-
-func (t *Table) countQueue(parent uint32, by int) {
-	if t.perParent[parent] += by; t.perParent[parent] == 0 {
-		delete(t.perParent, parent)
-	}
+	t.chargeGrowth(h.parent)
 }
 
 func (t *Table) putConsumer(e Entry, queue string, id uint32, h *header, c *Consumer) {
@@ -240,7 +234,7 @@ func (t *Table) applyRemovals(e Entry, all []removal) (removed int) {
 		}
 		switch h, _ := t.header(id); {
 		case one.what == removeQueue, one.what == removeIfUnused && one.offset == h.end() && one.lastUse == h.lastUse:
-			t.remove(e, id, &h)
+			t.removeUnlessReserved(e, one.queue, id, &h)
 			removed++
 		case one.what == removeReferences:
 			t.trim(e, id, &h, one.offset)
@@ -271,9 +265,10 @@ func (t *Table) remove(e Entry, id uint32, h *header) {
 	from, to := idKey(nil, id), idKey(nil, id+1)
 	t.runs.removeRange(from, to)
 	t.consumers.removeRange(from, to)
+	t.reservations.removeRange(from, to)
 	t.headers.set(id, nil)
 	t.names.remove(id)
-	t.countQueue(h.parent, -1)
+	t.chargeGrowth(h.parent)
 }
 
 // trim removes the references below an offset.
@@ -298,7 +293,9 @@ func (t *Table) trim(e Entry, id uint32, h *header, below offset.Queue) {
 func (t *Table) RemoveGroup(group string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.consumers.removeSuffix(idBytes, []byte(group))
+	t.consumers.removeSuffix(idBytes, []byte(group), func(key []byte, size int) {
+		t.charge(t.parentOf(key), Usage{ConsumerBytes: -int64(size)})
+	})
 }
 
 // Highest returns an offset that no queue has exceeded.

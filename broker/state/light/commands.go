@@ -2,6 +2,7 @@ package light
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -246,4 +247,18 @@ func decodeRemovals(b []byte) (all []removal, ok bool) {
 		all = append(all, removal{string(r.name()), removalKind(r.upTo(uint64(removeRead))), r.offset(), r.number()})
 	}
 	return all, r.done()
+}
+
+// HasGroup reports whether a command is one of this package that changes the progress of a consumer group.
+func HasGroup(kind uint8, payload []byte, group string) bool {
+	switch kind {
+	case KindCommit:
+		all, _ := decodeCommits(payload)
+		return slices.ContainsFunc(all, func(c Commit) bool { return c.Group == group })
+	case KindTake, KindSettle, KindRenew:
+		r := reader{src: payload}
+		r.name() // of the queue
+		return string(r.name()) == group
+	}
+	return false
 }

@@ -3,6 +3,7 @@ package light
 import (
 	"bytes"
 	"slices"
+	"time"
 )
 
 // Dispatch names the light queues of a message. It is a part of the message's command (state.AppendLightSend), so the message is stored and listed in all of
@@ -20,11 +21,36 @@ type Dispatch struct {
 	// that follow, which are cancelled if the first is refused. Names may then be empty.
 	BatchNames []string
 	BatchRest  uint16
+
+	// A delayed, scheduled or half message is not listed. With ReserveFor, the id of its real topic, it creates its
+	// queues and reserves them for up to ReserveTime. Its release is Reserved, which implies Admitted and ends the
+	// reservation. Both need state.LevelSafeguards.
+	ReserveFor  uint32
+	ReserveTime time.Duration
+	Reserved    bool
+}
+
+// The first number of an encoded Dispatch.
+const (
+	modeList uint64 = iota
+	modeAdmitted
+	modeReserve
+	modeRelease
+)
+
+// admission is the beginning of a decoded Dispatch.
+type admission struct {
+	mode        uint64
+	parent      uint32 // with modeReserve
+	reserveTime int64  // likewise; ms
 }
 
 // Size returns an upper bound on the bytes that d adds to a message's command.
 func (d *Dispatch) Size() int {
 	size := 4 + 1 + 5 + 5 + 5
+	if d.ReserveFor != 0 {
+		size += 5 + 10
+	}
 	for _, name := range d.Names {
 		size += 3 + len(name)
 	}
@@ -46,7 +72,17 @@ func (d *Dispatch) Append(dst []byte) []byte {
 			return own
 		})
 	}
-	dst = appendNumber(appendFlag(dst, d.Admitted), d.QueuesMax)
+	switch {
+	case d.ReserveFor != 0:
+		dst = appendNumber(appendNumber(appendNumber(dst, modeReserve), d.ReserveFor), d.ReserveTime.Milliseconds())
+	case d.Reserved:
+		dst = appendNumber(dst, modeRelease)
+	case d.Admitted:
+		dst = appendNumber(dst, modeAdmitted)
+	default:
+		dst = appendNumber(dst, modeList)
+	}
+	dst = appendNumber(dst, d.QueuesMax)
 	for _, list := range [][]string{names, others} {
 		dst = appendNumber(dst, len(list))
 		for _, name := range list {
@@ -67,7 +103,12 @@ type target struct {
 // is 0, the caller stores the message and calls [Table.List] while dispatch is still valid. skipped has the names in which it will not be listed.
 func (t *Table) Admit(parent uint32, dispatch []byte) (code int32, skipped []string) {
 	r := reader{src: dispatch}
-	admitted, queuesMax := r.flag(), t.limits.queues
+	a := &t.admission
+	if a.mode = r.upTo(modeRelease); a.mode == modeReserve {
+		a.parent, a.reserveTime = r.uint32(), r.number()
+		parent = a.parent
+	}
+	admitted, queuesMax := a.mode == modeAdmitted || a.mode == modeRelease, t.limits.queues
 	if most := r.uint32(); most > 0 && int64(most) < int64(queuesMax) {
 		queuesMax = int(most)
 	}
@@ -95,6 +136,8 @@ func (t *Table) Admit(parent uint32, dispatch []byte) (code int32, skipped []str
 	switch {
 	case !r.done():
 		return codeInvalid, nil
+	case a.mode == modeReserve && !t.topicExists(parent):
+		return codeNoSuchTopic, nil
 	case admitted && t.names.count+created <= idsMax:
 		return codeOK, skipped
 	case len(skipped) > 0:
@@ -107,16 +150,27 @@ func (t *Table) Admit(parent uint32, dispatch []byte) (code int32, skipped []str
 	return codeOK, nil
 }
 
-// List appends a reference to the queues that the last [Table.Admit] accepted, and creates those that do not exist.
+// List appends a reference to the queues that the last [Table.Admit] accepted, or reserves them. It creates
+// those that do not exist.
 func (t *Table) List(e Entry, parent uint32, ref Reference) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	a := t.admission
+	if a.mode == modeReserve {
+		parent = a.parent
+	}
 	for _, to := range t.admitted {
 		id, h := t.ensure(e, to, parent)
 		if h.parent != parent {
-			t.countQueue(h.parent, -1)
-			t.countQueue(parent, 1)
-			h.parent = parent
+			t.adopt(id, &h, parent)
+		}
+		switch a.mode {
+		case modeReserve:
+			t.reserve(e, id, reservation{messages: 1, until: e.GroupTime + a.reserveTime})
+			t.putHeader(id, &h)
+			continue
+		case modeRelease:
+			t.reserve(e, id, reservation{messages: -1})
 		}
 		var references [runLength]Reference
 		var encoded [8 * runLength]byte

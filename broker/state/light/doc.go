@@ -14,6 +14,7 @@
 //	apply.go      what the commands do to the Table
 //	view.go       queries; range.go: where a queue's readable messages begin; sweep.go: the leader's search for what can be removed
 //	table.go      the Table and its records; queue.go, consumer.go: their values
+//	usage.go      what each parent topic uses of the limits; reservation.go: queues that wait for pending messages
 //	slots.go      names and queues by numeric id; index.go: ids in the order of their names; pages.go: older references and consumers, by key
 //
 // Everything is kept encoded, in blocks that hold many queues and are also the records of checkpoints and snapshots. The garbage collector therefore has
@@ -28,6 +29,7 @@
 //  4. Every message below a consumer's Next is leased or done. Its committed offset is its first lease, or Next.
 //  5. An ordered consumer gets nothing while another attempt holds a lease, and never gets a message ahead of one that is not done.
 //  6. A queue that was written or read after the leader decided to expire it stays.
+//  7. A queue that a pending message has reserved keeps its name and its parent. Removing it only empties it.
 //
 // # Concurrency
 //

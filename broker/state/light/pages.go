@@ -156,8 +156,8 @@ func (s *pages) removeRange(from, to []byte) {
 	s.merge(max(first-1, 0), min(last+2, len(s.all)))
 }
 
-// removeSuffix removes the entries whose key has the given suffix after its first skip bytes.
-func (s *pages) removeSuffix(skip int, suffix []byte) {
+// removeSuffix removes the entries whose key has the given suffix after its first skip bytes, and reports each.
+func (s *pages) removeSuffix(skip int, suffix []byte, removed func(key []byte, size int)) {
 	var kept []byte
 	before := s.bytes
 	for _, p := range s.all {
@@ -169,6 +169,8 @@ func (s *pages) removeSuffix(skip int, suffix []byte) {
 			key, _, next := p.entryAt(at)
 			if !bytes.Equal(key[skip:], suffix) {
 				kept = append(kept, p.data[at:next]...)
+			} else {
+				removed(key, next-at)
 			}
 			at = next
 		}

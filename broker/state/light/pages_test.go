@@ -21,7 +21,7 @@ func TestPagesAgainstMap(t *testing.T) {
 			s.removeRange([]byte(from), []byte(to))
 			maps.DeleteFunc(want, func(k string, _ []byte) bool { return k >= from && k < to })
 		case 1:
-			s.removeSuffix(3, []byte(from[3:]))
+			s.removeSuffix(3, []byte(from[3:]), func([]byte, int) {})
 			maps.DeleteFunc(want, func(k string, _ []byte) bool { return strings.HasSuffix(k, from[3:]) })
 		case 2, 3, 4, 5, 6, 7, 8, 9:
 			s.removeRange([]byte(from), []byte(from+"\x00"))

@@ -11,6 +11,8 @@ type Sweep struct {
 	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound consumer group. While the full runs of
 	// references take more than a quarter of QueueBytesMax, a sweep removes those that all consumers of a queue are done with, unless it is awaited or has none.
 	Awaited func(Queue) bool
+	// GroupTime (ms) tells which reservations have ended.
+	GroupTime int64
 
 	next uint32 // id
 }
@@ -30,7 +32,7 @@ type candidate struct {
 // Step examines the next queues, and returns the command to propose, or nil if there is nothing to remove. After the last step of a pass more is false, and the
 // next call begins another pass.
 func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
-	candidates, more := v.t.candidates(s.next)
+	candidates, more := v.t.candidates(s.next, s.GroupTime)
 	if s.next += sweepStep; !more {
 		s.next = 0
 	}
@@ -56,7 +58,7 @@ func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
 	return appendRemovals(nil, all), more
 }
 
-func (t *Table) candidates(from uint32) (all []candidate, more bool) {
+func (t *Table) candidates(from uint32, groupTime int64) (all []candidate, more bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	short := t.runs.bytes >= t.limits.queueBytes/4
@@ -76,7 +78,9 @@ func (t *Table) candidates(from uint32) (all []candidate, more bool) {
 				c.read = h.origin + h.runStart(read-h.origin)
 			}
 		}
-		all = append(all, c)
+		if c.orphan || h.first < h.next || t.reservation(id, groupTime).messages == 0 {
+			all = append(all, c)
+		}
 	}
 	return all, from+sweepStep < t.headers.end()
 }

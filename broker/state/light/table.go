@@ -45,6 +45,7 @@ const (
 	partHeaders
 	partRuns
 	partConsumers
+	partReservations
 )
 
 // limits are the constants above. Only tests lower them.
@@ -65,19 +66,24 @@ type Table struct {
 	headers   slots
 	runs      pages
 	consumers pages
-	perParent map[uint32]int // derived: the number of queues, including those of deleted topics
+
+	reservations pages // by the id of the queue
+
+	perParent map[uint32]Usage // derived; includes deleted topics
+	charged   Usage            // the sum of perParent
 
 	bookmarks bookmarks
 
 	// Owned by the goroutine that applies.
 	floorChanged bool
-	admitted     []target // of the last Admit
+	admitted     []target  // of the last Admit
+	admission    admission // likewise
 	scratch      []byte
 }
 
 // NewTable returns an empty table. topicExists must not block.
 func NewTable(topicExists func(id uint32) bool) *Table {
-	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, names: newNames(), perParent: map[uint32]int{}}
+	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, names: newNames(), perParent: map[uint32]Usage{}}
 }
 
 // Restore takes a copy of one record, in the order of their keys, and reports whether it decodes. [Table.Restored] follows the last one.
@@ -98,6 +104,8 @@ func (t *Table) Restore(key, value []byte) bool {
 		return t.runs.restore(part, rest, value, isRun)
 	case partConsumers:
 		return t.consumers.restore(part, rest, value, isConsumer)
+	case partReservations:
+		return t.reservations.restore(part, rest, value, isReservation)
 	}
 	return false
 }
@@ -106,11 +114,7 @@ func (t *Table) Restore(key, value []byte) bool {
 func (t *Table) Restored(base offset.Queue) {
 	t.floor, t.base = max(t.floor, base), base
 	t.names.reindex()
-	for id := range t.headers.end() {
-		if h, ok := t.header(id); ok {
-			t.perParent[h.parent]++
-		}
-	}
+	t.chargeAll()
 }
 
 // Records calls add with every record. An unused table has none. The values are the caller's.
@@ -122,6 +126,7 @@ func (t *Table) Records(add func(key string, value []byte)) {
 	t.headers.records(partHeaders, add)
 	t.runs.records(partRuns, add)
 	t.consumers.records(partConsumers, add)
+	t.reservations.records(partReservations, add)
 }
 
 // Flush calls put with the records that changed since the last call, and with a nil value for removed ones. The last call for a key counts.
@@ -134,6 +139,7 @@ func (t *Table) Flush(put func(key string, value []byte)) {
 	t.headers.flush(partHeaders, put)
 	t.runs.flush(partRuns, put)
 	t.consumers.flush(partConsumers, put)
+	t.reservations.flush(partReservations, put)
 }
 
 // UnsavedBytes estimates, rather too high, the disk space that the records of the next [Table.Flush] take in a B-tree.
@@ -145,12 +151,12 @@ func (t *Table) UnsavedBytes() int64 {
 			changed += nodeBytes + len(s.blocks[number].data)
 		}
 	}
-	for _, s := range []*pages{&t.runs, &t.consumers} {
+	for _, s := range []*pages{&t.runs, &t.consumers, &t.reservations} {
 		for _, p := range s.changed {
 			changed += nodeBytes + len(p.data)
 		}
 	}
-	return min(2*int64(changed), 3*(t.queueBytes()+t.consumers.bytes))
+	return min(2*int64(changed), 3*(t.queueBytes()+t.consumers.bytes+t.reservations.bytes))
 }
 
 func (t *Table) floorRecord() []byte {

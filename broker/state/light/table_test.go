@@ -101,8 +101,8 @@ func (f *fixture) restart() {
 		}
 	}
 	f.Restored(old.base)
-	if f.Usage() != old.View().Usage() {
-		f.t.Fatalf("usage %+v after a restart, %+v before", f.Usage(), old.View().Usage())
+	if now, before := f.UsageByParent(), old.View().UsageByParent(); !maps.Equal(now, before) || f.charged != f.Usage() || old.charged != old.usage() {
+		f.t.Fatalf("usage %+v of %+v after a restart, %+v before", now, f.Usage(), before)
 	}
 }
 
@@ -296,5 +296,30 @@ func TestScansCoverManyQueues(t *testing.T) {
 	f.sweep(Sweep{}, 0)
 	if f.checkpoint(); f.Usage() != (Usage{}) || len(f.stored) != 1 {
 		t.Errorf("after the sweep: %+v, %d records", f.Usage(), len(f.stored))
+	}
+}
+
+func TestAReservationEndsWithItsLastReleaseItsDeadlineOrItsTopic(t *testing.T) {
+	release := func(f *fixture) { f.dispatch(1, Dispatch{Names: []string{"q"}, Reserved: true}, Reference{}) }
+	for name, end := range map[string]func(*fixture){
+		"release": release, "deadline": func(f *fixture) { f.now += time.Hour.Milliseconds() }, "topic": func(f *fixture) { f.deleted[1] = true },
+	} {
+		f := newFixture(t)
+		expire := func() []string {
+			f.restart()
+			f.sweep(Sweep{GroupTime: f.now, Expired: func(Queue) bool { return true }}, 0)
+			return f.names()
+		}
+		for _, limit := range []time.Duration{time.Hour, time.Second} {
+			f.dispatch(9, Dispatch{Names: []string{"q"}, ReserveFor: 1, ReserveTime: limit}, Reference{})
+		}
+		release(f)
+		f.now += time.Minute.Milliseconds()
+		if len(expire()) != 1 || f.Count(1) != 1 || f.offsets("q") != (offset.Range{Min: 1, Max: 1}) {
+			t.Fatalf("the reserved queue has the offsets %v after its expiry", f.offsets("q"))
+		}
+		if end(f); len(expire()) != 0 || f.reservations.bytes != 0 || len(f.UsageByParent()) != 0 {
+			t.Errorf("%s: %v is left", name, f.records())
+		}
 	}
 }

@@ -224,18 +224,5 @@ func (v View) Count(parent uint32) int {
 	if v.t.isOrphan(&header{parent: parent}) {
 		return 0
 	}
-	return v.t.perParent[parent]
-}
-
-// Usage is what counts against the limits. It includes the queues of deleted topics until they are swept.
-type Usage struct {
-	Queues                    int
-	QueueBytes, ConsumerBytes int64
-}
-
-// Usage returns the size of the table.
-func (v View) Usage() Usage {
-	v.t.mu.RLock()
-	defer v.t.mu.RUnlock()
-	return Usage{v.t.names.count, v.t.queueBytes(), v.t.consumers.bytes}
+	return v.t.perParent[parent].Queues
 }

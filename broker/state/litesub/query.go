@@ -65,3 +65,14 @@ func (t *Table) Clients() (all []Client) {
 
 // Count returns the number of subscriptions, evicted ones included.
 func (t *Table) Count() int { return t.count }
+
+// CountByGroup divides [Table.Count] among the consumer groups.
+func (t *Table) CountByGroup() map[string]int {
+	counts := make(map[string]int, len(t.groups))
+	for name, g := range t.groups {
+		for _, cl := range g.clients {
+			counts[name] += len(cl.subscribed) + len(cl.evicted)
+		}
+	}
+	return counts
+}
