@@ -14,7 +14,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-const propertyReserved = "RAFTMQ_RESERVED_QUEUES"
+const propertyReserved = "__RESERVED_LIGHT_QUEUES"
 
 // sendMarked sends a message with the marks of both a migration and a resend for the consumer group g.
 func (to target) sendMarked(producerGroup, topic, body string, properties ...string) error {

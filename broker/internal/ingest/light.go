@@ -12,7 +12,7 @@ import (
 
 // PropertyReserved has the light queues that a delayed, scheduled or half message reserved when it was accepted. The
 // broker removes it from every send and every release, so it exists only in staging topics.
-const PropertyReserved = "RAFTMQ_RESERVED_QUEUES"
+const PropertyReserved = "__RESERVED_LIGHT_QUEUES"
 
 // NewRelease is [NewRecord] for a delayed, scheduled or half message that becomes visible in topic. It lists the message in its light queues, beyond their
 // limits if need be, because its producer was told that it is stored. No other copy of a stored message is listed.
