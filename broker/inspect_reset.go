@@ -25,6 +25,8 @@ type Move struct {
 	Queue  int32  `json:"queue"`
 	Before int64  `json:"before"` // the consumer group's current offset
 	After  int64  `json:"after"`  // its offset after the reset
+	// Light means that the consumer group reads the topic through lite topics or light queues, which are reset together.
+	Light bool `json:"-"`
 }
 
 // Moves previews an offset reset and changes nothing. It returns one Move for each readable queue of the topic, and none if the topic does not exist. If
@@ -54,7 +56,7 @@ func (i *Inspector) Moves(group, topic string, to Place) (all []Move, err error)
 			return nil, err
 		}
 		for _, m := range plan {
-			all = append(all, Move{Topic: q.Topic, Queue: q.Queue, Before: int64(m.Before), After: int64(m.After)})
+			all = append(all, Move{Topic: q.Topic, Queue: q.Queue, Before: int64(m.Before), After: int64(m.After), Light: i.groups.backlog.ReadsLight(group, q.Topic)})
 		}
 	}
 	return all, nil

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/internal/offset"
 )
 
 // Reset is the body of POST /v1/groups/{group}/consumers/{consumer}/reset.
@@ -63,7 +63,7 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 		}
 		for n, m := range moved.Moves {
 			if !to.DryRun {
-				if err := o.resetQueue(serverContext(r), group, m); err != nil {
+				if err := o.resetQueue(serverContext(r), group, m, target); err != nil {
 					return nil, o.partialReset(moved.Moves, n, err)
 				}
 			}
@@ -77,12 +77,8 @@ func (o *operator) resetLiteGroup(r *http.Request, c *broker.Consumer, to admin.
 	if to.ByOffset {
 		return nil, badParameter{"to", say("lite_offset", "each lite topic has offsets of its own; reset a lite group to first, last or a time")}
 	}
-	h := &protocol.ResetOffsetHeader{Topic: c.LiteParent, Group: c.Name, QueueID: admin.AllQueues, Offset: -1, Timestamp: -1, Force: true}
-	if !to.Time.IsZero() {
-		h.Timestamp = to.Time.UnixMilli()
-	}
 	if !dryRun {
-		if _, err := o.invoke(serverContext(r), protocol.CodeInvokeBrokerToResetOffset, h, nil); o.track(err) != nil {
+		if err := admin.ResetOffset(serverContext(r), admin.Leader{Invoke: o.invoke}, c.Name, c.LiteParent, admin.AllQueues, to); o.track(err) != nil {
 			return nil, err
 		}
 	}
@@ -90,13 +86,19 @@ func (o *operator) resetLiteGroup(r *http.Request, c *broker.Consumer, to admin.
 }
 
 // resetQueue sets a consumer group's offset in one queue, and retries across a fail-over.
-func (o *operator) resetQueue(ctx context.Context, group string, m broker.Move) error {
+func (o *operator) resetQueue(ctx context.Context, group string, m broker.Move, to admin.Target) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	h := &protocol.ResetOffsetHeader{Topic: m.Topic, Group: group, QueueID: m.Queue, Offset: m.After, Timestamp: -1, Force: true}
+	switch {
+	case !m.Light || to.ByOffset:
+		to = admin.Target{ByOffset: true, Offset: offset.Queue(m.After)}
+	case m.Queue == 0:
+		m.Queue = admin.AllQueues
+	default:
+		return nil
+	}
 	return client.Insist(ctx, func() error {
-		_, err := o.invoke(ctx, protocol.CodeInvokeBrokerToResetOffset, h, nil)
-		return o.track(err)
+		return o.track(admin.ResetOffset(ctx, admin.Leader{Invoke: o.invoke}, group, m.Topic, m.Queue, to))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 var (
@@ -93,4 +94,17 @@ func resolve(ctx context.Context, index QueueIndex, q client.Queue, to Target) (
 	}
 	first, err := index.MinOffset(ctx, q)
 	return to.Offset, first <= to.Offset && to.Offset <= end, err
+}
+
+// ResetOffset moves a consumer group to a target in one queue of the leader's broker group, or by time in AllQueues of
+// a topic.
+func ResetOffset(ctx context.Context, leader Leader, group, topic string, queueID int32, to Target) error {
+	h := &protocol.ResetOffsetHeader{Topic: topic, Group: group, QueueID: queueID, Offset: -1, Timestamp: -1, Force: true}
+	if to.ByOffset {
+		h.Offset = int64(to.Offset)
+	} else if !to.Time.IsZero() {
+		h.Timestamp = to.Time.UnixMilli()
+	}
+	_, err := leader.Invoke(ctx, protocol.CodeInvokeBrokerToResetOffset, h, nil)
+	return err
 }

@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"internal/when":              {},
 	"broker/state/undo":          {},
 	"internal/loss":              {"internal/topicattr"},
-	"cmd/internal/migrate":       {"internal/topicattr", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "broker/state/compacted"},
+	"cmd/internal/migrate":       {"internal/admin", "internal/admin/lightadmin", "internal/topicattr", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "broker/state/compacted"},
 	"cmd/internal/mqadmin":       {"internal/loss", "internal/topicattr", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
 	"console":                    {"internal/nodes/layout", "internal/machine", "internal/loss", "internal/admin/lightadmin", "internal/topicattr", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "broker/state/compacted"},
 	"console/web":                {},

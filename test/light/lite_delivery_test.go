@@ -176,29 +176,42 @@ func TestChangeOfALiteLeaseCanBeRepeated(t *testing.T) {
 }
 
 // Leases, counts and attempts are all replicated, so everything is checked on a new leader.
-func TestLiteClientHoldsAtMostAHundredMessagesAcrossAFailOver(t *testing.T) {
+func TestLiteClientPrefetchesAtMostAHundredMessagesAcrossAFailOver(t *testing.T) {
 	forBothLiteModels(t, 3, "a b c d e", func(c *cluster, newClient func(string) *liteClient) {
 		x := newClient("x")
 		var batches []liteBatch
 		for i, name := range []string{"a", "b", "c", "d"} {
-			c.say(strings.Repeat(name+"0 ", 26))
+			c.say(strings.Repeat(name+"0 ", 27))
 			x.header.AttemptID = fmt.Sprint("attempt ", i)
 			batches = append(batches, x.tryPop(0))
 		}
-		c.wantBatch(batches[3], strings.TrimSpace(strings.Repeat("d0 ", 22)))
+		c.wantBatch(batches[3], strings.TrimSpace(strings.Repeat("d0 ", 23)))
 		c.Leader().Node.Crash()
-		c.say("e0 e1 e2 e3")
+		c.say("e0 e1 e2 e3 e4")
 
 		x.header.AttemptID = "attempt 1"
 		again := x.gets(batches[1].String())
 		c.refused(x.tryAck(batches[1].messages[0], false), protocol.NoMessage, "somebody else")
 		x.header.AttemptID = ""
-		waiting := x.poll()
-		c.stillWait(waiting)
+		x.ack(x.gets("e0")...)
 		x.ack(again[0])
-		x.ack(c.oneGets("e0", waiting)...)
 		x.putBack(time.Minute, true, batches[0].messages[0])
-		x.gets("e1 e2")
+		x.gets("e1 e2 e3")
+	})
+}
+
+// A client asks for a failed message again later, or keeps it and retries by itself.
+func TestFailingLiteTopicsHoldUpNoOthers(t *testing.T) {
+	simulateLite(t, 1, wildcardGroup, func(c *cluster) {
+		x := c.liteClient("x")
+		x.header.InvisibleTime = 600_000
+		for i := range 220 {
+			word := fmt.Sprintf("s%dx0", i)
+			c.say(word)
+			if got := x.gets(word); i%2 == 0 {
+				x.putBack(10*time.Minute, false, got...)
+			}
+		}
 	})
 }
 

@@ -121,11 +121,16 @@ func (c *cluster) enableAuthorization() {
 // newUser creates a user who may publish to and consume from resources such as "Topic:a*" and "Group:g", and returns a client that signs as that user.
 func (c *cluster) newUser(name string, resources ...string) *client.Client {
 	c.T.Helper()
+	return c.newUserWith(name, `"Pub","Sub"`, resources...)
+}
+
+func (c *cluster) newUserWith(name, actions string, resources ...string) *client.Client {
+	c.T.Helper()
 	password := name + "-password"
 	c.Must(c.at().ask(protocol.CodeAuthCreateUser, fields{"username", name}, fmt.Appendf(nil, `{"username":%q,"password":%q,"userType":"Normal"}`, name, password)))
 	for _, resource := range resources {
 		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:" + name}, fmt.Appendf(nil,
-			`{"subject":"User:%s","policies":[{"policyType":"Custom","entries":[{"resource":%q,"actions":["Pub","Sub"],"decision":"Allow"}]}]}`, name, resource)))
+			`{"subject":"User:%s","policies":[{"policyType":"Custom","entries":[{"resource":%q,"actions":[%s],"decision":"Allow"}]}]}`, name, resource, actions)))
 	}
 	return c.NewClient(name, password)
 }

@@ -25,7 +25,7 @@ var liteMutants = []mutant{
 	{
 		name: "lite-leases-forgotten", what: "a new leader does not count the messages that the clients of a wildcard group hold",
 		file: "broker/internal/lite/index.go", is: "(len(p.Consumer.Leases) == 0 || g.inspect(name))", becomes: "len(p.Consumer.Leases) == 0",
-		pkg: "test/light", test: "TestLiteClientHoldsAtMostAHundredMessagesAcrossAFailOver",
+		pkg: "test/light", test: "TestLiteClientPrefetchesAtMostAHundredMessagesAcrossAFailOver",
 	},
 	{
 		name: "lite-unfair", what: "one lite topic fills a batch although others are ready",

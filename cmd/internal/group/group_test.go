@@ -167,3 +167,29 @@ func TestContradictionsAreExplained(t *testing.T) {
 		t.Error("a name reaches the terminal as it is")
 	}
 }
+
+func TestResetOfOneLiteTopicOrLightQueue(t *testing.T) {
+	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout})
+	for _, step := range [][2]string{
+		{"topic create chat --type LITE"}, {"group create gateways --lite-parent chat"}, {"topic create events"}, {"group create devices"},
+		{"topic produce chat --lite-topic a -m 1 -m 2"}, {"topic produce chat --lite-topic b -m 3"}, {"topic produce events --light-queue d -m 4"},
+		{"group reset gateways --topic chat/a --to last --dry-run", "2 skipped"},
+		{"group reset gateways --topic chat/a --to last", "2 skipped"},
+		{"group reset gateways --topic %LMQ%$chat$a --to 1", "1 replayed"},
+		{"group reset gateways --topic chat/b --to last", "1 skipped"},
+		{"group reset devices --topic %LMQ%d --to last", "1 skipped"},
+		{"group reset devices --to first", "1 replayed"},
+		{"group reset devices --topic %LMQ%d --to last", "1 skipped"},
+	} {
+		if out := c.MustClient(strings.Fields(step[0])...); !strings.Contains(out, step[1]) {
+			t.Errorf("%s printed %s, want %q", step[0], out, step[1])
+		}
+	}
+	for args, want := range map[string]string{
+		"gateways --topic chat/c --to last": "no lite topic", "gateways --topic chat/a --to 9": "no such queue or offset", "nobody --topic chat/a --to last": "nobody",
+	} {
+		if r := c.Client(strings.Fields("group reset " + args)...); r.Code == 0 || !strings.Contains(r.Stderr, want) {
+			t.Errorf("%s: %+v, want %q", args, r, want)
+		}
+	}
+}

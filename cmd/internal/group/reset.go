@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -36,6 +37,12 @@ func parseQueue(text string, scope *admin.Scope) error {
 // reset resets a consumer group's offsets, or only plans that in a dry run. A retry after a fail-over reuses the plan, so that the output shows the offsets
 // from before the first attempt. If the scope names a topic, a missing consumer group is created, and isNew is true.
 func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to admin.Target, dry bool) (moves []admin.Move, isNew bool, err error) {
+	if lightadmin.IsName(scope.Topic) {
+		if _, err := c.client.Route(ctx, scope.Topic); err != nil { // an earlier release may have created a topic of that name
+			moves, err = c.resetLight(ctx, group, scope, to, dry)
+			return moves, false, err
+		}
+	}
 	err = admin.Insist(ctx, c.client, func() (err error) {
 		moves, err = c.plan(ctx, group, scope, to)
 		if isNew = errors.Is(err, client.ErrNoGroup) && scope.Topic != ""; isNew {
@@ -62,6 +69,28 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 		}
 	}
 	return moves, isNew, client.Insist(ctx, func() error { return c.apply(ctx, group, scope, moves, to) })
+}
+
+// resetLight is reset for one lite topic or light queue.
+func (c *cluster) resetLight(ctx context.Context, group string, scope admin.Scope, to admin.Target, dry bool) (moves []admin.Move, err error) {
+	scope.Topic = lightadmin.ParseName(scope.Topic)
+	err = client.Insist(ctx, func() (err error) {
+		if !strings.HasPrefix(group, lightadmin.QueuePrefix) { // those need no creation
+			_, err = c.admin.Group(ctx, group)
+		}
+		if err == nil {
+			moves, err = lightadmin.PlanReset(ctx, c.client, group, scope, to)
+		}
+		return err
+	})
+	if errors.Is(err, lightadmin.ErrNotFound) {
+		return nil, fmt.Errorf("there is no lite topic or light queue %s; raftmq light list shows the existing ones", lightadmin.FormatName(scope.Topic))
+	}
+	for i := 0; i < len(moves) && err == nil && !dry; i++ {
+		leader, at := admin.RegisteredLeader(c.client, "", moves[i].Queue.Broker), admin.Target{ByOffset: true, Offset: moves[i].After}
+		err = client.Insist(ctx, func() error { return admin.ResetOffset(ctx, leader, group, scope.Topic, 0, at) })
+	}
+	return moves, err
 }
 
 // planNew plans the first offsets of a consumer group that does not exist yet.

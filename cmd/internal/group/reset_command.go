@@ -27,11 +27,15 @@ zone uses the shell's time zone (TZ). Queues that do not contain the given offse
 
 Moving an offset back delivers messages again; moving it forward skips them. The output shows the previous
 offsets. With --topic, a consumer group that does not exist is created, so that its first client starts there.
-earliest and latest mean the same as first and last.`,
+earliest and latest mean the same as first and last.
+
+--topic also takes one lite topic, as PARENT/NAME, or one light queue, as %LMQ%NAME. Their parent topic stands
+for all of them that the consumer group reads.`,
 		Example: `  raftmq group reset billing --to first --dry-run
   raftmq group reset billing --to "2026-01-31 14:00" --topic orders
   raftmq group reset billing --to 2h
-  raftmq group reset billing --to 1200 --topic orders --queue 3`,
+  raftmq group reset billing --to 1200 --topic orders --queue 3
+  raftmq group reset gateways --to first --topic chat/session-17`,
 		Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if to == "" {

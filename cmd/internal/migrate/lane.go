@@ -30,7 +30,7 @@ type lane struct {
 	m        *Mirror
 	from, to client.Queue
 	pop      subscription // whose pop retries the old queue holds; empty for an ordinary queue
-	whole    bool         // the topic is compacted, so even what all groups have read is still needed
+	whole    bool         // the topic is compacted or has lite topics, so the offsets in its queues do not say what is still needed
 	started  bool         // the mirror's
 
 	noted   offset.Queue // the place that was noted last in the old queue
@@ -59,7 +59,7 @@ type span struct {
 }
 
 func newLane(m *Mirror, p *plan, from client.Queue) *lane {
-	return &lane{m: m, from: from, to: p.queues[from], pop: p.pops[from], whole: p.compacted[from.Topic], laneState: laneState{rewindTo: none}}
+	return &lane{m: m, from: from, to: p.queues[from], pop: p.pops[from], whole: p.whole[from.Topic], laneState: laneState{rewindTo: none}}
 }
 
 func (l *lane) state() laneState {

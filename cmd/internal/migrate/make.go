@@ -20,7 +20,7 @@ type plan struct {
 	topics map[string][]protocol.TopicConfig             // to be made or changed, by broker
 	groups map[string][]protocol.SubscriptionGroupConfig // to be made, by broker
 
-	compacted map[string]bool // the topics that are compacted in the old cluster
+	whole map[string]bool // the topics that are compacted or have lite topics in the old cluster
 }
 
 // planFor puts each queue where the same broker has it in the new cluster. If one of the old brokers has no namesake there, the queues are dealt out: those of
@@ -44,7 +44,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 			if _, pop := b.popRetryOf(topic); !ok || pop {
 				continue
 			}
-			p.compacted[topic] = p.compacted[topic] || compacted.Is(t.Attributes)
+			p.whole[topic] = p.whole[topic] || topicattr.IsLiteParent(t.Attributes) || compacted.Is(t.Attributes)
 			to := target(i).name
 			before := is[to]
 			base := max(before.ReadQueueNums, before.WriteQueueNums)

@@ -226,3 +226,31 @@ func TestOneClusterIsNotTwo(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// The offsets in the queues of a parent topic say nothing about the readers of its lite topics and light queues.
+func TestBacklogOfLiteTopicsAndLightQueuesIsCopied(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two servers")
+	}
+	old, new := start(t), start(t)
+	run := func(c *cluster, args string) string {
+		return commandtest.MustRun(t, append(strings.Fields(args), "-n", c.namesrv)...)
+	}
+	for _, args := range []string{
+		"topic create chat --queues 1 --type LITE", "topic create events --queues 1", "group create gateways --lite-parent chat", "group create audit",
+		"topic produce chat --lite-topic a -m unread", "topic produce events --light-queue b -m unread",
+	} {
+		run(old, args)
+	}
+	old.reads("audit", "chat", 1)
+	old.reads("audit", "events", 1)
+	mirror(t, old, new, "--once")
+	for parent, name := range map[string]string{"chat": "chat/a", "events": "%LMQ%b"} {
+		if got := run(new, "light consume --count 1 "+name); !strings.Contains(got, "unread") {
+			t.Errorf("%s has %q", name, got)
+		}
+		if again := new.unread("audit", parent); len(again) > 0 {
+			t.Errorf("audit gets %q of %s again", bodies(again), parent)
+		}
+	}
+}

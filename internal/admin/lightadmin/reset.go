@@ -1,0 +1,51 @@
+package lightadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// IsName reports whether text stands for a lite topic or a light queue where a topic could stand too.
+func IsName(text string) bool {
+	return strings.Contains(text, "/") || strings.HasPrefix(text, QueuePrefix)
+}
+
+// PlanReset is admin.PlanReset for the light queue scope.Topic, in every broker group that has it. It returns
+// ErrNotFound if none does.
+func PlanReset(ctx context.Context, c *client.Client, group string, scope admin.Scope, to admin.Target) (moves []admin.Move, err error) {
+	sources, err := Sources(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	sources = slices.DeleteFunc(sources, func(s Source) bool { return scope.Broker != "" && s.Broker != scope.Broker })
+	d, err := DescribeAll(ctx, sources, Request{Topic: scope.Topic, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	if len(d.Missing) > 0 {
+		return nil, fmt.Errorf("broker group %s: %s", d.Missing[0].Broker, d.Missing[0].Error)
+	}
+	for _, b := range d.Brokers {
+		r, now := Reader{admin.RegisteredLeader(c, "", b.Broker)}, admin.Position{Queue: client.Queue{Topic: scope.Topic, Broker: b.Broker}}
+		query := &protocol.QueryConsumerOffsetHeader{ConsumerGroup: group, Topic: scope.Topic, SetZeroIfNotFound: true}
+		if now.Offset, err = r.offset(ctx, protocol.CodeQueryConsumerOffset, query); err != nil {
+			return nil, err
+		}
+		one, err := admin.PlanReset(ctx, r, []admin.Position{now}, scope, to)
+		if err != nil && !errors.Is(err, admin.ErrNoOffset) {
+			return nil, err
+		}
+		moves = append(moves, one...)
+	}
+	if len(moves) == 0 {
+		return nil, fmt.Errorf("%s has no such queue or offset; raftmq light describe shows its offsets", FormatName(scope.Topic))
+	}
+	return moves, nil
+}
