@@ -80,7 +80,7 @@ func changeQuota(b *testing.B, c *client.Client, code int32, header admin.QuotaH
 	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 	defer cancel()
 	groups := map[string]bool{}
-	err := admin.ChangeAll(ctx, c, func(ctx context.Context, leader admin.Leader) error {
+	err := admin.ChangeAll(ctx, c, "", func(ctx context.Context, leader admin.Leader) error {
 		groups[leader.Name] = true
 		_, err := leader.Invoke(ctx, code, &header, nil)
 		return err

@@ -168,8 +168,7 @@ func (a *Admin) CreateTopicAt(ctx context.Context, addr string, t TopicSpec) err
 	return err
 }
 
-// DeleteTopic deletes the topic on every broker group of a cluster, then its routes at every NameServer that answers. A NameServer's refusal is an error only
-// if it still has the route: raftmq's brokers withdraw it themselves, and its NameServers refuse admin requests from other machines by default.
+// DeleteTopic deletes the topic on every broker group of a cluster, then its routes as DeleteRoutes does.
 func (a *Admin) DeleteTopic(ctx context.Context, cluster, topic string) error {
 	h := &deleteTopicHeader{protocol.TopicHeader{Topic: topic}, a.client.opts.Broker == ""}
 	err := a.onLeaders(ctx, cluster, func(addr string) error {
@@ -179,6 +178,13 @@ func (a *Admin) DeleteTopic(ctx context.Context, cluster, topic string) error {
 	if err != nil {
 		return fmt.Errorf("delete topic %s: %w", topic, err)
 	}
+	return a.DeleteRoutes(ctx, cluster, topic)
+}
+
+// DeleteRoutes deletes the routes of a deleted topic at every NameServer that answers. A refusal is an error only if
+// that NameServer still has the route: raftmq's brokers withdraw it themselves, and its NameServers refuse admin
+// requests from other machines by default.
+func (a *Admin) DeleteRoutes(ctx context.Context, cluster, topic string) error {
 	a.client.ForgetRoute(topic)
 	ns := &protocol.DeleteTopicInNamesrvHeader{Topic: topic, ClusterName: cluster}
 	for addr, err := range a.client.invokeAll(ctx, a.client.opts.NameServers, protocol.CodeDeleteTopicInNamesrv, ns, nil) {

@@ -28,6 +28,8 @@ type TopicChange struct {
 	Attributes  string // "+key=value,-key"
 	// HideUnread takes queues away even if they hold messages that a consumer group has not read.
 	HideUnread bool
+	// KeepDraining ignores ReadQueues where the topic has WriteQueues already, so that consumers can drain extra queues.
+	KeepDraining bool
 }
 
 // TopicChanged is a topic on one broker before and after a change.
@@ -114,6 +116,9 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 	for i := range all {
 		if all[i].Was != nil {
 			all[i].Is = c.apply(*all[i].Was)
+			if c.KeepDraining && all[i].Is.WriteQueueNums == all[i].Was.WriteQueueNums {
+				all[i].Is.ReadQueueNums = all[i].Was.ReadQueueNums
+			}
 		} else {
 			all[i].Is, all[i].unmetRetention = c.apply(is), unmetRetention
 		}

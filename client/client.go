@@ -38,6 +38,9 @@ type Options struct {
 	Logger    hclog.Logger      // [none]
 	// ExpectedGroups are the names of broker groups, by cluster, that [Admin.Absent] expects besides those that the NameServer expects [none].
 	ExpectedGroups map[string][]string
+	// Relay, if set, sends the requests of [Client.Invoke], and so those of [Admin], in place of the client's own
+	// connections. It returns errors as Invoke does [none].
+	Relay func(ctx context.Context, addr string, code int32, header protocol.Header, body []byte) (*remoting.Command, error)
 }
 
 // EnsureDefaults fills zero fields.
@@ -114,6 +117,13 @@ func (c *Client) ID() string { return c.opts.ClientID }
 // Invoke sends a request to addr and waits for the answer, at most Options.Timeout if ctx has no nearer deadline. header may be
 // nil. An answer with a code other than success or one of ok is a *ResponseError. See OutcomeOf for what an error means.
 func (c *Client) Invoke(ctx context.Context, addr string, code int32, header protocol.Header, body []byte, ok ...int32) (*remoting.Command, error) {
+	if c.opts.Relay != nil {
+		resp, err := c.opts.Relay(ctx, addr, code, header, body)
+		if resp != nil && slices.Contains(ok, resp.Code) {
+			err = nil
+		}
+		return resp, err
+	}
 	ask := func(ctx context.Context, addr string) (*remoting.Command, error) {
 		ctx, cancel := withRequestTimeout(ctx, c)
 		defer cancel()

@@ -19,7 +19,7 @@ import (
 
 // What a broker group refuses for good is asked once, and what it may have done is not said to have failed.
 func TestWhatBecameOfAChangeOfUsers(t *testing.T) {
-	put := func(body UserChange) accessChange {
+	put := func(body UserChange) admin.Operation {
 		r := httptest.NewRequest("PUT", "/v1/users/shop", nil)
 		r.SetPathValue("user", "shop")
 		return putUser(r, body)
@@ -27,7 +27,7 @@ func TestWhatBecameOfAChangeOfUsers(t *testing.T) {
 	refused := &client.ResponseError{Code: protocol.NoPermission, Remark: "the secret key is another one"}
 	for _, tt := range []struct {
 		name   string
-		change accessChange
+		change admin.Operation
 		fails  []error // of the changes that are asked for
 		maybe  bool
 		status int
@@ -131,7 +131,7 @@ func TestUsersAreKnownWhileAMemberRecovers(t *testing.T) {
 }
 
 // applyChange applies a change in one broker group, and reports whether its outcome is unknown.
-func applyChange(ctx context.Context, invoke admin.InvokeFunc, change accessChange) (bool, error) {
-	results := admin.EachLeader(ctx, []admin.Leader{{Name: "a", Invoke: invoke}}, changePolicy, func(ctx context.Context, l admin.Leader) error { return change(ctx, l.Invoke) })
+func applyChange(ctx context.Context, invoke admin.InvokeFunc, change admin.Operation) (bool, error) {
+	results := admin.EachLeader(ctx, []admin.Leader{{Name: "a", Invoke: invoke}}, changePolicy, change)
 	return results[0].Status == admin.Unknown, summarize(results)
 }

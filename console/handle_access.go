@@ -2,7 +2,7 @@ package console
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"net/http"
 	"time"
 
@@ -48,13 +48,13 @@ func (h *accessHandler) getTopicAccess() http.HandlerFunc {
 }
 
 // changeInGroup returns the handler that changes the users or rules of the broker group in the path.
-func changeInGroup[B any](h *accessHandler, of func(r *http.Request, body B) accessChange) http.HandlerFunc {
+func changeInGroup[B any](h *accessHandler, of func(r *http.Request, body B) admin.Operation) http.HandlerFunc {
 	return serveChange(h.router, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body B) (Access, error) {
-		awaitApplied := watchAccess(i)
-		if err := o.track(of(r, body)(ctx, o.invoke)); err != nil {
+		await := watchAccess(i)
+		if err := o.track(of(r, body)(ctx, o.leader())); err != nil {
 			return Access{}, err
 		}
-		awaitApplied(ctx)
+		await(ctx)
 		return viewAccess(i), nil
 	})
 }
@@ -69,28 +69,17 @@ func watchAccess(i *broker.Inspector) func(ctx context.Context) {
 	return func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, accessWait)
 		defer cancel()
-		for i.Checks() == on && i.AccessVersion() == version && ctx.Err() == nil {
-			select {
-			case <-time.After(appliedEvery):
-			case <-ctx.Done():
-			}
-		}
+		awaitApplied(ctx, i, func(i *broker.Inspector) bool { return i.Checks() != on || i.AccessVersion() != version })
 	}
 }
-
-// accessChange changes the users or rules of one broker group. It must be idempotent.
-type accessChange func(ctx context.Context, ask admin.InvokeFunc) error
 
 // Switch is the body of PUT /v1/access and PUT /v1/groups/{group}/access.
 type Switch struct {
 	On bool `json:"on"`
 }
 
-func switchAccessControl(_ *http.Request, to Switch) accessChange {
-	return func(ctx context.Context, ask admin.InvokeFunc) error {
-		_, err := ask(ctx, protocol.CodeUpdateBrokerConfig, nil, fmt.Appendf(nil, "authenticationEnabled=%t\nauthorizationEnabled=%t", to.On, to.On))
-		return err
-	}
+func switchAccessControl(_ *http.Request, to Switch) admin.Operation {
+	return admin.SwitchAccessControl(to.On)
 }
 
 // UserChange is the body of PUT /v1/users/{user} and its variant for one broker group. It creates a user or updates the given fields.
@@ -100,46 +89,19 @@ type UserChange struct {
 	Disabled *bool  `json:"disabled,omitempty"`
 }
 
-func putUser(r *http.Request, u UserChange) accessChange {
-	info := protocol.UserInfo{Username: r.PathValue("user"), Password: u.Password}
-	if u.Super != nil {
-		info.UserType = map[bool]string{true: "Super", false: "Normal"}[*u.Super]
-	}
-	if u.Disabled != nil {
-		info.UserStatus = map[bool]string{true: "disable", false: "enable"}[*u.Disabled]
-	}
-	return func(ctx context.Context, ask admin.InvokeFunc) error {
-		known, err := userExists(ctx, ask, info.Username)
-		if err != nil {
-			return err
+func putUser(r *http.Request, u UserChange) admin.Operation {
+	name := r.PathValue("user")
+	return func(ctx context.Context, leader admin.Leader) error {
+		err := admin.PutUser(admin.UserChange(name, u.Password, u.Super, u.Disabled))(ctx, leader)
+		if errors.Is(err, admin.ErrNeedsPassword) {
+			return badParameter{"password", say("needs_password", "user {user} is new there, and needs a password", "user", name)}
 		}
-		code := protocol.CodeAuthCreateUser
-		if known {
-			code = protocol.CodeAuthUpdateUser
-		} else if info.Password == "" {
-			return badParameter{"password", say("needs_password", "user {user} is new there, and needs a password", "user", info.Username)}
-		}
-		_, err = ask(ctx, code, &protocol.UserHeader{Username: info.Username}, info.Encode())
 		return err
 	}
 }
 
-// userExists reports whether a broker group has a user.
-func userExists(ctx context.Context, ask admin.InvokeFunc, user string) (bool, error) {
-	resp, err := ask(ctx, protocol.CodeAuthGetUser, &protocol.UserHeader{Username: user}, nil)
-	if err != nil || len(resp.Body) == 0 {
-		return false, err
-	}
-	var known protocol.UserInfo
-	err = known.Decode(resp.Body)
-	return known.Username != "", err
-}
-
-func deleteUser(r *http.Request, _ struct{}) accessChange {
-	return func(ctx context.Context, ask admin.InvokeFunc) error {
-		_, err := ask(ctx, protocol.CodeAuthDeleteUser, &protocol.UserHeader{Username: r.PathValue("user")}, nil)
-		return err
-	}
+func deleteUser(r *http.Request, _ struct{}) admin.Operation {
+	return admin.DeleteUser(r.PathValue("user"))
 }
 
 // NewRule is the body of PUT /v1/users/{user}/rules and its variant for one broker group. It replaces the user's rule for the same resource.
@@ -150,26 +112,18 @@ type NewRule struct {
 	From     []string `json:"from,omitempty"` // addresses and networks of clients; none: any
 }
 
-// subjectPrefix precedes a user name in the subject of an ACL.
-const subjectPrefix = "User:"
-
-func putRule(r *http.Request, n NewRule) accessChange {
-	entry := protocol.PolicyEntryInfo{Resource: n.Resource, Actions: n.Actions, Decision: map[bool]string{true: "Deny", false: "Allow"}[n.Deny], SourceIPs: n.From}
-	info := protocol.ACLInfo{Policies: []protocol.PolicyInfo{{PolicyType: "Custom", Entries: []protocol.PolicyEntryInfo{entry}}}}
-	return func(ctx context.Context, ask admin.InvokeFunc) error {
-		_, err := ask(ctx, protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: subjectPrefix + r.PathValue("user")}, info.Encode())
-		return err
-	}
+func putRule(r *http.Request, n NewRule) admin.Operation {
+	rule := protocol.PolicyEntryInfo{Actions: n.Actions, Decision: map[bool]string{true: "Deny", false: "Allow"}[n.Deny], SourceIPs: n.From}
+	return admin.PutRules(admin.UserSubject+r.PathValue("user"), rule, n.Resource)
 }
 
 // deleteRule succeeds if the user does not exist, because deleting a user deletes its rules.
-func deleteRule(r *http.Request, _ struct{}) accessChange {
-	return func(ctx context.Context, ask admin.InvokeFunc) error {
-		if known, err := userExists(ctx, ask, r.PathValue("user")); err != nil || !known {
+func deleteRule(r *http.Request, _ struct{}) admin.Operation {
+	return func(ctx context.Context, leader admin.Leader) error {
+		if exists, err := admin.HasUser(ctx, leader, r.PathValue("user")); err != nil || !exists {
 			return err
 		}
-		_, err := ask(ctx, protocol.CodeAuthDeleteACL, &protocol.ACLHeader{Subject: subjectPrefix + r.PathValue("user"), Resource: r.PathValue("resource")}, nil)
-		return err
+		return admin.DeleteRules(admin.UserSubject+r.PathValue("user"), r.PathValue("resource"))(ctx, leader)
 	}
 }
 

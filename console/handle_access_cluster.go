@@ -58,7 +58,7 @@ func (h *accessHandler) getUsers(w http.ResponseWriter, r *http.Request) {
 }
 
 // changeEverywhere returns the handler that changes the users or rules of all broker groups. After a partial failure the request can be repeated.
-func changeEverywhere[B any](h *accessHandler, of func(r *http.Request, body B) accessChange) http.HandlerFunc {
+func changeEverywhere[B any](h *accessHandler, of func(r *http.Request, body B) admin.Operation) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body B
 		if err := decode(r, &body); err != nil {
@@ -83,17 +83,21 @@ func changeEverywhere[B any](h *accessHandler, of func(r *http.Request, body B) 
 }
 
 // applyEverywhere changes the users or rules of every broker group of the cluster. An error means that nothing was changed.
-func (h *accessHandler) applyEverywhere(r *http.Request, change accessChange) (admin.Results, error) {
-	awaitApplied := map[string]func(context.Context){}
-	return h.leaders.apply(r, nil, func(ctx context.Context, to target) error {
-		if to.inspector != nil && awaitApplied[to.Name] == nil { // before the first attempt, which may succeed although it returns an error
-			awaitApplied[to.Name] = watchAccess(to.inspector)
+func (h *accessHandler) applyEverywhere(r *http.Request, change admin.Operation) (admin.Results, error) {
+	return h.leaders.apply(r, nil, func(ctx context.Context, in targets) admin.Results {
+		watches := map[string]func(context.Context){}
+		for _, group := range in.Names() { // before the first request, which reaches the others through the catalog
+			if i := in.inspector(group); i != nil {
+				watches[group] = watchAccess(i)
+			}
 		}
-		err := change(ctx, to.Invoke)
-		if await := awaitApplied[to.Name]; err == nil && await != nil {
-			await(ctx)
+		results := in.Each(ctx, change)
+		for _, group := range results.Names(admin.Done) {
+			if await := watches[group]; await != nil {
+				await(ctx)
+			}
 		}
-		return err
+		return results
 	})
 }
 

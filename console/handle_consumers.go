@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -99,24 +99,6 @@ type ConsumerChange struct {
 	LiteMode   *string `json:"lite_mode,omitempty"`
 }
 
-func (c *ConsumerChange) binding() lightadmin.Binding {
-	return lightadmin.Binding{Parent: c.LiteParent, Mode: c.LiteMode}
-}
-
-func (c *ConsumerChange) applyTo(g *protocol.SubscriptionGroupConfig) {
-	override(&g.ConsumeEnable, c.Enabled)
-	override(&g.RetryMaxTimes, c.RetryMax)
-	override(&g.ConsumeMessageOrderly, c.Ordered)
-	override(&g.ConsumeBroadcastEnable, c.Broadcast)
-	c.binding().Apply(g)
-}
-
-func override[T any](value, with *T) {
-	if with != nil {
-		*value = *with
-	}
-}
-
 // changeableConsumer returns the consumer group of the path, unless its name is invalid or that of a system group.
 func changeableConsumer(r *http.Request) (string, error) {
 	name := r.PathValue("consumer")
@@ -129,22 +111,23 @@ func changeableConsumer(r *http.Request) (string, error) {
 	return name, nil
 }
 
-func putConsumer(r *http.Request, c ConsumerChange) (groupChange, error) {
+func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 	name, err := changeableConsumer(r)
-	if err == nil && c.binding().Check(nil) != nil {
+	binding := lightadmin.Binding{Parent: c.LiteParent, Mode: c.LiteMode}
+	if err == nil && binding.Check(nil) != nil {
 		err = badParameter{"lite_parent", say("bad_binding", "name a parent topic; lite_mode needs one, and is shared, exclusive or wildcard")}
 	}
-	return func(ctx context.Context, to target) error {
-		g, _, err := admin.PutGroup(ctx, to.Leader, protocol.DefaultSubscriptionGroupConfig(name), c.applyTo)
-		if err == nil {
+	wanted := admin.GroupChange{Defaults: protocol.DefaultSubscriptionGroupConfig(name),
+		Enabled: c.Enabled, RetryMax: c.RetryMax, Ordered: c.Ordered, Broadcast: c.Broadcast, Attributes: binding.Attributes()}
+	return func(ctx context.Context, in targets) admin.Results {
+		return in.PutGroup(ctx, wanted, func(leader admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 			parent, mode := lightadmin.BindingOf(g.Attributes)
-			to.awaitApplied(ctx, func(i *broker.Inspector) bool {
+			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool {
 				seen := i.Consumer(name)
 				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes && seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
 					seen.LiteParent == parent && seen.LiteMode == mode
 			})
-		}
-		return err
+		})
 	}, err
 }
 
@@ -169,22 +152,21 @@ func (h *consumerHandler) hasClients(r *http.Request, name string) (found bool) 
 	if group := r.PathValue("group"); group != "" {
 		return isConnected(h.local.recovered(group).Inspector())
 	}
-	_, _ = h.leaders.apply(r, splitList(r.URL.Query().Get("groups")), func(ctx context.Context, to target) error { // the deletion reports the same error
-		switch {
-		case found:
-		case to.inspector != nil:
-			found = isConnected(to.inspector)
-		case callerOf(r).may(clusterResource, access.Update) == nil: // as changeInGroups requires
-			_, err := to.Invoke(ctx, protocol.CodeGetConsumerConnectionList, &protocol.ConsumerGroupHeader{ConsumerGroup: name}, nil)
-			found = err == nil
-		}
+	_, _ = h.leaders.applyAsTenant(r, func(ctx context.Context, in targets) admin.Results { // the deletion reports the same error
+		ask := admin.Request(protocol.CodeGetConsumerConnectionList, &protocol.ConsumerGroupHeader{ConsumerGroup: name}, nil)
+		found = slices.ContainsFunc(in.All, func(leader admin.Leader) bool {
+			if i := in.inspector(leader.Name); i != nil {
+				return isConnected(i)
+			}
+			return ask(ctx, leader) == nil
+		})
 		return nil
 	})
 	return found
 }
 
 // deleteConsumer refuses a consumer group with connected clients unless the request has ?force, as raftmq group delete does.
-func (h *consumerHandler) deleteConsumer(r *http.Request, _ struct{}) (groupChange, error) {
+func (h *consumerHandler) deleteConsumer(r *http.Request, _ struct{}) (change, error) {
 	name, err := changeableConsumer(r)
 	if err != nil {
 		return nil, err
@@ -192,17 +174,20 @@ func (h *consumerHandler) deleteConsumer(r *http.Request, _ struct{}) (groupChan
 	if r.URL.Query().Get("force") != "true" && h.hasClients(r, name) {
 		return nil, badParameter{"force", say("has_clients", "consumer group {name} has connected clients; stop them first, or force the deletion", "name", name)}
 	}
-	return func(ctx context.Context, to target) error {
-		err := admin.DeleteGroup(ctx, to.Leader, name)
-		if err != nil && !errors.Is(err, admin.ErrDeadLettersKept) {
-			return err
-		}
-		// A client that is still connected may create it again at once.
-		to.awaitApplied(ctx, func(i *broker.Inspector) bool { c := i.Consumer(name); return c == nil || c.Clients > 0 })
-		if err == nil || to.isEmpty(ctx, message.DLQTopic(name)) {
-			return nil
-		}
-		return notAllowed(fmt.Errorf("consumer group %s was deleted, but %w: %s; raftmq dlq purge deletes them", name, admin.ErrDeadLettersKept, remarkOf(err)))
+	return func(ctx context.Context, in targets) admin.Results {
+		return in.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+			err := admin.DeleteGroup(name, admin.Keep{})(ctx, leader)
+			if err != nil && !errors.Is(err, admin.ErrDeadLettersKept) {
+				return err
+			}
+			// A client that is still connected may create it again at once.
+			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool { c := i.Consumer(name); return c == nil || c.Clients > 0 })
+			if err == nil || in.isEmpty(ctx, leader, message.DLQTopic(name)) {
+				return nil
+			}
+			const format = "consumer group %s was deleted, but %w: %s; raftmq dlq purge deletes them"
+			return admin.Denied(notAllowed(fmt.Errorf(format, name, admin.ErrDeadLettersKept, remarkOf(err))))
+		})
 	}, nil
 }
 

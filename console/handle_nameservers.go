@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -238,11 +239,16 @@ func (l localMembers) lookupLeaders(ctx context.Context, c *client.Client) (map[
 	return at, err
 }
 
-// askNameServers queries all NameServers in parallel, and fails if none answers. It waits for each one at which a local member is registered. It waits for the
-// others only until one of those has answered, because their machines may be down.
+// lookupTimeout limits the wait for the first NameServer to answer.
+const lookupTimeout = 30 * time.Second
+
+// askNameServers queries all NameServers in parallel, and fails if none answers within lookupTimeout. Given one answer,
+// it waits until peerTimeout for those at which a local member is registered. It waits for the others only until one of
+// those has answered, because their machines may be down.
 func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(ctx context.Context, server string) (T, error)) (answers []T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+	soon := time.Now().Add(peerTimeout)
 	var mu sync.Mutex
 	var registered, others sync.WaitGroup
 	var failed []error
@@ -260,6 +266,7 @@ func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(c
 				failed = append(failed, err)
 				return
 			}
+			time.AfterFunc(time.Until(soon), cancel)
 			if answers = append(answers, answer); asking == &registered {
 				enough = true
 			}

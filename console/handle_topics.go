@@ -11,12 +11,12 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -107,7 +107,7 @@ func (h *topicHandler) getTopic() http.HandlerFunc {
 
 // TopicChange is the body of PUT /v1/groups/{group}/topics/{topic}, which makes a topic or changes it.
 type TopicChange struct {
-	Queues int32  `json:"queues"`
+	Queues int32  `json:"queues"`         // 0 leaves it as it is, if another field is set
 	Perm   int32  `json:"perm"`           // 6 read and write, 4 read, 2 write; 0 leaves it as it is
 	Type   string `json:"type,omitempty"` // NORMAL, FIFO, DELAY, TRANSACTION, MIXED, PRIORITY or LITE; only for a new topic
 	// Retention is a duration such as "90m" or "30d", or "default" for that of the broker group. Empty leaves it as it is.
@@ -120,76 +120,63 @@ type TopicChange struct {
 
 const defaultRetention = "default"
 
-func putTopic(r *http.Request, t TopicChange) (groupChange, error) {
-	name := r.PathValue("topic")
-	if t.Queues < 1 {
-		return nil, badParameter{"queues", say("no_queues", "a topic needs at least one queue")}
+// parse validates the body of a request.
+func (t TopicChange) parse(name string) (client.TopicChange, error) {
+	c, attributes := client.TopicChange{Name: name}, topicattr.Change{Type: t.Type}
+	if t.Queues < 0 || t == (TopicChange{}) {
+		return c, badParameter{"queues", say("no_queues", "a topic needs at least one queue")}
 	}
-	retention, err := parseRetention(t.Retention)
-	if err != nil && t.Retention != "" {
-		return nil, err
-	}
-	expiration, err := lightadmin.ParseExpiration(t.LiteExpiration)
-	if err != nil && t.LiteExpiration != "" {
-		return nil, badParameter{"lite_expiration", say("bad_expiration", "write the expiration in whole minutes from 1m to 30d, such as 90m or 12h")}
-	}
-	return func(ctx context.Context, to target) error {
-		change, planned, err := t.plan(ctx, to, name)
-		if err != nil {
-			return err
+	if t.Retention != "" {
+		retention, err := parseRetention(t.Retention)
+		if attributes.Retention = &retention; err != nil {
+			return c, err
 		}
-		if _, err := to.Invoke(ctx, protocol.CodeUpdateAndCreateTopic, change.Header(planned), nil); err != nil {
-			return err
+	}
+	if t.LiteExpiration != "" {
+		expiration, err := lightadmin.ParseExpiration(t.LiteExpiration)
+		if attributes.LiteExpiration = &expiration; err != nil {
+			return c, badParameter{"lite_expiration", say("bad_expiration", "write the expiration in whole minutes from 1m to 30d, such as 90m or 12h")}
 		}
-		to.awaitApplied(ctx, func(i *broker.Inspector) bool {
-			seen := i.Topic(name)
-			return seen != nil && seen.WriteQueues == t.Queues && (t.Perm == 0 || seen.Perm == t.Perm) &&
-				(t.Retention == "" || topicattr.RetentionOf(seen.Attributes) == retention) &&
-				(t.LiteExpiration == "" || topicattr.LiteConfigOf(seen.Attributes).Expiration == expiration)
-		})
-		return nil
-	}, nil
+	}
+	attributes.Compacted = unlessZero(t.Compacted)
+	c.ReadQueues, c.WriteQueues, c.Perm, c.Attributes = unlessZero(t.Queues), unlessZero(t.Queues), unlessZero(t.Perm), attributes.String()
+	c.KeepDraining = true // forms send the number of write queues even if the user has not touched it
+	return c, nil
 }
 
-// plan reads a topic in one broker group, and returns what it is to become there. It refuses to hide queues with unread messages.
-func (t *TopicChange) plan(ctx context.Context, to target, name string) (*client.TopicChange, *client.TopicChanged, error) {
-	if to.address == "" {
-		return nil, nil, errNoLeader(to.Name)
+func unlessZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
 	}
-	old, err := to.client.Admin().TopicAt(ctx, to.address, name)
-	if err != nil {
-		return nil, nil, err
-	}
-	change := &client.TopicChange{Name: name}
-	if old == nil || old.WriteQueueNums != t.Queues { // otherwise keep extra read queues, which consumers may still be draining
-		change.ReadQueues, change.WriteQueues = &t.Queues, &t.Queues
-	}
-	if t.Perm != 0 {
-		change.Perm = &t.Perm
-	}
-	if t.Type != "" {
-		change.Attributes = "+message.type=" + t.Type
-	}
-	if expiration, err := lightadmin.ParseExpiration(t.LiteExpiration); err == nil {
-		change.Attributes += "," + lightadmin.SetExpiration(expiration)
-	}
-	if retention, err := topicattr.ParseRetention(t.Retention); err == nil {
-		change.Attributes += "," + topicattr.SetRetention(retention)
-	} else if t.Retention == defaultRetention {
-		change.Attributes += "," + topicattr.RemoveRetention
-	}
-	if t.Compacted {
-		change.Attributes += "," + compacted.SetAttribute
-	}
-	change.Attributes = strings.TrimPrefix(change.Attributes, ",")
-	plan, err := to.client.Admin().PlanTopic(ctx, []string{to.address}, *change)
-	if errors.Is(err, client.ErrUnread) {
-		err = badParameter{"queues", fmt.Errorf("%w; to hide them all the same: raftmq topic create %s --hide-unread", err, name)}
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return change, &plan[0], nil
+	return &value
+}
+
+func putTopic(r *http.Request, t TopicChange) (change, error) {
+	wanted, err := t.parse(r.PathValue("topic"))
+	return func(ctx context.Context, in targets) admin.Results {
+		var where placement.Where
+		if !in.whole {
+			where.Brokers = in.Names()
+		}
+		changed, results := placement.PutThrough(ctx, in.Leaders, wanted, where)
+		for _, c := range changed {
+			awaitApplied(ctx, in.inspector(c.Addr), func(i *broker.Inspector) bool {
+				seen := i.Topic(wanted.Name)
+				return seen != nil && seen.WriteQueues == c.Is.WriteQueueNums && seen.Perm == c.Is.Perm &&
+					topicattr.RetentionOf(seen.Attributes) == topicattr.RetentionOf(c.Is.Attributes) &&
+					topicattr.LiteConfigOf(seen.Attributes) == topicattr.LiteConfigOf(c.Is.Attributes)
+			})
+		}
+		for i, result := range results {
+			if errors.Is(result.Err, client.ErrUnread) {
+				const format = "%w; to hide them all the same: raftmq topic create %s --hide-unread"
+				results[i].Err = badParameter{"queues", fmt.Errorf(format, result.Err, wanted.Name)}
+			} else if placement.IsRefusal(result.Err) {
+				results[i].Err = badParameter{"topic", result.Err}
+			}
+		}
+		return results
+	}, err
 }
 
 // readTopic returns the topic of the path after it was created or updated.
@@ -201,14 +188,15 @@ func readTopic(i *broker.Inspector, r *http.Request) (*broker.Topic, error) {
 }
 
 // deleteTopic leaves it to the broker to refuse system topics. The broker also removes the topic from the routes.
-func deleteTopic(r *http.Request, _ struct{}) (groupChange, error) {
+func deleteTopic(r *http.Request, _ struct{}) (change, error) {
 	name := r.PathValue("topic")
-	return func(ctx context.Context, to target) error {
-		err := admin.DeleteTopic(ctx, to.Leader, name)
-		if err == nil {
-			to.awaitApplied(ctx, func(i *broker.Inspector) bool { return i.Topic(name) == nil })
+	return func(ctx context.Context, in targets) admin.Results {
+		reach := admin.Reach(in.whole && !strings.HasPrefix(name, "%LMQ%")) // light queues are not in the catalog
+		results := in.Each(ctx, admin.DeleteTopic(name, reach))
+		for _, group := range results.Names(admin.Done) {
+			awaitApplied(ctx, in.inspector(group), func(i *broker.Inspector) bool { return i.Topic(name) == nil })
 		}
-		return err
+		return results
 	}, nil
 }
 
@@ -229,13 +217,12 @@ func parseRetention(text string) (time.Duration, error) {
 	return retention, nil
 }
 
-func findExpiryLoss(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body newRetention) (broker.LossReport, error) {
+func findExpiryLoss(ctx context.Context, o *operator, _ *broker.Inspector, r *http.Request, body newRetention) (broker.LossReport, error) {
 	retention, err := parseRetention(body.Retention)
 	if err != nil {
 		return broker.LossReport{}, err
 	}
-	to := o.target(i)
-	report, err := admin.CheckLoss(ctx, admin.LeaderAt(to.client, to.address), loss.Query{Scope: loss.Age, Topic: r.PathValue("topic"), Retention: retention})
+	report, err := admin.CheckLoss(ctx, o.leader(), loss.Query{Scope: loss.Age, Topic: r.PathValue("topic"), Retention: retention})
 	if !callerOf(r).seesCluster() { // the items name other users' consumer groups
 		report.Items, report.More = nil, 0
 	}

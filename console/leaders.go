@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -27,73 +28,63 @@ type leaders struct {
 	logger   hclog.Logger
 }
 
-// target is a broker group in which a change is made.
-type target struct {
-	admin.Leader                   // takes the requests that change something
-	client       *client.Client    // for queries, which go to address
-	address      string            // "" if no leader is registered
-	inspector    *broker.Inspector // of the local member, or nil
+// targets are the broker groups in which a request makes a change.
+type targets struct {
+	admin.Leaders
+	local localMembers
+	whole bool // the request names no broker groups, so the change is for the cluster
 }
 
-// groupChange changes one broker group. It must be idempotent, and wait until the local member has applied it.
-type groupChange func(ctx context.Context, to target) error
+// change is what a request asks for. It returns once the local members have applied it.
+type change func(ctx context.Context, in targets) admin.Results
 
 // changePolicy retries a change across a fail-over.
 var changePolicy = admin.Policy{Retry: true, Timeout: readTimeout}
 
-// apply makes a change in the named broker groups, or in all of the cluster if there are no names. An error means that nothing was changed.
-func (l *leaders) apply(r *http.Request, names []string, change groupChange) (admin.Results, error) {
-	var nameServers []string
-	for _, n := range l.local.registrations() {
-		nameServers = append(nameServers, n.Address)
-	}
-	c, err := client.New(client.Options{NameServers: nameServers, Dial: l.dial, AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey)})
+// apply makes a change in the named broker groups, or in all of the cluster if there are no names. An error means that
+// nothing was changed.
+func (l *leaders) apply(r *http.Request, names []string, do change) (admin.Results, error) {
+	c, err := client.New(client.Options{NameServers: []string{routesAddress}, Dial: l.dial, Timeout: lookupTimeout,
+		AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey)})
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	var known map[string][]string
-	if len(nameServers) > 0 {
+	if len(names) == 0 || slices.ContainsFunc(names, func(group string) bool { return l.local.recovered(group) == nil }) {
 		if known, err = l.local.lookupLeaders(r.Context(), c); err != nil {
 			return nil, say("groups_unknown", "nothing was changed, because no NameServer could list the broker groups: {why}", "why", err.Error())
 		}
 	}
-	groups := l.topology.groups()
-	if known != nil {
-		groups = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(groups, maps.Keys(known)))))
-	}
+	groups := slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(l.topology.groups(), maps.Keys(known)))))
 	for _, name := range names {
 		if !slices.Contains(groups, name) {
 			return nil, badParameter{"groups", say("no_group", "there is no broker group {group}", "group", name)}
 		}
 	}
-	var all []admin.Leader
-	targets := map[string]target{}
+	in := targets{admin.Leaders{Policy: changePolicy}, l.local, len(names) == 0}
 	for _, group := range groups {
-		if len(names) > 0 && !slices.Contains(names, group) {
-			continue
-		}
-		if m := l.local.recovered(group); m == nil {
-			targets[group] = l.remoteTarget(r, c, group, slices.Sorted(slices.Values(known[group])))
-		} else {
+		switch m := l.local.recovered(group); {
+		case !in.whole && !slices.Contains(names, group):
+		case m == nil:
+			in.All = append(in.All, l.remoteLeader(r, c, group, slices.Sorted(slices.Values(known[group]))))
+		default:
 			o, err := newOperator(m, r, group)
 			if err != nil {
 				return nil, err
 			}
 			defer o.client.Close()
-			targets[group] = o.target(m.Inspector())
+			in.All = append(in.All, o.leader())
 		}
-		all = append(all, targets[group].Leader)
 	}
-	return admin.EachLeader(serverContext(r), all, changePolicy, func(ctx context.Context, observed admin.Leader) error {
-		to := targets[observed.Name]
-		to.Leader = observed
-		return change(ctx, to)
-	}), nil
+	return do(serverContext(r), in), nil
 }
 
-// remoteTarget returns the target for a broker group without a local member. Requests carry the caller's host for the audit log.
-func (l *leaders) remoteTarget(r *http.Request, c *client.Client, group string, known []string) target {
+// attemptTimeout leaves time to try the successor of a leader that hangs.
+const attemptTimeout = 3 * time.Second
+
+// remoteLeader reaches a broker group without a local member. Requests carry the caller's host for the audit log.
+func (l *leaders) remoteLeader(r *http.Request, c *client.Client, group string, known []string) admin.Leader {
 	leader := admin.LeaderOf(c, group, known, func(ctx context.Context) ([]string, error) {
 		found, err := l.local.lookupLeaders(ctx, c)
 		if err == nil && len(found[group]) == 0 {
@@ -102,13 +93,29 @@ func (l *leaders) remoteTarget(r *http.Request, c *client.Client, group string, 
 		return slices.Sorted(slices.Values(found[group])), err
 	})
 	host := cmp.Or(callerOf(r).clientHost, hostOf(r.RemoteAddr))
-	to := target{client: c, Leader: admin.Leader{Name: group, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		return leader.Invoke(ctx, code, forwardedHeader{header, host}, body)
-	}}}
-	if len(known) > 0 {
-		to.address = known[0]
-	}
-	return to
+	return admin.Leader{Name: group, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		return leader.Invoke(ctx, code, admin.WithField{Header: header, Key: broker.FieldFor, Value: host}, body)
+	}}
+}
+
+// applyAsTenant is apply for the broker groups of ?groups=. Another node's broker group may have no access control and
+// trust this node's address, which must not extend a tenant's rights.
+func (l *leaders) applyAsTenant(r *http.Request, do change) (admin.Results, error) {
+	return l.apply(r, splitList(r.URL.Query().Get("groups")), func(ctx context.Context, in targets) admin.Results {
+		for i, leader := range in.All {
+			if in.inspector(leader.Name) != nil {
+				continue
+			}
+			if err := callerOf(r).may(clusterResource, access.Update); err != nil {
+				in.All[i].Invoke = func(context.Context, int32, protocol.Header, []byte) (*remoting.Command, error) {
+					return nil, admin.Denied(err)
+				}
+			}
+		}
+		return do(ctx, in)
+	})
 }
 
 func errNoLeader(group string) error {
@@ -130,7 +137,7 @@ type GroupResult struct {
 var statusNames = map[admin.Status]string{admin.Done: "done", admin.Failed: "failed", admin.Unknown: "unknown"}
 
 // changeOf validates a request, and returns the change that it asks for.
-type changeOf[B any] func(r *http.Request, body B) (groupChange, error)
+type changeOf[B any] func(r *http.Request, body B) (change, error)
 
 // changeInGroups returns the handler that makes a change in the broker groups of ?groups=, or in all.
 func changeInGroups[B any](l *leaders, of changeOf[B]) http.HandlerFunc {
@@ -145,13 +152,7 @@ func changeInGroups[B any](l *leaders, of changeOf[B]) http.HandlerFunc {
 			reply(w, statusOf(err), failure(err))
 			return
 		}
-		results, err := l.apply(r, splitList(r.URL.Query().Get("groups")), func(ctx context.Context, to target) error {
-			// Another node's broker group may have no access control and trust this node's address, which must not extend a tenant's rights.
-			if err := callerOf(r).may(clusterResource, access.Update); err != nil && to.inspector == nil {
-				return err
-			}
-			return change(ctx, to)
-		})
+		results, err := l.applyAsTenant(r, change)
 		switch {
 		case err != nil && statusOf(err) == http.StatusBadRequest:
 			reply(w, http.StatusBadRequest, failure(err))
@@ -192,11 +193,7 @@ func changeInPath[B, A any](rt *router, of changeOf[B], read func(i *broker.Insp
 		if err != nil {
 			return answer, err
 		}
-		result := admin.EachLeader(ctx, []admin.Leader{o.target(i).Leader}, admin.Policy{}, func(ctx context.Context, observed admin.Leader) error {
-			to := o.target(i)
-			to.Leader = observed
-			return change(ctx, to)
-		})[0]
+		result := change(ctx, targets{Leaders: admin.Leaders{All: []admin.Leader{o.leader()}}, local: rt.local})[0]
 		if o.changed = result.Status != admin.Failed; result.Err != nil {
 			return answer, result.Err
 		}
@@ -206,29 +203,32 @@ func changeInPath[B, A any](rt *router, of changeOf[B], read func(i *broker.Insp
 
 func readNothing(*broker.Inspector, *http.Request) (struct{}, error) { return struct{}{}, nil }
 
-// awaitApplied waits until the local member shows a change, so that callers can read their own writes. It gives up after readTimeout.
-func (to target) awaitApplied(ctx context.Context, applied func(i *broker.Inspector) bool) {
+// inspector returns that of the local member of a broker group, or nil.
+func (in targets) inspector(group string) *broker.Inspector {
+	if m := in.local.recovered(group); m != nil {
+		return m.Inspector()
+	}
+	return nil
+}
+
+// awaitApplied waits until a local member, unless it is nil, shows a change, so that callers can read their own
+// writes. It gives up after readTimeout.
+func awaitApplied(ctx context.Context, i *broker.Inspector, applied func(i *broker.Inspector) bool) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	for to.inspector != nil && !applied(to.inspector) && wait.Sleep(ctx, appliedEvery) {
+	for i != nil && !applied(i) && wait.Sleep(ctx, appliedEvery) {
 	}
 }
 
-// isEmpty reports whether a topic is known to be missing or to have no messages.
-func (to target) isEmpty(ctx context.Context, topic string) bool {
-	if to.inspector != nil {
-		t := to.inspector.Topic(topic)
+// isEmpty reports whether a topic is known to be missing in a broker group, or to have no messages there.
+func (in targets) isEmpty(ctx context.Context, leader admin.Leader, topic string) bool {
+	if i := in.inspector(leader.Name); i != nil {
+		t := i.Topic(topic)
 		return t == nil || !slices.ContainsFunc(t.Queues, func(q broker.TopicQueue) bool { return q.Next > q.First })
 	}
-	resp, err := to.client.Invoke(ctx, to.address, protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: topic}, nil)
 	var stats protocol.TopicStatsTable
-	if err != nil || stats.Decode(resp.Body) != nil {
+	if err := leader.Query(ctx, protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: topic}, &stats); err != nil {
 		return client.IsCode(err, protocol.TopicNotExist)
 	}
-	for _, q := range stats.OffsetTable {
-		if q.MaxOffset > q.MinOffset {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(slices.Collect(maps.Values(stats.OffsetTable)), func(q protocol.TopicOffset) bool { return q.MaxOffset > q.MinOffset })
 }

@@ -94,6 +94,7 @@ func TestUnreachableNameServerIsNotWaitedFor(t *testing.T) {
 		"one is known to be down":       {[]string{"1ms", "1s"}, []string{"1h"}, "[1ms 1s] after 1s"},
 		"one is not yet known as down":  {[]string{"1ms", "1h"}, nil, "[1ms] after 2s"},
 		"only an unregistered one runs": {[]string{"1h"}, []string{"1s"}, "[1s] after 2s"},
+		"all are slow":                  {[]string{"20s", "25s"}, nil, "[20s] after 20s"},
 		"none is registered yet":        {nil, []string{"1ms", "1s"}, "[1ms 1s] after 1s"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -131,11 +132,11 @@ func TestNameServersAreAskedOnceForAllGroups(t *testing.T) {
 	})
 	here := &member{status: broker.Status{Cluster: "A", Name: "one", NameServers: map[string]string{server: "ok"}}}
 	changes := 0
-	results, err := New(Options{Brokers: []Member{here}}).handlers.access.applyEverywhere(httptest.NewRequest("PUT", "/v1/users/shop", nil), func(ctx context.Context, ask admin.InvokeFunc) error {
+	results, err := New(Options{Brokers: []Member{here}}).handlers.access.applyEverywhere(httptest.NewRequest("PUT", "/v1/users/shop", nil), func(ctx context.Context, leader admin.Leader) error {
 		changes++
-		_, err := ask(ctx, protocol.CodeAuthGetUser, nil, nil)
+		_, err := leader.Invoke(ctx, protocol.CodeAuthGetUser, nil, nil)
 		if err == nil {
-			_, err = ask(ctx, protocol.CodeAuthDeleteUser, nil, nil)
+			_, err = leader.Invoke(ctx, protocol.CodeAuthDeleteUser, nil, nil)
 		}
 		return err
 	})

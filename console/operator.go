@@ -69,28 +69,13 @@ func newOperator(m inspectable, r *http.Request, group string) (*operator, error
 // invoke sends a request to the member. It adds the original client's host for the audit log.
 func (o *operator) invoke(ctx context.Context, code int32, h protocol.Header, body []byte) (*remoting.Command, error) {
 	if o.clientHost != "" {
-		h = forwardedHeader{h, o.clientHost}
+		h = admin.WithField{Header: h, Key: broker.FieldFor, Value: o.clientHost}
 	}
 	return o.client.Invoke(ctx, memberAddress, code, h, body)
 }
 
-// target returns the operator's broker group as the target of a change.
-func (o *operator) target(i *broker.Inspector) target {
-	return target{Leader: admin.Leader{Name: o.broker, Invoke: o.invoke}, client: o.client, address: memberAddress, inspector: i}
-}
-
-// forwardedHeader adds the original client's host to a request header, which may be nil.
-type forwardedHeader struct {
-	protocol.Header
-	host string
-}
-
-func (p forwardedHeader) AppendFields(dst protocol.Fields) protocol.Fields {
-	if p.Header != nil {
-		dst = p.Header.AppendFields(dst)
-	}
-	return append(dst, protocol.Field{Key: broker.FieldFor, Value: p.host})
-}
+// leader returns the operator's broker group as the target of a change.
+func (o *operator) leader() admin.Leader { return admin.Leader{Name: o.broker, Invoke: o.invoke} }
 
 // localConn is an in-memory connection. The broker treats it as local, and records the HTTP client's address as its peer.
 type localConn struct {

@@ -15,11 +15,11 @@ import (
 // A follower hears of a topic later than the leader that made it.
 func TestAChangedTopicIsAnsweredWhenItIsKnownHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		local, asked, began := target{inspector: &broker.Inspector{}}, 0, time.Now()
-		if local.awaitApplied(t.Context(), func(*broker.Inspector) bool { asked++; return asked == 4 }); asked != 4 {
+		local, asked, began := &broker.Inspector{}, 0, time.Now()
+		if awaitApplied(t.Context(), local, func(*broker.Inspector) bool { asked++; return asked == 4 }); asked != 4 {
 			t.Errorf("the member was asked %d times", asked)
 		}
-		if local.awaitApplied(t.Context(), func(*broker.Inspector) bool { return false }); time.Since(began) != 3*appliedEvery+readTimeout {
+		if awaitApplied(t.Context(), local, func(*broker.Inspector) bool { return false }); time.Since(began) != 3*appliedEvery+readTimeout {
 			t.Errorf("a change that never arrives was awaited until %v", time.Since(began))
 		}
 	})

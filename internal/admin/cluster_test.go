@@ -54,10 +54,10 @@ func TestDeleteRoutesFailsOnlyIfARefusingNameServerHasTheRoute(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := DeleteRoutes(ctx, c, "gone"); err != nil {
+	if err := c.Admin().DeleteRoutes(ctx, "", "gone"); err != nil {
 		t.Errorf("a topic without a route: %v", err)
 	}
-	if err := DeleteRoutes(ctx, c, "listed"); !client.IsCode(err, protocol.NoPermission) {
+	if err := c.Admin().DeleteRoutes(ctx, "", "listed"); !client.IsCode(err, protocol.NoPermission) {
 		t.Errorf("a topic that keeps its route: %v", err)
 	}
 }

@@ -44,11 +44,20 @@ func LeaderOf(c *client.Client, group string, known []string, lookup func(contex
 			known = found
 		}
 		resp, err := c.Invoke(ctx, known[failures%len(known)], code, header, body)
-		if err != nil {
+		if err != nil && !client.IsCode(err, protocol.TopicNotExist, protocol.SubscriptionGroupNotExist) {
 			known, failures = nil, failures+1
 		}
 		return resp, err
 	}}
+}
+
+// Denied makes an error count as a broker's denial of permission: the request had no effect, and is not retried.
+func Denied(why error) error { return denial{why} }
+
+type denial struct{ error }
+
+func (e denial) Unwrap() []error {
+	return []error{e.error, &client.ResponseError{Code: protocol.NoPermission}}
 }
 
 // lookupError means that no leader was found, so the request was not sent.
@@ -112,6 +121,37 @@ func (all Results) Err() error {
 // Operation sends requests to the leader of one broker group, one at a time.
 type Operation func(ctx context.Context, leader Leader) error
 
+// Request returns the operation that sends one request.
+func Request(code int32, header protocol.Header, body []byte) Operation {
+	return func(ctx context.Context, leader Leader) error {
+		_, err := leader.Invoke(ctx, code, header, body)
+		return err
+	}
+}
+
+// Query sends a request and decodes the answer, unless that is empty.
+func (l Leader) Query(ctx context.Context, code int32, header protocol.Header, into interface{ Decode([]byte) error }) error {
+	resp, err := l.Invoke(ctx, code, header, nil)
+	if err != nil || len(resp.Body) == 0 {
+		return err
+	}
+	return into.Decode(resp.Body)
+}
+
+// WithField adds an extField to a header, which may be nil.
+type WithField struct {
+	Header     protocol.Header
+	Key, Value string
+}
+
+// AppendFields implements protocol.Header.
+func (h WithField) AppendFields(dst protocol.Fields) protocol.Fields {
+	if h.Header != nil {
+		dst = h.Header.AppendFields(dst)
+	}
+	return dst.Set(h.Key, h.Value)
+}
+
 // Policy says how EachLeader retries. The zero value makes one attempt in each broker group.
 type Policy struct {
 	// Retry repeats the operation after a request failed for a reason that a fail-over can fix. The operation must be idempotent. If the context has a
@@ -174,6 +214,7 @@ func (p Policy) limit(ctx context.Context, last bool) (context.Context, context.
 var readOnly = map[int32]bool{
 	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
 	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true, CodeCatalogInventory: true,
+	protocol.CodeGetAllSubscriptionGroupConfig: true, protocol.CodeGetTopicConfig: true, protocol.CodeGetTopicStatsInfo: true,
 }
 
 // run runs an operation in one broker group. It observes the requests of all attempts, because the last error alone does not show whether an earlier attempt

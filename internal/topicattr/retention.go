@@ -28,14 +28,6 @@ var (
 	errHours    = fmt.Errorf("write hours from 1 to %d, or -1 for the retention of the broker group", RetentionMax/time.Hour)
 )
 
-// RemoveRetention is the update of a topic's attributes that returns it to the retention of its broker group.
-const RemoveRetention = "-" + AttributeRetention + ",-" + reserveTime
-
-// SetRetention returns the update of a topic's attributes that sets its retention.
-func SetRetention(retention time.Duration) string {
-	return "+" + AttributeRetention + "=" + FormatRetention(retention)
-}
-
 // RetentionOf returns the retention that is in effect for a topic with these attributes, or 0 if it has none of its own.
 func RetentionOf(attributes map[string]string) time.Duration {
 	text, set := attributes[AttributeRetention]

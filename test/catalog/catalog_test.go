@@ -266,8 +266,8 @@ func TestAUserCanChangeTheirOwnPasswordInAllGroups(t *testing.T) {
 			_, err := leader.Invoke(ctx, protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: "admin", SecretKey: "another password", Admin: true}, nil)
 			return err
 		}
-		c.must(admin.ChangeAll(c.ctx, c.client, change))
-		if err := admin.ChangeAll(c.ctx, c.client, change); !client.IsUnauthorized(err) {
+		c.must(admin.ChangeAll(c.ctx, c.client, "", change))
+		if err := admin.ChangeAll(c.ctx, c.client, "", change); !client.IsUnauthorized(err) {
 			c.t.Errorf("with the old password: %v", err)
 		}
 	})

@@ -49,7 +49,7 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "whole-object-written", what: "a group that gets one new setting loses the others",
-		file: "cmd/internal/mqadmin/group.go", is: "\t\tif was[leader.Name] != nil {\n\t\t\tg = *was[leader.Name]\n\t\t}\n", becomes: "\t\t_ = was[leader.Name]\n\t\tg = protocol.DefaultSubscriptionGroupConfig(g.GroupName)\n",
+		file: "internal/admin/changes.go", is: "cmp.Or(was, example, &c.Defaults)", becomes: "cmp.Or(&c.Defaults, was, example)",
 		pkg: "cmd/internal/cli", test: "TestCommandsChangeWhatTheyName",
 	},
 	{

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
-	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/internal/admin"
 )
 
 // checking is what the members of a cluster know about requests that are not allowed.
@@ -144,10 +144,9 @@ func (c *checking) agreed(cmd *cobra.Command, env command.Environment) error {
 
 // set has the requests of all groups checked or not.
 func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error {
-	body := fmt.Appendf(nil, "authenticationEnabled=%t\nauthorizationEnabled=%t", on, on)
 	var failures []error
 	for _, group := range f.Groups() {
-		if err := setAt(cmd.Context(), c, f, group, body); err != nil {
+		if err := setAt(cmd.Context(), c, f, group, on); err != nil {
 			failures = append(failures, fmt.Errorf("broker group %s: %w", group, err))
 			continue
 		}
@@ -160,7 +159,7 @@ func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error 
 }
 
 // setAt asks any member that answers; followers pass it on to their leader.
-func setAt(ctx context.Context, c *client.Client, f *console.Nodes, group string, body []byte) error {
+func setAt(ctx context.Context, c *client.Client, f *console.Nodes, group string, on bool) error {
 	ctx, cancel := command.WithTimeout(ctx, command.ElectionWait)
 	defer cancel()
 	return client.Insist(ctx, func() error {
@@ -171,7 +170,7 @@ func setAt(ctx context.Context, c *client.Client, f *console.Nodes, group string
 				continue
 			}
 			var answered *client.ResponseError
-			if _, err = c.Invoke(ctx, m.Address, protocol.CodeUpdateBrokerConfig, nil, body); err == nil || errors.As(err, &answered) {
+			if err = admin.SwitchAccessControl(on)(ctx, admin.LeaderAt(c, m.Address)); err == nil || errors.As(err, &answered) {
 				return err
 			}
 		}

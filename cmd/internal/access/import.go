@@ -50,7 +50,7 @@ func (f *flags) read(cmd *cobra.Command, names []string) ([]protocol.PlainAccoun
 	}
 	rows := [][]string{{"USER", "TYPE", "OTHER TOPICS", "TOPICS", "OTHER GROUPS", "GROUPS"}}
 	for _, a := range accounts {
-		rows = append(rows, []string{a.AccessKey, typeOf(a.Admin), a.DefaultTopicPerm, command.OrDash(strings.Trim(a.TopicPerms, ",")),
+		rows = append(rows, []string{a.AccessKey, admin.UserTypes[a.Admin], a.DefaultTopicPerm, command.OrDash(strings.Trim(a.TopicPerms, ",")),
 			a.DefaultGroupPerm, command.OrDash(strings.Trim(a.GroupPerms, ","))})
 	}
 	out := cmd.OutOrStdout()

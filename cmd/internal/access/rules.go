@@ -23,8 +23,6 @@ func NewACL(env command.Environment) *cobra.Command {
 		newList(env), newPut(env, "allow"), newPut(env, "deny"), newDelete(env), newCheck(env), newSwitch(env, true), newSwitch(env, false), newImport(env))
 }
 
-const subjectPrefix = "User:"
-
 // rule is one as it is listed.
 type rule struct {
 	User     string   `json:"user"`
@@ -74,9 +72,9 @@ func printRules(cmd *cobra.Command, rules []rule) {
 // rules are those of a user, or of all for "", in all groups.
 func (l *leaders) rules(ctx context.Context, user string) ([]rule, error) {
 	at, all := presence{}, []rule{}
-	err := l.each(ctx, func(ctx context.Context, leader admin.Leader) error {
+	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
 		var list protocol.ACLList
-		if err := query(ctx, leader, protocol.CodeAuthListACL, &protocol.ACLListHeader{SubjectFilter: subjectPrefix + user}, &list); err != nil {
+		if err := leader.Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{SubjectFilter: admin.UserSubject + user}, &list); err != nil {
 			return err
 		}
 		for _, r := range rulesOf(list, user) {
@@ -89,7 +87,7 @@ func (l *leaders) rules(ctx context.Context, user string) ([]rule, error) {
 		return nil
 	}).Err()
 	for i := range all {
-		all[i].Note = at.note(fmt.Sprint(all[i]), l.groups)
+		all[i].Note = at.note(fmt.Sprint(all[i]), l.Names())
 	}
 	slices.SortStableFunc(all, func(a, b rule) int { return cmp.Compare(a.User, b.User) })
 	return all, err
@@ -97,7 +95,7 @@ func (l *leaders) rules(ctx context.Context, user string) ([]rule, error) {
 
 func rulesOf(list protocol.ACLList, user string) (all []rule) {
 	for _, info := range list {
-		name := strings.TrimPrefix(info.Subject, subjectPrefix)
+		name := strings.TrimPrefix(info.Subject, admin.UserSubject)
 		if user != "" && name != user { // the filter is a part of names
 			continue
 		}
@@ -128,19 +126,12 @@ request that no rule allows is denied.`,
 			"allow": "  raftmq acl allow shop pub Topic:orders\n  raftmq acl allow billing sub Topic:orders Group:billing --from 10.0.0.0/24",
 			"deny":  "  raftmq acl deny shop all Topic:orders-secret"}[decision],
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := entries(decision, strings.Split(args[1], ","), args[2:], from)
+			put, err := putRules(args[0], decision, strings.Split(args[1], ","), args[2:], from)
 			if err != nil {
 				return command.Usagef("%w", err)
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
-					_, err := leader.Invoke(ctx, protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: subjectPrefix + args[0]}, info.Encode())
-					return err
-				})
-				if err != nil {
-					return err
-				}
-				return l.show(ctx, cmd, args[0])
+				return l.changeRules(ctx, cmd, args[0], put)
 			})
 		},
 	}
@@ -149,30 +140,34 @@ request that no rule allows is denied.`,
 	return command.WithJSON(cmd)
 }
 
-// entries are the rules of a command line, in the spelling of brokers.
-func entries(decision string, actions, resources, from []string) (info protocol.ACLInfo, err error) {
+// putRules validates the rules of a command line, and returns the operation that stores them.
+func putRules(user, decision string, actions, resources, from []string) (admin.Operation, error) {
 	may, err := access.ParseActions(actions)
-	if err != nil {
-		return info, err
-	}
 	for _, text := range from {
-		if _, err := access.ParseSource(text); err != nil {
-			return info, err
-		}
+		_, invalid := access.ParseSource(text)
+		err = cmp.Or(err, invalid)
 	}
-	policy := protocol.PolicyInfo{PolicyType: "Custom"}
-	for _, text := range resources {
-		on, err := access.ParsePattern(text)
-		if err != nil {
-			return info, err
-		}
-		policy.Entries = append(policy.Entries, protocol.PolicyEntryInfo{Resource: on.String(), Actions: may.Names(), Decision: decision, SourceIPs: from})
-	}
-	return protocol.ACLInfo{Policies: []protocol.PolicyInfo{policy}}, nil
+	err = cmp.Or(err, normalize(resources))
+	return admin.PutRules(admin.UserSubject+user, protocol.PolicyEntryInfo{Actions: may.Names(), Decision: decision, SourceIPs: from}, resources...), err
 }
 
-// show prints what a user may do now.
-func (l *leaders) show(ctx context.Context, cmd *cobra.Command, user string) error {
+// normalize gives resources the spelling of brokers.
+func normalize(resources []string) error {
+	for i, text := range resources {
+		on, err := access.ParsePattern(text)
+		if err != nil {
+			return err
+		}
+		resources[i] = on.String()
+	}
+	return nil
+}
+
+// changeRules changes a user's rules in all broker groups, and prints what the user may do now.
+func (l *leaders) changeRules(ctx context.Context, cmd *cobra.Command, user string, op admin.Operation) error {
+	if err := l.change(ctx, op); err != nil {
+		return err
+	}
 	rules, err := l.rules(ctx, user)
 	if err != nil {
 		return err
@@ -196,29 +191,14 @@ func newDelete(env command.Environment) *cobra.Command {
 			if (len(resources) == 0) != all {
 				return command.Usagef("no rules specified; list their resources as shown by raftmq acl list, or add --all")
 			}
-			for i, text := range resources {
-				on, err := access.ParsePattern(text)
-				if err != nil {
-					return command.Usagef("%w", err)
-				}
-				resources[i] = on.String()
+			if err := normalize(resources); err != nil {
+				return command.Usagef("%w", err)
 			}
 			if all {
 				resources = []string{""}
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
-					for _, on := range resources {
-						if _, err := leader.Invoke(ctx, protocol.CodeAuthDeleteACL, &protocol.ACLHeader{Subject: subjectPrefix + args[0], Resource: on}, nil); err != nil {
-							return err
-						}
-					}
-					return nil
-				})
-				if err != nil {
-					return err
-				}
-				return l.show(ctx, cmd, args[0])
+				return l.changeRules(ctx, cmd, args[0], admin.DeleteRules(admin.UserSubject+args[0], resources...))
 			})
 		},
 	}

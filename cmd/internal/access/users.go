@@ -61,9 +61,9 @@ func newUserList(env command.Environment) *cobra.Command {
 // users lists the users of all broker groups. A user that differs between them appears more than once.
 func (l *leaders) users(ctx context.Context) ([]user, error) {
 	at, all := presence{}, []user{}
-	err := l.each(ctx, func(ctx context.Context, leader admin.Leader) error {
+	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
 		var list protocol.UserList
-		if err := query(ctx, leader, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &list); err != nil {
+		if err := leader.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &list); err != nil {
 			return err
 		}
 		for _, info := range list {
@@ -76,7 +76,7 @@ func (l *leaders) users(ctx context.Context) ([]user, error) {
 		return nil
 	}).Err()
 	for i := range all {
-		all[i].Note = at.note(fmt.Sprint(all[i]), l.groups)
+		all[i].Note = at.note(fmt.Sprint(all[i]), l.Names())
 	}
 	slices.SortStableFunc(all, func(a, b user) int { return cmp.Compare(a.User, b.User) })
 	return all, err
@@ -98,7 +98,7 @@ Creating users does not affect clients without credentials until you run raftmq 
 			if err != nil {
 				return err
 			}
-			info := protocol.UserInfo{Username: args[0], Password: secret, UserType: typeOf(super), UserStatus: "enable"}
+			info := admin.UserChange(args[0], secret, &super, new(false))
 			return f.with(cmd, func(ctx context.Context, l *leaders) error { return l.create(ctx, cmd, info) })
 		},
 	}
@@ -108,51 +108,29 @@ Creating users does not affect clients without credentials until you run raftmq 
 	return command.WithJSON(cmd)
 }
 
-func typeOf(super bool) string {
-	if super {
-		return "Super"
-	}
-	return "Normal"
-}
-
 // create creates a user in the broker groups that lack it, and sets the same password in the others. It fails if all of them have the user.
 func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.UserInfo) error {
 	has := map[string]bool{}
-	err := l.each(ctx, func(ctx context.Context, leader admin.Leader) error {
-		u, err := getUser(ctx, leader, info.Username)
-		has[leader.Name] = u.Username != ""
+	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) (err error) {
+		has[leader.Name], err = admin.HasUser(ctx, leader, info.Username)
 		return err
 	}).Err()
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(l.groups, func(g string) bool { return !has[g] }) {
+	if !slices.ContainsFunc(l.Names(), func(g string) bool { return !has[g] }) {
 		return command.Usagef("user %s exists; to change it: raftmq user update %s", info.Username, info.Username)
 	}
-	if err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error { return putUser(ctx, leader, info) }); err != nil {
-		return err
-	}
-	fmt.Fprintf(cmd.OutOrStdout(), "user %s created\n", info.Username)
-	return command.PrintJSON(cmd, userChange{info.Username, "created"})
+	return l.changeUser(ctx, cmd, admin.PutUser(info), userChange{info.Username, "created"})
 }
 
-// getUser returns a user of one broker group. The name is empty if the user does not exist.
-func getUser(ctx context.Context, leader admin.Leader, name string) (u protocol.UserInfo, err error) {
-	return u, query(ctx, leader, protocol.CodeAuthGetUser, &protocol.UserHeader{Username: name}, &u)
-}
-
-// putUser creates or updates a user. It is idempotent.
-func putUser(ctx context.Context, leader admin.Leader, info protocol.UserInfo) error {
-	u, err := getUser(ctx, leader, info.Username)
-	if err != nil {
+// changeUser changes a user in all broker groups, and says so.
+func (l *leaders) changeUser(ctx context.Context, cmd *cobra.Command, op admin.Operation, done userChange) error {
+	if err := l.change(ctx, op); err != nil {
 		return err
 	}
-	code := protocol.CodeAuthCreateUser
-	if u.Username != "" {
-		code = protocol.CodeAuthUpdateUser
-	}
-	_, err = leader.Invoke(ctx, code, &protocol.UserHeader{Username: info.Username}, info.Encode())
-	return err
+	fmt.Fprintf(cmd.OutOrStdout(), "user %s %s\n", done.User, done.Change)
+	return command.PrintJSON(cmd, done)
 }
 
 func newUserUpdate(env command.Environment) *cobra.Command {
@@ -165,13 +143,7 @@ func newUserUpdate(env command.Environment) *cobra.Command {
 their next request on.`,
 		Example: "  raftmq user update shop --password\n  raftmq user update shop --disable\n  raftmq user update shop --disable=false",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info := protocol.UserInfo{Username: args[0]}
-			if cmd.Flags().Changed("super") {
-				info.UserType = typeOf(super)
-			}
-			if cmd.Flags().Changed("disable") {
-				info.UserStatus = map[bool]string{true: "disable", false: "enable"}[disable]
-			}
+			info := admin.UserChange(args[0], "", command.Given(cmd, "super", super), command.Given(cmd, "disable", disable))
 			if ask || p.file != "" {
 				secret, err := p.read(cmd, env, args[0])
 				if err != nil {
@@ -183,15 +155,7 @@ their next request on.`,
 				return command.Usagef("nothing to change; add --password, --super or --disable")
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
-					_, err := leader.Invoke(ctx, protocol.CodeAuthUpdateUser, &protocol.UserHeader{Username: args[0]}, info.Encode())
-					return err
-				})
-				if err == nil {
-					fmt.Fprintf(cmd.OutOrStdout(), "user %s updated\n", args[0])
-					err = command.PrintJSON(cmd, userChange{args[0], "updated"})
-				}
-				return err
+				return l.changeUser(ctx, cmd, admin.UpdateUser(info), userChange{args[0], "updated"})
 			})
 		},
 	}
@@ -209,15 +173,7 @@ func newUserDelete(env command.Environment) *cobra.Command {
 		Use: "delete USER", Short: "Delete a user and its rules", Example: "  raftmq user delete shop", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
-					_, err := leader.Invoke(ctx, protocol.CodeAuthDeleteUser, &protocol.UserHeader{Username: args[0]}, nil)
-					return err
-				})
-				if err == nil {
-					fmt.Fprintf(cmd.OutOrStdout(), "user %s deleted\n", args[0])
-					err = command.PrintJSON(cmd, userChange{args[0], "deleted"})
-				}
-				return err
+				return l.changeUser(ctx, cmd, admin.DeleteUser(args[0]), userChange{args[0], "deleted"})
 			})
 		},
 	}

@@ -87,3 +87,11 @@ func WrongFlag(cmd *cobra.Command, err error) error {
 	}
 	return Usagef("%w\nsee: %s --help", err, cmd.CommandPath())
 }
+
+// Given returns value if a flag is on the command line, and otherwise nil.
+func Given[T any](cmd *cobra.Command, flag string, value T) *T {
+	if !cmd.Flags().Changed(flag) {
+		return nil
+	}
+	return &value
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -53,32 +52,16 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			if _, err := topicattr.ParsePriorityFactor(strconv.Itoa(factor)); err != nil {
 				return command.Usagef("--priority-factor %d: %w", factor, err)
 			}
-			var binding lightadmin.Binding
-			if cmd.Flags().Changed("lite-parent") {
-				binding.Parent = &parent
-			}
-			if cmd.Flags().Changed("lite-mode") {
-				binding.Mode = &mode
+			binding := lightadmin.Binding{Parent: command.Given(cmd, "lite-parent", parent), Mode: command.Given(cmd, "lite-mode", mode)}
+			change := admin.GroupChange{RetryMax: command.Given(cmd, "max-retries", retries), Ordered: command.Given(cmd, "ordered", ordered)}
+			if change.Attributes = binding.Attributes(); cmd.Flags().Changed("priority-factor") {
+				change.Attributes[topicattr.AttributePriorityFactor] = strconv.Itoa(factor)
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				if err := checkBinding(ctx, c, args[0], binding); err != nil {
 					return err
 				}
-				made, err := newCluster(c).create(ctx, args[0], func(g *protocol.SubscriptionGroupConfig) {
-					binding.Apply(g)
-					if cmd.Flags().Changed("max-retries") {
-						g.RetryMaxTimes = retries
-					}
-					if cmd.Flags().Changed("ordered") {
-						g.ConsumeMessageOrderly = ordered
-					}
-					if cmd.Flags().Changed("priority-factor") {
-						attributes := map[string]string{}
-						maps.Copy(attributes, g.Attributes)
-						attributes[topicattr.AttributePriorityFactor] = strconv.Itoa(factor)
-						g.Attributes = attributes
-					}
-				})
+				made, err := newCluster(c).create(ctx, args[0], change)
 				if err != nil {
 					return err
 				}
@@ -132,18 +115,18 @@ func (f *flags) check(group string) error {
 	return f.Output.Check()
 }
 
-// create adds a consumer group to the broker groups that lack it, and applies change in all of them. It copies the settings from a broker group that has them.
-func (c *cluster) create(ctx context.Context, group string, change func(*protocol.SubscriptionGroupConfig)) (creation, error) {
-	template := protocol.DefaultSubscriptionGroupConfig(group)
-	if existing, _ := c.admin.Group(ctx, group); existing != nil { // ChangeAll reports the broker groups that do not answer
-		template = *existing
-	}
-	made := creation{Group: group}
-	err := admin.ChangeAll(ctx, c.client, func(ctx context.Context, leader admin.Leader) error {
-		g, created, err := admin.PutGroup(ctx, leader, template, change)
-		made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
-		made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
-		return err
+// create creates or updates a consumer group in all broker groups.
+func (c *cluster) create(ctx context.Context, group string, change admin.GroupChange) (made creation, err error) {
+	made.Group, change.Defaults = group, protocol.DefaultSubscriptionGroupConfig(group)
+	err = c.admin.Everywhere(ctx, "", func() error {
+		leaders, err := admin.Registered(ctx, c.client, "")
+		if err != nil {
+			return err
+		}
+		return leaders.PutGroup(ctx, change, func(_ admin.Leader, g protocol.SubscriptionGroupConfig, created bool) {
+			made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
+			made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
+		}).ChangeErr()
 	})
 	return made, err
 }

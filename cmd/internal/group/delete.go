@@ -81,20 +81,19 @@ func (c *cluster) remove(ctx context.Context, group string, dry, force bool) (wa
 		return was, nil
 	}
 	var kept error
-	err = admin.ChangeAll(ctx, c.client, func(ctx context.Context, leader admin.Leader) error {
-		err := admin.DeleteGroup(ctx, leader, group)
+	err = admin.ChangeAll(ctx, c.client, "", func(ctx context.Context, leader admin.Leader) error {
+		err := admin.DeleteGroup(group, admin.Keep{})(ctx, leader)
 		if errors.Is(err, admin.ErrDeadLettersKept) {
 			kept, err = err, nil
 		}
 		return err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return was, err
-	case kept == nil:
-		return was, admin.DeleteRoutes(ctx, c.client, message.RetryTopic(group), message.DLQTopic(group))
 	}
-	if err = admin.DeleteRoutes(ctx, c.client, message.RetryTopic(group)); was.Dead > 0 {
+	if err = c.admin.DeleteRoutes(ctx, "", message.RetryTopic(group)); kept == nil {
+		err = errors.Join(err, c.admin.DeleteRoutes(ctx, "", message.DLQTopic(group)))
+	} else if was.Dead > 0 {
 		err = errors.Join(fmt.Errorf("%w; raftmq dlq purge deletes them", kept), err)
 	}
 	return was, err

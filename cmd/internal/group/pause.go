@@ -9,7 +9,6 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // consumption is the JSON output of raftmq group pause and resume.
@@ -56,7 +55,7 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 				return err
 			}
 			// A broker group that lacks the consumer group gets it too. Otherwise the first client would create it there with consumption enabled.
-			if _, err := newCluster(c).create(ctx, group, func(g *protocol.SubscriptionGroupConfig) { g.ConsumeEnable = enabled }); err != nil {
+			if _, err := newCluster(c).create(ctx, group, admin.GroupChange{Enabled: &enabled}); err != nil {
 				return err
 			}
 			return f.Print(cmd, consumption{group, enabled}, func() { fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s\n", group, done) })

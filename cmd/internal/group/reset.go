@@ -64,7 +64,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 	case dry:
 		return moves, isNew, nil
 	case isNew:
-		if _, err := c.create(ctx, group, func(*protocol.SubscriptionGroupConfig) {}); err != nil {
+		if _, err := c.create(ctx, group, admin.GroupChange{}); err != nil {
 			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, group)
 		}
 	}

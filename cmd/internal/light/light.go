@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 )
 
@@ -215,7 +216,7 @@ the messages that they have not read; those stay in the parent topic. The next m
 
 // nameBroker makes the error for a cluster without broker groups name the one that --broker asks for.
 func nameBroker(cmd *cobra.Command, err error) error {
-	if name := cmd.Flag("broker").Value.String(); name != "" && errors.Is(err, lightadmin.ErrNoSources) {
+	if name := cmd.Flag("broker").Value.String(); name != "" && errors.Is(err, admin.ErrNoBrokerGroups) {
 		return fmt.Errorf("no broker group %s is registered; see: raftmq cluster status", name)
 	}
 	return err
@@ -232,7 +233,7 @@ func refuseMissing(ctx context.Context, c *client.Client, queue string, within t
 	switch {
 	case errors.Is(err, lightadmin.ErrNotFound):
 		return errNoQueue(queue)
-	case errors.Is(err, lightadmin.ErrNoSources):
+	case errors.Is(err, admin.ErrNoBrokerGroups):
 		return err
 	}
 	return nil

@@ -12,39 +12,20 @@ import (
 
 // Users and rules. RocketMQ's tools print passwords; brokers of ours do not have them.
 
-// onLeaders sends the same request to each leader, and says so as RocketMQ does.
-func (c *call) onLeaders(ctx context.Context, done string, code int32, header protocol.Header, body []byte) error {
-	addrs, err := c.leaders(ctx)
-	if err != nil {
-		return err
-	}
-	return c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
-		if _, err := leader.Invoke(ctx, code, header, body); err != nil {
-			return err
-		}
-		c.printf("%s to %s success.\n", done, c.client.LeaderNow(leader.Name))
-		return nil
-	})
-}
-
-func userHeader(c *call) *protocol.UserHeader {
-	return &protocol.UserHeader{Username: c.text('u', "")}
-}
-
-func userInfo(c *call) []byte {
-	return protocol.UserInfo{Username: c.text('u', ""), Password: c.text('p', ""), UserType: c.text('t', ""), UserStatus: c.text('s', "")}.Encode()
+func userInfo(c *call) protocol.UserInfo {
+	return protocol.UserInfo{Username: c.text('u', ""), Password: c.text('p', ""), UserType: c.text('t', ""), UserStatus: c.text('s', "")}
 }
 
 func createUser(ctx context.Context, c *call) error {
-	return c.onLeaders(ctx, "create user", protocol.CodeAuthCreateUser, userHeader(c), userInfo(c))
+	return c.change(ctx, admin.CreateUser(userInfo(c)), "create user to ", " success.")
 }
 
 func updateUser(ctx context.Context, c *call) error {
-	return c.onLeaders(ctx, "update user", protocol.CodeAuthUpdateUser, userHeader(c), userInfo(c))
+	return c.change(ctx, admin.UpdateUser(userInfo(c)), "update user to ", " success.")
 }
 
 func deleteUser(ctx context.Context, c *call) error {
-	return c.onLeaders(ctx, "delete user", protocol.CodeAuthDeleteUser, userHeader(c), nil)
+	return c.change(ctx, admin.DeleteUser(c.text('u', "")), "delete user to ", " success.")
 }
 
 const userColumns = "%-16s  %-22s  %-22s  %-22s\n"
@@ -55,20 +36,12 @@ func queryFirstLeader(ctx context.Context, c *call, code int32, header protocol.
 	if err != nil {
 		return err
 	}
-	return queryAt(ctx, c, addrs[0], code, header, into)
-}
-
-func queryAt(ctx context.Context, c *call, addr string, code int32, header protocol.Header, into interface{ Decode([]byte) error }) error {
-	resp, err := c.client.Invoke(ctx, addr, code, header, nil)
-	if err != nil || len(resp.Body) == 0 {
-		return err
-	}
-	return into.Decode(resp.Body)
+	return admin.LeaderAt(c.client, addrs[0]).Query(ctx, code, header, into)
 }
 
 func getUser(ctx context.Context, c *call) error {
 	var u protocol.UserInfo
-	if err := queryFirstLeader(ctx, c, protocol.CodeAuthGetUser, userHeader(c), &u); err != nil {
+	if err := queryFirstLeader(ctx, c, protocol.CodeAuthGetUser, &protocol.UserHeader{Username: c.text('u', "")}, &u); err != nil {
 		return err
 	}
 	if u.Username == "" {
@@ -99,16 +72,12 @@ func putACL(ctx context.Context, c *call) error {
 	list := func(letter byte) []string {
 		return strings.FieldsFunc(c.text(letter, ""), func(r rune) bool { return r == ',' || r == ' ' })
 	}
-	policy := protocol.PolicyInfo{PolicyType: "Custom"}
-	for _, on := range list('r') {
-		policy.Entries = append(policy.Entries, protocol.PolicyEntryInfo{Resource: on, Actions: list('a'), Decision: c.text('d', ""), SourceIPs: list('i')})
-	}
-	info := protocol.ACLInfo{Subject: c.text('s', ""), Policies: []protocol.PolicyInfo{policy}}
-	return c.onLeaders(ctx, "create acl", protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: info.Subject}, info.Encode())
+	rule := protocol.PolicyEntryInfo{Actions: list('a'), Decision: c.text('d', ""), SourceIPs: list('i')}
+	return c.change(ctx, admin.PutRules(c.text('s', ""), rule, list('r')...), "create acl to ", " success.")
 }
 
 func deleteACL(ctx context.Context, c *call) error {
-	return c.onLeaders(ctx, "delete acl", protocol.CodeAuthDeleteACL, &protocol.ACLHeader{Subject: c.text('s', ""), Resource: c.text('r', "")}, nil)
+	return c.change(ctx, admin.DeleteRules(c.text('s', ""), c.text('r', "")), "delete acl to ", " success.")
 }
 
 const ruleColumns = "%-16s  %-10s  %-22s  %-20s  %-24s  %-10s\n"
@@ -146,7 +115,7 @@ func printRules(c *call, list protocol.ACLList) {
 func copyUser(ctx context.Context, c *call) error {
 	from, to := c.text('f', ""), c.text('t', "")
 	var list protocol.UserList
-	if err := queryAt(ctx, c, from, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &list); err != nil {
+	if err := admin.LeaderAt(c.client, from).Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &list); err != nil {
 		return err
 	}
 	wanted := "," + strings.ReplaceAll(c.text('u', ""), " ", "") + ","
@@ -157,7 +126,7 @@ func copyUser(ctx context.Context, c *call) error {
 		if info.Password == "" {
 			return fmt.Errorf("%s does not return the password of %s: create the user at %s with createUser", from, info.Username, to)
 		}
-		if _, err := c.client.Invoke(ctx, to, protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: info.Username}, info.Encode()); err != nil {
+		if err := admin.CreateUser(info)(ctx, admin.LeaderAt(c.client, to)); err != nil {
 			return err
 		}
 		c.printf("copy user of %s from %s to %s success.\n", info.Username, from, to)
@@ -169,7 +138,7 @@ func copyUser(ctx context.Context, c *call) error {
 func copyACL(ctx context.Context, c *call) error {
 	from, to := c.text('f', ""), c.text('t', "")
 	var list protocol.ACLList
-	if err := queryAt(ctx, c, from, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &list); err != nil {
+	if err := admin.LeaderAt(c.client, from).Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &list); err != nil {
 		return err
 	}
 	wanted := "," + strings.ReplaceAll(c.text('s', ""), " ", "") + ","

@@ -36,13 +36,24 @@ func (c *call) leaders(ctx context.Context) ([]string, error) {
 	return addrs, nil
 }
 
-// each runs an operation at every address and joins the errors. It needs no retries of its own, because the client follows a fail-over.
-func (c *call) each(ctx context.Context, addrs []string, op admin.Operation) error {
-	leaders := make([]admin.Leader, len(addrs))
-	for i, addr := range addrs {
-		leaders[i] = admin.LeaderAt(c.client, addr)
+// targets returns the leaders that -b or -c name. They need no retries, because the client follows a fail-over.
+func (c *call) targets(ctx context.Context) (l admin.Leaders, err error) {
+	addrs, err := c.leaders(ctx)
+	for _, addr := range addrs {
+		l.All = append(l.All, admin.LeaderAt(c.client, addr))
 	}
-	return errors.Join(admin.EachLeader(ctx, leaders, admin.Policy{}, op).Errors()...)
+	return l, err
+}
+
+// change runs an operation on the targets. After each success it prints the address between before and after.
+func (c *call) change(ctx context.Context, op admin.Operation, before, after string) error {
+	leaders, err := c.targets(ctx)
+	for _, result := range leaders.Each(ctx, op) {
+		if err = errors.Join(err, result.Err); result.Err == nil {
+			c.printf("%s%s%s\n", before, c.client.LeaderNow(result.Name), after)
+		}
+	}
+	return err
 }
 
 // groups are the broker groups of the cluster -c, of all without it. None is an error.
@@ -179,19 +190,14 @@ func getBrokerConfig(ctx context.Context, c *call) error {
 }
 
 func updateBrokerConfig(ctx context.Context, c *call) error {
-	addrs, err := c.leaders(ctx)
-	if err != nil {
-		return err
-	}
-	return c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
+	return c.change(ctx, func(ctx context.Context, leader admin.Leader) error {
 		warning := expiryWarning(ctx, admin.LeaderAt(c.client, leader.Name), c.text('k', ""), c.text('v', ""))
 		if _, err := leader.Invoke(ctx, protocol.CodeUpdateBrokerConfig, nil, []byte(c.text('k', "")+"="+c.text('v', ""))); err != nil {
 			return err
 		}
-		c.printf("update broker config success, %s\n", c.client.LeaderNow(leader.Name))
 		c.warn(c.client.LeaderNow(leader.Name), warning)
 		return nil
-	})
+	}, "update broker config success, ", "")
 }
 
 func wipeWritePerm(ctx context.Context, c *call) error {

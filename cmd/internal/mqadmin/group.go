@@ -17,92 +17,58 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// updateSubGroup changes what the options name. The request carries the whole group, so the group is read first; one that is missing on a broker is made
-// as it is on the others. A new one has RocketMQ's defaults for its tool: reading from the first message and broadcasting are off.
+// updateSubGroup changes what the options name. A new consumer group has the defaults of RocketMQ's tool: reading from
+// the first message and broadcasting are off.
 func updateSubGroup(ctx context.Context, c *call) error {
-	addrs, err := c.leaders(ctx)
+	leaders, err := c.targets(ctx)
 	if err != nil {
 		return err
 	}
-	example := protocol.DefaultSubscriptionGroupConfig(c.text('g', ""))
-	example.ConsumeFromMinEnable, example.ConsumeBroadcastEnable = false, false
-	was := map[string]*protocol.SubscriptionGroupConfig{}
-	for _, addr := range slices.Backward(addrs) {
-		if was[addr], err = c.admin.GroupAt(ctx, addr, example.GroupName); err != nil {
-			return err
-		}
-		if was[addr] != nil {
-			example = *was[addr]
+	change := admin.GroupChange{
+		Defaults: protocol.DefaultSubscriptionGroupConfig(c.text('g', "")), Attributes: map[string]string{}, Rewrite: true,
+		Enabled: given(c, 's', c.bool), FromMin: given(c, 'm', c.bool), Broadcast: given(c, 'd', c.bool), Ordered: given(c, 'o', c.bool),
+		Notify: given(c, 'a', c.bool), RetryQueues: c.int32('q'), RetryMax: c.int32('r'),
+		BrokerID: given(c, 'i', c.number), SlowBrokerID: given(c, 'w', c.number),
+	}
+	change.Defaults.ConsumeFromMinEnable, change.Defaults.ConsumeBroadcastEnable = false, false
+	if c.has('A') {
+		for attribute := range strings.SplitSeq(c.text('A', ""), ",") {
+			key, value, _ := strings.Cut(strings.TrimSpace(attribute), "=")
+			change.Attributes[key] = value
 		}
 	}
 	last := ""
-	return c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
-		g := example
-		if was[leader.Name] != nil {
-			g = *was[leader.Name]
-		}
-		alterGroup(c, &g)
-		if _, err := leader.Invoke(ctx, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, g.Encode()); err != nil {
-			return err
-		}
-		c.printf("create subscription group to %s success.\n", c.client.LeaderNow(leader.Name))
+	return errors.Join(leaders.PutGroup(ctx, change, func(in admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
+		c.printf("create subscription group to %s success.\n", c.client.LeaderNow(in.Name))
 		if text := string(g.Encode()); text != last {
 			c.printf("SubscriptionGroupConfig%s\n", text)
 			last = text
 		}
-		return nil
-	})
+	}).Errors()...)
 }
 
-// alterGroup sets what the options name.
-func alterGroup(c *call, g *protocol.SubscriptionGroupConfig) {
-	g.ConsumeEnable = c.bool('s', g.ConsumeEnable)
-	g.ConsumeFromMinEnable = c.bool('m', g.ConsumeFromMinEnable)
-	g.ConsumeBroadcastEnable = c.bool('d', g.ConsumeBroadcastEnable)
-	g.ConsumeMessageOrderly = c.bool('o', g.ConsumeMessageOrderly)
-	g.NotifyConsumerIDsChangedEnable = c.bool('a', g.NotifyConsumerIDsChangedEnable)
-	g.RetryQueueNums = int32(c.number('q', int64(g.RetryQueueNums)))
-	g.RetryMaxTimes = int32(c.number('r', int64(g.RetryMaxTimes)))
-	g.BrokerID = c.number('i', g.BrokerID)
-	g.WhichBrokerWhenConsumeSlowly = c.number('w', g.WhichBrokerWhenConsumeSlowly)
-	if !c.has('A') {
-		return
+// given returns the value of an option, or nil if the command line lacks it.
+func given[T any](c *call, letter byte, read func(byte, T) T) *T {
+	if !c.has(letter) {
+		return nil
 	}
-	attributes := map[string]string{}
-	maps.Copy(attributes, g.Attributes) // a broker that lacks the group gets those of the others
-	for change := range strings.SplitSeq(c.text('A', ""), ",") {
-		key, value, _ := strings.Cut(strings.TrimSpace(change), "=")
-		delete(attributes, strings.TrimLeft(key, "+-"))
-		attributes[key] = value
-	}
-	g.Attributes = attributes
+	return new(read(letter, *new(T)))
 }
 
 func deleteSubGroup(ctx context.Context, c *call) error {
-	addrs, err := c.leaders(ctx)
-	if err != nil {
-		return err
+	group, cluster, where := c.text('g', ""), c.text('c', ""), ""
+	if c.has('c') {
+		where = " in cluster [" + cluster + "]"
 	}
-	group := c.text('g', "")
-	err = c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
-		h := &protocol.DeleteGroupHeader{GroupName: group, CleanOffset: c.bool('r', false)}
-		if _, err := leader.Invoke(ctx, protocol.CodeDeleteSubscriptionGroup, h, nil); err != nil {
-			return err
-		}
-		where := ""
-		if c.has('c') {
-			where = fmt.Sprintf(" in cluster [%s]", c.text('c', ""))
-		}
-		c.printf("delete subscription group [%s] from broker [%s]%s success.\n", group, c.client.LeaderNow(leader.Name), where)
-		return nil
-	})
-	if err != nil || !c.has('c') {
+	remove := admin.DeleteGroup(group, admin.Keep{Offsets: !c.bool('r', false), Topics: !c.has('c')})
+	if err := c.change(ctx, remove, "delete subscription group ["+group+"] from broker [", "]"+where+" success."); err != nil || !c.has('c') {
 		return err
 	}
 	for _, topic := range []string{message.RetryTopic(group), message.DLQTopic(group)} {
-		if err := c.deleteTopic(ctx, topic); err != nil {
+		if err := c.admin.DeleteRoutes(ctx, cluster, topic); err != nil {
 			return err
 		}
+		c.printf(topicDeleted, topic, cluster)
 	}
 	return nil
 }

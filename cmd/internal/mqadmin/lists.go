@@ -47,15 +47,5 @@ func submitList(ctx context.Context, c *call, code int32, of string, n int, body
 	if n == 0 {
 		return fmt.Errorf("%s is an empty list", c.text('f', ""))
 	}
-	addrs, err := c.leaders(ctx)
-	if err != nil {
-		return err
-	}
-	return c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
-		if _, err := leader.Invoke(ctx, code, nil, body); err != nil {
-			return err
-		}
-		c.printf("submit batch of %s config to %s success, please check the result later.\n", of, c.client.LeaderNow(leader.Name))
-		return nil
-	})
+	return c.change(ctx, admin.Request(code, nil, body), "submit batch of "+of+" config to ", " success, please check the result later.")
 }

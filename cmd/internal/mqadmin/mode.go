@@ -15,19 +15,8 @@ func setConsumeMode(ctx context.Context, c *call) error {
 	if mode != protocol.ModePull && mode != protocol.ModePop {
 		return fmt.Errorf("%w setConsumeMode: -m %s: use PULL or POP", ErrUsage, c.text('m', ""))
 	}
-	addrs, err := c.leaders(ctx)
-	if err != nil {
-		return err
-	}
 	m := protocol.RequestMode{Topic: c.text('t', ""), ConsumerGroup: c.text('g', ""), Mode: mode, ShareQueues: int32(c.number('q', 0))}
-	err = c.each(ctx, addrs, func(ctx context.Context, leader admin.Leader) error {
-		if _, err := leader.Invoke(ctx, protocol.CodeSetMessageRequestMode, nil, m.Encode()); err != nil {
-			return err
-		}
-		c.printf("set consume mode to %s success.\n", c.client.LeaderNow(leader.Name))
-		return nil
-	})
-	if err != nil {
+	if err := c.change(ctx, admin.Request(protocol.CodeSetMessageRequestMode, nil, m.Encode()), "set consume mode to ", " success."); err != nil {
 		return err
 	}
 	c.printf("topic[%s] group[%s] consume mode[%s] popShareQueueNum[%d]\n", m.Topic, m.ConsumerGroup, m.Mode, m.ShareQueues)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -174,11 +176,11 @@ func updateTopic(ctx context.Context, c *call) error {
 		return err
 	}
 	change := client.TopicChange{Name: c.text('t', ""), ReadQueues: c.int32('r'), WriteQueues: c.int32('w'), Perm: c.int32('p'), Attributes: c.text('a', "")}
-	if c.has('o') {
-		order := c.bool('o', false)
-		change.Order = &order
+	change.Order = given(c, 'o', c.bool)
+	if !c.has('b') {
+		addrs = nil
 	}
-	changed, err := c.admin.ChangeTopic(ctx, addrs, change)
+	changed, err := placement.Cluster{Client: c.client, Name: c.text('c', "")}.Put(ctx, change, placement.Where{Brokers: addrs})
 	if errors.Is(err, client.ErrUnread) {
 		return fmt.Errorf("%w\nnothing was changed; to hide them anyway: raftmq topic create %s --hide-unread --queues N", err, change.Name)
 	}
@@ -202,13 +204,19 @@ func updateTopicPerm(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	topic, perm := c.text('t', ""), c.int32('p')
+	change := client.TopicChange{Name: c.text('t', ""), Perm: c.int32('p')}
+	var holders placement.Where
 	for _, addr := range addrs {
-		if t, err := c.admin.TopicAt(ctx, addr, topic); err != nil || t == nil {
-			return cmp.Or(err, fmt.Errorf("%s has no topic %s", addr, topic))
+		if t, err := c.admin.TopicAt(ctx, addr, change.Name); err != nil {
+			return err
+		} else if t != nil {
+			holders.Brokers = append(holders.Brokers, addr)
 		}
 	}
-	changed, err := c.admin.ChangeTopic(ctx, addrs, client.TopicChange{Name: topic, Perm: perm})
+	if holders.Brokers == nil {
+		return fmt.Errorf("%s has no topic %s", addrs[0], change.Name)
+	}
+	changed, err := placement.Cluster{Client: c.client}.Put(ctx, change, holders)
 	for i := range changed {
 		c.printf("update topic perm from %d to %d in %s success.\n", changed[i].Was.Perm, changed[i].Is.Perm, changed[i].Addr)
 		c.warn(changed[i].Addr, changed[i].Warning)
@@ -227,13 +235,13 @@ func permText(perm int32) string {
 	return string(text)
 }
 
-func deleteTopic(ctx context.Context, c *call) error { return c.deleteTopic(ctx, c.text('t', "")) }
+const topicDeleted = "delete topic [%s] from cluster [%s] success.\ndelete topic [%[1]s] from NameServer success.\n"
 
-func (c *call) deleteTopic(ctx context.Context, topic string) error {
-	cluster := c.text('c', "")
-	if err := c.admin.DeleteTopic(ctx, cluster, topic); err != nil {
+func deleteTopic(ctx context.Context, c *call) error {
+	topic, cluster := c.text('t', ""), c.text('c', "")
+	if err := admin.RemoveTopic(ctx, c.client, cluster, topic); err != nil {
 		return err
 	}
-	c.printf("delete topic [%s] from cluster [%s] success.\ndelete topic [%s] from NameServer success.\n", topic, cluster, topic)
+	c.printf(topicDeleted, topic, cluster)
 	return nil
 }

@@ -3,7 +3,6 @@ package quota
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,19 +23,12 @@ type clusterQuota struct {
 // readQuotas returns the quotas of all broker groups, sorted by subject. A quota that differs between them appears more than once. If subject is not empty, only
 // its quota is returned, which may have no limits.
 func readQuotas(ctx context.Context, c *client.Client, subject string) ([]clusterQuota, error) {
-	brokers, err := c.Admin().Cluster(ctx, "")
+	leaders, err := admin.Registered(ctx, c, "")
 	if err != nil {
 		return nil, err
 	}
-	if len(brokers) == 0 {
-		return nil, errors.New("no broker group is registered; see: raftmq cluster status")
-	}
-	leaders := make([]admin.Leader, len(brokers))
-	for i := range brokers {
-		leaders[i] = admin.RegisteredLeader(c, "", brokers[i].Name)
-	}
 	bySubject := map[string][]clusterQuota{}
-	err = admin.EachLeader(ctx, leaders, admin.Policy{Retry: true}, func(ctx context.Context, leader admin.Leader) error {
+	err = leaders.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
 		quotas, err := admin.ListQuotas(ctx, leader, subject)
 		if client.IsCode(err, protocol.RequestCodeNotSupported) {
 			return fmt.Errorf("quotas need raftmq 0.5 on all members: %w", err)
@@ -51,7 +43,7 @@ func readQuotas(ctx context.Context, c *client.Client, subject string) ([]cluste
 		variants := bySubject[name]
 		exists := slices.ContainsFunc(variants, func(q clusterQuota) bool { return q.SubjectExists })
 		for _, q := range variants {
-			q.SubjectExists, q.everywhere = exists, len(q.brokerGroups) == len(leaders)
+			q.SubjectExists, q.everywhere = exists, len(q.brokerGroups) == len(leaders.All)
 			all = append(all, q)
 		}
 	}

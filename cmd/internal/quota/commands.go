@@ -107,11 +107,7 @@ func parseLimits(cmd *cobra.Command, subject admin.QuotaSubject) (limits admin.Q
 
 // change sends a request to every broker group, and reports that the quota was set or deleted.
 func change(ctx context.Context, cmd *cobra.Command, c *client.Client, code int32, header admin.QuotaHeader, verb string) error {
-	err := admin.ChangeAll(ctx, c, func(ctx context.Context, leader admin.Leader) error {
-		_, err := leader.Invoke(ctx, code, &header, nil)
-		return err
-	})
-	if err != nil {
+	if err := admin.ChangeAll(ctx, c, "", admin.Request(code, &header, nil)); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "quota of %s %s\n", header.Subject, verb)

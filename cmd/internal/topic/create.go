@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
@@ -42,7 +41,7 @@ func newTopicCreate(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create TOPIC", Short: "Create or update a topic on every broker group",
 		Long: `Create a topic on every broker group. If the topic exists, change only the settings given by flags and print
-their previous values.
+their previous values. A topic that is ordered, or was placed with --groups, keeps its broker groups.
 
 Reducing the number of queues, or --perm w, is refused while it would hide unread messages. To drain queues
 first, reduce only the write queues (mqadmin updateTopic -w N). Reduce the read queues once topic describe and
@@ -62,15 +61,11 @@ Neither it nor the queues of such a topic can be changed later.`,
 			if err != nil {
 				return err
 			}
-			if o.compacted && !cmd.Flags().Changed("ordered") && !cmd.Flags().Changed("broker") {
-				o.ordered = true
+			where, err := o.where(cmd)
+			if err != nil {
+				return err
 			}
-			if cmd.Flags().Changed("groups") || o.ordered {
-				return o.place(cmd, change)
-			}
-			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error {
-				return c.Admin().Everywhere(ctx, o.cluster, func() error { return o.run(ctx, cmd, c, change) })
-			})
+			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error { return o.run(ctx, cmd, c, change, where) })
 		},
 	}
 	o.client.Add(cmd, env)
@@ -79,8 +74,8 @@ Neither it nor the queues of such a topic can be changed later.`,
 	cmd.Flags().Int32Var(&o.queues, "queues", 8, "`N` queues per broker group")
 	cmd.Flags().StringVar(&o.perm, "perm", "rw", "permission `PERM`: rw, r or w")
 	command.CompleteFlag(cmd, "perm", "rw", "r", "w")
-	cmd.Flags().StringVar(&o.kind, "type", "", "message `TYPE`: "+strings.Join(messageTypes, ", "))
-	command.CompleteFlag(cmd, "type", messageTypes...)
+	cmd.Flags().StringVar(&o.kind, "type", "", "message `TYPE`: "+strings.Join(topicattr.Types, ", "))
+	command.CompleteFlag(cmd, "type", topicattr.Types...)
 	cmd.Flags().StringVar(&o.dedup, "dedup-window", "", "store sends with equal message id and content only once within `DURATION`, such as 2m; 0: always store them; default: follow topic.dedup_window")
 	cmd.Flags().StringVar(&o.retention, "retention", "", "keep messages for `DURATION`, such as 90m or 30d; longer than store.retention needs a tier; default: follow store.retention")
 	cmd.Flags().StringVar(&o.expiration, "lite-expiration", "", "remove a lite topic of this LITE topic after `DURATION` without a message, from 1m to 30d, or never")
@@ -128,116 +123,94 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 	return result
 }
 
-// messageTypes are the values of the topic attribute message.type.
-var messageTypes = []string{"NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", topicattr.TypePriority, topicattr.TypeLite}
-
 // change validates the flags and returns the change that they describe.
 func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.TopicChange, error) {
-	c := client.TopicChange{Name: topic, HideUnread: o.hideUnread}
-	bits, ok := map[string]int32{"rw": 6, "r": 4, "w": 2}[o.perm]
+	given := cmd.Flags().Changed
+	bits, isPerm := map[string]int32{"rw": 6, "r": 4, "w": 2}[o.perm]
+	aliases, isMode := map[string]bool{"on": true, "off": false}[o.aliases]
+	retention, badRetention := parseRetention(o.retention)
+	expiration, badExpiration := lightadmin.ParseExpiration(o.expiration)
+	window, isWindow := parseDedupWindow(o.dedup)
+	var err error
 	switch {
-	case !ok:
-		return c, command.Usagef("--perm %s: use rw, r or w", o.perm)
+	case !isPerm:
+		err = command.Usagef("--perm %s: use rw, r or w", o.perm)
 	case o.queues < 1:
-		return c, command.Usagef("--queues %d: a topic needs at least one queue", o.queues)
-	case o.kind != "" && !slices.Contains(messageTypes, o.kind):
-		return c, command.Usagef("--type %s: use one of %s", o.kind, strings.Join(messageTypes, ", "))
-	case o.kind != "":
-		c.Attributes = "+message.type=" + o.kind
+		err = command.Usagef("--queues %d: a topic needs at least one queue", o.queues)
+	case o.kind != "" && !slices.Contains(topicattr.Types, o.kind):
+		err = command.Usagef("--type %s: use one of %s", o.kind, strings.Join(topicattr.Types, ", "))
+	case o.dedup != "" && !isWindow:
+		err = command.Usagef("--dedup-window %s: use 0, whole seconds up to 24h with a unit such as 90s or 2m, or default", o.dedup)
+	case given("retention") && badRetention != nil:
+		err = command.Usagef("--retention %s: %w", o.retention, badRetention)
+	case given("lite-expiration") && badExpiration != nil:
+		err = command.Usagef("--lite-expiration %s: %w", o.expiration, badExpiration)
+	case given("lite-expiration") && o.kind != "" && o.kind != topicattr.TypeLite:
+		err = command.Usagef("--lite-expiration is only for a topic of type %s", topicattr.TypeLite)
+	case given("follower-aliases") && !isMode:
+		err = command.Usagef("--follower-aliases %s: use on or off", o.aliases)
 	}
-	if cmd.Flags().Changed("compacted") {
-		attribute := map[bool]string{true: compacted.SetAttribute, false: "-" + compacted.Attribute}[o.compacted]
-		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
+	attributes := topicattr.Change{
+		Type: o.kind, Compacted: command.Given(cmd, "compacted", o.compacted), DedupWindow: window, Retention: command.Given(cmd, "retention", retention),
+		LiteExpiration: command.Given(cmd, "lite-expiration", expiration), FollowerAliases: command.Given(cmd, "follower-aliases", aliases),
 	}
-	if o.dedup != "" {
-		attribute, err := dedupAttribute(o.dedup)
-		if err != nil {
-			return c, err
-		}
-		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
-	}
-	if cmd.Flags().Changed("retention") {
-		attribute, err := retentionAttribute(o.retention)
-		if err != nil {
-			return c, err
-		}
-		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
-	}
-	if cmd.Flags().Changed("lite-expiration") {
-		expiration, err := lightadmin.ParseExpiration(o.expiration)
-		if err != nil {
-			return c, command.Usagef("--lite-expiration %s: %w", o.expiration, err)
-		}
-		if o.kind != "" && o.kind != topicattr.TypeLite {
-			return c, command.Usagef("--lite-expiration is only for a topic of type %s", topicattr.TypeLite)
-		}
-		c.Attributes = strings.TrimPrefix(c.Attributes+","+lightadmin.SetExpiration(expiration), ",")
-	}
-	if cmd.Flags().Changed("follower-aliases") {
-		attribute, ok := map[string]string{"on": "-follower.aliases", "off": "+follower.aliases=off"}[o.aliases]
-		if !ok {
-			return c, command.Usagef("--follower-aliases %s: use on or off", o.aliases)
-		}
-		c.Attributes = strings.TrimPrefix(c.Attributes+","+attribute, ",")
-	}
-	if cmd.Flags().Changed("queues") {
-		c.ReadQueues, c.WriteQueues = &o.queues, &o.queues
-	}
-	if cmd.Flags().Changed("perm") {
-		c.Perm = &bits
-	}
-	return c, nil
+	queues, perm := command.Given(cmd, "queues", o.queues), command.Given(cmd, "perm", bits)
+	return client.TopicChange{Name: topic, ReadQueues: queues, WriteQueues: queues, Perm: perm, Attributes: attributes.String(), HideUnread: o.hideUnread}, err
 }
 
-// dedupAttribute converts the value of --dedup-window to an update of the topic attributes.
-func dedupAttribute(text string) (string, error) {
+func parseDedupWindow(text string) (_ *time.Duration, ok bool) {
 	if text == "default" {
-		return "-dedup.window", nil
+		return new(time.Duration(-1)), true
 	}
 	window, err := config.ParseDuration(text)
-	if err != nil || window < 0 || window > broker.DedupWindowMax || window%time.Second != 0 {
-		return "", command.Usagef("--dedup-window %s: use 0, whole seconds up to 24h with a unit such as 90s or 2m, or default", text)
+	if text == "" || err != nil || window < 0 || window > broker.DedupWindowMax || window%time.Second != 0 {
+		return nil, false
 	}
-	return "+dedup.window=" + window.String(), nil
+	return &window, true
 }
 
-// retentionAttribute converts the value of --retention to an update of the topic attributes.
-func retentionAttribute(text string) (string, error) {
+func parseRetention(text string) (time.Duration, error) {
 	if text == "default" {
-		return topicattr.RemoveRetention, nil
+		return 0, nil
 	}
 	retention, err := config.ParseDuration(text)
-	if err == nil {
-		retention, err = topicattr.ParseRetention(retention.String())
-	}
 	if err != nil {
-		return "", command.Usagef("--retention %s: %w", text, err)
+		return 0, err
 	}
-	return topicattr.SetRetention(retention), nil
+	return topicattr.ParseRetention(retention.String())
 }
 
-func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *client.Client, change client.TopicChange) error {
-	leaders, err := c.Admin().Leaders(ctx, o.cluster)
-	if err != nil {
-		return err
+func (o *topicCreateCommand) where(cmd *cobra.Command) (where placement.Where, err error) {
+	where.Ordered = command.Given(cmd, "ordered", o.ordered)
+	switch one := cmd.Flags().Changed("broker"); {
+	case one && (o.ordered || cmd.Flags().Changed("groups")):
+		return where, command.Usagef("--broker cannot be combined with --groups or --ordered")
+	case !one && o.compacted && where.Ordered == nil: // also without a catalog, so that the command says what is missing
+		o.ordered, where.Ordered = true, new(true)
 	}
-	changed, err := c.Admin().ChangeTopic(ctx, leaders, change)
-	return printChanges(cmd, change.Name, changed, err, !cmd.Flags().Changed("broker"))
+	where.Groups, err = parseGroups(cmd, o.groups)
+	return where, err
 }
 
-// place creates the topic in the broker groups of --groups.
-func (o *topicCreateCommand) place(cmd *cobra.Command, change client.TopicChange) error {
-	if cmd.Flags().Changed("broker") {
-		return command.Usagef("--broker cannot be combined with --groups or --ordered")
-	}
-	groups, err := parseGroups(cmd, o.groups)
-	if err != nil {
-		return err
-	}
-	ordered := o.ordered || o.kind == "FIFO" && !cmd.Flags().Changed("ordered")
-	return o.client.With(cmd, func(ctx context.Context, c *client.Client) error {
-		changed, err := placement.Cluster{Client: c, Name: o.cluster}.Create(ctx, change, groups, ordered)
+func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *client.Client, change client.TopicChange, where placement.Where) error {
+	cluster := placement.Cluster{Client: c, Name: o.cluster}
+	if o.ordered || cmd.Flags().Changed("groups") { // a broker group that is down is not needed
+		changed, err := cluster.Put(ctx, change, where)
 		return printChanges(cmd, change.Name, changed, err, false)
+	}
+	return c.Admin().Everywhere(ctx, o.cluster, func() error {
+		leaders, err := c.Admin().Leaders(ctx, o.cluster)
+		if err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("broker") {
+			where.Brokers = leaders
+		}
+		changed, err := cluster.Put(ctx, change, where)
+		if err == nil && len(changed) < len(leaders) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "the topic stays in %d of %d broker groups; topic expand or topic resize adds others\n", len(changed), len(leaders))
+		}
+		return printChanges(cmd, change.Name, changed, err, where.Brokers == nil && len(changed) == len(leaders))
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
@@ -230,7 +231,7 @@ func newTopicDelete(env command.Environment) *cobra.Command {
 					return fmt.Errorf("there is no topic %s; raftmq topic list shows the existing topics", args[0])
 				}
 				return c.Admin().Everywhere(ctx, cluster, func() error {
-					if err := c.Admin().DeleteTopic(ctx, cluster, args[0]); err != nil {
+					if err := admin.RemoveTopic(ctx, c, cluster, args[0]); err != nil {
 						return err
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "topic %s deleted\n", args[0])

@@ -25,9 +25,8 @@ func Purge(ctx context.Context, c *client.Client, group string, dry bool) (count
 	if err != nil || dry {
 		return count, err
 	}
-	err = admin.ChangeAll(ctx, c, func(ctx context.Context, leader admin.Leader) error { return admin.DeleteTopic(ctx, leader, topic) })
-	if err != nil {
+	if err := admin.ChangeAll(ctx, c, "", admin.DeleteTopic(topic, admin.OneBrokerGroup)); err != nil {
 		return count, err
 	}
-	return count, admin.DeleteRoutes(ctx, c, topic)
+	return count, c.Admin().DeleteRoutes(ctx, "", topic)
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // having returns a broker group with light queues of these sorted names.
@@ -101,18 +100,18 @@ func TestExpirations(t *testing.T) {
 func TestEveryModeCanFollowEveryOther(t *testing.T) {
 	for _, before := range Modes {
 		for _, after := range Modes {
-			var g protocol.SubscriptionGroupConfig
-			Binding{new("chat"), &before}.Apply(&g)
-			Binding{Mode: &after}.Apply(&g)
-			if parent, mode := BindingOf(g.Attributes); parent != "chat" || mode != after {
-				t.Errorf("%s after %s: %v", after, before, g.Attributes)
+			attributes := map[string]string{}
+			maps.Copy(attributes, Binding{new("chat"), &before}.Attributes())
+			maps.Copy(attributes, Binding{Mode: &after}.Attributes())
+			if parent, mode := BindingOf(attributes); parent != "chat" || mode != after {
+				t.Errorf("%s after %s: %v", after, before, attributes)
 			}
-			Binding{Parent: new("")}.Apply(&g)
-			if (Binding{Mode: &after}).Check(g.Attributes) == nil {
-				t.Errorf("an unbound group accepts a mode: %v", g.Attributes)
+			maps.Copy(attributes, Binding{Parent: new("")}.Attributes())
+			if (Binding{Mode: &after}).Check(attributes) == nil {
+				t.Errorf("an unbound group accepts a mode: %v", attributes)
 			}
-			Binding{Parent: new("chat")}.Apply(&g)
-			if _, mode := BindingOf(g.Attributes); mode != ModeShared {
+			maps.Copy(attributes, Binding{Parent: new("chat")}.Attributes())
+			if _, mode := BindingOf(attributes); mode != ModeShared {
 				t.Errorf("the mode %s outlived the binding", mode)
 			}
 		}

@@ -33,9 +33,6 @@ func Unreachable(broker string, err error) Source {
 	}
 }
 
-// ErrNoSources means that the NameServer lists no broker group that the client may ask.
-var ErrNoSources = errors.New("no broker group is registered; see: raftmq cluster status")
-
 // Sources returns the broker groups of a cluster, including those that are expected but not registered. Their requests are retried across a fail-over.
 func Sources(ctx context.Context, c *client.Client) ([]Source, error) {
 	brokers, err := c.Admin().Cluster(ctx, "")
@@ -56,7 +53,7 @@ func Sources(ctx context.Context, c *client.Client) ([]Source, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, ErrNoSources
+		return nil, admin.ErrNoBrokerGroups
 	}
 	return all, nil
 }
@@ -185,7 +182,7 @@ func askAll[T any](sources []Source, ask func(Source) (T, error)) (answers []ans
 
 // DeleteAll is Delete in every broker group.
 func DeleteAll(ctx context.Context, c *client.Client, r Request) error {
-	return admin.ChangeAll(ctx, c, func(ctx context.Context, leader admin.Leader) error {
+	return admin.ChangeAll(ctx, c, "", func(ctx context.Context, leader admin.Leader) error {
 		if err := Delete(ctx, leader, r); !client.IsCode(err, protocol.TopicNotExist) { // a broker group that lacks the parent topic
 			return err
 		}

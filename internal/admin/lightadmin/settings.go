@@ -2,13 +2,11 @@ package lightadmin
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/topicattr"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 var errExpiration = errors.New("use whole minutes from 1m to 30d, such as 90m or 12h, or never")
@@ -26,14 +24,6 @@ func ParseExpiration(text string) (time.Duration, error) {
 		return 0, errExpiration
 	}
 	return d, nil
-}
-
-// SetExpiration returns the update of a topic's attributes that sets a result of ParseExpiration.
-func SetExpiration(d time.Duration) string {
-	if d == 0 {
-		return "-" + topicattr.AttributeExpiration
-	}
-	return "+" + topicattr.AttributeExpiration + "=" + strconv.Itoa(int(d/time.Minute))
 }
 
 // The modes of a lite group: how its clients divide the lite topics.
@@ -83,13 +73,9 @@ func (b Binding) Check(attributes map[string]string) error {
 	return nil
 }
 
-// Apply changes the attributes of g, which it does not modify in place. Brokers remove an attribute that is set to its default.
-func (b Binding) Apply(g *protocol.SubscriptionGroupConfig) {
-	if b == (Binding{}) {
-		return
-	}
+// Attributes returns the attributes that b sets. Brokers remove an attribute that is set to its default.
+func (b Binding) Attributes() map[string]string {
 	attributes := map[string]string{}
-	maps.Copy(attributes, g.Attributes)
 	if b.Parent != nil {
 		if attributes[topicattr.AttributeLiteParent] = *b.Parent; *b.Parent == "" {
 			b.Mode = new(ModeShared)
@@ -101,5 +87,5 @@ func (b Binding) Apply(g *protocol.SubscriptionGroupConfig) {
 			attributes[topicattr.AttributeLiteModel] = topicattr.LiteExclusive
 		}
 	}
-	g.Attributes = attributes
+	return attributes
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -30,7 +29,7 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	_, newest := s.newest()
 	isCompacted := newest != nil && newest.Ordered == OrderedByCompaction
 	switch {
-	case newest != nil && !isCompacted && slices.Contains(strings.Split(change.Attributes, ","), compacted.SetAttribute):
+	case newest != nil && !isCompacted && kindOf(change).Is(topicattr.Compacted):
 		return nil, refuse("topic %s exists, and only a new topic can be compacted; choose another name, or delete the topic first", change.Name)
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
 		return c.createOrdered(ctx, s, change, chosen)
@@ -38,6 +37,8 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 		return nil, s.adviseResize("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
 	case isCompacted && newest.Layout != "" && change.WriteQueues != nil && *change.WriteQueues != newest.Write:
 		return nil, errCompacted(change.Name) // else ChangeTopic would advise waiting for the consumers of removed queues
+	case ordered && sel.isZero():
+		chosen = s.groups(isWritable)
 	}
 	return c.grow(ctx, s, change, chosen)
 }

@@ -1,0 +1,128 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// Where says in which broker groups Put puts a topic. The zero value leaves that to Put.
+type Where struct {
+	Brokers []string  // the addresses of exactly the leaders to change; excludes the other fields
+	Groups  Selection // places the topic
+	// Ordered gives a new topic a fixed layout. The default is true for a compacted topic, and for FIFO with Groups.
+	Ordered *bool
+}
+
+// Put creates a topic, or changes what change names. All tools put topics through it. It returns the broker groups that
+// have the change, also beside an error, and can be repeated.
+//
+// Unless where says otherwise, a new topic gets all broker groups and an existing one keeps its own; see spreads for
+// the exceptions. Then Put also works with RocketMQ's brokers.
+func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where) ([]client.TopicChanged, error) {
+	if !where.Groups.isZero() || where.Ordered != nil && *where.Ordered {
+		return c.putPlaced(ctx, change, where)
+	}
+	addrs, missing := where.Brokers, error(nil)
+	if addrs == nil {
+		addrs, missing = c.Client.Admin().Leaders(ctx, c.Name)
+	}
+	var all, holders []string
+	repeated, queues := true, int32(0)
+	for _, addr := range addrs {
+		t, err := c.Client.Admin().TopicAt(ctx, addr, change.Name)
+		if err != nil {
+			missing = errors.Join(missing, fmt.Errorf("topic %s at %s: %w", change.Name, addr, err))
+			continue
+		}
+		if all = append(all, addr); t != nil {
+			holders, repeated, queues = append(holders, addr), repeated && hasAll(t, change), queues+t.WriteQueueNums
+		}
+	}
+	if len(all) == 0 {
+		return nil, missing
+	}
+	needsLayout := queues == 0 && where.Ordered == nil && kindOf(change).Is(topicattr.Compacted)
+	if where.Brokers == nil && (len(holders) < len(all) || needsLayout) {
+		// Brokers that cannot answer a survey know no placement.
+		switch s, err := c.survey(ctx, change.Name, func(string) *StatusRequest { return &StatusRequest{} }); {
+		case err != nil && (isFinal(err) || len(holders) == 0 && !needsLayout):
+		case err != nil:
+			return nil, err
+		case len(holders) == 0 && len(s.holders()) > 0:
+			return nil, cmp.Or(s.requireEach(s.holders()), missing, errAgain)
+		case needsLayout && s.requireCatalog(s.groups(isActive)) == nil:
+			change.WriteQueues = cmp.Or(change.WriteQueues, change.ReadQueues)
+			return c.Create(ctx, change, Selection{}, true)
+		case len(holders) > 0 && !s.spreads(change, repeated):
+			all = holders
+		}
+	}
+	changed, err := c.Client.Admin().ChangeTopic(ctx, all, change)
+	return changed, errors.Join(err, missing)
+}
+
+// spreads reports whether an update gives a topic to the broker groups that lack it. That never happens to a topic that
+// was placed. It happens if the update names the queues of every broker group (or nothing at all) and the topic is not
+// ordered, or if it repeats the creation of a topic that is still empty.
+func (s *survey) spreads(change client.TopicChange, repeated bool) bool {
+	namesQueues := change.WriteQueues != nil || change == client.TopicChange{Name: change.Name}
+	for _, group := range s.groups(hasTopic) {
+		t := s.status[group].Topic
+		unfinished := repeated && !slices.ContainsFunc(t.Ends, func(end int64) bool { return end > 0 })
+		if t.Version != 0 || t.Static || !unfinished && (!namesQueues || t.Ordered != "") {
+			return false
+		}
+	}
+	return len(s.groups(hasTopic)) > 0
+}
+
+// putPlaced is Create, and records in the catalog that the topic was placed.
+func (c Cluster) putPlaced(ctx context.Context, change client.TopicChange, where Where) ([]client.TopicChanged, error) {
+	ordered := cmp.Or(where.Ordered, new(kindOf(change).Is(topicattr.Compacted|topicattr.Ordered)))
+	changed, err := c.Create(ctx, change, where.Groups, *ordered)
+	if err != nil || *ordered {
+		return changed, err
+	}
+	s, err := c.surveyAll(ctx, change.Name)
+	if err != nil {
+		return changed, err
+	}
+	if _, t := s.newest(); t == nil || t.Version != 0 || cmp.Or(s.checkResizable(), s.requireCatalog(s.groups(hasTopic)), c.requireHolders(ctx, s)) != nil {
+		return changed, nil // it has the record already, or cannot have one
+	}
+	return changed, c.place(ctx, s, s.writeQueues(), "", nil)
+}
+
+// attributesOf returns the attributes that a change names. Those that it removes are empty.
+func attributesOf(change client.TopicChange) map[string]string {
+	named := map[string]string{}
+	for part := range strings.SplitSeq(change.Attributes, ",") {
+		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
+		named[strings.TrimLeft(name, "+-")] = value
+	}
+	return named
+}
+
+func kindOf(change client.TopicChange) topicattr.Kind {
+	return topicattr.KindOf(change.Name, false, attributesOf(change))
+}
+
+// hasAll reports whether a topic already has the settings that a change names.
+func hasAll(t *protocol.TopicConfig, c client.TopicChange) bool {
+	for name, value := range attributesOf(c) {
+		if t.Attributes[name] != value {
+			return false
+		}
+	}
+	return is(t.ReadQueueNums, c.ReadQueues) && is(t.WriteQueueNums, c.WriteQueues) && is(t.Perm, c.Perm) && is(t.Order, c.Order)
+}
+
+func is[T comparable](value T, named *T) bool { return named == nil || *named == value }
