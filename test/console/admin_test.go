@@ -15,9 +15,6 @@ func (p *page) tick(label string) {
 	p.clickOn(fmt.Sprintf(`//label[normalize-space()=%s]/input`, literal(label)))
 }
 
-// slowNameServer is the error of a change for which the NameServer was too slow. A node waits only a few seconds for it.
-const slowNameServer = "nothing was changed, because no NameServer could list"
-
 const dialogClosed = `!document.querySelector("dialog")`
 
 // showing is an expression that is true while a text is on the screen.
@@ -26,22 +23,8 @@ func showing(text string) string { return fmt.Sprintf(`document.body.innerText.i
 // confirm presses the submit button of a dialog, and waits until the dialog has closed.
 func (p *page) confirm(verb string) {
 	p.t.Helper()
-	p.submit(verb, dialogClosed, showing(slowNameServer))
-}
-
-// submit presses the submit button of a dialog, and waits until the expression done is true. It presses again whenever the expression retry is true instead.
-func (p *page) submit(verb, done, retry string) {
-	p.t.Helper()
-	eventually(p.t, func() error {
-		p.press(verb)
-		p.rests() // the previous error is gone
-		p.holds(done + " || " + retry)
-		var ok bool
-		if p.do(evaluate(done, &ok)); !ok {
-			return fmt.Errorf("%s is false:\n%s", done, p.text())
-		}
-		return nil
-	})
+	p.press(verb)
+	p.holds(dialogClosed)
 }
 
 // within presses a button in the row of a table that begins with a text.
@@ -82,7 +65,8 @@ func TestUsersAreMadeAndChecked(t *testing.T) {
 
 	p.press("Enable access control")
 	p.reads("The client sent no access key", "raftmq acl on")
-	p.submit("Enable access control", showing("only a super user may have requests checked"), showing(slowNameServer))
+	p.press("Enable access control")
+	p.reads("only a super user may have requests checked")
 	p.closeDialog()
 	p.press("Sign in")
 	p.fill("User", bold)

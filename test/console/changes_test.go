@@ -94,27 +94,21 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 	}
 }
 
-// change sends a request as a page does, so that it reaches the leader through the given node. It repeats the request while the NameServer is too slow.
+// change sends a request as a page does, so that it reaches the leader through the given node.
 func change(t *testing.T, admin, method, path, body string) (status int, answer []byte) {
 	t.Helper()
-	eventually(t, func() error {
-		r, err := http.NewRequest(method, "http://"+admin+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Origin", "http://"+admin)
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		status = resp.StatusCode
-		if answer, _ = io.ReadAll(resp.Body); strings.Contains(string(answer), slowNameServer) {
-			return fmt.Errorf("%s %s: %s", method, path, answer)
-		}
-		return nil
-	})
-	return status, answer
+	r, err := http.NewRequest(method, "http://"+admin+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Origin", "http://"+admin)
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	answer, _ = io.ReadAll(resp.Body)
+	return resp.StatusCode, answer
 }
 
 // remembers waits until the changes that a node shows have a text.

@@ -11,7 +11,16 @@ import (
 func (p *page) submitUntil(verb, done string) {
 	p.t.Helper()
 	const notYet = `/deadline exceeded|no member of broker group RaftNode01 here|RaftNode01 has no serving leader/`
-	p.submit(verb, done, notYet+`.test(document.querySelector("dialog .notice.critical")?.innerText)`)
+	eventually(p.t, func() error {
+		p.press(verb)
+		p.rests() // the previous error is gone
+		p.holds(done + " || " + notYet + `.test(document.querySelector("dialog .notice.critical")?.innerText)`)
+		var ok bool
+		if p.do(evaluate(done, &ok)); !ok {
+			return fmt.Errorf("%s is false:\n%s", done, p.text())
+		}
+		return nil
+	})
 }
 
 // A cluster of two broker groups has the same users in both. Where one does not answer, the page says which, and the same again does the rest.

@@ -71,7 +71,8 @@ func TestContradictingClientsAreNamed(t *testing.T) {
 	// A consumer group with connected consumers is deleted only on request.
 	p.press("Delete group")
 	p.fill("Type the name to confirm", "mixed")
-	p.submit("Delete group", `document.querySelector("dialog .notice.critical") !== null && !`+showing(slowNameServer), showing(slowNameServer))
+	p.press("Delete group")
+	p.holds(`document.querySelector("dialog .notice.critical") !== null`)
 	p.tick("Delete it although consumers are connected")
 	p.reads("raftmq group delete --force mixed")
 	p.confirm("Delete group")

@@ -133,8 +133,7 @@ func TestTasks(t *testing.T) {
 			w.click("parcels")
 			w.click("Edit topic")
 			w.write("Queues", "6")
-			w.clicks++
-			w.timed(func() { w.confirm("Save changes") })
+			w.click("Save changes")
 			w.finds("6 queues")
 		}},
 		{"Replace a node", func(w *walk) {
