@@ -30,7 +30,7 @@ var features = []feature{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Host: m.host, Now: m.wallClock.Now, GroupClock: m.groupClock,
 			Workers: m.sendWorkers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
 			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas, Node: m.node,
-			HolderGroup: func() string { return m.cleaner.Holder().Group },
+			HolderGroup: func() string { return m.cleaner.Holder().Group }, Placements: catalog.Placements{Catalog: m.catalog},
 		}
 	}),
 	newFeature(pull.Feature, func(m *member) pull.Deps {

@@ -58,7 +58,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	}
 	result := &Topic{
 		Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: t.Perm, Ordered: t.Order,
-		Type: t.Attributes[topics.AttributeType], Attributes: topics.PublicAttributes(t), Queues: []TopicQueue{}, Readers: []TopicReader{},
+		Type: t.Attributes[topicattr.AttributeType], Attributes: topics.PublicAttributes(t), Queues: []TopicQueue{}, Readers: []TopicReader{},
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()

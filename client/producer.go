@@ -89,7 +89,7 @@ func (c *Client) NewProducer(o ProducerOptions) *Producer {
 }
 
 // Send sends m to a queue of the producer's choice and waits until it is stored or given up. After an error OutcomeOf tells whether
-// it may have been stored. ctx bounds all attempts together.
+// it may have been stored. ctx bounds all attempts together. In a topic with a fixed layout, [Route.QueueOf] chooses.
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 	return p.await(ctx, func(s *send) error { return s.encode(m) })
 }
@@ -151,8 +151,11 @@ func (p *Producer) SendOneway(ctx context.Context, m *Message) error {
 	if err := s.encode(m); err != nil {
 		return err
 	}
-	q := p.selector.choose(time.Now(), queues, "")
-	addr, _ := route.Leader(q.Broker)
+	q, _ := s.choose(route)
+	addr, ok := route.Leader(q.Broker)
+	if !ok {
+		return fmt.Errorf("%w: broker %s of topic %s has no leader", ErrNoRoute, q.Broker, m.Topic)
+	}
 	s.prepare(q)
 	return p.client.remoting.Oneway(ctx, addr, &s.cmd)
 }

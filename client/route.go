@@ -18,6 +18,8 @@ type Route struct {
 	FixedLayout string
 	// StaticQueues is the number of logical queues of a static topic, and 0 for other topics.
 	StaticQueues int32
+	// Selector tells QueueOf how a topic with a fixed layout maps keys to queues.
+	Selector string
 
 	write, read []Queue
 }

@@ -196,6 +196,7 @@ func askRoute(c *Client, topic string, e *routeEntry, at, left int, last error) 
 		}
 		if err == nil {
 			r.FixedLayout, _ = resp.Ext.Get(topicattr.LayoutField)
+			r.Selector, _ = resp.Ext.Get(topicattr.SelectorField)
 			if text, static := resp.Ext.Get(topicattr.StaticField); static {
 				queues, _ := strconv.ParseInt(text, 10, 32) // 0 if it is malformed
 				r.StaticQueues = int32(queues)

@@ -165,6 +165,11 @@ func (s *send) choose(route *Route) (Queue, bool) {
 	if s.fixed != nil {
 		return *s.fixed, true
 	}
+	if route.FixedLayout != "" {
+		if q, ok := route.QueueOf(KeyOf(string(s.scratch))); ok { // the properties of the message, or of the last one of a batch
+			return q, true
+		}
+	}
 	queues := route.WriteQueues()
 	if len(queues) == 0 {
 		return Queue{}, false

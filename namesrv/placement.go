@@ -16,9 +16,10 @@ import (
 
 // topicPlacement is a topic's topicattr.AttributeLayout or topicattr.AttributeStatic.
 type topicPlacement struct {
-	version int64
-	fixed   string // "" unless the topic has a fixed layout
-	static  topicattr.Mapping
+	version  int64
+	fixed    string // "" unless the topic has a fixed layout
+	static   topicattr.Mapping
+	selector string
 }
 
 // parsePlacement returns the zero handle for a topic that is neither placed nor static.
@@ -29,7 +30,7 @@ func parsePlacement(attributes map[string]string) (h unique.Handle[topicPlacemen
 	}
 	version, text := topicattr.SplitLayout(attribute)
 	_, err = topicattr.ParseLayout(text)
-	return unique.Make(topicPlacement{version, text, static}), err
+	return unique.Make(topicPlacement{version, text, static, attributes[topicattr.AttributeSelector]}), err
 }
 
 // orderConf returns the orderTopicConf of a route. entered is the topic's key-value entry, which no resize updates, so a fixed layout overrides it.
@@ -82,6 +83,9 @@ func placementFields(s *Server, topic string, asked protocol.Fields) (ext protoc
 	}
 	if wantsFixed && newest.fixed != "" {
 		ext = ext.Set(topicattr.LayoutField, newest.fixed)
+		if newest.selector != "" {
+			ext = ext.Set(topicattr.SelectorField, newest.selector)
+		}
 	}
 	var logical int32
 	for _, m := range staticMappings(groups) {

@@ -17,11 +17,6 @@ import (
 
 // A lite topic is placed like a message group: its name chooses one queue of the parent topic's fixed layout. That queue's broker group is its home.
 
-// orderKey returns the key whose messages must stay in one queue, or "" if the message may go to any.
-func orderKey(system *pb.SystemProperties) string {
-	return cmp.Or(system.GetMessageGroup(), system.GetLiteTopic())
-}
-
 // withFixedLayout returns a route of the parent topic that has a fixed layout, and asks the brokers to fix one if there is none yet. Without it, a lite topic
 // would move whenever a broker group drops out of the route.
 func (s *session) withFixedLayout(ctx context.Context, route *client.Route) (_ *client.Route, err error) {
@@ -49,9 +44,6 @@ func (s *session) withFixedLayout(ctx context.Context, route *client.Route) (_ *
 
 // homeOf returns the broker group that gets the messages of a lite topic, or "" if the parent topic has no write queue.
 func homeOf(route *client.Route, liteTopic string) string {
-	targets, err := new(spread).targets(route, "", liteTopic)
-	if err != nil {
-		return ""
-	}
-	return targets[0].broker
+	home, _ := route.QueueOf(client.Key{LiteTopic: liteTopic})
+	return home.Broker
 }

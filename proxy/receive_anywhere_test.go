@@ -37,7 +37,7 @@ func TestASimpleConsumerIsServedFromEveryBrokerGroup(t *testing.T) {
 		sendTo := func(broker, tag string) {
 			for {
 				id := fmt.Sprint("id ", sent.Add(1))
-				if targets, _ := new(spread).targets(route, id, ""); targets[0].broker == broker {
+				if targets, _ := new(spread).targets(route, id, client.Key{}); targets[0].broker == broker {
 					send(t, app, newMessage("T", id, func(s *pb.SystemProperties) { s.Tag = &tag }), pb.Code_OK)
 					return
 				}

@@ -52,7 +52,7 @@ func (g *priorityGroups) sendTo(broker string, priorities ...int32) {
 	for len(priorities) > 0 {
 		g.sent++
 		id := fmt.Sprint("id ", g.sent)
-		if targets, _ := new(spread).targets(g.route, id, ""); targets[0].broker == broker {
+		if targets, _ := new(spread).targets(g.route, id, client.Key{}); targets[0].broker == broker {
 			send(g.t, g.app, newMessage("T", id, func(s *pb.SystemProperties) { s.MessageType, s.Priority = pb.MessageType_PRIORITY, &priorities[0] }), pb.Code_OK)
 			priorities = priorities[1:]
 		}

@@ -93,6 +93,11 @@ func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) 
 			broker, resp, err = s.store(ctx, route, m, &header)
 		}
 	}
+	if isOutdated(err) && route.FixedLayout != "" && route.Selector == "" { // a NameServer before 0.8 omits the selector
+		hashed := *route
+		hashed.Selector = string(topicattr.Hash)
+		broker, resp, err = s.store(ctx, &hashed, m, &header)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -123,14 +128,20 @@ func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message,
 			return "", nil, err
 		}
 	}
-	key := orderKey(m.SystemProperties)
+	key := client.Key{MessageGroup: m.SystemProperties.GetMessageGroup(), LiteTopic: m.SystemProperties.GetLiteTopic()}
+	if route.Selector != "" {
+		key.Keys = joinKeys(m.SystemProperties.Keys)
+	}
 	targets, err := s.proxy.spread.targets(route, m.SystemProperties.GetMessageId(), key)
 	for i, t := range targets {
 		h.QueueID = t.queue
 		share, cancel := shareOf(ctx, len(targets)-i)
 		fields := append(h.AppendFields(make(protocol.Fields, 0, fieldsUsual)), protocol.Field{Key: protocol.FieldSendID, Value: "grpc"})
-		if key != "" {
+		if key != (client.Key{}) {
 			fields = fields.Set(topicattr.LayoutField, cmp.Or(route.FixedLayout, topicattr.NoLayout))
+			if route.Selector != "" {
+				fields = fields.Set(topicattr.SelectorField, route.Selector)
+			}
 		}
 		req := &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body, Serialize: remoting.RocketMQ} // cheaper than JSON
 		resp, err = s.brokers.invokeIdempotent(share, t.broker, req, storedCodes...)

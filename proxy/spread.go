@@ -10,9 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
-	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -33,31 +31,18 @@ type spread struct {
 }
 
 // targets are the places where a message may be stored, the best first.
-func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target, error) {
-	if messageGroup != "" {
-		if t, ok := fixedTarget(route, messageGroup); ok {
-			return []target{t}, nil
-		}
+func (s *spread) targets(route *client.Route, id string, key client.Key) ([]target, error) {
+	if q, ok := route.QueueOf(key); ok {
+		return []target{{q.Broker, q.ID}}, nil
 	}
-	var queues, brokers []target
+	var brokers []target
 	for i := range route.Brokers { // in the order of their names, also while one has no leader
-		b := &route.Brokers[i]
-		if b.Perm&protocol.PermWrite == 0 || b.WriteQueues < 1 {
-			continue
-		}
-		brokers = append(brokers, target{b.Name, anyQueue})
-		if messageGroup == "" {
-			continue
-		}
-		for queue := range b.WriteQueues {
-			queues = append(queues, target{b.Name, queue})
+		if b := &route.Brokers[i]; b.Perm&protocol.PermWrite != 0 && b.WriteQueues > 0 {
+			brokers = append(brokers, target{b.Name, anyQueue})
 		}
 	}
 	if len(brokers) == 0 {
 		return nil, convert.Refuse(pb.Code_FORBIDDEN, "topic %s has no writable queue", route.Topic)
-	}
-	if messageGroup != "" {
-		return []target{queues[topicattr.KeyIndex(message.HashCode(messageGroup), int32(len(queues)))]}, nil
 	}
 	if len(brokers) > 1 {
 		first := int(xxhash.Sum64String(id) % uint64(len(brokers)))
@@ -65,16 +50,6 @@ func (s *spread) targets(route *client.Route, id, messageGroup string) ([]target
 		s.putLast(brokers)
 	}
 	return brokers, nil
-}
-
-// fixedTarget returns the queue of a message group if the topic has a fixed layout. Its broker group may be down; the send then fails.
-func fixedTarget(route *client.Route, messageGroup string) (t target, ok bool) {
-	fixed, _ := topicattr.ParseLayout(route.FixedLayout) // the NameServer has validated it
-	if fixed == nil {
-		return t, false
-	}
-	t.broker, t.queue = topicattr.KeyQueue(fixed, message.HashCode(messageGroup))
-	return t, true
 }
 
 // failed notes that a broker group could not take a message.

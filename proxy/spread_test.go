@@ -26,7 +26,7 @@ func TestAnIDHasItsBrokerGroupAndFailedOnesComeLast(t *testing.T) {
 		firsts := func() map[string]int {
 			n := map[string]int{}
 			for id := range 3000 {
-				targets, err := s.targets(routeOf(4, 4, 4), fmt.Sprintf("%034X", id), "")
+				targets, err := s.targets(routeOf(4, 4, 4), fmt.Sprintf("%034X", id), client.Key{})
 				if err != nil || len(targets) != 3 {
 					t.Fatal(targets, err)
 				}
@@ -53,7 +53,7 @@ func TestAnIDHasItsBrokerGroupAndFailedOnesComeLast(t *testing.T) {
 func TestAMessageGroupStaysWhereItIs(t *testing.T) {
 	var s spread
 	at := func(group string, queues ...int32) target {
-		targets, err := s.targets(routeOf(queues...), "id", group)
+		targets, err := s.targets(routeOf(queues...), "id", client.Key{MessageGroup: group})
 		if err != nil || len(targets) != 1 {
 			t.Fatal(targets, err)
 		}
@@ -82,7 +82,7 @@ func TestATopicThatMayNotBeWritten(t *testing.T) {
 	var s spread
 	r := routeOf(4)
 	r.Brokers[0].Perm = protocol.PermRead
-	if _, err := s.targets(r, "id", ""); err == nil {
+	if _, err := s.targets(r, "id", client.Key{}); err == nil {
 		t.Error("it is")
 	}
 }
@@ -96,8 +96,8 @@ func TestAFixedLayoutKeepsMessageGroupsWhileABrokerGroupIsDown(t *testing.T) {
 	part.FixedLayout = fixed.String()
 	var s spread
 	for i := range 100 {
-		want, _ := s.targets(whole, "id", fmt.Sprint("key", i))
-		if got, err := s.targets(part, "id", fmt.Sprint("key", i)); err != nil || got[0] != want[0] {
+		want, _ := s.targets(whole, "id", client.Key{MessageGroup: fmt.Sprint("key", i)})
+		if got, err := s.targets(part, "id", client.Key{MessageGroup: fmt.Sprint("key", i)}); err != nil || got[0] != want[0] {
 			t.Fatalf("key%d goes to %v, %v; want %v", i, got, err, want)
 		}
 	}

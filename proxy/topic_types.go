@@ -14,9 +14,6 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// typeAttribute is the attribute of a topic that says which messages it takes.
-const typeAttribute = "message.type"
-
 // everyType lists the message types that a topic without a declared type accepts: topics of RocketMQ 4 have messages of all kinds.
 var everyType = []pb.MessageType{pb.MessageType_NORMAL, pb.MessageType_FIFO, pb.MessageType_DELAY, pb.MessageType_TRANSACTION}
 
@@ -34,7 +31,7 @@ func (p *Proxy) askTypes(ctx context.Context, topic string) ([]pb.MessageType, e
 	if err := config.Decode(resp.Body); err != nil {
 		return nil, err
 	}
-	return typesOf(config.Attributes[typeAttribute]), nil
+	return typesOf(config.Attributes[topicattr.AttributeType]), nil
 }
 
 func typesOf(attribute string) []pb.MessageType {
@@ -56,7 +53,7 @@ func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.Messa
 	if slices.Contains(takes, is) || is == pb.MessageType_PRIORITY && len(takes) == len(everyType) {
 		return nil
 	}
-	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)", is, topic, takes, typeAttribute)
+	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)", is, topic, takes, topicattr.AttributeType)
 }
 
 // command is a request to a broker.

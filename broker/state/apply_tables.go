@@ -32,7 +32,7 @@ func (m *machine) applyPutTopic(e entry, payload []byte, r *raftlog.Result) {
 	m.setTopic(t)
 	m.beginAtFloor(t)
 	m.beginCompaction(t)
-	if old != nil && old.compacted && !t.compacted {
+	if old != nil && old.Compacted() && !t.Compacted() {
 		survivorsOf(m).RemoveTopic(t.ID)
 	}
 	m.mu.Unlock()
@@ -68,7 +68,7 @@ func (m *machine) applyDeleteTopic(e entry, payload []byte, r *raftlog.Result) {
 	m.mu.Lock()
 	m.removeTopic(t)
 	m.removeEnds(t.ID)
-	if t.compacted {
+	if t.Compacted() {
 		survivorsOf(m).RemoveTopic(t.ID)
 	}
 	m.meta.topicVersion = m.meta.topicVersion.next(e.wallTime)

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
@@ -34,8 +34,14 @@ type Topic struct {
 	Order       bool
 	Attributes  map[string]string
 
-	compacted bool // derived from Attributes
+	described topicattr.Description // derived from the fields above
 }
+
+// Described returns the decoded attributes of a topic that the state has handed out. The caller must not change them.
+func (t *Topic) Described() *topicattr.Description { return &t.described }
+
+// Kind returns the kinds of a topic that the state has handed out.
+func (t *Topic) Kind() topicattr.Kind { return t.described.Kind }
 
 // Queues is the number of queue ids that exist: those to write and those that are still read.
 func (t *Topic) Queues() int32 { return max(t.ReadQueues, t.WriteQueues) }
@@ -79,7 +85,7 @@ func (r *reader) topic() *Topic {
 		FilterType:  r.string(),
 		Attributes:  r.strings(),
 	}
-	t.compacted = compacted.Is(t.Attributes)
+	t.described = topicattr.Describe(t.Name, t.Order, t.Attributes)
 	r.bad = r.bad || t.ReadQueues < 0 || t.WriteQueues < 0 || t.Queues() > queuesMax
 	return t
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
@@ -61,14 +62,14 @@ func (t *survivorTable) gather(m *machine) {
 }
 
 // Compacted reports whether the last message of each key outlives retention. It is valid only for a topic that the State has returned.
-func (t *Topic) Compacted() bool { return t.compacted }
+func (t *Topic) Compacted() bool { return t.Kind().Is(topicattr.Compacted) }
 
 // Survivors returns the table of compacted queues, which the caller must not change. A snapshot that is installed replaces it.
 func (s *State) Survivors() *compacted.Table { return &survivorsOf(s.live.Load()).Table }
 
 // beginCompaction adds the queues of a compacted topic to the table. Only the Apply goroutine may call it.
 func (m *machine) beginCompaction(t *Topic) {
-	if !t.compacted || m.meta.featureLevel < LevelTopicKinds {
+	if !t.Compacted() || m.meta.featureLevel < LevelTopicKinds {
 		return
 	}
 	for queue := range t.Queues() {

@@ -42,7 +42,7 @@ var arrows = map[string][]string{
 	"internal/admin/deadletter":  {"internal/wait", "internal/admin", "client", "internal/deadletter", "internal/topicattr", "remoting/protocol", "remoting/message", "internal/offset"},
 	"internal/admin/placement":   {"client", "remoting", "remoting/protocol", "remoting/message", "internal/topicattr", "internal/admin"},
 	"internal/namesrvkv":         {},
-	"internal/topicattr":         {},
+	"internal/topicattr":         {"internal/when"},
 	"broker/state/compacted":     {"consumequeue", "internal/offset", "remoting/message"},
 	"internal/deadletter":        {},
 	"cmd/internal/events":        {"cmd/internal/command", "internal/when", "console"},

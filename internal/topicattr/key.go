@@ -1,8 +1,30 @@
 package topicattr
 
-// KeyQueue returns the queue of a key in a fixed layout. hash is the key's Java hash code.
-func KeyQueue(layout Layout, hash int32) (brokerGroup string, queue int32) {
-	queue = KeyIndex(hash, int32(layout.Total()))
+// Selector says how the keys of a topic map to its queues. A topic that is created with a fixed layout begins with Hash, or
+// with Undecided if it is compacted. The catalog changes Undecided once, so that two mappings never meet in one topic.
+type Selector string
+
+const (
+	// Jump maps message groups as RocketMQ's proxy does. It applies to all other topics, and always to lite topics.
+	Jump Selector = ""
+	// Hash maps message groups as Java's SelectMessageQueueByHash does, so that gRPC and 4.x producers agree.
+	Hash Selector = "hash"
+	// Undecided is Hash for compaction keys too, while every send has named the queue that Hash gives its key.
+	Undecided Selector = "undecided"
+	// Enforced follows once a send leaves the choice to the broker. A send that names another queue is then refused.
+	Enforced Selector = "enforced"
+	// Custom follows once a send names another queue. A send that leaves the choice to the broker is then refused. A
+	// compacted topic without a fixed layout gets it with its first message, and keeps its queues from then on.
+	Custom Selector = "custom"
+)
+
+// Queue returns the queue of a key in a layout that has queues. hash is the key's Java hash code.
+func (s Selector) Queue(layout Layout, hash int32) (brokerGroup string, queue int32) {
+	if n := int32(layout.Total()); s == Jump {
+		queue = KeyIndex(hash, n)
+	} else {
+		queue = max(hash%n, -(hash % n))
+	}
 	for _, brokerGroup = range layout.Groups() {
 		if queue < layout[brokerGroup] {
 			break

@@ -83,3 +83,44 @@ func (k Kind) Rules() *Rules {
 
 // String returns the name of the strictest kind in k.
 func (k Kind) String() string { return k.Rules().Name }
+
+// Conflict returns two kinds in k that exclude each other, the stricter first, or Normal twice. It passes over those that
+// were combined in old, because an earlier release may have accepted that.
+func (k Kind) Conflict(old Kind) (first, second Kind) {
+	for _, r := range Table {
+		others := k & r.Excludes
+		if old.Is(r.Kind) {
+			others &^= old
+		}
+		if k.Is(r.Kind) && others != Normal {
+			return r.Kind, others.Rules().Kind
+		}
+	}
+	return Normal, Normal
+}
+
+// Description is what sends and pops need to know of a topic's attributes.
+type Description struct {
+	Kind     Kind
+	Resizing bool
+	Unplaced bool   // see AttributeUnplaced
+	Version  int64  // of the placement; 0 if the topic was never placed
+	Layout   string // the fixed layout, or ""
+	Selector Selector
+	Mapping  Mapping
+}
+
+// Describe decodes the topic with this name, order flag and attributes.
+func Describe(name string, order bool, attributes map[string]string) Description {
+	d := Description{
+		Kind: KindOf(name, order, attributes), Resizing: IsResizing(attributes), Unplaced: attributes[AttributeUnplaced] != "",
+		Selector: Selector(attributes[AttributeSelector]), Mapping: MappingOf(attributes),
+	}
+	d.Version, d.Layout = SplitLayout(attributes[AttributeLayout])
+	return d
+}
+
+// RemarkCompactedQueues says why the queues of a compacted topic cannot be changed, and what to do.
+func RemarkCompactedQueues(topic string) string {
+	return "the queues of compacted topic " + topic + " cannot be changed: its keys would move, and their old values would stay for ever; copy it to a new topic"
+}

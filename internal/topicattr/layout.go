@@ -14,7 +14,29 @@ const (
 	AttributeLayout = "placement.layout"
 	// AttributeResize describes the resize that is in progress. The topic refuses sends while it is set.
 	AttributeResize = "placement.resize"
+	// AttributeSelector is the topic's Selector.
+	AttributeSelector = "placement.selector"
+	// AttributeUnplaced marks a topic that a message has created, until its broker group gets it from the catalog.
+	AttributeUnplaced = "placement.pending"
 )
+
+// IsPlacement reports whether an attribute is a part of the placement.
+func IsPlacement(name, _ string) bool { return strings.HasPrefix(name, "placement.") }
+
+// SamePlacement reports whether two versions of a topic's attributes have the same layout and selector.
+func SamePlacement(a, b map[string]string) bool {
+	return a[AttributeLayout] == b[AttributeLayout] && a[AttributeSelector] == b[AttributeSelector]
+}
+
+// With returns a copy of attributes in which one has another value. An empty value removes it.
+func With(attributes map[string]string, name, value string) map[string]string {
+	changed := map[string]string{}
+	maps.Copy(changed, attributes)
+	if changed[name] = value; value == "" {
+		delete(changed, name)
+	}
+	return changed
+}
 
 // The extFields with which brokers, NameServers and tools exchange the placement.
 const (
@@ -23,6 +45,8 @@ const (
 	// LayoutField in a route request asks for the same field in the response, which has it if the topic has a fixed layout. In a send it is the fixed layout by
 	// which the queue was chosen, or NoLayout; a broker whose topic was placed with another one refuses the send with RemarkOutdated.
 	LayoutField = "raftmqLayout"
+	// SelectorField in a route with LayoutField is the topic's Selector.
+	SelectorField = "raftmqSelector"
 	// RetiredField lists the retired broker groups, separated by commas: by name in a leader's registration, and as CLUSTER/NAME in the cluster list.
 	RetiredField = "raftmqRetiredGroups"
 )

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/when"
 )
 
 const (
@@ -47,21 +49,8 @@ func IsReserveTimeInactive(attributes map[string]string) bool {
 // ParseRetention reads a value of AttributeRetention: a duration in Go's notation, which may begin with days. Letter case is ignored, except that M is refused
 // because it may mean months.
 func ParseRetention(text string) (time.Duration, error) {
-	if strings.Contains(text, "M") {
-		return 0, errDuration
-	}
-	days, rest, hasDays := strings.Cut(strings.ToLower(text), "d")
-	if !hasDays {
-		days, rest = "0", days
-	} else if rest == "" {
-		rest = "0"
-	}
-	n, daysErr := strconv.ParseUint(days, 10, 16)
-	d, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || d < 0 || d > RetentionMax {
-		return 0, errDuration
-	}
-	if d += time.Duration(n) * day; d < RetentionMin || d > RetentionMax || d%time.Second != 0 {
+	d, ok := when.Duration(strings.ToLower(text))
+	if !ok || strings.Contains(text, "M") || d < RetentionMin || d > RetentionMax || d%time.Second != 0 {
 		return 0, errDuration
 	}
 	return d, nil

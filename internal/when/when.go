@@ -76,7 +76,11 @@ func absolute(text string, now time.Time) (time.Time, bool) {
 
 // duration reads how long ago something was: Go's durations, and days.
 func duration(text string) (time.Duration, bool) {
-	text = strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(text, " ago"), "-"))
+	return Duration(strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(text, " ago"), "-")))
+}
+
+// Duration reads a duration in Go's notation that may begin with days, such as 1d12h. It must not be negative.
+func Duration(text string) (time.Duration, bool) {
 	days, rest, ok := strings.Cut(text, "d")
 	if !ok {
 		d, err := time.ParseDuration(text)
@@ -91,5 +95,5 @@ func duration(text string) (time.Duration, bool) {
 		return d, true
 	}
 	more, err := time.ParseDuration(rest)
-	return d + more, err == nil && more >= 0
+	return d + more, err == nil && more >= 0 && d+more >= 0
 }

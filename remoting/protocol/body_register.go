@@ -117,9 +117,9 @@ func (c *TopicConfig) appendLine(dst []byte, withFlags bool) []byte {
 	case withFlags && c.Attributes[topicattr.AttributeStatic] != "":
 		dst = fmt.Appendf(dst, ` {%q:"%d",%q:%q,%q:%q}`, attributeSysFlag, c.TopicSysFlag, AttributeAliases, c.Attributes[AttributeAliases], topicattr.AttributeStatic, c.Attributes[topicattr.AttributeStatic])
 	case withFlags && c.Attributes[topicattr.AttributeLayout] != "":
-		attributes, _ := json.Marshal(map[string]string{ // strings always encode
+		attributes, _ := json.Marshal(topicattr.With(map[string]string{ // strings always encode
 			attributeSysFlag: strconv.Itoa(int(c.TopicSysFlag)), AttributeAliases: c.Attributes[AttributeAliases], topicattr.AttributeLayout: c.Attributes[topicattr.AttributeLayout],
-		})
+		}, topicattr.AttributeSelector, c.Attributes[topicattr.AttributeSelector]))
 		dst = append(append(dst, ' '), attributes...)
 	case withFlags && c.HasAliasesOff():
 		dst = fmt.Appendf(dst, ` {%q:"%d",%q:%q}`, attributeSysFlag, c.TopicSysFlag, AttributeAliases, AliasesOff)

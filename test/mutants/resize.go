@@ -10,7 +10,7 @@ const (
 var resizeMutants = []mutant{
 	{
 		name: "sends-during-a-resize", what: "a topic accepts sends while producers disagree about its queues",
-		file: "broker/internal/produce/prepare_send.go", is: "case topicattr.IsResizing(t.Attributes):", becomes: "case false:",
+		file: "broker/internal/produce/prepare_send.go", is: "case t.Described().Resizing:", becomes: "case false:",
 		pkg: catalogTests, test: orderIsKept,
 	},
 	{

@@ -78,24 +78,3 @@ func (a *topicAdmin) checkStaticSupport() error {
 	}
 	return nil
 }
-
-// validateStaticUpdate checks an ordinary update of a topic, to which the request gives the queues of c and these attributes. It does nothing unless t is static.
-//
-// RocketMQ Streams raises the queues of its state topics in this way. As in RocketMQ, that adds no logical queues, so raftmq's own tools may not do it.
-func validateStaticUpdate(r *rpc.Request, t *state.Topic, c *protocol.TopicConfig, attributes map[string]string) error {
-	mapping := topicattr.MappingOf(t.Attributes)
-	if !mapping.IsStatic() {
-		return nil
-	}
-	if c.ReadQueueNums == t.ReadQueues && c.WriteQueueNums == mapping.LeadingHosted() && r.Language != protocol.Go {
-		c.WriteQueueNums = t.WriteQueues // updateTopicPerm copies the numbers from the route
-	}
-	changed := c.ReadQueueNums != t.ReadQueues || c.WriteQueueNums != t.WriteQueues
-	switch {
-	case min(c.ReadQueueNums, c.WriteQueueNums) < mapping.Queues || changed && r.Language == protocol.Go:
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static, with %d logical queues; only mqadmin updateStaticTopic changes its queues", t.Name, mapping.Queues)
-	case attributes[topics.AttributeType] == "PRIORITY" || attributes[topics.AttributeType] == "LITE":
-		return refuseStatic(t.Name, "it cannot have the type PRIORITY or LITE, which choose their queues by rules of their own")
-	}
-	return nil
-}

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -28,7 +26,7 @@ const (
 var TopicAttributes = map[string]func(value string) string{
 	"queue.type":                    oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
 	"cleanup.policy":                oneOf([]string{"DELETE", "COMPACTION"}, nil),
-	topics.AttributeType:            oneOf([]string{"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", topicattr.TypePriority, topicattr.TypeLite}, nil),
+	topicattr.AttributeType:         oneOf(append([]string{"UNSPECIFIED"}, topicattr.Types...), nil),
 	protocol.AttributeReserveTime:   parsedBy(topicattr.ParseReserveTime),
 	topicattr.AttributeRetention:    parsedBy(topicattr.ParseRetention),
 	topicattr.AttributeExpiration:   parsedBy(topicattr.ParseExpiration),
@@ -64,10 +62,7 @@ func parsedBy(parse func(string) (time.Duration, error)) func(string) string {
 
 // alterAttributes applies "+key=value,-key" to attributes and returns the new ones.
 func alterAttributes(old map[string]string, text string) (map[string]string, error) {
-	changed := make(map[string]string, len(old))
-	for k, v := range old {
-		changed[k] = v
-	}
+	changed := topicattr.With(old, topicattr.AttributeUnplaced, "") // the update goes through the catalog
 	for entry := range strings.SplitSeq(text, ",") {
 		entry = strings.TrimSpace(entry)
 		if entry == "" {
@@ -116,20 +111,6 @@ func validateQueues(read, write, perm int32) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "%d read and %d write queues, allowed are 0 to %d", read, write, TopicQueuesMax)
 	case perm < 0 || perm > settings.PermReadWrite|protocol.PermInherit:
 		return rpc.Refuse(rpc.ErrBadParameter, "perm %d is not made of read 4, write 2 and inherit 1", perm)
-	}
-	return nil
-}
-
-// validatePlacedUpdate refuses an update of t that would move the keys of a fixed layout, or disturb a resize.
-func validatePlacedUpdate(t *state.Topic, c *protocol.TopicConfig) error {
-	switch {
-	case topicattr.IsResizing(t.Attributes):
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel", t.Name)
-	case topicattr.HasFixedLayout(t.Attributes) && c.WriteQueueNums != t.WriteQueues:
-		if t.Compacted() {
-			return compaction.RefuseResize(t)
-		}
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has a fixed layout with %d write queues here; change them with raftmq topic resize", t.Name, t.WriteQueues)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // applyOrder matters when a sync takes several entries: users exist before authentication is enabled, and a subscription is in place before its topic can
@@ -68,11 +69,15 @@ type update struct {
 	config     *settings.Config
 	held       func(state.CatalogKey) *state.CatalogRecord // the copy
 	fetched    map[state.CatalogKey]*state.CatalogRecord
+	room       int  // for more topics
 	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
 }
 
 func (c *Catalog) newUpdate() *update {
-	return &update{state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{}}
+	return &update{
+		state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{},
+		room: c.deps.TopicsMax - c.deps.State.TopicCount(),
+	}
 }
 
 // rank orders the records of a sync. Those that describe the copy as a whole change with its revision, in the last entry.
@@ -197,8 +202,10 @@ func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 // topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A topic that was created on first use
 // is not in the copy, and keeps its messages.
 func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
+	own := u.state.Topic(rec.Name)
 	if held := u.held(rec.CatalogKey); held != nil && held.Created != rec.Created && !u.keepTopics {
 		l.add(state.AppendDeleteTopic(nil, rec.Name))
+		own = nil
 	}
 	if rec.Value == "" {
 		return nil
@@ -207,6 +214,15 @@ func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	if err := json.Unmarshal([]byte(rec.Value), &t); err != nil {
 		return err
 	}
-	l.add(state.AppendPutTopic(nil, t, false))
+	firstUse := t.Attributes[topicattr.AttributeUnplaced] != ""
+	if firstUse && own != nil { // it may have more queues here, with messages
+		t = *own
+	} else if firstUse {
+		if u.room--; u.room < 0 {
+			return nil
+		}
+	}
+	t.Attributes = topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
+	l.add(state.AppendPutTopic(nil, t, firstUse && own == nil))
 	return nil
 }

@@ -26,6 +26,7 @@ type Deps struct {
 	Group           string          // the broker group that holds the catalog; it may be this one
 	Addresses       func() []string // the Raft addresses of that group's members
 	Secret          []byte          // that group's Raft secret
+	TopicsMax       int
 	Surroundings    func() catalogserver.Surroundings
 	RaiseLevel      func(context.Context) bool // as far as is possible now; false if a member did not answer
 	Now             func() time.Time
@@ -61,6 +62,7 @@ type session struct {
 	migration *migration.Term
 	call      func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
 	tasks     sync.WaitGroup
+	reports   sync.Map // by topic id, since when a Report has been under way
 
 	turn    chan struct{} // holds a token during a sync, an adoption or a standalone change
 	begun   atomic.Uint64 // counts the syncs that have begun
@@ -119,6 +121,7 @@ func (c *Catalog) Lead(ctx context.Context) {
 	s, end := c.newSession(ctx)
 	defer end()
 	s.migration.AwaitCatalog(&s.tasks)
+	s.tasks.Go(func() { resumeReports(s) })
 	s.follow()
 }
 

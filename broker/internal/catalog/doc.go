@@ -6,8 +6,8 @@
 //
 // # What it is not
 //
-// Package catalogserver stores the catalog. Handlers validate their requests themselves. Consumer offsets, and topics and consumer groups that are created on
-// first use, never pass through here.
+// Package catalogserver stores the catalog. Handlers validate their requests themselves. Consumer offsets, retry and dead-letter topics,
+// and consumer groups that are created on first use never pass through here.
 //
 // # Flow
 //
@@ -19,6 +19,7 @@
 //	change.go     an admin request: sync, run the handler, write to the catalog, sync, answer
 //	placement.go  the same for the placement of a topic and the state of a broker group
 //	migration.go  what package migration needs of a session
+//	first_use.go  reports what a topic's first messages decide: that it exists, and how its keys map to queues
 //	holder.go     what package nodes needs of the catalog on its leader
 //	records.go    the values of records, and the records that describe a broker group
 //
@@ -30,7 +31,8 @@
 //  2. A topic or consumer group is deleted only if the copy has its record. A topic is not deleted by the first sync after a restore, a recovery or a merge.
 //  3. A subscribed consumer group reads every queue that is added later from its first message. A subscription is reported with a revision that the catalog
 //     had reached before the subscription was made, and a broker group honours it for every topic that it got after that revision.
-//  4. A broker group with a copy makes admin changes only through the catalog. Nothing else that it does waits for the catalog, except for 2 s after an outage.
+//  4. A broker group with a copy makes admin changes only through the catalog. Nothing else that it does waits for the catalog, except for 2 s after an outage
+//     and for 1 s at a topic's first use.
 //  5. A joining broker group neither registers nor serves.
 //
 // # Concurrency

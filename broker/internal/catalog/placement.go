@@ -86,6 +86,6 @@ func overwritesPlacement(s *state.State, topics []state.Topic) bool {
 			return false
 		}
 		was, mapping := topicattr.MappingOf(now.Attributes), topicattr.MappingOf(t.Attributes)
-		return now.Attributes[topicattr.AttributeLayout] != t.Attributes[topicattr.AttributeLayout] || mapping.IsStatic() != was.IsStatic() || mapping.CheckFollows(was) != nil
+		return !topicattr.SamePlacement(now.Attributes, t.Attributes) || mapping.IsStatic() != was.IsStatic() || mapping.CheckFollows(was) != nil
 	})
 }

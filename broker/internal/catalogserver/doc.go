@@ -15,6 +15,7 @@
 //	operation.go   the records of the resizes and retirements that the leader carries out
 //	stream.go      the connections over which it reaches the other leaders for that
 //	static_topic.go  checks the mappings of a static topic across its broker groups
+//	first_use.go   places a topic that a message has created, and decides the selector of a topic
 //	admit.go       checks who asks, and takes in an offered copy
 //	copy.go        reads such a copy
 //	history.go     says what a copy and the catalog have in common

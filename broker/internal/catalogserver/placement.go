@@ -9,7 +9,6 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	nodelayout "github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -19,6 +18,8 @@ import (
 type Placement struct {
 	placement.Change
 	Topic state.Topic // the sender's, which is the example for broker groups without a record
+
+	hashed bool // a new topic with a fixed layout gets a selector; the catalog decides that
 }
 
 // ErrPlacementChanged means that a change was planned on another placement than the present one.
@@ -30,8 +31,12 @@ func invalid(format string, args ...any) error { return &Error{Invalid, fmt.Spri
 func (p *Placement) Apply(group string, t state.Topic) state.Topic {
 	q := p.Groups[group]
 	t.ID, t.ReadQueues, t.WriteQueues = 0, max(t.Queues(), q.Read, q.Write), q.Write
-	attributes := map[string]string{}
-	maps.Copy(attributes, t.Attributes)
+	attributes := topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
+	if kind := topicattr.KindOf(t.Name, t.Order, attributes); p.hashed && kind.Is(topicattr.Compacted) {
+		attributes[topicattr.AttributeSelector] = string(topicattr.Undecided)
+	} else if p.hashed && !kind.Is(topicattr.Lite) {
+		attributes[topicattr.AttributeSelector] = string(topicattr.Hash)
+	}
 	attributes[topicattr.AttributeLayout] = topicattr.JoinLayout(p.Version, p.Layout)
 	delete(attributes, topicattr.AttributeResize)
 	if p.Resize != nil {
@@ -50,13 +55,19 @@ func decodeTopic(rec *state.CatalogRecord) (t state.Topic) {
 	return t
 }
 
+// describe decodes the attributes of the topic in a record, which may be nil.
+func describe(rec *state.CatalogRecord) topicattr.Description {
+	if rec == nil || !strings.Contains(rec.Value, `"Attributes":{`) && !strings.Contains(rec.Value, `"Order":true`) {
+		return topicattr.Description{}
+	}
+	t := decodeTopic(rec)
+	return topicattr.Describe("", t.Order, t.Attributes) // the kind that follows from the name is the same everywhere
+}
+
 // isPlaced reports whether only a resize may change the write queues of the topic in a record.
 func isPlaced(rec *state.CatalogRecord) bool {
-	if rec == nil || !strings.Contains(rec.Value, topicattr.AttributeLayout) {
-		return false
-	}
-	attributes := decodeTopic(rec).Attributes
-	return topicattr.HasFixedLayout(attributes) || topicattr.IsResizing(attributes)
+	is := describe(rec)
+	return is.Layout != "" || is.Resizing
 }
 
 // placements plans the changes of placements and retirements. Its methods run while no other change is under way.
@@ -77,25 +88,34 @@ func (s placements) topicRecords(name string) map[string]*state.CatalogRecord {
 	return records
 }
 
-// checkTopicUpdate keeps an ordinary update of a topic from overwriting its placement, and from adding a broker group to a fixed layout.
+// checkTopicUpdate keeps an ordinary update of a topic from overwriting its placement, from moving its keys, and from
+// making its broker groups disagree about a permanent kind.
 func (s placements) checkTopicUpdate(rec *state.CatalogRecord) error {
 	if err := s.checkStaticTopic(rec); err != nil {
 		return err
 	}
-	if old := s.state.Catalog().Get(rec.CatalogKey); old != nil {
-		if decodeTopic(old).Attributes[topicattr.AttributeLayout] != decodeTopic(rec).Attributes[topicattr.AttributeLayout] {
-			return ErrPlacementChanged
-		}
+	old := s.state.Catalog().Get(rec.CatalogKey)
+	before, after, kind := decodeTopic(old), decodeTopic(rec), describe(rec).Kind
+	if old != nil && !topicattr.SamePlacement(before.Attributes, after.Attributes) {
+		return ErrPlacementChanged
+	}
+	if old != nil && before.WriteQueues == after.WriteQueues {
 		return nil
 	}
-	for _, other := range s.topicRecords(rec.Name) {
-		if !isPlaced(other) {
-			continue
-		}
-		if compacted.Is(decodeTopic(other).Attributes) {
+	for group, other := range s.topicRecords(rec.Name) {
+		theirs := describe(other)
+		frozen := theirs.Kind.Is(topicattr.Compacted) && (theirs.Layout != "" || theirs.Selector != topicattr.Jump)
+		switch differs := theirs.Kind ^ kind; {
+		case old != nil && frozen:
+			return invalid("%s", topicattr.RemarkCompactedQueues(rec.Name))
+		case old != nil:
+		case frozen:
 			return invalid("topic %s is compacted, so it cannot get queues in broker group %s; name the topic's broker groups with --groups", rec.Name, rec.Scope)
+		case theirs.Layout != "" || theirs.Resizing:
+			return invalid("topic %s has a fixed layout without broker group %s; add it with raftmq topic resize, or name the topic's broker groups with --groups", rec.Name, rec.Scope)
+		case differs.Rules().Permanent:
+			return invalid("topic %s must be %s in all its broker groups or in none, but %s would differ from %s", rec.Name, differs, rec.Scope, group)
 		}
-		return invalid("topic %s has a fixed layout without broker group %s; add it with raftmq topic resize, or name the topic's broker groups with --groups", rec.Name, rec.Scope)
 	}
 	return nil
 }
@@ -114,9 +134,9 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	}
 	p := req.Placement
 	held, version := s.topicRecords(p.Topic.Name), int64(0)
+	p.hashed = p.hashed && p.Layout != "" && p.Resize == nil && p.Topic.Queues() == 0
 	for _, rec := range held {
-		v, _ := topicattr.SplitLayout(decodeTopic(rec).Attributes[topicattr.AttributeLayout])
-		version = max(version, v)
+		version, p.hashed = max(version, describe(rec).Version), p.hashed && decodeTopic(rec).ReadQueues == 0
 	}
 	if version != p.Expected {
 		return nil, ErrPlacementChanged
@@ -267,7 +287,7 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 		return nil, &Error{Conflict, "the state of the broker group was changed at the same time; try again"}
 	case change.To == placement.Draining:
 		for _, rec := range s.state.Catalog().Records(KindTopic) {
-			if rec.Scope == group && len(mappingIn(rec).Hosted()) > 0 {
+			if rec.Scope == group && len(describe(rec).Mapping.Hosted()) > 0 {
 				return nil, invalid("%s", placement.RemarkStaticTopic(rec.Name, group))
 			}
 			if rec.Scope != group || !isPlaced(rec) {

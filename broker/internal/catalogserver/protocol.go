@@ -50,6 +50,8 @@ const (
 	OpPlace Op = "place"
 	// OpFixLayout makes the write queues of a topic its fixed layout, unless it has one or is being resized. It reads only Topic and Version of the Placement.
 	OpFixLayout Op = "fixLayout"
+	// OpFirstUse reports the topic in Records, which a message has created or given a selector. The first report counts.
+	OpFirstUse Op = "firstUse"
 	// OpSetState makes the StateChange of a broker group. It returns Conflict if that is in another state than the expected one.
 	OpSetState Op = "setState"
 	// OpNodeReport passes Body from a node to package nodes, which may wait for WatchTime before it answers.

@@ -36,6 +36,9 @@ type Server struct {
 	state *state.State
 	node  Node
 
+	began    time.Time
+	upgraded sync.Map // whether a broker group had feature level 13 at its last request
+
 	migration  Migration
 	collection collection
 
@@ -49,7 +52,7 @@ type Server struct {
 
 // New returns a server that works until term ends.
 func New(term context.Context, group string, s *state.State, node Node, m Migration) *Server {
-	return &Server{term: term, group: group, state: s, node: node, migration: m, writing: make(chan struct{}, 1), changed: make(chan struct{})}
+	return &Server{began: time.Now(), term: term, group: group, state: s, node: node, migration: m, writing: make(chan struct{}, 1), changed: make(chan struct{})}
 }
 
 // ServeConn passes the requests on a connection to answer, one at a time, until the connection ends.
@@ -91,7 +94,10 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	if err := s.check(req); err != nil {
 		return nil, err
 	}
+	s.upgraded.Store(req.Group, req.Full)
 	switch req.Op {
+	case OpFirstUse:
+		return s.write(ctx, req, s.planFirstUse)
 	case OpFetch:
 		return s.fetch(ctx, req)
 	case OpWatch:
@@ -99,6 +105,7 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	case OpChange:
 		return s.write(ctx, req, s.planChange)
 	case OpPlace:
+		req.Placement.hashed = s.areUpgraded(req.Placement.Names())
 		return s.write(ctx, req, placements{s.state, s.group}.planResizeStep)
 	case OpFixLayout:
 		return s.write(ctx, req, placements{s.state, s.group}.planFixedLayout)

@@ -1,27 +1,16 @@
 package catalogserver
 
 import (
-	"strings"
-
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/topicattr"
 )
-
-// mappingIn returns the static mapping of the topic in a record, which may be nil.
-func mappingIn(rec *state.CatalogRecord) topicattr.Mapping {
-	if rec == nil || !strings.Contains(rec.Value, topicattr.AttributeStatic) {
-		return topicattr.Mapping{}
-	}
-	return topicattr.MappingOf(decodeTopic(rec).Attributes)
-}
 
 // checkStaticTopic enforces invariant 4 of package topicattr for a topic's new record. Only the catalog sees all broker groups, and the changes of
 // concurrent tools in one order.
 func (s placements) checkStaticTopic(rec *state.CatalogRecord) error {
-	mapping := mappingIn(rec)
+	mapping := describe(rec).Mapping
 	for group, other := range s.topicRecords(rec.Name) {
-		theirs := mappingIn(other)
+		theirs := describe(other).Mapping
 		switch {
 		case group == rec.Scope:
 			if mapping.IsStatic() != theirs.IsStatic() || mapping.CheckFollows(theirs) != nil {

@@ -17,7 +17,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/clock"
-	"github.com/raftmq/raftmq/broker/internal/compaction"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -142,8 +141,8 @@ func (h *handler) whyOrdered(t *state.Topic, subscribers []string) string {
 		return "it has a fixed layout"
 	case t.Order:
 		return "it has the order flag"
-	case t.Attributes[topics.AttributeType] == "FIFO", topicattr.IsLiteParent(t.Attributes):
-		return "it has the type " + t.Attributes[topics.AttributeType]
+	case t.Kind().Rules().Keyed:
+		return "it has the type " + t.Attributes[topicattr.AttributeType]
 	}
 	now := h.GroupClock.Now()
 	for _, group := range subscribers {
@@ -170,14 +169,14 @@ func (h *handler) change(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
 	case h.isManaged(t.Name):
 		return rpc.Refuse(rpc.ErrBadParameter, "the brokers manage the queues of topic %s", t.Name)
-	case topicattr.MappingOf(t.Attributes).IsStatic():
+	case !t.Kind().Rules().Layout:
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", placement.RemarkStaticQueues(t.Name))
 	}
 	if version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout]); version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)
 	}
-	if t.Compacted() && (change.Resize != nil || t.WriteQueues > 0) { // a new topic gets its queues with its first placement
-		return compaction.RefuseResize(t)
+	if !t.Kind().Rules().Resize && (change.Resize != nil || t.WriteQueues > 0) { // a new topic gets its queues with its first placement
+		return rpc.Refuse(rpc.ErrBadParameter, "%s", topicattr.RemarkCompactedQueues(t.Name))
 	}
 	return h.Catalog.Place(r, change, *t)
 }

@@ -61,7 +61,6 @@ type waitQueue struct {
 	serving    bool
 	leaseTimer *time.Timer // wakes the wait queue when the next lease expires
 
-	priorityCache topics.PriorityCache // guarded by mu
 }
 
 // waitKey groups equivalent requests: if a scan finds nothing for one of them, the others are not tried.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmq/raftmq/broker/internal/lease"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -55,7 +56,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	wq := req.waitQueue
 	wq.mu.Lock()
 	defer wq.mu.Unlock()
-	req.hasPriorities = wq.priorityCache.HasPriorities(h.State, req.topic)
+	req.hasPriorities = topics.HasPriorities(h.State, req.topic)
 	retry := h.State.Topic(message.RetryTopic(req.group.Name))
 	count, ids := int(req.topic.ReadQueues), [2]uint32{req.topic.ID}
 	if retry != nil && retry.ID != req.topic.ID && h.consumers.Subscription(req.group.Name, retry.Name).Subscription == nil { // a subscribed retry topic is pulled instead

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/events"
@@ -32,6 +33,7 @@ type Deps struct {
 	Auth       *auth.Authorizer
 	Producers  clients.Producers
 	Topics     *topics.Creator
+	Placements catalog.Placements
 	Writer     *ingest.Writer
 	Router     *ingest.Router
 	Scheduled  ingest.Pending

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/ingest"
@@ -38,6 +39,7 @@ type sender struct {
 	rpc.Replicated
 	writer          *ingest.Writer
 	topics          *topics.Creator
+	placements      catalog.Placements
 	host            func() netip.AddrPort // the advertised address
 	brokerProps     brokerProperties
 	consumesInOrder func(group string) bool // reports whether a client of the consumer group holds queue locks
@@ -68,7 +70,7 @@ func newSender(d *Deps) *sender {
 	s := &sender{
 		Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, brokerProps: newBrokerProperties(d.Config.Cluster),
 		consumesInOrder: func(group string) bool { return d.State.HasLocks(group, d.GroupClock.Now()) },
-		scheduled:       d.Scheduled, holderGroup: d.HolderGroup,
+		scheduled:       d.Scheduled, holderGroup: d.HolderGroup, placements: d.Placements,
 		router: d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
 		proposed: proposedSends{findStored: d.State.FindSend, hasAbandoned: d.Node.HasAbandonedEntries},
 	}
@@ -103,10 +105,7 @@ type draft struct {
 	records     []ingest.Record           // one element, to which Record points
 	windowCache settings.DedupWindowCache // survives clear, for the next send
 
-	mappingCache mappingCache // survives clear
-
-	hasPriorities bool                 // the topic is a priority topic
-	priorityCache topics.PriorityCache // survives clear
+	hasPriorities bool // the topic is a priority topic
 
 	cancelDue int64 // ms; the delivery time of the message that props.CancelID names
 }
@@ -119,7 +118,7 @@ func newDraft() *draft {
 // clear resets d for another send and keeps its buffers.
 func (d *draft) clear() {
 	*d.Record = ingest.Record{KeyHashes: d.KeyHashes[:0]}
-	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache, mappingCache: d.mappingCache, priorityCache: d.priorityCache}
+	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache}
 }
 
 func (s *sender) serve(r *rpc.Request) error {

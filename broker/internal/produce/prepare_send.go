@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -53,7 +53,7 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 		}
 	}
 	if d.Topic = s.State.Topic(topic); d.Topic == nil {
-		return true, s.topics.CreateForSend(r, h, topic)
+		return true, s.topics.CreateForSend(r, h, topic, s.placements.AdmitFirstUse)
 	}
 	// Only ordered topics are checked. Producers of other topics learn from the route that this broker is read-only, and none of their sends fails.
 	if d.Topic.Order {
@@ -67,18 +67,26 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 	if err := d.checkStaticQueue(s); err != nil {
 		return false, err
 	}
-	return false, s.fill(d, topic)
+	t := d.Topic // fill may replace it by a staging topic
+	selector, err := d.chooseQueueByKey(s)
+	if err != nil {
+		return false, err
+	}
+	if err := s.fill(d, topic); err != nil {
+		return false, err
+	}
+	return d.awaitCatalog(s, t, selector), nil
 }
 
 // checkPlacement refuses a send that could overtake an earlier message with its key. It also enforces the write permissions of a topic with a fixed layout,
 // which producers then do not take from the route.
 func checkPlacement(r *rpc.Request, h *protocol.SendMessageHeader, t *state.Topic, broker *settings.Settings) error {
 	switch {
-	case topicattr.IsResizing(t.Attributes):
+	case t.Described().Resizing:
 		return rpc.Refuse(rpc.ErrUnavailable, "topic %s is being resized and refuses sends; if that lasts, run raftmq topic resize %[1]s, with --cancel to undo it", t.Name)
 	case isOutdated(r, t):
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", topicattr.RemarkOutdated)
-	case !topicattr.HasFixedLayout(t.Attributes):
+	case t.Described().Layout == "":
 		return nil
 	case h.QueueID >= t.WriteQueues:
 		return rpc.Refuse(rpc.ErrNoTopic, "request queueId[%d] is illegal, topic %s has %d write queues since it was resized", h.QueueID, t.Name, t.WriteQueues)
@@ -86,16 +94,6 @@ func checkPlacement(r *rpc.Request, h *protocol.SendMessageHeader, t *state.Topi
 		return rpc.Refuse(rpc.ErrNoPermission, "the topic[%s] sending message is forbidden", t.Name)
 	}
 	return broker.RequirePermission(protocol.PermWrite, "sending message")
-}
-
-// isOutdated reports whether a send says that its queue was chosen by another layout than that of t. Only the gRPC proxy says so.
-func isOutdated(r *rpc.Request, t *state.Topic) bool {
-	version, fixed := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
-	if version == 0 {
-		return false
-	}
-	used, told := r.Ext.Get(topicattr.LayoutField)
-	return told && used != cmp.Or(fixed, topicattr.NoLayout)
 }
 
 // isDeadLetter reports whether a message sent to a retry topic goes to the dead-letter topic instead. It does if it has used up its retries, or if its
@@ -121,7 +119,7 @@ func (s *sender) fill(d *draft, topic string) error {
 	if len(d.r.Body) > s.settings.MessageBytesMax() {
 		return s.tooLong(len(d.r.Body))
 	}
-	d.hasPriorities = d.priorityCache.HasPriorities(s.State, d.Topic)
+	d.hasPriorities = topics.HasPriorities(s.State, d.Topic)
 	if h.Batch {
 		return s.fillBatch(d)
 	}
@@ -169,9 +167,6 @@ func (s *sender) pickQueue(h *protocol.SendMessageHeader, t *state.Topic) error 
 	}
 	if t.WriteQueues < 1 {
 		return rpc.Refuse(rpc.ErrNoPermission, "topic[%s] has no queue that may be written", t.Name)
-	}
-	if t.Compacted() && t.WriteQueues > 1 { // a value in the wrong queue would stay for ever
-		return rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted, so a send must name the queue of its key, as raftmq topic produce does", t.Name)
 	}
 	h.QueueID = int32(s.nextQueue.Add(1) % uint32(t.WriteQueues))
 	return nil

@@ -2,25 +2,14 @@ package produce
 
 import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
-	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
-
-// mappingCache has the static mapping of one version of a topic, so that a send need not read the attributes.
-type mappingCache struct {
-	topic   *state.Topic // immutable: a change makes a new value
-	mapping topicattr.Mapping
-}
 
 // checkStaticQueue refuses a send to a queue of a static topic that this broker group does not host, and chooses a queue if the send names none. It also
 // enforces the write permissions, which producers of a static topic do not take from the route.
 func (d *draft) checkStaticQueue(s *sender) error {
 	h, t := &d.header, d.Topic
-	if d.mappingCache.topic != t {
-		d.mappingCache = mappingCache{t, topicattr.MappingOf(t.Attributes)}
-	}
-	mapping := d.mappingCache.mapping
+	mapping := &t.Described().Mapping
 	if !mapping.IsStatic() {
 		return nil
 	}

@@ -146,6 +146,9 @@ func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.To
 	c := topics.TopicConfig(t)
 	if placed := t.Attributes[topicattr.AttributeLayout]; placed != "" {
 		c.Attributes[topicattr.AttributeLayout] = placed // in a copy, which TopicConfig has made
+		if selector := t.Attributes[topicattr.AttributeSelector]; selector != "" {
+			c.Attributes[topicattr.AttributeSelector] = selector
+		}
 	}
 	if mapping := topicattr.MappingOf(t.Attributes); mapping.IsStatic() {
 		// A logical queue is bound to one broker name, so its clients cannot use follower aliases. Other producers must see only hosted queues.

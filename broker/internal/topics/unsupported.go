@@ -4,6 +4,3 @@ package topics
 const (
 	NoBatchQueues = "batch consume queues are not supported"
 )
-
-// AttributeType is the topic attribute that names the type of its messages, such as NORMAL or FIFO.
-const AttributeType = "message.type"

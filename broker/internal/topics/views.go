@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -26,13 +27,8 @@ func TopicConfig(t *state.Topic) protocol.TopicConfig {
 
 // PublicAttributes returns the attributes of t without those of its placement. Tools copy attributes into updates, which refuse those.
 func PublicAttributes(t *state.Topic) map[string]string {
-	if t.Attributes[topicattr.AttributeLayout] == "" && t.Attributes[topicattr.AttributeStatic] == "" {
-		return t.Attributes
-	}
 	public := maps.Clone(t.Attributes)
-	delete(public, topicattr.AttributeLayout)
-	delete(public, topicattr.AttributeResize)
-	delete(public, topicattr.AttributeStatic)
+	maps.DeleteFunc(public, topicattr.IsPlacement)
 	return public
 }
 
@@ -70,4 +66,14 @@ func TopicConfigs(topics []*state.Topic) map[string]protocol.TopicConfig {
 		table[t.Name] = TopicConfig(t)
 	}
 	return table
+}
+
+// HasMessages reports whether any queue of t holds a message.
+func HasMessages(s *state.State, t *state.Topic) bool {
+	for queue := range t.Queues() {
+		if r := s.Range(consumequeue.Key{Topic: t.ID, Queue: queue}); r.Min < r.Max {
+			return true
+		}
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -27,6 +28,12 @@ func sendMessage(ctx context.Context, c *call) error {
 		}
 		send = func(ctx context.Context, m *client.Message) (client.SendResult, error) {
 			return producer.SendTo(ctx, client.Queue{Topic: m.Topic, Broker: c.text('b', ""), ID: int32(c.number('i', 0))}, m)
+		}
+	} else if q, err := admin.KeyQueue(ctx, c.client, m); err != nil {
+		return err
+	} else if q != nil {
+		send = func(ctx context.Context, m *client.Message) (client.SendResult, error) {
+			return producer.SendTo(ctx, *q, m)
 		}
 	}
 	r, err := send(ctx, m)

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"maps"
 	"slices"
 	"testing"
 )
@@ -16,6 +17,19 @@ func TestKeysMayHaveQuotes(t *testing.T) {
 		var k keyList
 		if err := k.Set(tt.text); err != nil || !slices.Equal(k, tt.want) {
 			t.Errorf("%s: %q, %v", tt.text, k, err)
+		}
+	}
+}
+
+func TestPropertiesAreStoredAsGiven(t *testing.T) {
+	for text, want := range map[string]propertyList{
+		`title=say "hi"`: {"title": `say "hi"`}, `a="x"`: {"a": `"x"`}, `a=1,2`: {"a": "1,2"}, `a=1,b=2`: {"a": "1", "b": "2"},
+		`"a=1,b=2",c=3`: {"a": "1,b=2", "c": "3"}, `"a=1"`: {"a": "1"}, `j={"q":"x=1","n":2}`: {"j": `{"q":"x=1","n":2}`}, "a=1\nb=2": {"a": "1\nb=2"},
+		"a": {}, "": {},
+	} {
+		got := propertyList{}
+		if err := got.Set(text); !maps.Equal(got, want) || (err != nil) != (len(want) == 0) {
+			t.Errorf("%s gives %q, %v; want %q", text, got, err, want)
 		}
 	}
 }

@@ -23,9 +23,6 @@ import (
 
 // addLightProperties converts --lite-topic and --light-queue to properties of the messages.
 func (o *topicProduceCommand) addLightProperties(cmd *cobra.Command) error {
-	if o.properties == nil {
-		o.properties = map[string]string{}
-	}
 	if cmd.Flags().Changed("lite-topic") {
 		if err := topicattr.CheckLiteName(o.liteTopic); err != nil {
 			return command.Usagef("--lite-topic %q: %w", o.liteTopic, err)
@@ -43,18 +40,6 @@ func (o *topicProduceCommand) addLightProperties(cmd *cobra.Command) error {
 		o.properties[message.PropertyMultiDispatch] = strings.Join(queues, ",")
 	}
 	return nil
-}
-
-// chooseLiteQueue makes the messages of --lite-topic go to the queue that gRPC producers use for it.
-func (o *topicProduceCommand) chooseLiteQueue(ctx context.Context, c *client.Client, topic string) error {
-	if o.liteTopic == "" {
-		return nil
-	}
-	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
-	defer cancel()
-	home, err := lightadmin.HomeQueue(ctx, c, topic, o.liteTopic)
-	o.queue = &home
-	return err
 }
 
 // NewLightConsume returns the command "raftmq light consume".

@@ -14,31 +14,34 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
 type topicProduceCommand struct {
-	client      command.Client
-	output      command.Output
-	messages    []string
-	count       int
-	tag         string
-	keys        keyList
-	delay       int
-	priority    int32
-	liteTopic   string
-	lightQueues []string
-	properties  map[string]string
+	client       command.Client
+	output       command.Output
+	messages     []string
+	count        int
+	tag          string
+	keys         keyList
+	delay        int
+	priority     int32
+	liteTopic    string
+	lightQueues  []string
+	properties   propertyList
+	messageGroup string
+	queueID      int32
 
-	queue *client.Queue // of the key if the topic is compacted, or of the lite topic
+	queue  *client.Queue // nil if any will do
+	chosen time.Time     // when queue was chosen
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
-	o := &topicProduceCommand{}
+	o := &topicProduceCommand{properties: propertyList{}}
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC",
 		Short: "Send messages from -m, or one per line of standard input",
@@ -47,7 +50,8 @@ during a leader election; a raftmq broker group de-duplicates the retries. Blank
 message needs a body. A byte order mark at the start of the input is removed, and UTF-16 that has one is sent
 as UTF-8. Other input is sent byte for byte.
 
-In a compacted topic, --key chooses the queue as Java's SelectMessageQueueByHash does.`,
+The messages of a --message-group go to the queue that gRPC producers use for it. In an ordered or compacted
+topic, --key chooses the queue too. If the topic's producers have a selector of their own, use --queue.`,
 		Example: `  raftmq topic produce orders -m hello
   raftmq topic produce orders -m hello --count 100 --tag paid --key order-17
   raftmq topic produce chat -m hello --lite-topic session-17
@@ -64,11 +68,13 @@ In a compacted topic, --key chooses the queue as Java's SelectMessageQueueByHash
 	cmd.Flags().IntVar(&o.count, "count", 1, "send each message `N` times")
 	cmd.Flags().StringVar(&o.tag, "tag", "", "`TAG` of the messages")
 	cmd.Flags().Var(&o.keys, "key", "`KEYS` of the messages, separated by commas; put a key that contains a comma in double quotes")
+	cmd.Flags().StringVar(&o.messageGroup, "message-group", "", "message `GROUP`, whose messages are consumed in order")
+	cmd.Flags().Int32Var(&o.queueID, "queue", 0, "send to queue `ID`; add --broker if the topic is in several broker groups")
 	cmd.Flags().IntVar(&o.delay, "delay-level", 0, "delay `LEVEL` of the messages (1: 1s, 2: 5s, …)")
 	cmd.Flags().Int32Var(&o.priority, "priority", 0, "`PRIORITY` of the messages in a topic of type PRIORITY; higher is more urgent")
 	cmd.Flags().StringVar(&o.liteTopic, "lite-topic", "", "`NAME` of the messages' lite topic in a topic of type LITE")
 	cmd.Flags().StringSliceVar(&o.lightQueues, "light-queue", nil, "`NAMES` of the light queues that list the messages, separated by commas; %LMQ% may be left out")
-	cmd.Flags().StringToStringVar(&o.properties, "property", nil, "message property as `NAME=VALUE`; may be repeated")
+	cmd.Flags().Var(&o.properties, "property", "message property as `NAME=VALUE`; may be repeated")
 	return cmd
 }
 
@@ -83,10 +89,16 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 		return command.Usagef("--priority %d: use 0 or more", o.priority)
 	}
 	if cmd.Flags().Changed("priority") {
-		if o.properties == nil {
-			o.properties = map[string]string{}
-		}
 		o.properties[message.PropertyPriority] = strconv.Itoa(int(o.priority))
+	}
+	if o.queueID < 0 {
+		return command.Usagef("--queue %d: use 0 or more", o.queueID)
+	}
+	if o.liteTopic != "" && (o.messageGroup != "" || cmd.Flags().Changed("queue")) {
+		return command.Usagef("--lite-topic chooses the queue, so it cannot be combined with --message-group or --queue")
+	}
+	if o.messageGroup != "" {
+		o.properties[message.PropertyShardingKey] = o.messageGroup
 	}
 	if err := o.addLightProperties(cmd); err != nil {
 		return err
@@ -98,10 +110,7 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	defer cancel()
 	return o.client.Connect(func(c *client.Client) error {
 		p := c.NewProducer(client.ProducerOptions{RetryFor: o.client.Timeout, Timeout: min(time.Second, o.client.Timeout)})
-		if len(o.keys) > 0 {
-			o.queue = o.queueOfKey(ctx, c, topic)
-		}
-		if err := o.chooseLiteQueue(ctx, c, topic); err != nil {
+		if err := o.chooseQueue(ctx, cmd, c, topic); err != nil {
 			return err
 		}
 		if len(o.messages) == 0 && command.IsTerminal(cmd.InOrStdin()) {
@@ -119,6 +128,9 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 				return nil
 			}
 			for range o.count {
+				if err := o.chooseQueue(ctx, cmd, c, topic); err != nil {
+					return err
+				}
 				if err := o.send(ctx, cmd, p, topic, body); err != nil {
 					return err
 				}
@@ -128,38 +140,43 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	})
 }
 
-// queueOfKey returns the queue to which --key belongs if the topic is compacted, and otherwise nil. A topic of which no broker tells counts as compacted,
-// because a key in the wrong queue would stay there for ever.
-func (o *topicProduceCommand) queueOfKey(ctx context.Context, c *client.Client, topic string) *client.Queue {
-	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
-	defer cancel()
-	route, err := c.Route(ctx, topic)
-	if err != nil { // the send creates the topic, or fails too
+// choiceAge is how long a chosen queue is used. A resize pauses its topic for much longer.
+const choiceAge = 10 * time.Second
+
+// chooseQueue keeps o.queue up to date.
+func (o *topicProduceCommand) chooseQueue(ctx context.Context, cmd *cobra.Command, c *client.Client, topic string) (err error) {
+	if !o.chosen.IsZero() && (o.queue == nil || time.Since(o.chosen) < choiceAge) {
 		return nil
 	}
-	layout := topicattr.Layout{}
-	for _, b := range route.Brokers {
-		layout[b.Name] = b.WriteQueues
-		if addr, ok := route.Leader(b.Name); ok {
-			if t, err := c.Admin().TopicAt(ctx, addr, topic); err == nil && t != nil && !compacted.Is(t.Attributes) {
-				return nil
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
+	defer cancel()
+	o.chosen, o.queue = time.Now(), &client.Queue{Topic: topic, ID: o.queueID}
+	switch {
+	case o.liteTopic != "":
+		*o.queue, err = lightadmin.HomeQueue(ctx, c, topic, o.liteTopic)
+	case cmd.Flags().Changed("queue"):
+		route, err := c.Route(ctx, topic)
+		if err != nil {
+			return err
+		}
+		if len(route.Brokers) != 1 || strings.Contains(route.FixedLayout, ";") && !cmd.Flags().Changed("broker") {
+			return command.Usagef("--queue: topic %s is in several broker groups; name one with --broker", topic)
+		}
+		if b := route.Brokers[0]; o.queueID >= max(b.ReadQueues, b.WriteQueues) {
+			return command.Usagef("--queue %d: topic %s has %d queues in broker group %s, counted from 0", o.queueID, topic, max(b.ReadQueues, b.WriteQueues), b.Name)
+		}
+		o.queue.Broker = route.Brokers[0].Name
+	default:
+		m := client.Message{Topic: topic, Keys: o.keys, Properties: o.properties}
+		o.queue, err = admin.KeyQueue(ctx, c, &m)
+		o.properties = m.Properties
+		if o.queue != nil && cmd.Flags().Changed("broker") {
+			if route, _ := c.Route(ctx, topic); route != nil && len(route.Brokers) == 1 && route.Brokers[0].Name != o.queue.Broker {
+				return command.Usagef("--broker: the key belongs in broker group %s; leave the flag out, or add --queue", o.queue.Broker)
 			}
 		}
 	}
-	if fixed, _ := topicattr.ParseLayout(route.FixedLayout); fixed != nil {
-		layout = fixed
-	}
-	var queues []client.Queue
-	for _, group := range layout.Groups() {
-		for id := range layout[group] {
-			queues = append(queues, client.Queue{Topic: topic, Broker: group, ID: id})
-		}
-	}
-	if len(queues) == 0 {
-		return nil
-	}
-	n := int(message.HashCode(strings.Join(o.keys, " "))) % len(queues)
-	return &queues[max(n, -n)]
+	return err
 }
 
 // bodies calls do for each -m, or for each line of in until ctx ends.

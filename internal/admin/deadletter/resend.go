@@ -177,6 +177,11 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 // topic. So m stays in the broker group of f, even if that is being retired, unless the topic has left it.
 func (s *Resender) send(ctx context.Context, f *Found, m *client.Message) (client.SendResult, error) {
 	if s.ToTopic {
+		if route, err := s.Reader.Client.Route(ctx, m.Topic); err == nil && route.FixedLayout == "" { // else Send finds the queue
+			if q, ok := route.QueueOf(client.KeyOf(f.Message.Properties)); ok {
+				return s.producer.SendTo(ctx, q, m)
+			}
+		}
 		return s.producer.Send(ctx, m)
 	}
 	target := client.Queue{Topic: message.DLQTopic(s.Reader.Group), Broker: f.Broker}

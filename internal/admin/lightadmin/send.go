@@ -8,8 +8,6 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/topicattr"
-	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -25,9 +23,8 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 		if err != nil {
 			return err
 		}
-		if layout, _ := topicattr.ParseLayout(route.FixedLayout); layout != nil {
-			home.Topic = parent
-			home.Broker, home.ID = topicattr.KeyQueue(layout, message.HashCode(liteTopic))
+		if route.FixedLayout != "" {
+			home, _ = route.QueueOf(client.Key{LiteTopic: liteTopic})
 			return nil
 		}
 		if attempt++; len(route.Brokers) > 0 {
