@@ -62,7 +62,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
-	mapping := topicattr.MappingOf(t.Attributes)
+	mapping := t.Described().Mapping
 	result.StaticQueues = mapping.Queues
 	result.LightQueues = i.state.Light().Count(t.ID)
 	for queue := range t.Queues() {

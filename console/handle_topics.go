@@ -65,7 +65,7 @@ func listTopics(m Member, latest *history.Snapshot, c *caller, withSystem bool) 
 func roundRate(rate float32) float32 { return float32(math.Round(float64(rate)*100) / 100) }
 
 func viewTopic(st *state.State, t *state.Topic, of broker.Status) Topic {
-	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes["message.type"],
+	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes[topicattr.AttributeType],
 		System: isSystemTopic(t.Name, of)}
 	v.StaticQueues = topicattr.MappingOf(t.Attributes).Queues
 	if topicattr.IsReserveTimeInactive(t.Attributes) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -14,7 +13,7 @@ import (
 func TestMemberWithASnapshotShowsNoHoleBeforeItKnowsTheSurvivors(t *testing.T) {
 	m := newMember(t)
 	m.must(AppendFeatureLevel(nil, LevelTopicKinds))
-	m.must(AppendPutTopic(nil, Topic{Name: "T", ReadQueues: 1, Attributes: map[string]string{compacted.Attribute: compacted.Policy}}, false))
+	m.must(AppendPutTopic(nil, Topic{Name: "T", ReadQueues: 1, Attributes: map[string]string{"cleanup.policy": "COMPACTION"}}, false))
 	k := consumequeue.Key{Topic: m.state.Topic("T").ID}
 	m.must(send(k.Topic, 0, 1, "old"))
 	stored, err := m.state.MessageAt(m.must(send(k.Topic, 0, 2, "new")).Position)

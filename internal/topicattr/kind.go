@@ -1,6 +1,11 @@
 package topicattr
 
-import "strings"
+import (
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/when"
+)
 
 // The attributes that decide the kind of a topic, and their values.
 const (
@@ -41,9 +46,9 @@ func KindOf(name string, order bool, attributes map[string]string) (k Kind) {
 	add(Managed, strings.HasPrefix(name, "%RETRY%") || strings.HasPrefix(name, "%DLQ%"))
 	add(Static, MappingOf(attributes).IsStatic())
 	add(Compacted, attributes[AttributeCleanup] == CleanupCompaction)
-	add(Lite, IsLiteParent(attributes))
-	add(Ordered, order || attributes[AttributeType] == TypeFIFO || HasFixedLayout(attributes))
-	add(Priority, IsPriority(attributes))
+	add(Lite, attributes[AttributeType] == TypeLite)
+	add(Ordered, order || attributes[AttributeType] == TypeFIFO || strings.Contains(attributes[AttributeLayout], ";"))
+	add(Priority, attributes[AttributeType] == TypePriority)
 	return k
 }
 
@@ -108,15 +113,22 @@ type Description struct {
 	Layout   string // the fixed layout, or ""
 	Selector Selector
 	Mapping  Mapping
+
+	HasDedupWindow bool
+	DedupWindow    time.Duration
 }
 
 // Describe decodes the topic with this name, order flag and attributes.
 func Describe(name string, order bool, attributes map[string]string) Description {
 	d := Description{
-		Kind: KindOf(name, order, attributes), Resizing: IsResizing(attributes), Unplaced: attributes[AttributeUnplaced] != "",
+		Kind: KindOf(name, order, attributes), Resizing: attributes[AttributeResize] != "", Unplaced: attributes[AttributeUnplaced] != "",
 		Selector: Selector(attributes[AttributeSelector]), Mapping: MappingOf(attributes),
 	}
 	d.Version, d.Layout = SplitLayout(attributes[AttributeLayout])
+	if text, set := attributes[AttributeDedupWindow]; set {
+		d.HasDedupWindow = true
+		d.DedupWindow, _ = when.Duration(strings.ToLower(text))
+	}
 	return d
 }
 

@@ -123,11 +123,3 @@ func SplitLayout(attribute string) (version int64, layout string) {
 	version, _ = strconv.ParseInt(number, 10, 64) // JoinLayout wrote it
 	return version, layout
 }
-
-// HasFixedLayout reports whether a topic with these attributes has a fixed layout.
-func HasFixedLayout(attributes map[string]string) bool {
-	return strings.Contains(attributes[AttributeLayout], ";")
-}
-
-// IsResizing reports whether a topic with these attributes is being resized.
-func IsResizing(attributes map[string]string) bool { return attributes[AttributeResize] != "" }

@@ -27,9 +27,6 @@ type LiteConfig struct {
 	ExpireUnread bool
 }
 
-// IsLiteParent reports whether a topic with these attributes has lite topics.
-func IsLiteParent(attributes map[string]string) bool { return attributes[AttributeType] == TypeLite }
-
 // LiteConfigOf decodes the stored attributes of a topic.
 func LiteConfigOf(attributes map[string]string) LiteConfig {
 	expiration, _ := ParseExpiration(attributes[AttributeExpiration])

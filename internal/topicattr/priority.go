@@ -7,9 +7,6 @@ import (
 	"strings"
 )
 
-// IsPriority reports whether a topic with these attributes is a priority topic.
-func IsPriority(attributes map[string]string) bool { return attributes[AttributeType] == TypePriority }
-
 // LowestPriority is the priority of a message that has none.
 const LowestPriority int32 = 0
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // A door is a further broker name of a broker group, under which producers reach another member than the leader: "~GROUP~ID" leads to the
@@ -48,7 +50,7 @@ func (d *TopicRouteData) DropDoors() bool {
 // AttributeAliases is raftmq's topic attribute for follower aliases. With the value AliasesOff, routes of the topic list none. The response to
 // CodeGetTopicStatsInfo then has an extField of the same name and value.
 const (
-	AttributeAliases = "follower.aliases"
+	AttributeAliases = topicattr.AttributeAliases
 	AliasesOff       = "off"
 )
 

@@ -3,7 +3,6 @@ package catalog
 import (
 	"testing"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 )
@@ -12,7 +11,7 @@ func TestTheKeysOfACompactedTopicStayInTheirQueues(t *testing.T) {
 	simulateMinutes(t, 3, func(c *cluster, op placement.Cluster) {
 		queues, g1 := int32(2), c.groups[1]
 		for range 2 {
-			_, err := op.Create(c.ctx, client.TopicChange{Name: orders, ReadQueues: &queues, WriteQueues: &queues, Attributes: compacted.SetAttribute}, named("g0", "g1"), true)
+			_, err := op.Create(c.ctx, client.TopicChange{Name: orders, ReadQueues: &queues, WriteQueues: &queues, Attributes: "+cleanup.policy=COMPACTION"}, named("g0", "g1"), true)
 			c.must(err)
 		}
 		c.refused(g1.at().sendTo(orders, 1, ""), "key is missing")

@@ -4,14 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
 func (c *cluster) createCompacted(op placement.Cluster, name string, queues int32, groups ...string) error {
-	_, err := op.Create(c.ctx, client.TopicChange{Name: name, ReadQueues: &queues, WriteQueues: &queues, Attributes: compacted.SetAttribute}, named(groups...), true)
+	_, err := op.Create(c.ctx, client.TopicChange{Name: name, ReadQueues: &queues, WriteQueues: &queues, Attributes: "+cleanup.policy=COMPACTION"}, named(groups...), true)
 	return err
 }
 

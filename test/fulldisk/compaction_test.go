@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/simcluster"
 )
@@ -18,7 +17,7 @@ func (c *cluster) writeTable(diskMiB, logMiB int64, keys int) (sent int) {
 	c.keepUnread = false
 	c.start(diskMiB)
 	g := c.Groups[0]
-	c.Must(c.Client.Admin().CreateTopic(c.Ctx, simcluster.Name, client.TopicSpec{Name: table, ReadQueues: 1, Attributes: compacted.SetAttribute}))
+	c.Must(c.Client.Admin().CreateTopic(c.Ctx, simcluster.Name, client.TopicSpec{Name: table, ReadQueues: 1, Attributes: "+cleanup.policy=COMPACTION"}))
 	c.Must(c.send(g, 0))
 	for int64(g.Leader().Broker().Status().Raft.NextPosition) < logMiB*mib {
 		c.Must(c.sendBatch(table, func() string { sent++; return fmt.Sprint(sent % keys) }))

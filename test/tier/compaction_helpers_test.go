@@ -43,7 +43,7 @@ func (g *group) putCompactedTopic() {
 	g.until(func() string {
 		return unless(g.state().FeatureLevel() >= state.LevelTopicKinds, "the feature level is too low")
 	})
-	g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute)
+	g.putTopic(stateQueue.Topic, 2, "+cleanup.policy=COMPACTION")
 }
 
 // keyed returns a message with a key, which is also its message group.

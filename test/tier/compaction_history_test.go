@@ -92,7 +92,7 @@ func TestManyCompactedKeys(t *testing.T) {
 	configure := func(o *broker.Options) { o.Raft.SegmentBytes, o.Retention = 64<<20, time.Minute }
 	simulateCompaction(t, 1, false, configure, func(g *group) {
 		q, keys := queue("many", 0), *compactedKeys
-		g.putTopic(q.Topic, 1, compacted.SetAttribute)
+		g.putTopic(q.Topic, 1, "+cleanup.policy=COMPACTION")
 		node := g.leader().broker.Node()
 		for _, value := range []string{"old", "new"} {
 			for names := range slices.Chunk(numberedKeys(0, keys), 1000) {

@@ -309,7 +309,7 @@ func TestSendsThatCouldBringAnOldValueBackAreRefused(t *testing.T) {
 			_, err := g.client.Invoke(g.ctx, g.leader().address(), protocol.CodeSendMessageV2, h, []byte("x"))
 			return err
 		}
-		g.putTopic("single", 1, compacted.SetAttribute)
+		g.putTopic("single", 1, "+cleanup.policy=COMPACTION")
 		g.must(send("p", "single", -1, "KEYS\x01k\x02"))
 		g.refused(send("p", stateQueue.Topic, -1, "KEYS\x01k\x02"), "must name the queue")
 
@@ -347,7 +347,7 @@ func TestRetentionOfACompactedTopicLeavesTheLastValues(t *testing.T) {
 		g.checkLastValues(stateQueue)
 
 		g.must(g.client.Admin().DeleteTopic(g.ctx, "", stateQueue.Topic))
-		g.putTopic(stateQueue.Topic, 2, compacted.SetAttribute+",+retention=1m")
+		g.putTopic(stateQueue.Topic, 2, "+cleanup.policy=COMPACTION,+retention=1m")
 		clear(g.sent)
 		g.put(stateQueue, 100, "c", "c")
 		g.checkLastValues(stateQueue)
@@ -399,16 +399,16 @@ func TestCompactedTopicRefusals(t *testing.T) {
 		withKey.Properties = map[string]string{message.PropertyPriority: "1"}
 		g.refused(g.trySend(stateQueue, withKey), "is refused")
 
-		g.must(create(stateQueue.Topic, 3, compacted.SetAttribute)) // it is still empty
+		g.must(create(stateQueue.Topic, 3, "+cleanup.policy=COMPACTION")) // it is still empty
 		g.put(stateQueue, 10, "k")
-		g.must(create(stateQueue.Topic, 3, compacted.SetAttribute))
+		g.must(create(stateQueue.Topic, 3, "+cleanup.policy=COMPACTION"))
 		g.refused(create(stateQueue.Topic, 4, ""), "its keys would move")
 		g.refused(create(stateQueue.Topic, 3, "-cleanup.policy"), "cannot be changed")
 		g.refused(create(stateQueue.Topic, 3, "+cleanup.policy=DELETE"), "cannot be changed")
 		g.must(create("plain", 1, ""))
-		g.refused(create("plain", 1, compacted.SetAttribute), "cannot be changed")
-		g.refused(create("%DLQ%g", 1, compacted.SetAttribute), "cannot be compacted")
-		g.refused(create("urgent", 2, compacted.SetAttribute+",+message.type=PRIORITY"), "cannot be compacted")
+		g.refused(create("plain", 1, "+cleanup.policy=COMPACTION"), "cannot be changed")
+		g.refused(create("%DLQ%g", 1, "+cleanup.policy=COMPACTION"), "cannot be compacted")
+		g.refused(create("urgent", 2, "+cleanup.policy=COMPACTION,+message.type=PRIORITY"), "cannot be compacted")
 	})
 }
 
@@ -420,10 +420,10 @@ func TestTopicThatHadTheAttributeBeforeTheUpgradeIsCompacted(t *testing.T) {
 		}
 		g.start()
 		g.awaitLevel()
-		g.refused(g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(), client.TopicSpec{Name: "new", ReadQueues: 1, Attributes: compacted.SetAttribute}), "release 0.7")
+		g.refused(g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(), client.TopicSpec{Name: "new", ReadQueues: 1, Attributes: "+cleanup.policy=COMPACTION"}), "release 0.7")
 		g.putTopic(stateQueue.Topic, 1, "")
 		topic := *g.state().Topic(stateQueue.Topic)
-		topic.Attributes = map[string]string{compacted.Attribute: compacted.Policy}
+		topic.Attributes = map[string]string{"cleanup.policy": "COMPACTION"}
 		g.proposeCommand(state.AppendPutTopic(nil, topic, false))
 		g.put(stateQueue, 100, "gone")
 		g.awaitCompacted(stateQueue)

@@ -25,7 +25,7 @@ const (
 // TopicAttributes lists the attributes that a topic may have (RocketMQ's TopicAttributes). Each function returns why a value is refused, or "" if it is valid.
 var TopicAttributes = map[string]func(value string) string{
 	"queue.type":                    oneOf([]string{"SimpleCQ"}, map[string]string{"BatchCQ": topics.NoBatchQueues}),
-	"cleanup.policy":                oneOf([]string{"DELETE", "COMPACTION"}, nil),
+	topicattr.AttributeCleanup:      oneOf([]string{"DELETE", topicattr.CleanupCompaction}, nil),
 	topicattr.AttributeType:         oneOf(append([]string{"UNSPECIFIED"}, topicattr.Types...), nil),
 	protocol.AttributeReserveTime:   parsedBy(topicattr.ParseReserveTime),
 	topicattr.AttributeRetention:    parsedBy(topicattr.ParseRetention),

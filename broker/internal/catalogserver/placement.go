@@ -176,12 +176,10 @@ func (s placements) planFixedLayout(req *Request) ([]*state.CatalogRecord, error
 		if isPlaced(rec) {
 			return nil, nil
 		}
-		t := decodeTopic(rec)
 		if s.stateOf(group) == placement.Active {
-			layout[group] = t.WriteQueues
+			layout[group] = decodeTopic(rec).WriteQueues
 		}
-		version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
-		p.Expected, p.Groups[group] = max(p.Expected, version), placement.Queues{Write: layout[group]}
+		p.Expected, p.Groups[group] = max(p.Expected, describe(rec).Version), placement.Queues{Write: layout[group]}
 	}
 	p.Version, p.Layout = max(p.Version, p.Expected+1), layout.String()
 	if _, err := topicattr.ParseLayout(p.Layout); err != nil || p.Layout == "" {
@@ -293,7 +291,7 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 			if rec.Scope != group || !isPlaced(rec) {
 				continue
 			}
-			if t := decodeTopic(rec); t.WriteQueues > 0 || topicattr.IsResizing(t.Attributes) {
+			if decodeTopic(rec).WriteQueues > 0 || describe(rec).Resizing {
 				return nil, invalid("the layout of topic %s includes broker group %s; complete a raftmq topic resize without it first", rec.Name, group)
 			}
 		}

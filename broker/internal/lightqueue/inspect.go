@@ -31,7 +31,7 @@ func (i Inspector) List(req lightadmin.Request) (page lightadmin.Page, found boo
 		if filter.Parent, page.Total = parent.ID, view.Count(parent.ID); page.Total == 0 {
 			return page, true
 		}
-		if topicattr.IsLiteParent(parent.Attributes) {
+		if parent.Kind().Is(topicattr.Lite) {
 			filter.Prefix = topicattr.LiteQueue(parent.Name, req.Prefix)
 		}
 	}

@@ -77,7 +77,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	}
 	all, _ := h.State.Topics()
 	for _, t := range all {
-		if topicattr.IsLiteParent(t.Attributes) {
+		if t.Kind().Is(topicattr.Lite) {
 			info.Expirations[t.Name] = expirationMinutes(t)
 		}
 	}

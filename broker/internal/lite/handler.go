@@ -114,7 +114,7 @@ func parentTopic(s *state.State, name string) (*state.Topic, error) {
 		return nil, errNotEnabled
 	case t == nil:
 		return nil, rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(name)))
-	case !topicattr.IsLiteParent(t.Attributes):
+	case !t.Kind().Is(topicattr.Lite):
 		return nil, rpc.Refuse(rpc.ErrBadParameter, "topic %s has no lite topics: its attribute message.type is not %s", t.Name, topicattr.TypeLite)
 	}
 	return t, nil

@@ -7,7 +7,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // WriteAlone takes the catalog's place for a standalone broker group: it makes the change that req describes in the
@@ -39,7 +38,7 @@ func (t *Term) commands(req *catalogserver.Request) ([]byte, int, error) {
 		if topic == nil || topic.ID != p.Topic.ID {
 			return nil, 0, catalogserver.ErrPlacementChanged
 		}
-		if version, _ := topicattr.SplitLayout(topic.Attributes[topicattr.AttributeLayout]); version != p.Expected {
+		if topic.Described().Version != p.Expected {
 			return nil, 0, catalogserver.ErrPlacementChanged
 		}
 		return state.AppendPutTopic(nil, p.Apply(t.Group, *topic), false), 1, nil

@@ -60,7 +60,7 @@ func LightQueues(t *state.Topic, properties string, dispatch bool) (names []stri
 }
 
 func checkLiteTopic(t *state.Topic, name string) error {
-	if !topicattr.IsLiteParent(t.Attributes) {
+	if !t.Kind().Is(topicattr.Lite) {
 		return fmt.Errorf("topic %s has no lite topics, because its message.type is not %s", t.Name, topicattr.TypeLite)
 	}
 	if err := checkParent(t); err != nil {
@@ -74,7 +74,7 @@ func checkParent(t *state.Topic) error {
 	switch {
 	case IsSharedTopic(t.Name) || IsGroupTopic(t.Name):
 		return errors.New("system, reply, retry and dead-letter topics have no light queues")
-	case t.Attributes["cleanup.policy"] == "COMPACTION":
+	case t.Compacted():
 		return errors.New("a compacted topic has no light queues")
 	}
 	return nil

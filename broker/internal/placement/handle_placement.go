@@ -118,9 +118,9 @@ func (h *handler) topicStatus(t *state.Topic, ends []int64) *placement.TopicStat
 	}
 	subscribers := h.Backlog.Subscribers()[t.Name]
 	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.Backlog.Lag(t, subscribers, ends)}
-	status.Static, status.Managed = topicattr.MappingOf(t.Attributes).IsStatic(), h.isManaged(t.Name)
-	status.Version, status.Layout = topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
-	if topicattr.IsResizing(t.Attributes) {
+	status.Static, status.Managed = t.Described().Mapping.IsStatic(), h.isManaged(t.Name)
+	status.Version, status.Layout = t.Described().Version, t.Described().Layout
+	if t.Described().Resizing {
 		_ = json.Unmarshal([]byte(t.Attributes[topicattr.AttributeResize]), &status.Resize) // a broker has encoded it
 	}
 	return status
@@ -133,11 +133,11 @@ func (h *handler) queues(t *state.Topic) placement.Queues {
 // whyOrdered says why a topic counts as ordered, or returns "".
 func (h *handler) whyOrdered(t *state.Topic, subscribers []string) string {
 	switch {
-	case topicattr.IsResizing(t.Attributes):
+	case t.Described().Resizing:
 		return "it is being resized"
 	case t.Compacted():
 		return placement.OrderedByCompaction
-	case topicattr.HasFixedLayout(t.Attributes):
+	case t.Described().Layout != "":
 		return "it has a fixed layout"
 	case t.Order:
 		return "it has the order flag"
@@ -172,7 +172,7 @@ func (h *handler) change(r *rpc.Request) error {
 	case !t.Kind().Rules().Layout:
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", placement.RemarkStaticQueues(t.Name))
 	}
-	if version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout]); version > change.Expected {
+	if t.Described().Version > change.Expected {
 		return rpc.Refuse(rpc.ErrUnavailable, "the queues of topic %s were changed at the same time; try again", t.Name)
 	}
 	if !t.Kind().Rules().Resize && (change.Resize != nil || t.WriteQueues > 0) { // a new topic gets its queues with its first placement
@@ -189,11 +189,11 @@ func (h *handler) fixLayout(r *rpc.Request) error {
 	switch alone := h.Catalog.IsAlone(); {
 	case t == nil:
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(topicOf(r))))
-	case !topicattr.IsLiteParent(t.Attributes):
+	case !t.Kind().Is(topicattr.Lite):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s does not have the type LITE in broker group %s", t.Name, h.Config.Name)
 	case h.State.FeatureLevel() < state.LevelTopicKinds:
 		return rpc.Refuse(rpc.ErrBadParameter, "lite topics need all members of broker group %s to be running release 0.7 or later", h.Config.Name)
-	case topicattr.HasFixedLayout(t.Attributes), topicattr.IsResizing(t.Attributes):
+	case t.Described().Layout != "", t.Described().Resizing:
 		r.Succeed(nil, nil)
 		return nil
 	case alone && brokerGroups != "1":
@@ -201,7 +201,7 @@ func (h *handler) fixLayout(r *rpc.Request) error {
 	case alone && t.WriteQueues == 0:
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has no write queues", t.Name)
 	}
-	version, _ := topicattr.SplitLayout(t.Attributes[topicattr.AttributeLayout])
+	version := t.Described().Version
 	return h.Catalog.FixLayout(r, placement.Change{
 		Expected: version, Version: max(version+1, time.Now().UnixMilli()),
 		Groups: map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}}, Layout: topicattr.Layout{h.Config.Name: t.WriteQueues}.String(),

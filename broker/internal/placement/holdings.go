@@ -37,7 +37,7 @@ func (h *handler) holdings(r *rpc.Request) error {
 		for _, end := range h.ends(t) {
 			result.Stored += end
 		}
-		if mapping := topicattr.MappingOf(t.Attributes); mapping.IsStatic() {
+		if mapping := t.Described().Mapping; mapping.IsStatic() {
 			if len(mapping.Hosted()) > 0 {
 				result.Topics = append(result.Topics, placement.HeldTopic{Name: t.Name, Static: true})
 			}

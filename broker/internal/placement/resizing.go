@@ -8,7 +8,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
-	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // Unfinished returns the operations that are in progress or have failed, sorted. epoch is that of the catalog in s, or
@@ -38,7 +37,7 @@ func (r *Resizing) Topics(s *state.State) []string {
 		last = &resizingAt{version: s.TopicsVersion()}
 		all, _ := s.Topics()
 		for _, t := range all {
-			if topicattr.IsResizing(t.Attributes) {
+			if t.Described().Resizing {
 				last.topics = append(last.topics, t.Name)
 			}
 		}

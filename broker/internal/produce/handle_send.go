@@ -98,12 +98,11 @@ type draft struct {
 	header protocol.SendMessageHeader
 	intent intent
 	*ingest.Record
-	props       ingest.Properties         // the properties of a single message; for a batch only HasInstructions
-	hasIDs      bool                      // for an idempotent send: the client gave each message an id
-	sameCall    bool                      // for an idempotent send: the key includes a send id, so only attempts of one call share it
-	isReply     bool                      // the message is a reply to another client's request, and may have an empty body
-	records     []ingest.Record           // one element, to which Record points
-	windowCache settings.DedupWindowCache // survives clear, for the next send
+	props    ingest.Properties // the properties of a single message; for a batch only HasInstructions
+	hasIDs   bool              // for an idempotent send: the client gave each message an id
+	sameCall bool              // for an idempotent send: the key includes a send id, so only attempts of one call share it
+	isReply  bool              // the message is a reply to another client's request, and may have an empty body
+	records  []ingest.Record   // one element, to which Record points
 
 	hasPriorities bool // the topic is a priority topic
 
@@ -118,7 +117,7 @@ func newDraft() *draft {
 // clear resets d for another send and keeps its buffers.
 func (d *draft) clear() {
 	*d.Record = ingest.Record{KeyHashes: d.KeyHashes[:0]}
-	*d = draft{Record: d.Record, records: d.records, windowCache: d.windowCache}
+	*d = draft{Record: d.Record, records: d.records}
 }
 
 func (s *sender) serve(r *rpc.Request) error {

@@ -123,7 +123,7 @@ func (h *Locks) decode(r *rpc.Request) (q protocol.LockBatchRequest, asked []sta
 	q.MQSet = slices.DeleteFunc(q.MQSet, func(mq protocol.MessageQueue) bool {
 		if mq.BrokerName == topicattr.StaticBrokerName {
 			t := h.State.Topic(mq.Topic)
-			return t == nil || !topicattr.MappingOf(t.Attributes).Hosts(mq.QueueID)
+			return t == nil || !t.Described().Mapping.Hosts(mq.QueueID)
 		}
 		return protocol.GroupOf(mq.BrokerName) != h.brokerName || message.ValidateTopic(mq.Topic) != nil
 	})

@@ -150,7 +150,7 @@ func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.To
 			c.Attributes[topicattr.AttributeSelector] = selector
 		}
 	}
-	if mapping := topicattr.MappingOf(t.Attributes); mapping.IsStatic() {
+	if mapping := t.Described().Mapping; mapping.IsStatic() {
 		// A logical queue is bound to one broker name, so its clients cannot use follower aliases. Other producers must see only hosted queues.
 		c.Attributes[topicattr.AttributeStatic], c.Attributes[protocol.AttributeAliases] = t.Attributes[topicattr.AttributeStatic], protocol.AliasesOff
 		c.WriteQueueNums = mapping.LeadingHosted()

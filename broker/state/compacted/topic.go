@@ -7,18 +7,9 @@ import (
 )
 
 const (
-	// Attribute is the topic attribute that says what happens to old messages, and Policy its value for a compacted topic.
-	Attribute = "cleanup.policy"
-	Policy    = "COMPACTION"
-	// SetAttribute is the change of attributes that makes a new topic compacted.
-	SetAttribute = "+" + Attribute + "=" + Policy
-
 	// PropertyTombstone, with the value true, marks a message that deletes its key. RocketMQ uses an empty body, which its clients refuse to send.
 	PropertyTombstone = "TOMBSTONE"
 )
-
-// Is reports whether a topic with these attributes is compacted.
-func Is(attributes map[string]string) bool { return attributes[Attribute] == Policy }
 
 // Key returns the compaction key in the encoded properties of a message, which is the whole value of KEYS, or "" if there is none.
 func Key(properties string) string {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -44,7 +43,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 			if _, pop := b.popRetryOf(topic); !ok || pop {
 				continue
 			}
-			p.whole[topic] = p.whole[topic] || topicattr.IsLiteParent(t.Attributes) || compacted.Is(t.Attributes)
+			p.whole[topic] = p.whole[topic] || topicattr.KindOf(topic, false, t.Attributes).Is(topicattr.Lite|topicattr.Compacted)
 			to := target(i).name
 			before := is[to]
 			base := max(before.ReadQueueNums, before.WriteQueueNums)
@@ -67,7 +66,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 func (p *plan) checkPriorities(old []broker) error {
 	for _, b := range old {
 		for name, t := range b.topics {
-			if to := p.queues[client.Queue{Topic: name, Broker: b.name}]; to.ID != 0 && topicattr.IsPriority(t.Attributes) {
+			if to := p.queues[client.Queue{Topic: name, Broker: b.name}]; to.ID != 0 && t.Attributes[topicattr.AttributeType] == topicattr.TypePriority {
 				return fmt.Errorf("priority topic %s is on more old brokers than the new cluster has broker groups, and its messages would change priority; add broker groups, or leave the topic out", name)
 			}
 		}
