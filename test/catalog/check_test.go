@@ -41,7 +41,9 @@ func tablesMatchCopy(s *state.State, group string) string {
 			texts[rec.Kind][rec.Name] = rec.Value
 			continue
 		case "topic":
-			if t := s.Topic(rec.Name); t != nil {
+			if t := s.Topic(rec.Name); t != nil && strings.Contains(rec.Value, "placement.pending") {
+				continue // the broker group keeps the queues that its own first message chose
+			} else if t != nil {
 				withoutID := *t
 				withoutID.ID, held = 0, &withoutID
 			}

@@ -21,7 +21,7 @@ func TestATopicThatAMessageCreatesIsPlacedLikeAnyOther(t *testing.T) {
 		c.run(time.Second)
 		c.wantQueues("first", "- - -")
 
-		c.createTopic(op, "placed", 2, false, "g0")
+		c.createTopic(op, "placed", 2, true, "g0")
 		c.run(time.Second)
 		c.refused(g1.at().send("placed"), "it is placed in g0")
 

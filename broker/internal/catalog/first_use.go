@@ -29,16 +29,18 @@ func (c Placements) Holders(topic string) (groups []string) {
 	return groups
 }
 
-// AdmitFirstUse refuses to let a message create t if that is placed in other broker groups. If it is new to the cluster,
-// it is marked as a topic that the catalog has yet to place.
+// AdmitFirstUse refuses to let a message create t if that is confined to other broker groups. Otherwise it marks t
+// as a topic that the catalog has yet to place.
 func (c Placements) AdmitFirstUse(t *state.Topic) error {
 	if !c.hasIdentity() || message.IsSystemTopic(t.Name) || message.IsRetryTopic(t.Name) || message.IsDLQTopic(t.Name) {
 		return nil
 	}
+	held := c.deps.State.CatalogCopy()
 	switch holders := c.Holders(t.Name); {
-	case holders != nil && !slices.Contains(holders, c.deps.Config.Name):
+	case slices.Contains(holders, c.deps.Config.Name):
+	case slices.ContainsFunc(holders, func(group string) bool { return catalogserver.IsConfined(held.Get(topicKey(group, t.Name))) }):
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist in broker group %s: it is placed in %.200s", t.Name, c.deps.Config.Name, strings.Join(holders, ", "))
-	case holders == nil && len(c.deps.State.CatalogCopy().Records(catalogserver.KindBrokerGroup)) > 1:
+	case len(held.Records(catalogserver.KindBrokerGroup)) > 1:
 		t.Attributes = topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "true")
 	}
 	return nil

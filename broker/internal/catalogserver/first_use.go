@@ -2,6 +2,7 @@ package catalogserver
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -27,6 +28,12 @@ func IsRetired(group *state.CatalogRecord) bool {
 	return group.Value == membershipIn(group.Name, placement.Retired).Value
 }
 
+// IsConfined reports whether no message may add a broker group to the topic in a record: it was placed, or it is not normal.
+func IsConfined(topic *state.CatalogRecord) bool {
+	is := describe(topic)
+	return is.Version != 0 || is.Kind != topicattr.Normal
+}
+
 // planFirstUse returns the records for an OpFirstUse.
 func (s *Server) planFirstUse(req *Request) (records []*state.CatalogRecord, _ error) {
 	if !s.hasIdentity() || len(req.Records) != 1 {
@@ -34,10 +41,12 @@ func (s *Server) planFirstUse(req *Request) (records []*state.CatalogRecord, _ e
 	}
 	reported := req.Records[0]
 	held, wish := placements{s.state, s.group}.topicRecords(reported.Name), describe(reported)
-	if wish.Unplaced && len(held) == 0 && reported.Created == 0 {
+	switch own, isNew := held[req.Group], wish.Unplaced && reported.Created == 0; {
+	case isNew && len(held) == 0:
 		return s.placeEverywhere(reported)
-	}
-	if own := held[req.Group]; wish.Unplaced || own == nil || own.Created != reported.Created {
+	case isNew && own == nil && !slices.ContainsFunc(slices.Collect(maps.Values(held)), IsConfined):
+		return req.Records, nil
+	case wish.Unplaced || own == nil || own.Created != reported.Created:
 		return nil, nil
 	}
 	for group, rec := range held {
