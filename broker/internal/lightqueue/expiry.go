@@ -33,7 +33,7 @@ func (e *expirer) Lead(ctx context.Context) {
 		if e.State.Light().Usage().Queues == 0 {
 			continue
 		}
-		bound := boundGroups(e.State)
+		bound := topics.LiteGroups(e.State)
 		sweep := light.Sweep{
 			GroupTime: e.groupTime(),
 			Expired:   func(q light.Queue) bool { return e.isExpired(q, bound) },
@@ -49,7 +49,7 @@ func (e *expirer) Lead(ctx context.Context) {
 }
 
 // isExpired is the rule of docs/light-queues.md, section Expiry.
-func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
+func (e *expirer) isExpired(q light.Queue, bound map[string][]*state.Group) bool {
 	now := e.groupTime()
 	isIdle := now-q.LastUse >= e.settings.Config().LightQueueIdle.Milliseconds()
 	_, _, isLite := topicattr.SplitLiteQueue(q.Name)
@@ -74,31 +74,12 @@ func (e *expirer) isExpired(q light.Queue, bound bindings) bool {
 }
 
 // isAwaited reports whether a consumer group is bound to the parent of a lite topic and has no offset in it yet.
-func (e *expirer) isAwaited(q light.Queue, bound bindings) bool {
-	for _, group := range bound.of(q.Name) {
-		if _, _, started := e.State.Light().Consumer(q.Name, group); !started {
+func (e *expirer) isAwaited(q light.Queue, bound map[string][]*state.Group) bool {
+	parent, _, _ := topicattr.SplitLiteQueue(q.Name)
+	for _, g := range bound[parent] {
+		if _, _, started := e.State.Light().Consumer(q.Name, g.Name); !started {
 			return true
 		}
 	}
 	return false
-}
-
-// bindings has the consumer groups that read lite topics, by parent topic.
-type bindings map[string][]string
-
-func boundGroups(s *state.State) bindings {
-	bound := bindings{}
-	groups, _ := s.Groups()
-	for _, g := range groups {
-		if parent := topics.LiteParent(g); parent != "" {
-			bound[parent] = append(bound[parent], g.Name)
-		}
-	}
-	return bound
-}
-
-// of returns the consumer groups that are bound to the parent of a lite topic, and nil for any other light queue.
-func (b bindings) of(queue string) []string {
-	parent, _, _ := topicattr.SplitLiteQueue(queue)
-	return b[parent]
 }

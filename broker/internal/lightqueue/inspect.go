@@ -93,9 +93,8 @@ func (i Inspector) Describe(req lightadmin.Request, visible func(group string) b
 // addLiteGroups adds the consumer groups that are bound to the parent of a lite topic, and their subscribers. Such a group has lag even without an offset.
 func (i Inspector) addLiteGroups(d *lightadmin.Details, after string, visible func(group string) bool) {
 	s := i.queues.State
-	groups, _ := s.Groups()
-	for _, g := range groups {
-		if topics.LiteParent(g) != d.Parent || !visible(g.Name) {
+	for _, g := range topics.LiteGroups(s)[d.Parent] {
+		if !visible(g.Name) {
 			continue
 		}
 		if g.Name > after {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/broker/state/litesub"
@@ -31,24 +32,9 @@ const (
 // infoHandler serves these requests.
 type infoHandler struct{ *handler }
 
-// boundGroups returns the lite groups by the name of their parent topic, sorted by name.
-func boundGroups(s *state.State) map[string][]*state.Group {
-	bound := map[string][]*state.Group{}
-	groups, _ := s.Groups()
-	for _, g := range groups {
-		if parent := g.Attributes[topicattr.AttributeLiteParent]; parent != "" {
-			bound[parent] = append(bound[parent], g)
-		}
-	}
-	for _, groups := range bound {
-		slices.SortFunc(groups, func(a, b *state.Group) int { return cmp.Compare(a.Name, b.Name) })
-	}
-	return bound
-}
-
 // visibleGroups returns the lite groups of a parent topic that the client of r may see.
 func (h infoHandler) visibleGroups(r *rpc.Request, parent *state.Topic) []*state.Group {
-	return slices.DeleteFunc(boundGroups(h.State)[parent.Name], func(g *state.Group) bool {
+	return slices.DeleteFunc(topics.LiteGroups(h.State)[parent.Name], func(g *state.Group) bool {
 		return h.Auth.AuthorizationEnabled() && h.Auth.Check(r.Account, r.Client.Addr(), rpc.GroupResource(g.Name), access.Get).Denied()
 	})
 }
@@ -81,7 +67,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 			info.Expirations[t.Name] = expirationMinutes(t)
 		}
 	}
-	for parent, groups := range boundGroups(h.State) {
+	for parent, groups := range topics.LiteGroups(h.State) {
 		info.Groups[parent] = namesOf(groups)
 	}
 	h.State.ReadLiteSubscriptions(func(t *litesub.Table) { info.SubscriptionCount = t.Count() })

@@ -1,7 +1,9 @@
 package topics
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
@@ -31,4 +33,19 @@ func LightReader(s *state.State, name string) *state.Group {
 		return new(state.DefaultGroup(strings.Clone(name)))
 	}
 	return g
+}
+
+// LiteGroups returns the lite groups by the name of their parent topic, sorted by name.
+func LiteGroups(s *state.State) map[string][]*state.Group {
+	bound := map[string][]*state.Group{}
+	groups, _ := s.Groups()
+	for _, g := range groups {
+		if parent := LiteParent(g); parent != "" {
+			bound[parent] = append(bound[parent], g)
+		}
+	}
+	for _, groups := range bound {
+		slices.SortFunc(groups, func(a, b *state.Group) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return bound
 }
