@@ -64,7 +64,7 @@ func (h *lightOffsets) reset(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(rpc.Truncate(header.Group)))
 	case header.QueueID > 0 || header.QueueID == 0 && !h.isLightQueue(header.Topic):
 		return rpc.Refuse(rpc.ErrBadParameter, "consumer group %s has no offsets in the queues of topic %s. Reset all its lite topics or light queues "+
-			"by time, or one of them as queue 0: raftmq group reset --topic PARENT/NAME or --topic %%LMQ%%NAME", header.Group, rpc.Truncate(header.Topic))
+			"by time, or one as queue 0 of the topic %%LMQ%%$%[2]s$NAME or %%LMQ%%NAME", header.Group, rpc.Truncate(header.Topic))
 	}
 	fanOut, first := h.FanOuts.Join(r, header, 0)
 	if done := h.FanOuts.Response(fanOut); !first && done != nil {
