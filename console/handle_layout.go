@@ -85,7 +85,10 @@ func (w wishes) add(ctx context.Context, n *raftlog.Node, asked NewMember, chang
 	case unsent != nil && isRemoved:
 		return fmt.Errorf("%s was removed, and the catalog has not taken it back: %w", asked.Node, unsent)
 	case unsent != nil:
-		return change()
+		if err := change(); err != nil {
+			return fmt.Errorf("%w; the catalog has not added it either: %v", err, unsent)
+		}
+		return nil
 	}
 	starting, cancel := context.WithTimeout(ctx, memberStartTimeout)
 	defer cancel()
@@ -119,25 +122,32 @@ func (w wishes) isAwaited(n *raftlog.Node, node string) bool {
 		return false
 	}
 	m := g.Member(node)
-	return !m.Established || m.Step != 0 || m.Wish != ""
+	return !m.Established || m.Step != 0 || m.Wish != "" || g.Lineage != n.Lineage()
+}
+
+// soleInstance returns the Raft member that a name or an id stands for, or nil unless it is the only one on its node.
+func soleInstance(st raftlog.Status, member string) *raftlog.Member {
+	if all := instancesOn(st, nodeOf(member)); len(all) == 1 && (member == nodeOf(member) || member == string(all[0].ID)) {
+		return &all[0]
+	}
+	return nil
 }
 
 // settle gives the layout a moment to learn that a node's only instance has become a voter.
 func (w wishes) settle(ctx context.Context, n *raftlog.Node, member string) {
 	node := nodeOf(member)
-	if all := instancesOn(n.Status(), node); len(all) == 1 && all[0].Voter && (member == node || member == string(all[0].ID)) {
+	if m := soleInstance(n.Status(), member); m != nil && m.Voter {
 		ctx, cancel := context.WithTimeout(ctx, wishTimeout)
 		defer cancel()
 		_ = wait.Until(ctx, func() bool { return !w.isAwaited(n, node) }) // the catalog may have no leader
 	}
 }
 
-// isReplaced reports whether id, which is no member, can be an instance that the automatic repair has removed. Scripts
+// isReplaced reports whether id, which is no member, is an instance that the automatic repair has removed. Scripts
 // that replace a wiped member by hand remove it too.
 func (w wishes) isReplaced(n *raftlog.Node, id string) bool {
 	_, g := w.group(n)
-	now := instancesOn(n.Status(), nodeOf(id))
-	return g != nil && len(now) == 1 && len(now[0].ID) == len(id)
+	return g != nil && g.HasReplaced(nodeOf(id), id)
 }
 
 // remove removes a member from Raft, and from the layout if that awaits it, as it does after a recovery.
@@ -153,6 +163,32 @@ func (w wishes) remove(ctx context.Context, n *raftlog.Node, member string) erro
 	}
 	if err := w.send(ctx, layout.Command{RemoveMember: &layout.MemberChange{Group: n.Status().Group, Node: node}}); err != nil {
 		return fmt.Errorf("%s is no Raft member, but the cluster will add it again unless you repeat this request: %w", node, err)
+	}
+	return nil
+}
+
+// demote takes a member's vote away in Raft, and in the layout if that would give it back.
+func (w wishes) demote(ctx context.Context, n *raftlog.Node, member string) error {
+	w.settle(ctx, n, member)
+	node := nodeOf(member)
+	willBePromoted := func() bool {
+		_, g := w.group(n)
+		return g != nil && g.RunsOn(node) && !g.Member(node).NonVoter && w.isAwaited(n, node)
+	}
+	if err := n.DemoteMember(ctx, member); err != nil || soleInstance(n.Status(), member) == nil || !willBePromoted() {
+		return err
+	}
+	err := w.send(ctx, layout.Command{DemoteMember: &layout.MemberChange{Group: n.Status().Group, Node: node}})
+	if err == nil {
+		arriving, cancel := context.WithTimeout(ctx, wishTimeout)
+		defer cancel()
+		err = wait.Until(arriving, func() bool { return !willBePromoted() })
+	}
+	if err != nil {
+		return fmt.Errorf("%s has no vote, but the cluster will promote it again unless you repeat this request: %w", node, err)
+	}
+	if m := soleInstance(n.Status(), member); m != nil && m.Voter { // it was promoted meanwhile
+		return n.DemoteMember(ctx, member)
 	}
 	return nil
 }

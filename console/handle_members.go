@@ -97,8 +97,7 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		h.wishes.settle(ctx, n, member)
-		return h.local.auditMembership(r, requestDemoteMember, member, n.DemoteMember(ctx, member))
+		return h.local.auditMembership(r, requestDemoteMember, member, h.wishes.demote(ctx, n, member))
 	})
 }
 
@@ -108,8 +107,7 @@ var errPlaced = errors.New("the cluster's layout decides where members run")
 // checkNotPlaced refuses to take the vote from a node on which the layout has a member. A further instance on that node, as after a rejoin, may go.
 func (h *memberHandler) checkNotPlaced(st raftlog.Status, member string) error {
 	node := nodeOf(member)
-	instances := instancesOn(st, node)
-	if h.placed == nil || !h.placed(st.Group, node) || len(instances) != 1 || member != node && member != string(instances[0].ID) {
+	if h.placed == nil || !h.placed(st.Group, node) || soleInstance(st, member) == nil {
 		return nil
 	}
 	return fmt.Errorf("%w, and has one of %s on %s; move it with raftmq node remove, replace it with raftmq raft rejoin, or cancel its move with raftmq cluster moves --cancel", errPlaced, st.Group, node)

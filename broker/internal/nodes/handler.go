@@ -101,9 +101,10 @@ func (h *handler) serveReport(body []byte) ([]byte, error) {
 	}
 	defer c.requests.Done()
 	answer, err := c.answerIfAdmitted(&r)
-	if asked := r.Command; err == nil && asked != nil {
+	if asked := r.Command; err == nil && answer.Refused == "" && asked != nil {
 		_, err = c.execute(&layout.Command{
-			AddMember: asked.AddMember, RemoveMember: asked.RemoveMember, RepairMember: asked.RepairMember, Rate: asked.Rate, IgnoreSpace: asked.IgnoreSpace,
+			AddMember: asked.AddMember, RemoveMember: asked.RemoveMember, RepairMember: asked.RepairMember, DemoteMember: asked.DemoteMember,
+			Rate: asked.Rate, IgnoreSpace: asked.IgnoreSpace,
 		}, false)
 	}
 	if err != nil {

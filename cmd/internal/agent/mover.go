@@ -51,20 +51,21 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 // limitCopy passes the limits of the newest layout to a member.
 func (a *Agent) limitCopy(node *raftlog.Node, m layout.Move) {
 	l := a.Layout()
-	node.LimitCopy(m.To, raftlog.CopyLimits{Rate: l.Rate, IgnoreSpace: l.IgnoreSpace, Joining: true})
+	node.LimitCopy(m.To, raftlog.CopyLimits{Rate: l.Rate, IgnoreSpace: l.IgnoresSpace(m), Joining: true})
 }
 
 // leadTerm alternates between the catalog and Raft until the term ends (invariant 4).
 func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move) {
 	for step := (layout.Step{Move: m}); ; {
 		if a.exchange(term, &layout.Report{Step: &step}) == nil && a.stored.Load() {
-			now, g := current(a.Layout(), m)
+			l := a.Layout()
+			now, g := current(l, m)
 			if g == nil {
 				return
 			}
 			a.limitCopy(node, m)
 			step = layout.Step{Move: now, Lineage: node.Lineage()}
-			if err := attempt(term, node, g, now); err != nil {
+			if err := attempt(term, node, l, now); err != nil {
 				step.Waiting, step.NoMajority = err.Error(), errors.Is(err, raftlog.ErrNoMajority)
 			} else {
 				step.Done = true
@@ -77,19 +78,19 @@ func (a *Agent) leadTerm(term context.Context, node *raftlog.Node, m layout.Move
 }
 
 // attempt returns nil if the leader's part of the current phase is done and committed.
-func attempt(term context.Context, node *raftlog.Node, g *layout.Group, m layout.Move) (err error) {
+func attempt(term context.Context, node *raftlog.Node, l *layout.Layout, m layout.Move) (err error) {
 	ctx, cancel := context.WithTimeout(term, stepTime)
 	defer cancel()
-	switch {
+	switch g := l.Group(m.Group); {
 	case g.IsOutdated(node.Lineage()):
 		err = raftlog.ErrNotLeader
 	case m.Phase == layout.Removing && m.From == "":
 		err = removeHeld(ctx, node, g.Member(m.To))
 	case m.Phase == layout.Removing:
-		err = removeOld(ctx, node, g)
+		err = removeOld(ctx, node, l, g)
 	case m.To != "": // also while the old member drains, since the new one may stop or lose its disk
 		if err = addNew(ctx, node, g.Member(m.To)); err == nil && m.From != "" {
-			err = checkVoters(node, g)
+			err = checkVoters(node, l, g)
 		}
 	}
 	if err != nil {
@@ -146,7 +147,7 @@ func removeHeld(ctx context.Context, node *raftlog.Node, held *layout.Member) er
 	return nil
 }
 
-func removeOld(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
+func removeOld(ctx context.Context, node *raftlog.Node, l *layout.Layout, g *layout.Group) error {
 	for _, old := range membersOn(node, g.Move.From) {
 		if g.Member(g.Move.From).Wish == layout.Forget {
 			return fmt.Errorf("%s is a member again", g.Move.From)
@@ -154,7 +155,7 @@ func removeOld(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
 		if old.Leader {
 			return fmt.Errorf("%s still leads, and no other member has taken over", g.Move.From)
 		}
-		if err := checkVoters(node, g); err != nil {
+		if err := checkVoters(node, l, g); err != nil {
 			return err
 		}
 		if err := node.RemoveMember(ctx, string(old.ID)); err != nil {
@@ -165,17 +166,14 @@ func removeOld(ctx context.Context, node *raftlog.Node, g *layout.Group) error {
 }
 
 // checkVoters enforces invariant 3. If the old member has no vote, as after raftmq raft recover, the move takes none away.
-func checkVoters(node *raftlog.Node, g *layout.Group) error {
+func checkVoters(node *raftlog.Node, l *layout.Layout, g *layout.Group) error {
 	actual := voters(node.Status().Members)
 	if !slices.Contains(actual, g.Move.From) {
 		return nil
 	}
-	for _, name := range g.Wanted() {
-		if m := g.Member(name); m.NonVoter || m.Wish == layout.Add {
-			continue
-		}
+	for _, name := range l.RequiredVoters(g) {
 		if !slices.Contains(actual, name) {
-			return fmt.Errorf("the member on %s is not a voter; start its node, or add it with raftmq raft add-peer", name)
+			return fmt.Errorf("the member on %s is not a voter; start or remove its node, or add it with raftmq raft add-peer", name)
 		}
 	}
 	return nil

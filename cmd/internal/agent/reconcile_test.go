@@ -182,3 +182,18 @@ func TestABrokerGroupIsCreatedAlthoughANodeDies(t *testing.T) {
 		}
 	})
 }
+
+func TestAMemberThatIsDemotedDuringItsCopyGetsNoVote(t *testing.T) {
+	simulateLong(t, 1, 3, 4, func(c *cluster) {
+		c.fill(64 << 10)
+		c.run(2 * time.Second) // only older entries are paced
+		member := &layout.MemberChange{Group: "g0", Node: "n3"}
+		c.command(layout.Command{AddMember: member, Rate: new(int64(1))})
+		c.waitsFor("is catching up")
+		c.must(c.nodes[0].agent.Request(c.ctx, layout.Command{DemoteMember: member}))
+		c.run(20 * time.Second)
+		if m, _ := raftMember(c, "g0", "n3"); m.Voter || m.MatchIndex == 0 || c.layout().IsBusy() {
+			t.Fatalf("%+v in %s", m, c.stored())
+		}
+	})
+}

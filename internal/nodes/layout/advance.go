@@ -86,6 +86,9 @@ func (l *Layout) advanceMove(g *Group, o *Observed) {
 			}
 		}
 		old.Standing = Standing{}
+	case m.Phase == Removing && o.Reconciles && o.member(m.To, g.Name).isEmpty(): // the removal may need its vote
+		m.Phase, m.ID = Copying, l.Version
+		g.Member(m.From).Established = false // if it is gone from Raft already, no operator has removed it
 	}
 }
 

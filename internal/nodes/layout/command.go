@@ -31,6 +31,7 @@ type Command struct {
 	AddMember    *MemberChange `json:"addMember,omitempty"` // or promotes an existing one
 	RemoveMember *MemberChange `json:"removeMember,omitempty"`
 	RepairMember *MemberChange `json:"repairMember,omitempty"`
+	DemoteMember *MemberChange `json:"demoteMember,omitempty"` // only keeps the cluster from promoting it
 
 	// These accompany a change, or on their own change the moves that exist.
 	Rate        *int64 `json:"rate,omitempty"`        // bytes per second of each move; 0 is unlimited, and nil keeps the limit
@@ -39,7 +40,12 @@ type Command struct {
 
 // IsZero reports whether the command asks for no change.
 func (c *Command) IsZero() bool {
-	return !c.places() && cmp.Or(c.AddMember, c.RemoveMember, c.RepairMember) == nil && !c.Cancel && c.Rate == nil && !c.IgnoreSpace
+	return !c.places() && c.Member() == nil && !c.Cancel && c.Rate == nil && !c.IgnoreSpace
+}
+
+// Member returns the member that the command is about, or nil.
+func (c *Command) Member() *MemberChange {
+	return cmp.Or(c.AddMember, c.RemoveMember, c.RepairMember, c.DemoteMember)
 }
 
 // plans reports whether the command chooses nodes for members of existing broker groups.
@@ -101,9 +107,12 @@ type draft struct{ *Layout }
 
 // Apply returns the layout after a command, or nil if the command changes nothing.
 func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
+	if o.Reconciles && (c.plans() || c.AddGroup != nil || c.Cancel) && !o.HasHeardAll(l) {
+		return nil, ErrUnheard // running nodes would count as down
+	}
 	next := draft{l.successor()}
 	next.retire(o)
-	if c.plans() || c.IgnoreSpace && c.AddGroup == nil {
+	if c.plans() || c.IgnoreSpace && c.AddGroup == nil && c.Member() == nil {
 		next.IgnoreSpace = c.IgnoreSpace // new moves do not inherit it
 	}
 	var err error
@@ -123,11 +132,13 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	case c.Members != nil:
 		err = next.setCount(c.Members, o)
 	case c.AddMember != nil:
-		err = next.changeMember(Add, c.AddMember, o)
+		err = next.changeMember(Add, c.AddMember, c.IgnoreSpace, o)
 	case c.RemoveMember != nil:
-		err = next.changeMember(Remove, c.RemoveMember, o)
+		err = next.changeMember(Remove, c.RemoveMember, false, o)
 	case c.RepairMember != nil:
-		err = next.changeMember(Repair, c.RepairMember, o)
+		err = next.changeMember(Repair, c.RepairMember, c.IgnoreSpace, o)
+	case c.DemoteMember != nil:
+		err = next.demote(c.DemoteMember, o)
 	case c.AddGroup != nil:
 		err = next.addGroup(c.AddGroup, c.IgnoreSpace, o)
 	}
@@ -255,8 +266,12 @@ func (l draft) removeNodes(names []string, o *Observed) error {
 		}
 	}
 	for i := range l.Groups {
-		if g := &l.Groups[i]; g.Move != nil && slices.Contains(names, g.Move.To) {
+		g := &l.Groups[i]
+		if g.Move != nil && slices.Contains(names, g.Move.To) {
 			l.cancelMove(g)
+		}
+		if _, err := l.changeable(g.Name, o); err == nil {
+			l.removeDeadInstead(g, o)
 		}
 	}
 	return l.plan(o)
@@ -284,9 +299,11 @@ func (l draft) plan(o *Observed) (err error) {
 		return err
 	}
 	l.dropPending(func(m Move) bool { return l.Node(m.From).State == Active && o.isLost(l.Group(m.Group)) })
+	// A member that is down is a missing copy, so it is replaced first.
+	slices.SortStableFunc(l.Pending, func(a, b Move) int { return oneIf(o.isUp(a.From)) - oneIf(o.isUp(b.From)) })
 	for _, m := range l.Pending {
 		g := l.Group(m.Group)
-		if g.Creation != nil || o.isLost(g) {
+		if o.isSuspended(g) {
 			continue // its move waits, and the others go ahead
 		}
 		if err := o.checkLeader(g); err != nil {
@@ -342,18 +359,13 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	if strings.EqualFold(asked.Name, SetAsideDir) {
 		return fmt.Errorf("%s is the name of a directory on each node; choose another name", asked.Name)
 	}
-	p, err := newPlanner(l.Final(), o.isUp)
+	p, err := l.plannerAfterMoves(o)
 	if err = cmp.Or(err, l.requireNodes(nodes)); err != nil {
 		return err
 	}
-	anywhere := *p
-	p.space = spaceOf(l.Layout, o)
 	p.space.size[asked.Name] = o.leader(&l.Groups[0]).EmptyBytes
-	for _, m := range l.Pending {
-		p.space.take(m.To, p.space.size[m.Group])
-	}
 	for size := len(l.Groups[0].voters()); len(asked.Nodes) == 0 && len(nodes) < size; {
-		next := cmp.Or(p.bestTarget(asked.Name, nodes), anywhere.bestTarget(asked.Name, nodes))
+		next := p.anyTarget(asked.Name, nodes)
 		if next == "" {
 			return notReady("too few nodes: a broker group needs %d, and %d are running", size, len(p.targets))
 		}

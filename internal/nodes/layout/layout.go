@@ -104,10 +104,12 @@ type Standing struct {
 	// Established says that Raft has had the member in the present lineage. If it is gone, an operator has removed it.
 	Established bool   `json:"established,omitempty"`
 	Wish        Kind   `json:"wish,omitempty"`
-	Cancelled   bool   `json:"cancelled,omitempty"` // the wish to remove it takes back its addition
-	Added       uint64 `json:"added,omitempty"`     // the version of the layout in which a command added it
-	Step        uint64 `json:"step,omitempty"`      // the version since which the leader adds or repairs it, or 0
-	Held        string `json:"held,omitempty"`      // the instance whose repair was cancelled
+	Cancelled   bool   `json:"cancelled,omitempty"`   // the wish to remove it takes back its addition
+	Added       uint64 `json:"added,omitempty"`       // the version of the layout in which a command added it
+	Step        uint64 `json:"step,omitempty"`        // the version since which the leader adds or repairs it, or 0
+	Held        string `json:"held,omitempty"`        // the instance whose repair was cancelled
+	Replaced    string `json:"replaced,omitempty"`    // the instances that its last repair removes, between spaces
+	IgnoreSpace bool   `json:"ignoreSpace,omitempty"` // Layout.IgnoreSpace for this wish alone
 }
 
 // Move replaces the member on From by one on To. Without To it only removes a member, as after a cancellation.

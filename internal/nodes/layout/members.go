@@ -26,7 +26,7 @@ const NoMajority = "no majority would be left"
 type MemberChange struct {
 	Group    string `json:"group"`
 	Node     string `json:"node"`
-	Raft     string `json:"raft,omitempty"` // instead of the address in its peer block
+	Raft     string `json:"raft,omitempty"` // only its port counts: the node registers its host
 	NonVoter bool   `json:"nonVoter,omitempty"`
 }
 
@@ -50,6 +50,20 @@ func (l *Layout) dropPending(matches func(Move) bool) {
 // voters returns the wanted members that vote, or will.
 func (g *Group) voters() []string {
 	return slices.DeleteFunc(g.Wanted(), func(node string) bool { return g.Member(node).NonVoter })
+}
+
+// RequiredVoters returns the members that must have their vote before the move of g takes one away. Those that wait
+// for a move of their own do not count: after a recovery they may never return, and their move comes after this one.
+func (l *Layout) RequiredVoters(g *Group) []string {
+	return slices.DeleteFunc(g.voters(), func(node string) bool {
+		return !g.Move.involves(node) && (g.Member(node).Wish == Add || l.isMoving(g, node))
+	})
+}
+
+// IgnoresSpace reports whether the copy of a move of Group.Work goes on when its disk is short of space.
+func (l *Layout) IgnoresSpace(m Move) bool {
+	g := l.Group(m.Group)
+	return l.IgnoreSpace || g != nil && g.RunsOn(m.To) && g.Member(m.To).IgnoreSpace
 }
 
 // stepOf returns Member.Step as a move without From. It is never stored in that form (invariant 7).
@@ -85,14 +99,38 @@ func (l *Layout) IsBusy() bool {
 // keep takes back the wish to remove a member. That is safe in any phase: its data is still there, so a repair adds it
 // again if Raft has already removed it.
 func (g *Group) keep(m *Member) {
-	if m.Wish, m.Established = "", m.Wish == Forget; g.Move.involves(m.Node) {
+	if m.Wish, m.Established, m.Cancelled = "", m.Wish == Forget, false; g.Move.involves(m.Node) {
 		g.Move = nil
 	}
 }
 
-func (l draft) wishAway(g *Group, m *Member, how Kind) {
+func (l draft) wishRemoval(g *Group, m *Member, how Kind) {
 	m.Wish, m.Step, m.Held = how, 0, ""
 	l.dropPending(func(move Move) bool { return move.Group == g.Name && move.From == m.Node })
+}
+
+// outgoingVoter returns a voter that is to be removed and still runs with data, or nil.
+func (o *Observed) outgoingVoter(g *Group) *Member {
+	return find(g.Members, func(m *Member) bool {
+		goes := m.Wish == Remove || m.Wish != Forget && g.Move != nil && g.Move.From == m.Node
+		return goes && !m.NonVoter && o.hasData(g, m.Node)
+	})
+}
+
+// removeDeadInstead keeps running members that were to go, and removes dead ones on leaving nodes in their place, until
+// most of the voters that stay are running. Otherwise the removal would wait for a majority for ever, and the moves of
+// the dead members would wait for the removal.
+func (l draft) removeDeadInstead(g *Group, o *Observed) {
+	for _, node := range g.voters() {
+		outgoing, down := o.outgoingVoter(g), slices.DeleteFunc(g.voters(), o.isUp)
+		if outgoing == nil || 2*len(down) < len(g.voters()) {
+			return
+		}
+		if !o.isUp(node) && l.Node(node).State == Leaving {
+			g.keep(outgoing)
+			l.wishRemoval(g, g.Member(node), Remove)
+		}
+	}
 }
 
 // cancelWishes turns back the additions, removals and repairs in a broker group, or its creation.
@@ -103,7 +141,7 @@ func (l draft) cancelWishes(g *Group, o *Observed) {
 	for i := range g.Members {
 		switch m := &g.Members[i]; {
 		case m.Wish == Add && !g.Move.involves(m.Node):
-			l.wishAway(g, m, Remove)
+			l.wishRemoval(g, m, Remove)
 			m.Cancelled = true
 		case m.Wish == Remove && !m.Cancelled:
 			g.keep(m)
@@ -131,12 +169,16 @@ func (l draft) changeable(name string, o *Observed) (*Group, error) {
 	}
 }
 
+func errNoMember(g *Group, node string) error {
+	return fmt.Errorf("broker group %s has no member on node %q", g.Name, node)
+}
+
 func errMoving(g *Group) error {
 	return fmt.Errorf("members of broker group %s are being moved; wait for that, or run raftmq cluster moves --cancel", g.Name)
 }
 
 // changeMember records the wish to add, remove or repair one member.
-func (l draft) changeMember(wish Kind, c *MemberChange, o *Observed) error {
+func (l draft) changeMember(wish Kind, c *MemberChange, ignoreSpace bool, o *Observed) error {
 	g, err := l.changeable(c.Group, o)
 	if err != nil {
 		return err
@@ -148,29 +190,46 @@ func (l draft) changeMember(wish Kind, c *MemberChange, o *Observed) error {
 		return fmt.Errorf("node %s is being removed", c.Node)
 	case wish == Add && m != nil && m.Wish.removes():
 		g.keep(m)
-		m.Wish, m.NonVoter, m.Cancelled = Add, c.NonVoter, false
+		m.Wish, m.NonVoter, m.IgnoreSpace = Add, c.NonVoter, ignoreSpace
 	case wish == Repair && g.Move.involves(c.Node): // the move settles it
 	case wish != Repair && l.isMoving(g, c.Node):
 		return errMoving(g)
 	case wish == Add && !g.RunsOn(c.Node):
-		return l.addNamed(g, c, o)
+		return l.addNamed(g, c, ignoreSpace, o)
 	case !g.RunsOn(c.Node):
-		return fmt.Errorf("broker group %s has no member on node %q", g.Name, c.Node)
+		return errNoMember(g, c.Node)
 	case wish == Remove && count == 0:
-		l.wishAway(g, m, Forget)
+		l.wishRemoval(g, m, Forget)
 	case wish == Remove:
-		l.wishAway(g, m, Remove)
+		l.wishRemoval(g, m, Remove)
 		return o.checkMajority(g)
 	default:
 		if nonVoter := m.NonVoter && (wish == Repair || c.NonVoter); m.Held != "" || nonVoter != m.NonVoter {
 			m.Step, m.Held, m.NonVoter = 0, "", nonVoter
 		}
-		m.Wish = cmp.Or(m.Wish, Repair)
+		m.Wish, m.IgnoreSpace = cmp.Or(m.Wish, Repair), ignoreSpace
 	}
 	return nil
 }
 
-func (l draft) addNamed(g *Group, c *MemberChange, o *Observed) error {
+// demote records that a member is to have no vote, and restarts a step that would give it one.
+func (l draft) demote(c *MemberChange, o *Observed) error {
+	g, err := l.changeable(c.Group, o)
+	switch {
+	case err != nil:
+		return err
+	case !g.RunsOn(c.Node):
+		return errNoMember(g, c.Node)
+	case g.Move.involves(c.Node):
+		return errMoving(g)
+	}
+	if m := g.Member(c.Node); !m.NonVoter {
+		m.NonVoter, m.Step = true, 0
+	}
+	return nil
+}
+
+func (l draft) addNamed(g *Group, c *MemberChange, ignoreSpace bool, o *Observed) error {
 	switch n := l.Node(c.Node); {
 	case g.Member(c.Node) == nil && l.addListed(g, c.Node, o):
 	case n == nil:
@@ -180,8 +239,14 @@ func (l draft) addNamed(g *Group, c *MemberChange, o *Observed) error {
 		l.addMember(g, c.Node)
 	}
 	m := g.Member(c.Node)
-	m.Raft, m.NonVoter, m.Wish, m.Added = cmp.Or(c.Raft, m.Raft), c.NonVoter, Add, l.Version
-	if l.IgnoreSpace {
+	if host, usual := split(m.Raft); c.Raft != "" && portOf(c.Raft) != usual {
+		port := portOf(c.Raft)
+		if port < 1 || l.usedPorts(l.Node(c.Node).Host)[port] {
+			return fmt.Errorf("the port of %s is invalid, or this cluster uses it otherwise; add %s to %s with %s", c.Raft, c.Node, g.Name, m.Raft)
+		}
+		m.Raft = join(host, port)
+	}
+	if m.NonVoter, m.Wish, m.Added, m.IgnoreSpace = c.NonVoter, Add, l.Version, ignoreSpace; ignoreSpace {
 		return nil
 	}
 	return spaceOf(l.Layout, o).check([]Move{{Group: g.Name, To: c.Node}})
@@ -202,17 +267,13 @@ func (l draft) setCount(c *MemberCount, o *Observed) error {
 	}
 	names := c.Groups
 	for i := range l.Groups {
-		if g := &l.Groups[i]; len(c.Groups) == 0 && !g.Retired && g.Creation == nil && !o.isLost(g) {
+		if g := &l.Groups[i]; len(c.Groups) == 0 && !g.Retired && !o.isSuspended(g) {
 			names = append(names, g.Name)
 		}
 	}
-	p, err := newPlanner(l.Final(), o.isUp)
+	p, err := l.plannerAfterMoves(o)
 	if err != nil {
 		return err
-	}
-	p.space = spaceOf(l.Layout, o)
-	for _, m := range l.Pending {
-		p.space.take(m.To, p.space.size[m.Group])
 	}
 	for _, name := range names {
 		g, err := l.changeable(name, o)
@@ -233,10 +294,8 @@ func (l draft) setCount(c *MemberCount, o *Observed) error {
 }
 
 func (l draft) grow(g *Group, count int, p *planner) error {
-	anywhere := *p
-	anywhere.space = space{}
 	for len(g.voters()) < count {
-		node := cmp.Or(p.bestTarget(g.Name, g.Wanted()), anywhere.bestTarget(g.Name, g.Wanted()))
+		node := p.anyTarget(g.Name, g.Wanted())
 		if node == "" {
 			return notReady("too few nodes: broker group %s needs %d more that are running; add a node first", g.Name, count-len(g.voters()))
 		}
@@ -253,15 +312,14 @@ func (l draft) grow(g *Group, count int, p *planner) error {
 
 // shrink removes first the members without data, then those in the most crowded zone, then those on the fullest node.
 func (l draft) shrink(g *Group, count int, p *planner, o *Observed) error {
-	one := map[bool]int{true: 1}
 	leader, _ := o.leaderOn(g)
 	for voters := g.voters(); len(voters) > count; voters = g.voters() {
 		rank := func(node string) []int {
-			return []int{one[!o.hasData(g, node)], one[!g.Member(node).Established], p.sharingZone(voters, node), p.load[node], one[node != leader]}
+			return []int{oneIf(!o.hasData(g, node)), oneIf(!g.Member(node).Established), p.sharingZone(voters, node), p.load[node], oneIf(node != leader)}
 		}
 		slices.Reverse(voters) // of equals, the newest
 		node := slices.MaxFunc(voters, func(a, b string) int { return slices.Compare(rank(a), rank(b)) })
-		l.wishAway(g, g.Member(node), Remove)
+		l.wishRemoval(g, g.Member(node), Remove)
 		p.load[node]--
 	}
 	return o.checkMajority(g)

@@ -85,6 +85,26 @@ func newPlanner(l *Layout, usable func(node string) bool) (*planner, error) {
 	return p, nil
 }
 
+// plannerAfterMoves returns a planner for further members, with the loads and the space that all moves leave.
+func (l *Layout) plannerAfterMoves(o *Observed) (*planner, error) {
+	p, err := newPlanner(l.Final(), o.isUp)
+	if err != nil {
+		return nil, err
+	}
+	p.space = spaceOf(l, o)
+	for _, m := range l.Pending {
+		p.space.take(m.To, p.space.size[m.Group])
+	}
+	return p, nil
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
 func without(nodes []string, unwanted ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return slices.Contains(unwanted, node) })
 }
@@ -119,6 +139,13 @@ func (p *planner) bestTarget(group string, others []string) string {
 	return slices.MinFunc(candidates, func(a, b string) int {
 		return cmp.Or(p.sharingZone(others, a)-p.sharingZone(others, b), p.load[a]-p.load[b])
 	})
+}
+
+// anyTarget is bestTarget, but returns a node without the space if there is no other.
+func (p *planner) anyTarget(group string, others []string) string {
+	unlimited := *p
+	unlimited.space = space{}
+	return cmp.Or(p.bestTarget(group, others), unlimited.bestTarget(group, others))
 }
 
 func (p *planner) move(g *plannedGroup, from, to string) {

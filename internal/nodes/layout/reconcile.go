@@ -3,6 +3,7 @@ package layout
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/raftmq/raftmq/internal/identity"
 )
@@ -67,12 +68,15 @@ func (l draft) followLineage(g *Group, o *Observed) {
 		return
 	}
 	for i := range g.Members {
-		g.Members[i].Established = false
+		m := &g.Members[i]
+		leaves := m.Wish.removes() || g.Move.involves(m.Node) && g.Move.To == ""
+		if leaves && o.member(m.Node, g.Name).Lineage == newest { // it may be the only member now
+			g.keep(m)
+		}
+		m.Established = false
 	}
 	if m := g.Move; m != nil && m.To != "" {
 		m.Phase, m.ID = Copying, l.Version
-	} else if m != nil && o.member(m.From, g.Name).Lineage == newest { // the member that was to go may be the only one
-		g.Member(m.From).Wish, g.Move = "", nil
 	}
 }
 
@@ -95,7 +99,7 @@ func (l draft) followMembers(g *Group, peers []Peer, o *Observed) {
 		case count > 0 && (m.Established || votes || m.NonVoter):
 			m.Established, m.NonVoter = true, !votes
 		case m.Established:
-			l.wishAway(g, m, Forget)
+			l.wishRemoval(g, m, Forget)
 		}
 	}
 }
@@ -119,7 +123,7 @@ func (l draft) repair(g *Group, peers []Peer, o *Observed) {
 		case m.Removed != 0 || m.Wish.removes() || g.Move.involves(m.Node):
 			m.Step = 0
 		case m.Step != 0 && o.step(g.stepOf(m)).Done:
-			m.Step, m.Wish, m.Established = 0, "", m.Established || m.Held == ""
+			m.Step, m.Wish, m.IgnoreSpace, m.Established = 0, "", false, m.Established || m.Held == ""
 		case m.Step != 0:
 			if o.Heard && (m.Held == "" && !g.accepts(r) || o.isLost(g)) {
 				m.Step = 0
@@ -128,9 +132,25 @@ func (l draft) repair(g *Group, peers []Peer, o *Observed) {
 		case m.Wish == "" && isSoleInstance(peers, m, r.Instance):
 			m.Held = ""
 		case m.Held != r.Instance:
-			m.Step, m.Held = l.Version, ""
+			m.Step, m.Held, m.Replaced = l.Version, "", cmp.Or(otherInstances(peers, m.Node, r.Instance), m.Replaced)
 		}
 	}
+}
+
+// otherInstances returns the Raft members on a node except one, in the form of Standing.Replaced.
+func otherInstances(peers []Peer, node, except string) string {
+	var others []string
+	for _, p := range peers {
+		if p.Node == node && p.Instance != except {
+			others = append(others, p.Instance)
+		}
+	}
+	return strings.Join(others, " ")
+}
+
+// HasReplaced reports whether the last repair of the member on a node was to remove an instance.
+func (g *Group) HasReplaced(node, instance string) bool {
+	return g.RunsOn(node) && slices.Contains(strings.Fields(g.Member(node).Replaced), instance)
 }
 
 func isSoleInstance(peers []Peer, m *Member, instance string) bool {
@@ -163,6 +183,9 @@ func (l *Layout) repairObstacle(g *Group, m *Member, o *Observed) string {
 // beginRemoval begins the move that takes the next unwanted member away. Those that do not run go first, so that the
 // others keep their majority.
 func (l draft) beginRemoval(g *Group, o *Observed) {
+	if last := o.outgoingVoter(g); last != nil && len(g.voters()) == 0 { // an operator has removed those that were to stay
+		g.keep(last)
+	}
 	m := cmp.Or(
 		find(g.Members, func(m *Member) bool { return m.Wish == Forget || m.Wish == Remove && !o.hasData(g, m.Node) }),
 		find(g.Members, func(m *Member) bool { return m.Wish == Remove }))
@@ -206,6 +229,9 @@ func (o *Observed) isLost(g *Group) bool {
 	}
 	return !o.hasMajority(g, possible) || len(sure) > 0 && !o.hasMajority(g, sure)
 }
+
+// isSuspended reports whether a broker group is lost or not founded yet. No command waits for its leader.
+func (o *Observed) isSuspended(g *Group) bool { return g.Creation != nil || o.isLost(g) }
 
 // IsOutdated reports whether a lineage, which may be "", is from before the broker group's last recovery or restore.
 func (g *Group) IsOutdated(lineage string) bool {

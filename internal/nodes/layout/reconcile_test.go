@@ -17,18 +17,20 @@ const firstLineage = "00112233445566778899aabbccddeeff"
 
 // world is a layout with a model of the Raft members and the nodes.
 type world struct {
-	l, file *Layout
-	raft    map[string][]Peer // by broker group
-	lineage string
-	down    map[string]bool
-	disks   map[string]int // by node, how often it was wiped
-	steps   map[string]Step
+	l, file   *Layout
+	raft      map[string][]Peer // by broker group
+	lineage   string
+	recovered map[string]string // by broker group, what replaces lineage
+	down      map[string]bool
+	disks     map[string]int // by node, how often it was wiped
+	steps     map[string]Step
 }
 
 func newWorld(nodes int, groups ...[]int) *world {
 	w := &world{
 		l: build(make([]string, nodes), groups...), lineage: firstLineage,
 		raft: map[string][]Peer{}, down: map[string]bool{}, disks: map[string]int{}, steps: map[string]Step{},
+		recovered: map[string]string{},
 	}
 	w.file = w.l.Clone()
 	for _, g := range w.l.Groups {
@@ -48,6 +50,24 @@ func (w *world) found(group string, nodes ...string) {
 	}
 }
 
+func (w *world) lineageOf(group string) string { return cmp.Or(w.recovered[group], w.lineage) }
+
+// recover makes a running member the only one of its broker group, and empties the others.
+func (w *world) recover(group, node string) {
+	if slices.Contains(w.raft[group], w.peer(node)) && !w.down[node] {
+		w.reconcile()
+		w.recovered[group] = identity.ParseLineage(w.lineageOf(group)).Successor(identity.Recovered, time.Unix(1, 0)).String()
+		w.found(group, node)
+		w.reconcile()
+	}
+}
+
+// lacksVotes reports whether the leader must not go on with a move that takes a vote away.
+func (w *world) lacksVotes(g *Group, m Move) bool {
+	isMissing := func(node string) bool { count, _ := instancesOn(w.raft[g.Name], node); return count == 0 }
+	return !isMissing(m.From) && slices.ContainsFunc(w.l.RequiredVoters(g), isMissing)
+}
+
 // leader returns the first running member, or "" without a majority.
 func (w *world) leader(peers []Peer) string {
 	if alive := slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return w.down[p.Node] || p != w.peer(p.Node) }); len(alive) > len(peers)/2 {
@@ -64,7 +84,7 @@ func (w *world) observe() *Observed {
 			o.Retired[group] = false
 			m := MemberReport{Group: group, Instance: w.peer(n.Name).Instance}
 			if slices.Contains(peers, w.peer(n.Name)) {
-				m.Lineage, m.LogEnd = w.lineage, 1
+				m.Lineage, m.LogEnd = w.lineageOf(group), 1
 			} else if g := w.l.Group(group); g == nil || !g.RunsOn(n.Name) {
 				continue
 			}
@@ -93,11 +113,13 @@ func (w *world) work() {
 			peers, adds := slices.Clone(w.raft[g.Name]), m.To != "" && m.Phase != Removing
 			if adds {
 				peers = append(slices.DeleteFunc(peers, func(p Peer) bool { return p.Node == m.To }), w.peer(m.To))
+			} else if w.lacksVotes(&g, m) {
+				continue
 			} else if m.Phase == Removing {
 				peers = slices.DeleteFunc(peers, func(p Peer) bool { return p.Node == m.From })
 			}
 			if w.leader(w.raft[g.Name]) != "" && w.leader(peers) != "" && !(adds && w.down[m.To]) {
-				w.raft[g.Name], w.steps[m.StepKey()] = peers, Step{Move: m, Done: true, Lineage: w.lineage}
+				w.raft[g.Name], w.steps[m.StepKey()] = peers, Step{Move: m, Done: true, Lineage: w.lineageOf(g.Name)}
 			}
 		}
 	}
@@ -158,10 +180,14 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(6, []int{0, 1, 2}, []int{1, 2, 3})
 		w.settle()
+		actions, byHand := []string{"command", "work", "reconcile", "command", "reconcile", "switch", "wipe"}, rapid.Bool().Draw(t, "by hand")
+		if byHand {
+			actions = append(actions, "recover", "remove-peer")
+		}
 		for range 40 {
 			node := fmt.Sprint("n", rapid.IntRange(0, 5).Draw(t, "node"))
 			member := &MemberChange{Group: fmt.Sprint("g", rapid.IntRange(0, 2).Draw(t, "group")), Node: node}
-			switch rapid.SampledFrom([]string{"command", "work", "reconcile", "command", "reconcile", "switch", "wipe"}).Draw(t, "action") {
+			switch rapid.SampledFrom(actions).Draw(t, "action") {
 			case "command":
 				_ = w.apply(rapid.SampledFrom([]Command{ // a refusal is as good as any other result
 					{RemoveNodes: []string{node}}, {Cancel: true}, {Balance: true}, {AddNode: &Node{Name: node}}, {AddGroup: &NewGroup{Name: "g2"}},
@@ -174,13 +200,31 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 				w.reconcile()
 			case "switch":
 				w.down = map[string]bool{node: !w.down[node]}
+			case "recover":
+				w.recover(member.Group, node)
+			case "remove-peer":
+				rest := slices.DeleteFunc(slices.Clone(w.raft[member.Group]), func(p Peer) bool { return p.Node == node })
+				if w.leader(w.raft[member.Group]) != "" && w.leader(rest) != "" && !w.l.Group(member.Group).Move.involves(node) {
+					w.raft[member.Group] = rest
+				}
 			case "wipe":
 				w.disks = map[string]int{"n1": w.disks["n1"] + 1}
 			}
 			w.check(t)
 		}
 		clear(w.down)
+		if dead := rapid.SampledFrom([]string{"", "n0", "n2", "n4"}).Draw(t, "dead"); dead != "" {
+			if w.down[dead] = true; w.apply(Command{RemoveNodes: []string{dead}}) != nil {
+				clear(w.down)
+			}
+		}
 		w.settle()
+		if n := find(w.l.Nodes, func(n *Node) bool { return n.State == Leaving }); n != nil && byHand { // its plan is outdated
+			if w.apply(Command{RemoveNodes: []string{n.Name}}) != nil {
+				return
+			}
+			w.settle()
+		}
 		w.check(t)
 		status := Describe(w.l, w.observe())
 		for _, s := range status.Groups {

@@ -56,6 +56,8 @@ type MemberReport struct {
 	EmptyBytes  int64 `json:"emptyBytes,omitempty"`
 }
 
+func (r MemberReport) isEmpty() bool { return r.Instance != "" && r.Lineage == "" }
+
 // Peer is a member as Raft lists it. A node whose disk was wiped has two until it is repaired.
 type Peer struct {
 	Node     string `json:"node"`

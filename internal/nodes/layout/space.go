@@ -136,7 +136,7 @@ func (l draft) setRate(rate int64, o *Observed) error {
 	}
 	for _, m := range l.Moves() {
 		for _, g := range []*Group{&l.Groups[0], l.Group(m.Group)} {
-			if rate > 0 && o.leader(g).Level < LimitsLevel {
+			if rate > 0 && o.leader(g).Level < LimitsLevel && !o.isSuspended(g) {
 				return notReady("the rate cannot be limited: broker group %s has no leader, or a member that has not run release 0.8 yet", g.Name)
 			}
 		}

@@ -66,7 +66,7 @@ type MoveStatus struct {
 	BytesLeft int64  `json:"bytes_left"` // of log that the new member lacks
 	Waiting   string `json:"waiting"`
 	Kind      Kind   `json:"kind,omitempty"`
-	Blocked   bool   `json:"blocked,omitempty"` // its broker group is lost or cannot start, so it waits for the operator
+	Blocked   bool   `json:"blocked,omitempty"` // it waits for the operator, e.g. since its broker group is lost
 }
 
 const noLeader = "the broker group has no leader"
@@ -163,6 +163,7 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 			s.Move = Move{Group: g.Name, From: m.Node, Phase: Queued}
 		case m.Step == 0:
 			s.Phase, s.Waiting = Queued, l.repairObstacle(g, &m, o)
+			s.Blocked = o.Heard && !o.isUp(m.Node) || g.IsOutdated(o.member(m.Node, g.Name).Lineage)
 		default:
 			s.Waiting = l.waiting(s.Move, nil, o)
 		}
