@@ -118,6 +118,12 @@ func (r readiness) recovered(ctx context.Context, id string) bool {
 	if id == Namesrv {
 		return r.cluster.PID(id) != 0
 	}
+	if c := r.cluster.Config; len(c.Groups(id)) == 0 { // its members have moved away
+		ctx, cancel := context.WithTimeout(ctx, localTimeout)
+		defer cancel()
+		_, err := r.cluster.Credentials().Client(c.DialAdmin(id)).Process(ctx)
+		return err == nil
+	}
 	found := false
 	for _, n := range r.cluster.Status(ctx).Nodes {
 		if n.ID == id {

@@ -50,14 +50,16 @@ func (s *session) showMembers(status *layout.Status, wanted *layout.MemberCount)
 			return fmt.Errorf("the cluster has no broker group %q", name)
 		}
 	}
+	isChosen := func(group string) bool { return len(wanted.Groups) == 0 || slices.Contains(wanted.Groups, group) }
 	if wanted.Count > 0 {
+		s.concerns = func(m layout.MoveStatus) bool {
+			return isChosen(m.Group) && (m.Kind == layout.Add || m.Kind == layout.Remove)
+		}
 		if err := s.follow(status); err != nil || s.dryRun || s.noWait {
 			return err
 		}
 	}
-	status.Groups = slices.DeleteFunc(status.Groups, func(g layout.GroupStatus) bool {
-		return len(wanted.Groups) > 0 && !slices.Contains(wanted.Groups, g.Name)
-	})
+	status.Groups = slices.DeleteFunc(status.Groups, func(g layout.GroupStatus) bool { return !isChosen(g.Name) })
 	if wanted.Count == 0 {
 		printGroups(s.cmd.OutOrStdout(), status.Groups)
 		return nil

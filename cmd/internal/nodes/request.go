@@ -1,11 +1,13 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +23,8 @@ import (
 const (
 	retryPause    = 250 * time.Millisecond
 	watchInterval = time.Second
+	// startTime is how long a node that has just been started may take to report.
+	startTime = 10 * time.Second
 )
 
 // flags are those that the commands share.
@@ -51,6 +55,9 @@ func (f *flags) addMoving(cmd *cobra.Command, env command.Environment) *cobra.Co
 func (f *flags) run(cmd *cobra.Command, change layout.Command, then func(*session, *layout.Status) error) error {
 	return f.client.Connect(func(c *client.Client) error {
 		s := &session{flags: f, cmd: cmd, client: c}
+		if err := s.awaitNewNodes(change); err != nil {
+			return err
+		}
 		status, err := s.sendWithLimits(change)
 		if err == nil {
 			err = then(s, status)
@@ -69,6 +76,37 @@ type session struct {
 	client       *client.Client
 	catalogGroup string                       // once it is known
 	concerns     func(layout.MoveStatus) bool // if set, the command fails if such a move is blocked
+}
+
+// awaitNewNodes gives the empty nodes that are down the time to start, if a command could choose them. Only running
+// nodes get members, and a script goes on as soon as it has started one.
+func (s *session) awaitNewNodes(change layout.Command) error {
+	if len(change.RemoveNodes)+len(change.KeepNodes) == 0 && change.Members == nil && (change.AddGroup == nil || len(change.AddGroup.Nodes) > 0) {
+		return nil
+	}
+	for end := time.Now().Add(min(startTime, s.flags.client.Timeout)); ; {
+		status, err := s.send(&layout.Command{})
+		if err != nil {
+			return err
+		}
+		var down []string
+		for _, n := range status.Nodes {
+			leaves := slices.Contains(change.RemoveNodes, n.Name) || len(change.KeepNodes) > 0 && !slices.Contains(change.KeepNodes, n.Name)
+			if !n.Up && len(n.Groups) == 0 && !leaves {
+				down = append(down, n.Name)
+			}
+		}
+		if len(down) == 0 {
+			return nil
+		}
+		if time.Now().After(end) {
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "warning: nodes that are not running get no members: %s\n", strings.Join(down, ", "))
+			return nil
+		}
+		if !wait.Sleep(s.cmd.Context(), retryPause) {
+			return s.cmd.Context().Err()
+		}
+	}
 }
 
 // send repeats a command until it is carried out or refused, or --timeout has passed.
@@ -143,7 +181,7 @@ func (s *session) sendOnce(ctx context.Context, change *layout.Command) (*layout
 func (s *session) leaveBlocked(moves []layout.MoveStatus) error {
 	for _, m := range moves {
 		if s.concerns != nil && s.concerns(m) {
-			return fmt.Errorf("the member of %s on %s cannot move yet, and stays queued: %s", m.Group, m.From, m.Waiting)
+			return fmt.Errorf("the member of %s on %s cannot move yet, and stays queued: %s", m.Group, cmp.Or(m.From, m.To), m.Waiting)
 		}
 	}
 	fmt.Fprintf(s.cmd.ErrOrStderr(), "warning: the moves of %s stay queued: %s\n", moves[0].Group, moves[0].Waiting)
@@ -163,7 +201,7 @@ func (s *session) follow(status *layout.Status) error {
 	s.cmd.SetContext(ctx)
 	shown, blocked := progress{}, map[string]bool{}
 	for _, m := range status.Moves {
-		blocked[m.Group] = m.Blocked && !s.watch // an outage that begins later is waited out
+		blocked[m.Group] = blocked[m.Group] || m.Blocked && !s.watch // an outage that begins later is waited out
 	}
 	for shown.update(out, status.Moves); len(status.Moves) > 0; {
 		if !slices.ContainsFunc(status.Moves, func(m layout.MoveStatus) bool { return !m.Blocked || !blocked[m.Group] }) {

@@ -8,7 +8,7 @@
 //
 // nodes.go sees the cluster by its admin ports as nodes: the unit that is drained and restarted. drain.go asks the leader whether the group goes on without the
 // node, has the node let go of its clients, and waits until it can be stopped. run.go orders the nodes, and does this for each before it restarts it (restart.go)
-// and waits until the cluster is whole again.
+// and waits until the cluster is whole again. empty.go adds the nodes that have no member.
 //
 // # Invariants
 //

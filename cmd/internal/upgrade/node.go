@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -64,7 +65,7 @@ func (o *drainCommand) run(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	n, err := o.node(c, name)
+	n, err := o.node(cmd.Context(), c, name)
 	if err != nil {
 		return err
 	}
@@ -96,8 +97,11 @@ func (o *drainCommand) run(cmd *cobra.Command, name string) error {
 }
 
 // node is the one that is named, or the only one at the port of --admin.
-func (o *drainCommand) node(c *console.Nodes, name string) (*node, error) {
+func (o *drainCommand) node(ctx context.Context, c *console.Nodes, name string) (*node, error) {
 	all := nodesOf(c)
+	if name != "" && named(all, name) == nil {
+		all = allNodes(ctx, c, emptyNodes(ctx, &o.admin, c))
+	}
 	if name == "" && len(o.admin.Addresses) == 1 {
 		for _, m := range c.Members {
 			if m.Admin == o.admin.Addresses[0] {

@@ -85,7 +85,7 @@ func planTable(steps []*step) [][]string {
 	rows := [][]string{{"NODE", "GROUPS", "LEADS", "RUNS", "ACTION"}}
 	for _, s := range steps {
 		action := map[string]string{"restart": "drain and restart", "start": "start (not responding)", "leave": "none (already upgraded)"}[s.Action]
-		rows = append(rows, []string{s.Node, strings.Join(s.Groups, ","), command.OrDash(strings.Join(s.Leads, ",")), command.OrDash(s.Before), action})
+		rows = append(rows, []string{s.Node, command.OrDash(strings.Join(s.Groups, ",")), command.OrDash(strings.Join(s.Leads, ",")), command.OrDash(s.Before), action})
 	}
 	return rows
 }

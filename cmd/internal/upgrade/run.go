@@ -18,6 +18,7 @@ const undoTimeout = 10 * time.Second
 // upgrade restarts nodes one after the other.
 type upgrade struct {
 	ports       []string // admin ports of the cluster
+	empty       []*node  // the nodes without a member
 	credentials *console.Credentials
 	wanted      string // version, "" if any will do
 	restarter   restarter
@@ -56,7 +57,7 @@ func (u *upgrade) next(ctx context.Context, left []*step) (*step, error) {
 		if err != nil {
 			return s, err
 		}
-		s, n = turn(c, left) // another may lead by now
+		s, n = turn(allNodes(ctx, c, u.empty), left) // another may lead by now
 		look := func() *console.Nodes { return u.credentials.LookAt(ctx, u.ports) }
 		_, err = drain(ctx, c, n, look, func(text string) { u.say("%s", text) })
 		if err != nil && !errors.Is(err, errNoDrain) {
@@ -83,7 +84,7 @@ func (u *upgrade) next(ctx context.Context, left []*step) (*step, error) {
 func (u *upgrade) found(ctx context.Context, left []*step) (s *step, n *node, err error) {
 	err = wait.Until(ctx, func() bool {
 		c := u.credentials.LookAt(ctx, u.ports)
-		s, n = turn(c, left)
+		s, n = turn(allNodes(ctx, c, u.empty), left)
 		return ctx.Err() == nil && (n.answers() || s.Action != "start" || !c.HeardFrom(n.name))
 	})
 	if err != nil {
@@ -93,8 +94,7 @@ func (u *upgrade) found(ctx context.Context, left []*step) (s *step, n *node, er
 }
 
 // turn is the first node of the order that is left.
-func turn(c *console.Nodes, left []*step) (*step, *node) {
-	all := nodesOf(c)
+func turn(all []*node, left []*step) (*step, *node) {
 	for _, s := range left {
 		if named(all, s.Node) == nil { // nobody answers who knows it
 			all = append(all, &node{name: s.Node, host: s.planned.host, admin: s.planned.admin})
@@ -135,7 +135,7 @@ func (u *upgrade) back(ctx context.Context, n *node) (now *node, err error) {
 	last := "it does not answer"
 	err = wait.Until(ctx, func() bool {
 		c := u.credentials.LookAt(ctx, u.ports)
-		now = named(nodesOf(c), n.name)
+		now = named(allNodes(ctx, c, u.empty), n.name)
 		switch {
 		case now == nil || !now.answers():
 			last = "it does not answer"

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/console"
 )
 
 type upgradeCommand struct {
@@ -70,7 +69,18 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	steps, wanted, err := o.plan(c)
+	var all, empty []*node
+	for _, n := range allNodes(ctx, c, emptyNodes(ctx, &o.admin, c)) {
+		switch {
+		case len(n.groups) > 0:
+			all = append(all, n)
+		case n.answers():
+			all, empty = append(all, n), append(empty, n)
+		default: // its machine may not exist yet
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is left out: it has no members, and does not answer at %s\n", n.name, n.admin)
+		}
+	}
+	steps, wanted, err := o.plan(all)
 	if err != nil {
 		return err
 	}
@@ -80,7 +90,7 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 		}
 		return o.output.Print(cmd, steps, func() { command.Table(cmd.OutOrStdout(), planTable(steps)) })
 	}
-	u := &upgrade{ports: c.Ports(), credentials: c.Credentials(), wanted: wanted, restarter: restarter, timeout: o.timeout,
+	u := &upgrade{ports: c.Ports(), empty: empty, credentials: c.Credentials(), wanted: wanted, restarter: restarter, timeout: o.timeout,
 		say: func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }}
 	err = u.run(ctx, steps)
 	if printed := o.output.Print(cmd, steps, func() { command.Table(cmd.OutOrStdout(), resultTable(steps)) }); err == nil {
@@ -115,8 +125,7 @@ func (o *upgradeCommand) restarter(ctx context.Context) (restarter, error) {
 }
 
 // plan is what is to be done, and the version that is wanted.
-func (o *upgradeCommand) plan(c *console.Nodes) (steps []*step, wanted string, err error) {
-	all := nodesOf(c)
+func (o *upgradeCommand) plan(all []*node) (steps []*step, wanted string, err error) {
 	for _, n := range all {
 		if n.admin == "" {
 			return nil, "", fmt.Errorf("the admin port of %s is not reachable from this machine: set admin listen and token_file in the cluster file, and pass the file with -c", n.name)
