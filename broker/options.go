@@ -94,6 +94,10 @@ type Options struct {
 	// AddressMoved is set if the members advertise floating IP addresses, so that this one may answer in the place of
 	// another. It reports whether an address that a client has dialled is now on another machine. Optional.
 	AddressMoved func(netip.Addr) bool
+
+	// BrokerHosts are the machines of the cluster's brokers. Their clients may administer the cluster through their own
+	// broker anyway, so this one serves their admin requests too.
+	BrokerHosts []netip.Addr
 }
 
 // CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.
@@ -241,7 +245,7 @@ type TransactionTiming struct {
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
-// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax and,
+// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax, BrokerHosts and,
 // for the same Catalog.Group, all of Catalog but its Secret. It also learns the other members' Advertised and ClientViews.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
@@ -261,7 +265,7 @@ func (b *Broker) Reload(o Options) error {
 	if err := next.Validate(); err != nil {
 		return err
 	}
-	admin, err := dispatch.ParseAdminNetworks(next.AdminAllow)
+	admin, err := dispatch.ParseAdminNetworks(next.AdminAllow, o.BrokerHosts...)
 	if err != nil {
 		return err
 	}

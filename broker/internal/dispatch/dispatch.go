@@ -257,9 +257,12 @@ func sameMachine(client, local netip.AddrPort) bool {
 // adminNetworks lists the networks whose clients may send admin requests. Clients on this machine and on loopback always may (design D26).
 type adminNetworks []netip.Prefix
 
-// ParseAdminNetworks parses networks in CIDR notation, for New and Dispatcher.SetAdminNetworks.
-func ParseAdminNetworks(networks []string) (adminNetworks, error) {
+// ParseAdminNetworks parses networks in CIDR notation and adds hosts, for New and Dispatcher.SetAdminNetworks.
+func ParseAdminNetworks(networks []string, hosts ...netip.Addr) (adminNetworks, error) {
 	var a adminNetworks
+	for _, host := range hosts {
+		a = append(a, netip.PrefixFrom(host, host.BitLen()))
+	}
 	for _, n := range networks {
 		p, err := netip.ParsePrefix(n)
 		if err != nil {

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -50,6 +51,7 @@ type site struct {
 	nameServers []*node
 	created     int    // nodes
 	user        string // who runs the commands
+	terminal    string // the host on which they run, instead of one that has no node
 }
 
 // node is a machine. All its files are in RealDir, so a crash is kill -9: it loses no write.
@@ -220,7 +222,7 @@ func (j *job) wait() error {
 // start starts a command with the files of a node. It has a host of its own, so that it can be killed alone.
 func (s *site) start(on *node, format string, args ...any) *job {
 	ctx, cancel := context.WithCancel(s.Ctx)
-	host, text := s.Net.Host(s.network+"250"), fmt.Sprintf(format, args...)
+	host, text := s.Net.Host(cmp.Or(s.terminal, s.network+"250")), fmt.Sprintf(format, args...)
 	j := &job{done: make(chan struct{}), kill: func() { host.Kill(); cancel() }}
 	line, env := on.withFile(text), command.Environment{Stdout: j, Stderr: io.Discard}
 	if s.user != "" {

@@ -3,6 +3,8 @@ package process
 import (
 	"maps"
 	"net"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -76,6 +78,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		OffsetInterval:    g.Group.OffsetCommitInterval,
 		PullsParkedMax:    g.Limits.ParkedPulls,
 		AdminAllow:        c.Admin.Allow,
+		BrokerHosts:       brokerHosts(c),
 		BoundaryBytes:     int64(g.Store.BoundarySize),
 		Retention:         g.Store.KeepFor(),
 		DeleteAt:          deleteAt,
@@ -85,6 +88,19 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		DiskFreeMin:       int64(g.Store.DiskFreeMin),
 		KeepUnread:        g.Store.WhenFull == "refuse",
 	}, nil
+}
+
+// brokerHosts returns the IP addresses among the Raft hosts of all members. A client address may be that of a load
+// balancer, and the address of a name may have passed to another machine, so neither counts.
+func brokerHosts(c *config.Config) (hosts []netip.Addr) {
+	for i := range c.Brokers {
+		for _, p := range c.Brokers[i].Peers {
+			if at, err := netip.ParseAddrPort(p.Raft); err == nil && !slices.Contains(hosts, at.Addr()) {
+				hosts = append(hosts, at.Addr())
+			}
+		}
+	}
+	return hosts
 }
 
 // catalogOptions name the first broker group of the cluster file, which holds the catalog. A machine without a member of that group may lack its secret.
