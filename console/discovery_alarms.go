@@ -126,7 +126,7 @@ func Alarm(f health.Finding) *Sentence {
 		return say("few_voters", "broker group {group} is without fault tolerance: {voters} of {meant} members vote; bring them back with raftmq raft rejoin, or add-peer",
 			"group", group, "voters", f.Params["voters"], "meant", f.Params["expected"])
 	case health.LostDirectory.ID:
-		return say("lost_directory", "{node} of {group} runs with an empty directory and is not the member {member} any more; bring it back with: raftmq raft rejoin {node}", "node", node, "group", group, "member", why)
+		return say("lost_directory", "{node} of {group} runs with an empty directory and is not the member {member} any more; unless raftmq cluster moves shows its repair, bring it back with: raftmq raft rejoin {node}", "node", node, "group", group, "member", why)
 	case health.MemberStuck.ID:
 		return say("stuck", "{node} of {group} answers the leader and has taken no entry for {time}: see its log and its disk", "node", node, "group", group, "time", why)
 	case health.MemberRefused.ID:

@@ -144,7 +144,8 @@ func (j *joining) probeList(ctx context.Context, peers []Peer) (seen map[string]
 		case !a.Empty && j.dir.identity().Recovering:
 			return nil, fmt.Sprintf("member %s has data, and this member begins a group that was restored from a backup; stop that node and move its directory away", p.Name)
 		case !a.Empty:
-			return nil, fmt.Sprintf("member %s is in a group already; this member is %s and waits to be added: raftmq raft rejoin, or raft add-peer", p.Name, j.dir.self())
+			return nil, fmt.Sprintf("member %s is in a group already; this member is %s and waits to be added: "+
+				"by the cluster's automatic repair, or else by raftmq raft rejoin or raft add-peer", p.Name, j.dir.self())
 		case a.ListHash != own:
 			why = fmt.Sprintf("member %s has a different list of peers", p.Name)
 		default:

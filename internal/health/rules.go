@@ -61,7 +61,7 @@ func rule(id string, severity Severity, alert, summary, action string) *Rule {
 }
 
 const (
-	startNode  = "Start {node}, or check its machine and network. If it is lost for good, replace it with raftmq raft rejoin {node}."
+	startNode  = "Start {node}, or check its machine and network. If it is lost for good, replace it with raftmq node add and raftmq node remove {node}."
 	freeDisk   = "Free disk space, or lower store.retention and reload."
 	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail."
 )
@@ -114,9 +114,11 @@ var (
 	NodeDownTolerated = rule("node_down_tolerated", Warning, "RaftmqNodeDown",
 		"{node} is down. {group} can tolerate {spare}.", startNode)
 	FewVoters = rule("few_voters", Warning, "",
-		"{group} has no fault tolerance: only {voters} of {expected} members vote.", "Bring the others back with raftmq raft rejoin or raftmq raft add-peer.")
+		"{group} has no fault tolerance: only {voters} of {expected} members vote.",
+		"Start the others; the cluster repairs the empty ones. Bring the rest back with raftmq raft rejoin or raftmq raft add-peer.")
 	LostDirectory = rule("lost_directory", Warning, "",
-		"{node} runs with an empty data directory and is no longer a member of {group}.", "Rebuild it with raftmq raft rejoin {node}.")
+		"{node} runs with an empty data directory and is no longer a member of {group}.",
+		"The cluster repairs it by itself. If raftmq cluster moves shows no repair, rebuild it with raftmq raft rejoin {node}.")
 	MemberStuck = rule("member_stuck", Warning, "RaftmqMemberStuck",
 		"{node} answers heartbeats but does not accept log entries of {group}.", "Check its disk, then its process log.")
 	MemberRefused = rule("member_refused", Warning, "RaftmqMemberRefused",
@@ -135,7 +137,7 @@ var (
 		"The admin port {address} refuses your credentials, so the status of that node is unknown.", "Use the same admin token and the same users on all nodes.")
 	CatalogBehind = rule("catalog_behind", Warning, "RaftmqCatalogBehind",
 		"{group} has been unable to sync with the cluster catalog for {seconds}. It refuses admin changes, and users that were revoked since still work there.",
-		"Check that the first broker group of the cluster file has a leader that {group} can reach. If that group was restored or recovered, run raftmq cluster adopt.")
+		"Check that the first broker group of the cluster file has a leader that {group} can reach. Run raftmq cluster adopt only if the log of {group} asks for it.")
 	CatalogJoining = rule("catalog_joining", Warning, "RaftmqCatalogBehind",
 		"{group} is new and waits for the cluster catalog before it serves clients.",
 		"Check that the first broker group of the cluster file is running and upgraded, and that the nodes of {group} have its Raft secret.")

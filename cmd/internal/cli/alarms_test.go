@@ -34,7 +34,7 @@ func TestClusterStatusNamesWhatIsWrong(t *testing.T) {
 		"refused":   {func(f *console.Nodes) { f.Raft["g"].Members[2].Refused = "an older copy" }, "n2 of g is refused by the others: an older copy; bring it back with: raftmq raft rejoin n2"},
 		"disk full": {func(f *console.Nodes) { f.Members[0].Disk = "no space" }, "n0 of g refuses sends: no space"},
 		"not led":   {func(f *console.Nodes) { f.Members[0].Role = "follower" }, "g has no serving leader"},
-		"wiped":     {func(f *console.Nodes) { f.Members[2].ID = "n2@2" }, "n2 of g runs with an empty directory and is not the member n2@1 any more; bring it back with: raftmq raft rejoin n2"},
+		"wiped":     {func(f *console.Nodes) { f.Members[2].ID = "n2@2" }, "n2 of g runs with an empty directory and is not the member n2@1 any more; unless raftmq cluster moves shows its repair, bring it back with: raftmq raft rejoin n2"},
 		"hidden":    {func(f *console.Nodes) { f.Members[0].NameServers["ns"] = "refused" }, "n0 leads g and is registered at no NameServer"},
 		"hidden and wiped": {func(f *console.Nodes) {
 			f.Members, f.Raft["g"].Members[0].Leader = f.Members[1:], true // its admin port is on another loopback interface

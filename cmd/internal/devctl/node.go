@@ -85,7 +85,7 @@ func Start(ctx context.Context, cmd *cobra.Command, d *dev.Cluster, id string) e
 
 // AdviseRejoin prints the command that restores a node which is no longer a member of its broker group.
 func AdviseRejoin(cmd *cobra.Command, d *dev.Cluster, id string) {
-	fmt.Fprintf(cmd.OutOrStdout(), "%s is not a member of its broker group; bring it back with: raftmq raft rejoin %s --dir %s\n", id, id, d.Dir)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s is not a member of its broker group; the cluster repairs an empty member by itself, or bring it back with: raftmq raft rejoin %s --dir %s\n", id, id, d.Dir)
 }
 
 // ReportFailure prints why a member has stopped while its node runs. It prints nothing for other members.

@@ -76,7 +76,7 @@ func newAddPeer(env command.Environment) *cobra.Command {
 		Long: `Add the member that listens at RAFT-ADDRESS. Start it first, with an empty data directory and a cluster file
 that lists it. The command returns when the member has received the state, caught up and become a voter.
 
-To restore an existing member whose data is damaged or lost, use raftmq raft rejoin.`,
+To restore an existing member whose data is damaged, use raftmq raft rejoin. The cluster repairs an empty one.`,
 		Example: "  raftmq raft add-peer n3 10.0.0.13:40911\n  raftmq raft add-peer n4 10.0.0.14:40911 --non-voter",
 		Args:    command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -205,7 +205,7 @@ func recoverAll(cmd *cobra.Command, chosen []*survivor) error {
 		}
 		next = "it was started"
 	}
-	fmt.Fprintf(first.out, "%s; bring the others back with: raftmq raft rejoin NODE %s\n", next, first.named)
+	fmt.Fprintf(first.out, "%s; the cluster repairs members that start empty; bring the others back with: raftmq raft rejoin NODE %s\n", next, first.named)
 	return command.PrintJSON(cmd, result)
 }
 

@@ -33,7 +33,7 @@ const translations: Record<string, string> = {
   in_future: "该时间尚未到来；要移到末尾请填写 last",
   leader_silent: "Leader 无响应，没有做任何修改；请在新的 Leader 选出后重试：{why}",
   leader_unlisted: "Leader 位于 {to}，本节点的配置中没有该地址，因此未向它出示令牌；请在 http://{to} 上操作",
-  lost_directory: "{group} 的 {node} 以空目录运行，不再是成员 {member}；请执行：raftmq raft rejoin {node}",
+  lost_directory: "{group} 的 {node} 以空目录运行，不再是成员 {member}；如果 raftmq cluster moves 没有显示它正在修复，请执行：raftmq raft rejoin {node}",
   many_pages: "该节点已打开 {n} 个页面；请使用其他节点",
   member_silent: "{group} 的 {node} 对其 Leader 无响应",
   needs_password: "用户 {user} 在那里是新用户，需要密码",
