@@ -1,6 +1,7 @@
 package lite
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,6 +114,11 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 // propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every earlier delivery of these messages. Expired
 // leases behind them get the new fence too. Their previous holder could otherwise renew one, and the lite topic would have two holders.
 func (b *batch) propose() {
+	if err := b.takeShares(); len(b.parts) == 0 {
+		b.poll.leave()
+		b.poll.rpc.Fail(err)
+		return
+	}
 	b.Leases.NoteConsumer(b.poll.rpc, b.poll.binding.group, b.poll.binding.parent.ID)
 	b.fence = b.Now().UnixMilli()
 	for i := range b.parts {
@@ -132,6 +138,16 @@ func (b *batch) propose() {
 		b.poll.leave()
 		b.Gate.RetryOrFail(b.poll.rpc, err)
 	}
+}
+
+// takeShares drops the parts whose first offset would take from the shares of other tenants, and says why.
+func (b *batch) takeShares() (refusal error) {
+	b.parts = slices.DeleteFunc(b.parts, func(one part) bool {
+		err := b.poll.rpc.TakeOffsetShare(b.State, one.take.Queue, one.take.Group)
+		refusal = cmp.Or(refusal, err)
+		return err != nil
+	})
+	return refusal
 }
 
 // Done implements raftlog.Completion.

@@ -63,7 +63,7 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 	}
 	return h.light.inBackground(r, func(ctx context.Context, payer rpc.Payer) error {
 		committed := func(p light.Progress) (offset.Queue, error) { return p.Consumer.Offset(), nil }
-		if err := h.light.set(ctx, payer, q.To, h.light.Backlog.LightProgress(q.From, q.Topic), committed); err != nil {
+		if err := h.light.set(ctx, r, payer, q.To, h.light.Backlog.LightProgress(q.From, q.Topic), committed); err != nil {
 			return err
 		}
 		h.cloneQueues(r, &q, payer)

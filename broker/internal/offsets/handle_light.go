@@ -76,7 +76,7 @@ func (h *lightOffsets) reset(r *rpc.Request) error {
 		if err := h.checkReset(r, header.Group, selected); err != nil {
 			return err
 		}
-		err := h.set(ctx, payer, header.Group, selected, func(p light.Progress) (offset.Queue, error) {
+		err := h.set(ctx, r, payer, header.Group, selected, func(p light.Progress) (offset.Queue, error) {
 			switch {
 			case header.QueueID == 0 && header.Offset >= 0:
 				return offset.Queue(header.Offset), nil
@@ -127,7 +127,7 @@ func (h *lightOffsets) inBackground(r *rpc.Request, serve func(context.Context, 
 }
 
 // set sets a consumer group's offset in each of the selected light queues, and ends its leases there.
-func (h *lightOffsets) set(ctx context.Context, payer rpc.Payer, group string, selected iter.Seq[light.Progress],
+func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer, group string, selected iter.Seq[light.Progress],
 	target func(light.Progress) (offset.Queue, error)) error {
 	var commits []light.Commit
 	flush := func() error {
@@ -143,6 +143,7 @@ func (h *lightOffsets) set(ctx context.Context, payer rpc.Payer, group string, s
 	for p := range selected {
 		at, err := target(p)
 		if _, c, started := h.State.Light().Consumer(p.Queue.Name, group); at != c.Next || len(c.Leases) > 0 || p.Started && !started {
+			err = cmp.Or(err, r.TakeOffsetShare(h.State, p.Queue.Name, group))
 			commits = append(commits, light.Commit{Queue: p.Queue.Name, Group: group, Mode: light.Reset, Offset: at, Parent: p.Queue.Parent})
 		}
 		if err == nil && len(commits) == resetsPerEntry {
