@@ -31,6 +31,9 @@ const (
 	propertyResent     = "DEAD_LETTER_RESENT"
 )
 
+// propertyLightOffset is what brokers add to a message that is read from a light queue.
+const propertyLightOffset = "INNER_MULTI_QUEUE_OFFSET"
+
 const (
 	// resendFor is how long a message is tried: a new leader comes within seconds.
 	resendFor = 20 * time.Second
@@ -62,6 +65,7 @@ type Resender struct {
 var (
 	errNoOrigin   = errors.New("its original topic is unknown")
 	errCompressed = errors.New("its body uses an unknown compression type")
+	errLightPop   = errors.New("it was popped from a light queue, whose pops do not read the retry topic; use raftmq group reset --topic with that light queue")
 )
 
 // Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter that cannot be sent holds up no other; the error
@@ -123,7 +127,7 @@ func (u *unfit) add(err error) {
 
 // isUnfit reports whether err concerns one letter, or the topic that it came from: that may be deleted.
 func (s *Resender) isUnfit(err error) bool {
-	for _, target := range []error{errNoOrigin, errUnverified, errCompressed, client.ErrMessage} {
+	for _, target := range []error{errNoOrigin, errUnverified, errCompressed, errLightPop, client.ErrMessage} {
 		if errors.Is(err, target) {
 			return true
 		}
@@ -229,6 +233,7 @@ var ours = []string{
 func (s *Resender) message(f *Found) (*client.Message, error) {
 	p := message.ParseProperties(f.Message.Properties)
 	m := &client.Message{Topic: message.RetryTopic(s.Reader.Group), Body: f.Message.Body, Flag: f.Message.Flag, Properties: p, UniqueID: f.ID}
+	poppedFrom := p[message.PropertyDLQOriginTopic]
 	for _, name := range ours {
 		delete(p, name)
 	}
@@ -240,6 +245,8 @@ func (s *Resender) message(f *Found) (*client.Message, error) {
 	case s.ToTopic:
 		m.Topic = f.Topic
 		delete(p, message.PropertyRetryTopic)
+	case p[propertyLightOffset] != "" && poppedFrom != "":
+		return nil, errLightPop
 	case f.Topic != "":
 		p[message.PropertyRetryTopic] = f.Topic // consumers see it there
 	}
