@@ -52,6 +52,7 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   const [everywhere, setEverywhere] = useState(!old && all.length > 1);
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((x) => x.name === name); // the request would overwrite that topic
+  const wholeCluster = everywhere || (compacted && all.length === 1); // only then does a compacted topic get a fixed layout
   const submit = async () => {
     if (props.old && shown.length > 1) {
       const own = new Map(props.old.map((p) => [p.group, p.value])); // each broker group keeps its own value of an untouched field
@@ -64,16 +65,17 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
     }
     if (!old) await checkName(name, everywhere ? all : [group]);
     const body = { queues, perm, retention, lite_expiration, ...(old ? {} : { type }), ...(compacted ? { compacted } : {}) };
-    await (everywhere ? changeEverywhere("PUT", "topics", name, body) : request("PUT", path("groups", group, "topics", name), body));
+    const route = wholeCluster ? path("topics", name) : path("groups", group, "topics", name);
+    await (everywhere ? changeEverywhere("PUT", "topics", name, body) : request("PUT", route, body));
     if (!old) go(link("topics", name));
   };
   const groups = everywhere ? all : (props.old?.map((p) => p.group) ?? [group]);
-  const words = ["topic", "create", ...(groups.length > 1 ? [] : ["--broker", groups[0]])];
+  const words = ["topic", "create", ...(groups.length > 1 || wholeCluster ? [] : ["--broker", groups[0]])];
   if (queues !== old?.write_queues) words.push("--queues", String(queues));
   const flag = permissionFlags[perm];
   if (flag) words.push("--perm", flag);
   if (!old) words.push("--type", type);
-  if (compacted) words.push("--compacted", "--ordered=false");
+  if (compacted) words.push("--compacted");
   if (lite_expiration) words.push("--lite-expiration", lite_expiration);
   if (retention) words.push("--retention", retention);
   return (
