@@ -122,6 +122,7 @@ var arrows = map[string][]string{
 	"test/robustness":            {"*"},
 
 	"internal/machine":             {"internal/objectstore"},
+	"cmd/internal/contract":        {},
 	"cmd/internal/histories":       {},
 	"internal/simcluster":          {"*"},
 	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},

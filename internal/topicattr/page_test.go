@@ -45,3 +45,32 @@ func TestPageListsWhatEachKindPermits(t *testing.T) {
 	}
 	checkPageTable(t, rows)
 }
+
+func TestPageListsTheGuarantees(t *testing.T) {
+	rows := [][]string{{"Guarantee", "Meaning"}}
+	for _, g := range Guarantees {
+		rows = append(rows, []string{g.Name, g.Promise})
+	}
+	checkPageTable(t, rows)
+
+	rows = [][]string{{"Kind"}}
+	for _, c := range Consumers {
+		rows[0] = append(rows[0], string(c))
+	}
+	for _, r := range slices.Backward(Table) {
+		row := []string{r.Name}
+		for _, c := range Consumers {
+			cell := "all"
+			if r.Kind.Refusal(c) != "" {
+				cell = "refused"
+			} else if remedy := ResendRemedies[c]; remedy != "" {
+				cell = "all, but a resend is refused: use `" + remedy + "`"
+			}
+			row = append(row, cell)
+		}
+		if r.Kind != Managed {
+			rows = append(rows, row)
+		}
+	}
+	checkPageTable(t, rows)
+}

@@ -82,12 +82,13 @@ func checks(campaign bool) []phase {
 		{name: "clients", script: "scripts/clients.sh"},
 		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
+		{name: "contract", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/contract"}},
 		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
 		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
-		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: "$(go list ./cmd/... | grep -v -e /histories" + pick(" -e /agent", "") + ")"}},
+		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: "$(go list ./cmd/... | grep -v -e /histories -e /contract" + pick(" -e /agent", "") + ")"}},
 		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",

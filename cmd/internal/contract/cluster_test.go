@@ -1,0 +1,62 @@
+package contract
+
+import (
+	"context"
+	"io"
+	"os"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/cmd/internal/cli"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
+	_ "github.com/raftmq/raftmq/internal/bubble"
+	"github.com/raftmq/raftmq/internal/machine"
+	"github.com/raftmq/raftmq/internal/simcluster"
+)
+
+const password = "5f0c1e7a9b3d4c68" // of all users
+
+func TestMain(m *testing.M) {
+	_, stop := command.WithSignals(context.Background()) // package signal must start its goroutine outside virtual time
+	stop()
+	debug.SetGCPercent(400)
+	os.Exit(m.Run())
+}
+
+// cluster has the broker groups g0 to g2, and the super user root.
+type cluster struct{ *simcluster.Cluster }
+
+func simulate(t *testing.T, layout simcluster.Layout, test func(c cluster)) {
+	if testing.Short() {
+		t.Skip("starts many clusters")
+	}
+	simcluster.Run(t, simcluster.Options{Layout: layout, NameServers: 1}, func(sim *simcluster.Cluster) {
+		c := cluster{sim}
+		c.Configure = func(o *broker.Options) { o.AutoCreateTopic = false }
+		c.Start()
+		c.EnableAuthentication("root", password)
+		c.Must(admin.ChangeAll(c.Ctx, c.Client, "", admin.SwitchAccessControl(true)))
+		test(c)
+	})
+}
+
+// run runs a raftmq command as root, and returns its output.
+func (c cluster) run(line string) (string, error) {
+	var out strings.Builder
+	host := c.Net.Host(simcluster.ClientHost)
+	err := cli.Run(machine.With(c.Ctx, machine.Simulated{Dial: host.Dial, Listen: host.Listen}), command.Environment{
+		Args: strings.Fields("raftmq " + line), Stdin: strings.NewReader(password + "\n"), Stdout: &out, Stderr: io.Discard, Dial: host.Dial,
+		Environ: []string{"NAMESRV_ADDR=" + c.NameServers[0], "ROCKETMQ_ACCESS_KEY=root", "ROCKETMQ_SECRET_KEY=" + password},
+	})
+	return out.String(), err
+}
+
+func (c cluster) must(line string) string {
+	c.T.Helper()
+	out, err := c.run(line)
+	c.Must(err)
+	return out
+}
