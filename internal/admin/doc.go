@@ -17,9 +17,16 @@
 //
 // # Flow
 //
-// lag.go reports a consumer group's lag per queue. target.go parses the target of an offset reset, and reset.go plans the reset. leaders.go runs an operation
-// on the leader of every broker group. Package deadletter reads and resends dead letters. quota.go has the quota requests, which the broker
-// shares with the command. adopt.go brings a cluster into the catalog. Package placement places and resizes topics, and retires broker groups.
+//	leaders.go  runs an Operation on the leaders of broker groups, and classifies the outcomes
+//	cluster.go  finds the leaders at the NameServers
+//	changes.go  deletes topics; puts and deletes consumer groups
+//	access.go   changes users and rules
+//	reset.go    plans and sends an offset reset, whose target is parsed in target.go
+//	lag.go      a consumer group's lag per queue
+//	quota.go    the quota requests, which the broker shares
+//	adopt.go    brings a cluster into the catalog
+//
+// Package placement puts and resizes topics, and retires broker groups. Package deadletter resends dead letters.
 //
 // # Invariants
 //

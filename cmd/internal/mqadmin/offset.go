@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -26,10 +27,8 @@ func resetQueue(ctx context.Context, c *call, t time.Time) error {
 	if !c.has('b') || !c.has('q') {
 		return errResetQueue
 	}
-	h := &protocol.ResetOffsetHeader{Topic: c.text('t', ""), Group: c.text('g', ""), QueueID: int32(c.number('q', 0)), Offset: c.number('o', -1), Timestamp: -1, Force: c.bool('f', true)}
-	if !t.IsZero() {
-		h.Timestamp = t.UnixMilli()
-	}
+	h := admin.ResetHeader(c.text('g', ""), c.text('t', ""), int32(c.number('q', 0)), admin.Target{Time: t})
+	h.Offset, h.Force = c.number('o', -1), c.bool('f', true)
 	var moved protocol.ResetOffsetBody
 	if err := c.ask(ctx, c.text('b', ""), protocol.CodeInvokeBrokerToResetOffset, h, nil, &moved); err != nil {
 		return err

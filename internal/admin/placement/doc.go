@@ -10,6 +10,8 @@
 //
 //	requests.go  the requests, which the broker shares
 //	survey.go    asks the leaders for their status, and chooses broker groups
+//	put.go       creates or updates a topic for all tools, and decides in which broker groups
+//	relay.go     the same for the console, which reaches leaders through its own members
 //	create.go    creates a topic in some broker groups, or expands it
 //	resize.go    the phases of a resize, and its cancellation
 //	retire.go    the phases of a retirement, and its cancellation

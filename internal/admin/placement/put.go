@@ -56,13 +56,15 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 		case err != nil && (isFinal(err) || len(holders) == 0 && !needsLayout):
 		case err != nil:
 			return nil, err
-		case len(holders) == 0 && len(s.holders()) > 0:
-			return nil, cmp.Or(s.requireEach(s.holders()), missing, errAgain)
+		case len(holders) == 0 && s.requireEach(s.holders()) != nil: // the topic is not new, but its broker groups are down
+			return nil, s.requireEach(s.holders())
 		case needsLayout && s.requireCatalog(s.groups(isActive)) == nil:
 			change.WriteQueues = cmp.Or(change.WriteQueues, change.ReadQueues)
 			return c.Create(ctx, change, Selection{}, true)
-		case len(holders) > 0 && !s.spreads(change, repeated):
-			all = holders
+		case len(holders)+len(s.groups(hasTopic)) > 0 && !s.spreads(change, repeated):
+			if all = holders; len(all) == 0 { // it was placed just now, or its leader has just returned
+				return nil, fmt.Errorf("topic %s: %w; try again", change.Name, errAgain)
+			}
 		}
 	}
 	changed, err := c.Client.Admin().ChangeTopic(ctx, all, change)
