@@ -1,7 +1,6 @@
 package histories
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -60,9 +59,7 @@ func (h *history) loseGroup(group string) {
 	h.otherGroup()
 	h.crash(h.nodes...)
 	h.note("%s loses its data", group)
-	for _, n := range h.nodes {
-		h.Must(os.RemoveAll(n.memberDir(n.Storage, group)))
-	}
+	h.deleteData(group)
 	h.lose(time.Time{}, group)
 	h.boot()
 	h.Pass(20 * time.Second)
@@ -145,9 +142,7 @@ func (h *history) restoreFiles() {
 	h.crash(h.nodes...)
 	for _, group := range h.groups {
 		line += " " + files[group]
-		for _, n := range h.nodes {
-			h.Must(os.RemoveAll(n.memberDir(n.Storage, group)))
-		}
+		h.deleteData(group)
 	}
 	if h.plan.has(tier) {
 		line += " --take-over"

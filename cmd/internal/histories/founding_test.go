@@ -112,6 +112,9 @@ func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
 		if status.Nodes[2].Up || n.storedLineage("g0") != "" {
 			h.T.Errorf("the cluster has admitted %+v", status.Nodes[2])
 		}
+		if note := status.Nodes[2].Problem; !strings.Contains(note, "belongs to cluster other") {
+			h.T.Errorf("node list explains the refused node with %q", note)
+		}
 	})
 }
 
@@ -120,9 +123,7 @@ func TestWhatNodesWithoutDataMayBootstrap(t *testing.T) {
 		restart := func(bootstrap bool) {
 			h.crash(h.nodes...)
 			h.config.Bootstrap = bootstrap
-			for _, n := range h.nodes {
-				h.Must(os.RemoveAll(n.memberDir(n.Storage, "g0")))
-			}
+			h.deleteData("g0")
 			h.boot()
 		}
 		h.Pass(5 * time.Second)
@@ -142,10 +143,141 @@ func TestWhatNodesWithoutDataMayBootstrap(t *testing.T) {
 		h.awaitRefusal("no running node has its users")
 		withLayout := h.checkAdminPort(first, loopback)
 		h.config.Bootstrap = false
+		h.crash(h.nameServers...)
 		h.startEmpty(h.nodes...)
 		h.awaitRefusal("no cluster was found")
 		if problems := withLayout + h.checkAdminPort(first, loopback); problems != "" {
 			h.T.Error(problems)
+		}
+	})
+}
+
+func TestWipedNodesDoNotReplaceAClusterThatRequiresALogin(t *testing.T) {
+	onIdleCluster(t, plan{}, func(h *history) {
+		h.requireLogin()
+		h.Pass(5 * time.Second)
+		h.startEmpty(h.nodes...)
+		h.awaitRefusal("remembers a cluster that requires a login")
+		for _, group := range h.groups {
+			if h.nodes[0].storedLineage(group) != "" {
+				h.T.Errorf("%s was bootstrapped", group)
+			}
+		}
+		h.user = ""
+		h.crash(h.nameServers...)
+		h.boot()
+		h.awaitHealth()
+	})
+}
+
+// A cluster whose feature level is held has neither an id nor a layout.
+func TestAnEmptiedCatalogGroupStaysClosedWhileTheLevelIsHeld(t *testing.T) {
+	onIdleCluster(t, plan{}, func(h *history) {
+		h.config.FeatureLevelMax = 12
+		h.startEmpty(h.nodes...)
+		h.must("cluster status")
+		h.checkProbes()
+		h.requireLogin()
+		h.Pass(10 * time.Second)
+		h.crash(slices.Concat(h.nodes, h.nameServers)...)
+		h.deleteData("g0")
+		h.boot()
+		h.every(time.Second, func() string { return h.forRoutes(h.Client, h.checkClientPort) })
+		h.awaitRefusal("remove feature_level_max")
+		h.crash(h.nodes...)
+		h.config.FeatureLevelMax = 0
+		h.boot()
+		h.awaitHealth()
+		h.Refused(h.anonymously("topic create other"), "")
+	})
+}
+
+func (s *site) anonymously(line string) error {
+	defer func(user string) { s.user = user }(s.user)
+	s.user = ""
+	return s.try("%s", line)
+}
+
+// deleteData deletes the directories of a broker group on all nodes, which must be stopped.
+func (s *site) deleteData(group string) {
+	for _, n := range s.nodes {
+		s.Must(os.RemoveAll(n.memberDir(n.Storage, group)))
+	}
+}
+
+func TestARestoreOnNewMachinesTakesOverFromARunningOriginal(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		h.Pass(5 * time.Second)
+		s := h.spareSite()
+		s.config.Namesrv.Addrs, s.nameServers = h.config.Namesrv.Addrs, nil
+		s.mustOn(s.nodes[0], "backup restore %s --take-over", h.backUp()["g0"])
+		s.nodes[0].Boot()
+		h.Pass(15 * time.Second) // it searches for a layout meanwhile
+		s.boot()
+		h.Pass(20 * time.Second)
+		s.must("cluster status")
+		if problem := h.forRoutes(h.Client, func(_, address string) string {
+			return simcluster.Unless(strings.HasPrefix(address, spare), "clients are routed to %s", address)
+		}); problem != "" {
+			h.T.Error(problem)
+		}
+	})
+}
+
+// The nodes keep the id and the layout of the cluster that they have founded after the loss.
+func TestARestoreReplacesAClusterThatWasFoundedMeanwhile(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		h.checkProbes()
+		h.requireLogin()
+		h.Pass(5 * time.Second)
+		file, id := h.backUp()["g0"], h.nodes[0].storedIdentity().Cluster
+		h.crash(h.nameServers...)
+		h.startEmpty(h.nodes...)
+		h.boot()
+		h.Pass(15 * time.Second)
+		h.crash(h.nodes...)
+		h.deleteData("g0")
+		h.mustOn(h.nodes[0], "backup restore %s", file)
+		h.boot()
+		h.every(50*time.Millisecond, func() string {
+			return h.forNodes(func(n *node) string { return h.checkAdminPort(n, simcluster.ClientHost) })
+		})
+		h.Pass(15 * time.Second)
+		h.awaitHealth()
+		for _, n := range h.nodeList().Nodes {
+			if got := h.machineAt(n.Host).storedIdentity().Cluster; got != id || !n.Up {
+				h.T.Errorf("%+v is in cluster %s, want %s", n, got, id)
+			}
+		}
+	})
+}
+
+// Without a layout, only its own state tells a member that is catching up alone that it has something to protect.
+func TestAMemberThatIsCutOffWhileItCatchesUpShowsNoData(t *testing.T) {
+	onIdleCluster(t, plan{oneGroup}, func(h *history) {
+		h.config.FeatureLevelMax = 12
+		h.startEmpty(h.nodes...)
+		h.must("cluster status")
+		h.checkProbes()
+		h.requireLogin()
+		for range 10 {
+			h.must("topic produce %s -m %s", probeTopic, strings.Repeat("x", 3000))
+		}
+		wiped, others := h.nodes[2], h.nodes[:2]
+		for _, n := range others {
+			h.Net.SetRate(n.Host, wiped.Host, 5_000)
+		}
+		wiped.Wipe()
+		rejoin := h.start(wiped, "raft rejoin --node %s", wiped.Name)
+		h.Pass(6 * time.Second)
+		wiped.Boot()
+		h.UntilEvery(100*time.Millisecond, func() string { return simcluster.Unless(wiped.storedLineage("g0") != "", "it has not been added") })
+		h.Pass(2 * time.Second)
+		rejoin.kill()
+		h.crash(others...)
+		h.Pass(time.Second)
+		if problem := h.checkAdminPort(wiped, simcluster.ClientHost); problem != "" {
+			h.T.Error(problem)
 		}
 	})
 }
