@@ -90,7 +90,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	if n.protected && !enforced && byAddress != nil {
 		return byAddress
 	}
-	if recovering && !n.diagnostic { // its users are not known yet
+	if (recovering || len(all) == 0 && a.local.haveClientData()) && !n.diagnostic { // its users are not known yet
 		return errRecovering
 	}
 	c.privileged = enforced || byAddress == nil
@@ -100,14 +100,32 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 // authorities returns the users of the local members or, if none of those knows them, of another node. locked reports
 // whether authentication is on, which the node may know without knowing any user.
 func (a *authorizer) authorities() (all []*broker.Authority, locked bool) {
-	if all, _ = a.local.authorities(""); len(all) > 0 || a.clusterUsers == nil {
+	if all, _ = a.local.authorities(""); len(all) > 0 {
 		return all, slices.ContainsFunc(all, (*broker.Authority).RequiresLogin)
 	}
-	users, locked := a.clusterUsers()
-	if users != nil {
-		all = append(all, users)
+	if a.clusterUsers != nil {
+		var users *broker.Authority
+		if users, locked = a.clusterUsers(); users != nil {
+			return []*broker.Authority{users}, locked
+		}
 	}
-	return all, locked
+	return nil, locked || slices.ContainsFunc(a.local, func(m Member) bool {
+		i := loadedState(m)
+		return i != nil && i.RequiresLogin()
+	})
+}
+
+// loadedState returns nil unless the member has a state, which may be outdated.
+func loadedState(m Member) *broker.Inspector {
+	if b, can := current(m).(inspectable); can {
+		return b.Inspector()
+	}
+	return nil
+}
+
+// haveClientData reports whether any member has loaded the state of a broker group that has served clients.
+func (l localMembers) haveClientData() bool {
+	return slices.ContainsFunc(l, func(m Member) bool { return loadedState(m) != nil && !m.Status().Catalog.Joining })
 }
 
 func (a *authorizer) requiresLogin() bool {
