@@ -71,7 +71,7 @@ func (c *claims) enter(r *layout.Report, known string, now time.Time) (result cl
 func (c *coordinator) answerIfAdmitted(r *layout.Report) (*layout.Answer, error) {
 	if id := c.Catalog.ClusterID(); id != "" && r.Cluster != "" && r.Cluster != id {
 		const text = "the directory of node %s belongs to cluster %s, but this is cluster %s; correct data_dir, or move the directory away to join as an empty node"
-		return &layout.Answer{Refused: fmt.Sprintf(text, r.Node, r.Cluster, id)}, nil
+		return c.refuse(r.Node, fmt.Sprintf(text, r.Node, r.Cluster, id)), nil
 	}
 	if r.NodeID == "" || r.Step != nil { // from an older release, or from a leader, of which Raft allows only one
 		return c.answer(r)
@@ -86,9 +86,36 @@ func (c *coordinator) answerIfAdmitted(r *layout.Report) (*layout.Answer, error)
 	}
 	switch result {
 	case claimTaken:
-		return &layout.Answer{Refused: fmt.Sprintf("another process is running as node %s; stop one of them, or give this node a name of its own", r.Node)}, nil
+		return c.refuse(r.Node, fmt.Sprintf("another process is running as node %s; stop one of them, or give this node a name of its own", r.Node)), nil
 	case claimPending:
 		return nil, fmt.Errorf("node %s has a new directory; waiting to see whether the previous one is still in use", r.Node)
 	}
 	return c.answer(r)
+}
+
+// refusal is why a process that reports under a node's name is not admitted.
+type refusal struct {
+	reason string
+	at     time.Time
+}
+
+// refuse returns the answer to such a process, and keeps the reason for raftmq node list.
+func (c *coordinator) refuse(node, reason string) *layout.Answer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.refusals[node] = refusal{reason, time.Now()}
+	return &layout.Answer{Refused: reason}
+}
+
+// refusedLocked returns layout.Observed.Refused. The caller must hold c.mu.
+func (c *coordinator) refusedLocked() map[string]string {
+	reasons := map[string]string{}
+	for node, r := range c.refusals {
+		if time.Since(r.at) > layout.DownAfter {
+			delete(c.refusals, node)
+		} else {
+			reasons[node] = r.reason
+		}
+	}
+	return reasons
 }

@@ -47,6 +47,8 @@ type coordinator struct {
 	release chan struct{}          // closed to end the long polls
 	record  *state.CatalogRecord   // from which decoded was read
 	decoded *layout.Layout
+
+	refusals map[string]refusal // by node; guarded by mu
 }
 
 type timedReport struct {
@@ -57,7 +59,7 @@ type timedReport struct {
 func newCoordinator(term context.Context, d *Deps) *coordinator {
 	return &coordinator{
 		Deps: d, term: term, began: time.Now(), reported: wait.NewBell(), writing: wait.NewLock(),
-		reports: map[string]timedReport{}, steps: map[string]layout.Step{}, release: make(chan struct{}),
+		reports: map[string]timedReport{}, steps: map[string]layout.Step{}, release: make(chan struct{}), refusals: map[string]refusal{},
 	}
 }
 
@@ -182,7 +184,7 @@ func (c *coordinator) observe() *layout.Observed {
 	if own := o.Reports[c.Config.Node]; own != nil {
 		o.File = own.File
 	}
-	o.Steps = maps.Clone(c.steps)
+	o.Steps, o.Refused = maps.Clone(c.steps), c.refusedLocked()
 	return o
 }
 

@@ -105,7 +105,8 @@ type Observed struct {
 	Origin     identity.Origin // of the catalog group's lineage
 	File       *Layout         // what the leader's cluster file says; nil until its node has reported
 
-	AccessControl bool // authentication is on
+	AccessControl bool              // authentication is on
+	Refused       map[string]string // by node, why a process of that name was refused within DownAfter
 }
 
 func (o *Observed) isUp(node string) bool { return o.Reports[node] != nil }
