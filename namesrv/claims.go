@@ -25,11 +25,12 @@ func claimOf(fields protocol.Fields) (identity.Claim, error) {
 	return identity.Claim{Group: uuid}, nil
 }
 
-// admitClaim refuses a claim that loses. A history without living members still keeps out its predecessors, but
-// nobody else, so that a cluster can be replaced by a new one.
+// admitClaim refuses a claim that loses. A history without living members can be replaced by a new cluster. It still
+// keeps out its predecessors and, if it required a login, losers that require none.
 func (g *group) admitClaim(c identity.Claim) error {
-	if g.claim.Succeeds(c) || len(g.members) > 0 && g.claim.Outranks(c) {
-		return &outrankedError{g.claim}
+	dropsLogin := g.claim.RequiresLogin && !c.RequiresLogin && c.Lineage != identity.Lineage{} // older releases do not say
+	if g.claim.Succeeds(c) || (len(g.members) > 0 || dropsLogin) && g.claim.Outranks(c) {
+		return &outrankedError{g.claim.ShownTo(c.Ticket)}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,6 +77,10 @@ func TestClaimsWithoutIDsAndOfAbsentBrokers(t *testing.T) {
 		return c
 	}
 	founded, unnamed := claim("1", "a", identity.Founded), claim("", "a", identity.Founded)
+	secured := func(c identity.Claim) identity.Claim {
+		c.RequiresLogin = true
+		return c
+	}
 	const joins, evicts, loses, conflicts = "joins", "evicts", "loses", "conflicts"
 	for _, tt := range []struct {
 		name          string
@@ -89,8 +94,13 @@ func TestClaimsWithoutIDsAndOfAbsentBrokers(t *testing.T) {
 		{"a recovery without ids", unnamed, claim("", "a", identity.Recovered), false, evicts},
 		{"a take-over of a history without id", unnamed, claim("2", "b", identity.Restored), false, evicts},
 		{"a history without id after its take-over", claim("2", "b", identity.Restored), unnamed, false, loses},
-		{"a stranger without id", founded, claim("", "b", identity.Founded), false, conflicts},
-		{"a stranger with an id", unnamed, claim("2", "b", identity.Founded), false, conflicts},
+		{"a stranger without id", founded, claim("", "b", identity.Founded), false, loses},
+		{"a stranger with an id", unnamed, claim("2", "b", identity.Founded), false, evicts},
+		{"a stranger of an older release", founded, identity.Claim{Group: "b"}, false, conflicts},
+		{"an open cluster after one with logins", secured(founded), claim("2", "c", identity.Founded), true, loses},
+		{"a cluster with logins after another", secured(founded), secured(claim("2", "c", identity.Founded)), true, joins},
+		{"a backup from before the logins", secured(founded), claim("1", "b", identity.Restored), true, joins},
+		{"a return to an older release", secured(claim("1", "b", identity.Restored)), identity.Claim{Group: "c"}, true, joins},
 		{"a copy with the original's id", founded, claim("1", "b", identity.Copied), false, loses},
 		{"the predecessor while the winner restarts", claim("1", "b", identity.Restored), founded, true, loses},
 		{"a new cluster after the end of the old one", claim("1", "b", identity.Restored), claim("2", "c", identity.Founded), true, joins},
@@ -114,6 +124,25 @@ func TestClaimsWithoutIDsAndOfAbsentBrokers(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s %s, want that it %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyHoldersOfTheRaftSecretGetWhatWasComputedFromIt(t *testing.T) {
+	secret, first := []byte("secret"), identity.Lineage{1}
+	winner := identity.Claim{Group: "a", Lineage: first.Successor(identity.Recovered, epoch), Ticket: identity.NewTicket("c", secret)}.Signed("g", secret)
+	table, leader := newTable(testCaps()), reg("a:1", 0, 5).with(claiming(winner))
+	leader.contact = "signed-contact"
+	if _, err := table.register(epoch, leader); err != nil {
+		t.Fatal(err)
+	}
+	for ticket, entitled := range map[identity.Ticket]bool{winner.Ticket: true, identity.NewTicket("c", []byte("other")): false, "": false} {
+		_, err := table.register(epoch, reg("b:1", 1, 5).with(claiming(identity.Claim{Group: "a", Lineage: first, Ticket: ticket})))
+		told := fmt.Sprint(reply(err).Ext, reply(err).Remark, table.contacts([]identity.Ticket{ticket}))
+		for value, want := range map[string]bool{winner.Proof: entitled, leader.contact: entitled, string(winner.Ticket): false} {
+			if strings.Contains(told, value) != want {
+				t.Errorf("the ticket %q gets %s; it should contain %s: %t", ticket, told, value, want)
+			}
 		}
 	}
 }

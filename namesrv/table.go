@@ -62,7 +62,8 @@ type member struct {
 	key          string // see keyOf
 	addr, haAddr string
 	views        []view
-	contact      string // see protocol.RegisterContactField
+	contact      string          // see protocol.RegisterContactField
+	ticket       identity.Ticket // of those who may see contact
 	id           int64
 	term         int64
 	version      version
@@ -308,7 +309,7 @@ func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
 	// A new member differs in its address, and one that displaced another in its id. The cluster changes only with the first member.
 	routesChanged = routesChanged || m.id != r.id || m.addr != r.addr || !slices.Equal(m.views, r.views)
 	changed = changed || m.id != r.id || m.term != r.version.state
-	m.contact = r.contact
+	m.contact, m.ticket = r.contact, r.claim.Ticket
 	m.addr, m.haAddr, m.views, m.id, m.term, m.version, m.timeout = r.addr, r.haAddr, r.views, r.id, r.version.state, r.version, r.timeout
 	t.liveness.renew(now, m, r.conn)
 	if routesChanged {

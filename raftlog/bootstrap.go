@@ -189,7 +189,7 @@ func (id *identity) foundGroup(peers []Peer, lineage string) error {
 		}
 		return nil
 	}
-	id.UUID, id.ListHash, id.Founding = newUUID(), listHash(peers), true
+	id.UUID, id.ListHash, id.Founding = ids.NewGroupUUID(time.Now()), listHash(peers), true
 	id.Lineage = hexUUID(ids.ParseLineage(lineage))
 	if len(peers) == 1 {
 		id.Founders = []ServerID{id.serverID()}

@@ -6,7 +6,9 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"time"
 
+	ids "github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -31,6 +33,9 @@ func (b *BackupReader) Restore(o Options) (ServerID, error) {
 	defer r.lock.Close()
 	r.id.KeepOffsets = b.KeepOffsets
 	r.id.Lineage = restoredLineage(b.Manifest.Lineage, b.Copy)
+	if b.Copy {
+		r.id.UUID = ids.NewGroupUUID(time.Now())
+	}
 	if err := r.fill(b); err != nil {
 		return "", errors.Join(err, o.FS.RemoveAll(r.opts.Dir))
 	}

@@ -1,11 +1,11 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -24,21 +24,24 @@ type Claim struct {
 	Group   string // the UUID, which a recovery keeps and a restore does not
 	Lineage Lineage
 	Proof   string // see Signed
+	Ticket  Ticket
+
+	RequiresLogin bool // the broker group has authentication on
 }
 
 // Encode returns the value of ClaimField.
 func (c Claim) Encode() string {
-	return strings.Join([]string{string(c.Cluster), c.Group, c.Lineage.String(), c.Proof}, "/")
+	return strings.Join([]string{string(c.Cluster), c.Group, c.Lineage.String(), c.Proof, string(c.Ticket), strconv.FormatBool(c.RequiresLogin)}, "/")
 }
 
 // ParseClaim reads what Encode returns, and ignores further parts. The result does not alias text.
 func ParseClaim(text string) (Claim, error) {
 	if len(text) <= claimBytesMax && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		if p := strings.Split(strings.Clone(text), "/"); len(p) >= 4 && p[1] != "" && ParseLineage(p[2]) != (Lineage{}) {
-			return Claim{ClusterID(p[0]), p[1], ParseLineage(p[2]), p[3]}, nil
+		if p := strings.Split(strings.Clone(text), "/"); len(p) >= 6 && p[1] != "" && ParseLineage(p[2]) != (Lineage{}) {
+			return Claim{ClusterID(p[0]), p[1], ParseLineage(p[2]), p[3], Ticket(p[4]), p[5] == "true"}, nil
 		}
 	}
-	return Claim{}, fmt.Errorf("%s %.64q is not CLUSTER/UUID/LINEAGE/PROOF", ClaimField, text)
+	return Claim{}, fmt.Errorf("%s %.64q is not CLUSTER/UUID/LINEAGE/PROOF/TICKET/LOGIN", ClaimField, text)
 }
 
 // String describes the claim for people.
@@ -53,10 +56,17 @@ func (c Claim) String() string {
 // supersede nothing gets none.
 func (c Claim) Signed(name string, secret []byte) Claim {
 	if c.Proof = ""; len(secret) > 0 && c.Lineage.Supersedes(Lineage{}) {
-		mac := hmac.New(sha256.New, secret)
-		mac.Write([]byte("raftmq claim/" + name + "/" + c.Encode()))
-		c.Proof = hex.EncodeToString(mac.Sum(nil)[:16])
+		c.Proof = mac(secret, "raftmq claim", name, string(c.Cluster), c.Group, c.Lineage.String())
 	}
+	return c
+}
+
+// ShownTo returns what the holder of a ticket may see of c.
+func (c Claim) ShownTo(t Ticket) Claim {
+	if !c.Ticket.Matches(t) {
+		c.Proof = ""
+	}
+	c.Ticket = ""
 	return c
 }
 
@@ -73,25 +83,32 @@ func (c Claim) Succeeds(old Claim) bool {
 	return c.Cluster != "" && c.Cluster == old.Cluster && c.Lineage.Supersedes(old.Lineage)
 }
 
-// Outranks reports whether c wins a broker name against other. Among claims with cluster ids this is a total order of
-// the histories, so the winner does not depend on who registers first: the older cluster, then an original before a
-// copy, then the higher generation. Neither wins between two histories of generation 0 in one cluster, or if a missing
-// cluster id leaves their relation open.
+// Outranks reports whether c wins a broker name against other. Of two broker groups exactly one wins, whichever
+// registers first: that of the older cluster, then an original before a copy, then the higher generation. If one has no
+// cluster id, their own ages stand in for those of their clusters.
+//
+// A release before 0.8 sends no lineage, and dates nothing. It loses only to a take-over, and wins only against a copy.
 func (c Claim) Outranks(other Claim) bool {
+	haveIDs := c.Cluster != "" && other.Cluster != ""
 	switch {
 	case c.Lineage == other.Lineage || c.Group == "" || other.Group == "":
 		return false
 	case c.Group == other.Group:
 		return c.Succeeds(other)
-	case c.Cluster == "" || other.Cluster == "":
-		takesOver := c.Lineage.Origin() == Restored && c.Lineage.after(other.Lineage)
-		return other.Cluster == "" && !c.isCopy() && (takesOver || other.isCopy())
-	case c.Cluster != other.Cluster:
+	case haveIDs && c.Cluster != other.Cluster:
 		return c.Cluster < other.Cluster
 	case c.isCopy() != other.isCopy():
 		return other.isCopy()
+	case c.Lineage == Lineage{} || other.Lineage == Lineage{}:
+		return c.Lineage.Origin() == Restored
+	case !haveIDs && c.foundedMillis() != other.foundedMillis():
+		return c.foundedMillis() < other.foundedMillis()
+	case c.Lineage.Generation() > 0 || other.Lineage.Generation() > 0:
+		return c.Lineage.after(other.Lineage)
+	case c.Cluster != other.Cluster: // an id that the other gets later will be younger
+		return c.Cluster != ""
 	}
-	return c.Lineage.after(other.Lineage)
+	return cmp.Or(cmp.Compare(groupDateMillis(c.Group), groupDateMillis(other.Group)), cmp.Compare(c.Group, other.Group)) < 0
 }
 
 func (c Claim) isCopy() bool { return c.Lineage.Origin() == Copied }

@@ -7,7 +7,7 @@ import (
 )
 
 // ClusterID names a cluster. Ids sort by the time of founding. A cluster that is below feature level 13 has the empty
-// id, which sorts first.
+// id.
 type ClusterID string
 
 // NewClusterID returns the id of a cluster that is founded now.

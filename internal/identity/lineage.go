@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Lineage names one history of a broker group. The first one is 16 random bytes, and has generation 0. A later one is:
+// Lineage names one history of a broker group. The first one is its UUID, and has generation 0. A later one is:
 //
 //	marker[4] | u8 origin | u48 generation | random[5]
 //
@@ -63,7 +63,7 @@ func (l Lineage) Generation() uint64 {
 	if l.Origin() == Founded {
 		return 0
 	}
-	return binary.BigEndian.Uint64(l[3:]) & (1<<48 - 1)
+	return binary.BigEndian.Uint64(l[3:]) & uint48Max
 }
 
 // Supersedes reports whether l replaces old, which is a history of the same broker group of the same cluster. A copy

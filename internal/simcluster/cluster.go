@@ -96,6 +96,8 @@ type Cluster struct {
 	Configure func(o *broker.Options)
 	// OnBoot starts what a node runs besides its Members. It is called after those have been started.
 	OnBoot func(p *Process)
+	// ExpectsEnd reports whether a member may end by itself with this error. If it is nil, none may.
+	ExpectsEnd func(error) bool
 	// Invariant is called every 50 ms while the test waits, when all other goroutines are blocked. It must not wait.
 	Invariant func()
 	// Patience is the virtual time after which Until fails. The default is three minutes.

@@ -103,7 +103,9 @@ func (p *Process) StartMember(o broker.Options) error {
 	if in.broker, in.failure = p.open(o); in.failure == nil {
 		in.stop = p.Go(func(ctx context.Context) {
 			if err := in.broker.Run(ctx); err != nil && ctx.Err() == nil && !p.Net.Killed() {
-				p.Cluster.T.Errorf("%s of %s ended: %v", o.Node, o.Name, err)
+				if expects := p.Cluster.ExpectsEnd; expects == nil || !expects(err) {
+					p.Cluster.T.Errorf("%s of %s ended: %v", o.Node, o.Name, err)
+				}
 			}
 		})
 	}

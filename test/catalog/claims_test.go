@@ -1,13 +1,16 @@
 package catalog
 
 import (
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/simcluster"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -38,5 +41,41 @@ func TestTheYoungerClusterServesOnlyWhileTheOlderIsAway(t *testing.T) {
 		older.Crash()
 		c.Start(younger)
 		c.Must(request())
+	})
+}
+
+func TestTheCatalogEndsAReplacedMemberThatNoNameServerSees(t *testing.T) {
+	for replaced, toldBy := range []string{"broker group g1", "the cluster catalog"} {
+		for _, loss := range []string{"recovered", "restored"} {
+			simulate(t, []int{1, 1}, func(c *cluster) {
+				var ended atomic.Bool
+				c.ExpectsEnd = func(err error) bool {
+					return !ended.Swap(true) && errors.Is(err, raftlog.ErrSuperseded) && strings.Contains(err.Error(), toldBy)
+				}
+				c.start(c.groups...)
+				g := c.groups[replaced]
+				returnOldDisk := g.snapshot()
+				losses[loss](g)()
+				c.start(g)
+				c.converge()
+				returnOldDisk()
+				c.NameServers = nil
+				g.boot()
+				c.until(func() string { return simcluster.Unless(ended.Load(), "%s runs on although it was %s", g.name, loss) })
+			})
+		}
+	}
+}
+
+func TestAClusterWithLoginsKeepsItsNamesWhileItIsAway(t *testing.T) {
+	simulate(t, []int{1}, func(c *cluster) {
+		g := c.groups[0]
+		c.start(g)
+		c.must(errors.Join(g.at().putUser("admin", "password"), g.at().set("authenticationEnabled=true")))
+		c.run(5 * time.Second)
+		g.wipe()
+		g.boot()
+		c.run(10 * time.Second)
+		c.refused(g.at().send("orders"), identity.ErrOutranked.Error())
 	})
 }

@@ -27,6 +27,7 @@ type Surroundings struct {
 	Cluster       identity.ClusterID // "" if the node has not been in a cluster
 	AccessControl bool               // that cluster asks for credentials
 	NameServers   []string
+	Claim         identity.Claim // of its broker group, whose age a new cluster id gets
 }
 
 // Holder describes a catalog group without a valid catalog.
@@ -180,7 +181,7 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 }
 
 func (n Surroundings) clusterRecord(c identity.Cluster) *state.CatalogRecord {
-	c.ID, c.NameServers = cmp.Or(c.ID, n.Cluster, identity.NewClusterID(time.Now())), n.NameServers
+	c.ID, c.NameServers = cmp.Or(c.ID, n.Cluster, n.Claim.NewClusterID(time.Now())), n.NameServers
 	return encode(ClusterKey, c)
 }
 

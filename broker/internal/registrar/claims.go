@@ -24,14 +24,16 @@ type History interface {
 // Claims makes this member's claim to its broker name, and acts when a NameServer prefers another (design D47). Set the
 // exported fields before Registrar.Run.
 type Claims struct {
-	History History
-	Cluster func() identity.ClusterID
-	Secret  []byte // of the Raft group
+	History       History
+	Cluster       func() identity.ClusterID
+	RequiresLogin func() bool
+	Secret        []byte // of the Raft group
 
-	name   string
-	uuid   func() string
-	logger hclog.Logger
-	lost   atomic.Pointer[outrankedError] // one of refusals
+	name        string
+	clusterName string
+	uuid        func() string
+	logger      hclog.Logger
+	lost        atomic.Pointer[outrankedError] // one of refusals
 
 	mu       sync.Mutex
 	refusals map[string]*outrankedError // by NameServer
@@ -44,7 +46,8 @@ type outrankedError struct {
 }
 
 func (e *outrankedError) Error() string {
-	return fmt.Sprintf("%v (%v), so this one serves no clients; stop one of the two, or give them separate NameServers", identity.ErrOutranked, e.winner)
+	const advice = "stop one of the two, or give them separate NameServers; if the other is gone for good, restart the NameServers"
+	return fmt.Sprintf("%v (%v), so this one serves no clients; %s", identity.ErrOutranked, e.winner, advice)
 }
 
 // Lost returns why the member must serve no clients, or nil.
@@ -55,15 +58,24 @@ func (c *Claims) Lost() error {
 	return nil
 }
 
-func (c *Claims) own() identity.Claim {
-	return identity.Claim{Cluster: c.Cluster(), Group: c.uuid(), Lineage: identity.ParseLineage(c.History.Lineage())}.Signed(c.name, c.Secret)
+// Own returns this member's claim.
+func (c *Claims) Own() identity.Claim {
+	return identity.Claim{
+		Cluster: c.Cluster(), Group: c.uuid(), Lineage: identity.ParseLineage(c.History.Lineage()),
+		Ticket: identity.NewTicket(c.clusterName, c.Secret), RequiresLogin: c.RequiresLogin(),
+	}.Signed(c.name, c.Secret)
+}
+
+// isOutdated reports whether an earlier result of Own must be registered again.
+func (c *Claims) isOutdated(old identity.Claim) bool {
+	return old.Cluster != c.Cluster() || old.RequiresLogin != c.RequiresLogin()
 }
 
 // note takes the result of a request to a NameServer. Anybody may be able to register, so only a successor that knows
 // the Raft secret ends the member for good.
 func (c *Claims) note(addr string, err error) {
 	var refusal *outrankedError
-	if errors.As(err, &refusal) && refusal.winner.Succeeds(c.own()) && refusal.winner.IsProved(c.name, c.Secret) {
+	if errors.As(err, &refusal) && refusal.winner.Succeeds(c.Own()) && refusal.winner.IsProved(c.name, c.Secret) {
 		defer c.History.Supersede(refusal.winner.Lineage.String(), "the NameServer "+addr) // it writes to the disk, so clients are refused first
 	}
 	switch before, now := c.update(addr, refusal, err == nil); {

@@ -30,7 +30,7 @@ func TestOnlyAProvedSuccessorEndsAMemberForGood(t *testing.T) {
 	} {
 		history := &testHistory{}
 		c := &Claims{
-			History: history, Cluster: func() identity.ClusterID { return "2" }, Secret: secret,
+			History: history, Cluster: func() identity.ClusterID { return "2" }, Secret: secret, RequiresLogin: func() bool { return false },
 			name: "g", uuid: func() string { return "a" }, logger: hclog.NewNullLogger(), refusals: map[string]*outrankedError{},
 		}
 		for i, step := range []struct {

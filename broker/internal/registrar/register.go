@@ -79,7 +79,7 @@ func New(o *settings.Config, client *Client, st *state.State, settings *settings
 		barrier: newBarrier(len(o.NameServers)), states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lacksStatic: map[string]bool{}, lastID: -1,
 		Joining: func() bool { return false },
 	}
-	g.Claims = &Claims{name: o.Name, uuid: func() string { return status().UUID }, logger: logger, refusals: map[string]*outrankedError{}}
+	g.Claims = &Claims{name: o.Name, clusterName: o.Cluster, uuid: func() string { return status().UUID }, logger: logger, refusals: map[string]*outrankedError{}}
 	g.KV = &KV{registrar: g, state: st}
 	for _, a := range g.addresses {
 		g.wakes = append(g.wakes, wait.NewBell())
@@ -258,7 +258,7 @@ func (g *Registrar) tell(ctx context.Context, ns *nameServer) error {
 		return errNotYet
 	}
 	tell, limit := g.heartbeat, registerTimeout
-	if ns.registered.IsZero() || ns.kvGroup != g.KV.group() || ns.claim.Cluster != g.Claims.Cluster() || time.Since(ns.registered) >= g.options.RegisterInterval {
+	if ns.registered.IsZero() || ns.kvGroup != g.KV.group() || g.Claims.isOutdated(ns.claim) || time.Since(ns.registered) >= g.options.RegisterInterval {
 		tell, limit = g.register, registerTimeout+time.Duration(g.Topics.state.TopicCount())*registerTopicTime
 	}
 	call, cancel := context.WithTimeout(ctx, limit)

@@ -47,7 +47,7 @@ func (n *nameServer) reset() { *n = nameServer{addr: n.addr, lastContact: n.last
 // register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since the version it has, whichever leader
 // sent that, and a follower sends none. Any other NameServer gets all topics.
 func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term uint64) error {
-	ns.kvGroup, ns.claim = g.KV.group(), g.Claims.own()
+	ns.kvGroup, ns.claim = g.KV.group(), g.Claims.Own()
 	if ns.term != term {
 		if err := g.queryVersion(ctx, ns, id, term); err != nil {
 			return err

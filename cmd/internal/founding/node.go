@@ -39,6 +39,13 @@ type Agent interface {
 	Ask(context.Context) error
 }
 
+// Member is what a Node needs to know of a local member.
+type Member struct {
+	broker.CatalogStatus
+	Serving       bool // its state is current
+	RequiresLogin bool
+}
+
 // Options configure a Node.
 type Options struct {
 	Name    string
@@ -46,7 +53,7 @@ type Options struct {
 	Dir     string                                                      // the node's directory
 	Config  func() *config.Loaded                                       // as it was read last
 	Secret  func(group string) []byte                                   // the Raft secret
-	Members func() []broker.CatalogStatus                               // of the members that run here
+	Members func() []Member                                             // those that run here
 	Dial    func(ctx context.Context, address string) (net.Conn, error) // nil: TCP
 	Logger  hclog.Logger
 }
@@ -77,7 +84,8 @@ func New(o Options) *Node {
 	if n.stored, err = nodefile.Read(o.FS, o.Dir); err != nil {
 		o.Logger.Warn("cannot read the node's identity; it gets a new node id", "error", err)
 	}
-	id := nodefile.Identity{Cluster: n.stored.Cluster, NodeID: cmp.Or(n.stored.NodeID, rand.Text())}
+	id := n.stored
+	id.NodeID = cmp.Or(id.NodeID, rand.Text())
 	if l := o.Config().Layout(); l != nil {
 		id.Cluster = cmp.Or(id.Cluster, l.Cluster)
 	}
@@ -108,8 +116,9 @@ func (n *Node) record(cluster identity.ClusterID) {
 	if cluster != "" && cluster != id.Cluster {
 		n.options.Logger.Info("this node belongs to a cluster", "clusterID", cluster, "nodeID", id.NodeID)
 		id.Cluster = cluster
-		n.id.Store(&id)
 	}
+	id.AccessControl = !hasID(n.layout()) && requireLogin(n.options.Members(), id.AccessControl)
+	n.id.Store(&id)
 	if id == n.stored {
 		return
 	}
@@ -118,6 +127,13 @@ func (n *Node) record(cluster identity.ClusterID) {
 		return
 	}
 	n.stored = id
+}
+
+func hasID(l *layout.Layout) bool { return l != nil && l.Cluster != "" }
+
+// requireLogin reports whether any member has authentication on. What was known before stands until all are current.
+func requireLogin(members []Member, before bool) bool {
+	return before && len(members) == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.RequiresLogin || before && !m.Serving })
 }
 
 // Identify is agent.Options.Identify. It also keeps invariant 3.
@@ -168,7 +184,7 @@ func (n *Node) describe() description {
 			d.Lineages[g.Name] = lineage
 		}
 	}
-	d.Following = slices.ContainsFunc(o.Members(), func(m broker.CatalogStatus) bool { return m.Following })
+	d.Following = slices.ContainsFunc(o.Members(), func(m Member) bool { return m.Following })
 	return d
 }
 
@@ -188,8 +204,10 @@ func (n *Node) Attach(o *broker.Options, peers func() []raftlog.Peer) {
 }
 
 func (n *Node) hasAccessControl() bool {
-	l := n.layout()
-	return l != nil && l.AccessControl
+	if l := n.layout(); hasID(l) {
+		return l.AccessControl
+	}
+	return n.id.Load().AccessControl
 }
 
 // Start gets the cluster's layout before any member runs, unless the node has the data of all its members. It returns

@@ -16,7 +16,7 @@ import (
 // refusalTime is for how long a refusal stands without a new survey.
 const refusalTime = time.Second
 
-const startAfresh = "restore a backup or, to begin a new cluster, stop all nodes and delete their directories in data_dir"
+const startAfresh = "restore a backup or, to begin a new cluster, stop all nodes, delete their directories in data_dir, and restart the NameServers"
 
 // founder is the raftlog.Founder of one member.
 type founder struct {
@@ -62,9 +62,13 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	}
 	c := n.options.Config()
 	q := question{group: f.group, catalog: c.Brokers[0].Name, bootstrap: c.Bootstrap}
+	q.levelHeld = s.oldRelease || c.FeatureLevelMax != 0 && c.FeatureLevelMax < layout.ReconcileLevel
 	for _, p := range peers {
 		q.members = append(q.members, p.Name)
 	}
+	q.catalogSilent = !s.oldRelease && slices.ContainsFunc(c.Brokers[0].Peers, func(p config.Peer) bool {
+		return !s.anyNode(func(d description) bool { return d.Node == p.ID || d.Lineages[q.catalog] != "" })
+	})
 	q.confirmed = q.group != q.catalog && (s.oldRelease || s.hasExisted(q)) && n.reachesCatalog(ctx)
 	if s.layout = n.layout(); s.layout == nil && s.anyNode(func(d description) bool { return d.Cluster != "" }) {
 		q.confirmed = false // a cluster with an id is about to store its layout again
@@ -90,9 +94,16 @@ type question struct {
 	members        []string
 	bootstrap      bool // the setting
 	confirmed      bool // the layout comes from the catalog's leader
+	levelHeld      bool // the catalog group would stay below the feature level at which it continues from a copy
+	catalogSilent  bool // one of its peers has not answered, nor has any node that has its data
 }
 
 func (s *survey) anyNode(is func(description) bool) bool { return slices.ContainsFunc(s.nodes, is) }
+
+// requiresLogin reports whether the nodes know that their cluster has authentication on.
+func (s *survey) requiresLogin() bool {
+	return s.layout != nil && s.layout.AccessControl || !hasID(s.layout) && s.anyNode(func(d description) bool { return d.AccessControl })
+}
 
 // catalogOrigin returns how the newest known history of the catalog group began.
 func (s *survey) catalogOrigin(q question) identity.Origin {
@@ -117,7 +128,7 @@ func (s *survey) hasExisted(q question) bool {
 	})
 	switch g := groupIn(s.layout, q.group); {
 	case q.group == q.catalog:
-		return restored || s.layout != nil || s.anyNode(func(d description) bool { return d.Cluster != "" || d.Following })
+		return restored || s.layout != nil || s.requiresLogin() || s.anyNode(func(d description) bool { return d.Cluster != "" || d.Following })
 	case g == nil:
 		return restored && s.layout == nil
 	default: // a layout that was lost together with the catalog has forgotten the lineages
@@ -145,20 +156,29 @@ func (s *survey) obstacle(q question) error {
 		}
 	}
 	existed, isCatalog := s.hasExisted(q), q.group == q.catalog
-	allLost := isCatalog && existed && !s.anyNode(func(d description) bool { return len(d.Lineages) > 0 })
+	// The first rules bind every broker group, because one that started empty would look like a holder of the users.
+	hadCluster := s.hasExisted(question{group: q.catalog, catalog: q.catalog})
+	allLost := hadCluster && (isCatalog || !s.oldRelease) && !s.anyNode(func(d description) bool { return len(d.Lineages) > 0 })
 	switch {
 	case g != nil && g.Lineage != "" && !g.RunsOn(own.Node):
 		return errElsewhere
 	case s.registered[q.group] != "":
 		return fmt.Errorf("NameServer %s lists a running broker group of this name; this member waits to be added", s.registered[q.group])
+	case !hadCluster && !s.oldRelease && s.reserved[q.catalog] != "" && s.registered[q.catalog] == "":
+		return fmt.Errorf("NameServer %s remembers a cluster that requires a login; start its other nodes, %s", s.reserved[q.catalog], startAfresh)
 	case allLost && s.layout == nil:
 		return errors.New("these nodes have been in a cluster, and cannot reach it; start its other nodes, " + startAfresh)
-	case allLost && s.layout.AccessControl:
+	case allLost && s.requiresLogin():
 		return errors.New("the cluster requires a login, and no running node has its users; start its other nodes, " + startAfresh)
+	case isCatalog && q.levelHeld && s.requiresLogin():
+		return errors.New("the cluster requires a login, and an empty catalog group gets the users only from feature level 13 on; " +
+			"restore a backup, or upgrade all nodes and remove feature_level_max")
 	case !q.bootstrap && existed:
 		return errors.New("all members have lost their data; restore a backup, or set bootstrap = true and reload to start the broker group empty")
 	case !q.bootstrap && s.layout == nil:
 		return errors.New("no cluster was found, and bootstrap = false forbids a new one")
+	case !isCatalog && s.layout == nil && q.catalogSilent: // the broker group may have moved, and would exist twice
+		return fmt.Errorf("the broker group waits for the cluster catalog; start the nodes of broker group %s, and give this node its Raft secret", q.catalog)
 	case existed && !isCatalog && !q.confirmed && s.catalogOrigin(q) != identity.Emptied: // an emptied catalog waits for the others
 		return fmt.Errorf("all members have lost their data, and the catalog in broker group %s has yet to confirm that they have not moved", q.catalog)
 	}

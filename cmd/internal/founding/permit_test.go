@@ -31,6 +31,11 @@ func TestWhenABrokerGroupIsBootstrapped(t *testing.T) {
 		"other-id":    func(s *survey, _ *question) { s.nodes[0].Cluster = "b" },
 		"following":   func(s *survey, _ *question) { s.nodes[1].Following = true },
 		"registered":  func(s *survey, q *question) { s.registered = map[string]string{q.group: "ns"} },
+		"reserved":    func(s *survey, _ *question) { s.reserved = map[string]string{"g0": "ns"} },
+		"node-login":  func(s *survey, _ *question) { s.nodes[1].AccessControl = true },
+		"held":        func(_ *survey, q *question) { q.levelHeld = true },
+		"g0-founded":  has("g0", identity.Founded),
+		"g0-silent":   func(_ *survey, q *question) { q.catalogSilent = true },
 		"peer-silent": func(s *survey, _ *question) { s.silent = []string{"n1"} },
 		"rest-silent": func(s *survey, _ *question) { s.silent = []string{"n2"} },
 		"forbidden":   func(_ *survey, q *question) { q.bootstrap = false },
@@ -56,7 +61,20 @@ func TestWhenABrokerGroupIsBootstrapped(t *testing.T) {
 		{"g0", "layout ran login", "requires a login"},
 		{"g0", "layout ran login g1-founded", emptied},
 		{"g0", "layout ran moved", "on other nodes"},
-		{"g1", "id", fresh},
+		{"g0", "reserved", "remembers a cluster"},
+		{"g0", "reserved g1-founded", "remembers a cluster"},
+		{"g0", "reserved g1-restored", emptied},
+		{"g0", "node-login", "have been in a cluster"},
+		{"g0", "node-login g1-founded", emptied},
+		{"g0", "node-login g1-founded held", "feature_level_max"},
+		{"g0", "following g1-founded held", emptied},
+		{"g1", "", fresh},
+		{"g1", "g0-silent", "waits for the cluster catalog"},
+		{"g1", "g0-silent layout", fresh},
+		{"g1", "reserved", "remembers a cluster"},
+		{"g1", "node-login", "have been in a cluster"},
+		{"g1", "id", "have been in a cluster"},
+		{"g1", "id g0-founded", fresh},
 		{"g1", "layout forbidden", fresh},
 		{"g1", "layout ran", "yet to confirm"},
 		{"g1", "layout ran confirmed", emptied},
@@ -86,9 +104,15 @@ func TestWhichLayoutANodeTakes(t *testing.T) {
 	of := func(cluster identity.ClusterID, version uint64) description {
 		return description{Identity: nodefile.Identity{Cluster: cluster}, Layout: &layout.Layout{Cluster: cluster, Version: version}}
 	}
+	after := func(origin identity.Origin, version uint64) description {
+		d := of("a", version)
+		d.Layout.Groups = []layout.Group{{Name: "g0", Lineage: identity.Lineage{}.Successor(origin, time.Now()).String()}}
+		return d
+	}
 	for name, nodes := range map[string][]description{ // the third is right
 		"the newest":             {{}, of("a", 1), of("a", 3), of("a", 2)},
 		"that of its cluster":    {of("b", 1), of("a", 9), of("b", 2), of("a", 9)},
+		"of the later catalog":   {{}, after(identity.Founded, 8), after(identity.Recovered, 2), after(identity.Founded, 9)},
 		"that of most nodes":     {{}, of("a", 9), of("b", 2), of("b", 1)},
 		"of the older, in a tie": {{}, of("b", 9), of("a", 1), of("c", 9)},
 	} {

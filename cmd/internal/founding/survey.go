@@ -78,6 +78,7 @@ type survey struct {
 	nodes      []description     // the first is this node
 	layout     *layout.Layout    // the newest one of this node's cluster, or nil
 	registered map[string]string // by broker group, a NameServer that lists it
+	reserved   map[string]string // by broker group, a NameServer which remembers that it requires a login
 	silent     []string          // the nodes that have neither answered nor refused the connection
 	oldRelease bool              // a member runs that cannot describe its node
 }
@@ -100,7 +101,7 @@ func (n *Node) survey(ctx context.Context) *survey {
 	}
 	number := n.surveys.begun.Add(1)
 	s := &surveyor{node: n, config: n.config(), asked: map[contact]bool{}}
-	s.nodes, s.registered = []description{n.describe()}, map[string]string{}
+	s.nodes, s.registered, s.reserved = []description{n.describe()}, map[string]string{}, map[string]string{}
 	s.visit(ctx, contactsOf(s.config))
 	s.visit(ctx, contactsOf(s.config.WithLayout(nil))) // the layout may be outdated
 	for _, address := range s.config.Namesrv.Addrs {
@@ -110,11 +111,27 @@ func (n *Node) survey(ctx context.Context) *survey {
 	s.silent = slices.DeleteFunc(s.silent, func(name string) bool { // it may have answered at another address
 		return s.anyNode(func(d description) bool { return d.Node == name })
 	})
+	s.dropReplaced(s.config.Brokers[0].Name)
 	s.layout = newestLayout(s.nodes)
 	if ctx.Err() == nil {
 		n.surveys.number, n.surveys.last = number, &s.survey
 	}
 	return &s.survey
+}
+
+// dropReplaced forgets the nodes of a running cluster whose catalog group has been restored on new machines. Their
+// layout and their names would keep the restored one from starting, and only its start stops them.
+func (s *survey) dropReplaced(catalog string) {
+	lineage := func(d description) identity.Lineage { return identity.ParseLineage(d.Lineages[catalog]) }
+	takesOver := func(d description) bool {
+		return d.Layout == nil && lineage(d).Origin() == identity.Restored &&
+			s.anyNode(func(old description) bool { return old.Lineages[catalog] != "" && lineage(d).Supersedes(lineage(old)) })
+	}
+	if own := s.nodes[0]; own.Layout == nil && s.anyNode(takesOver) {
+		s.nodes = slices.DeleteFunc(s.nodes, func(d description) bool {
+			return d.NodeID != own.NodeID && (d.Layout != nil || d.Node == own.Node)
+		})
+	}
 }
 
 // surveyor makes one survey. It asks all nodes at once, also those of which it learns from the answers.
@@ -180,12 +197,17 @@ func (s *surveyor) take(ctx context.Context, d description) {
 
 func (s *surveyor) askNameServer(ctx context.Context, address string) {
 	var all []contact
-	for group, texts := range s.registrations(ctx, address) {
+	for group, listed := range s.registrations(ctx, address) {
 		s.mu.Lock()
-		s.registered[group] = max(s.registered[group], address)
+		if listed.Running {
+			s.registered[group] = max(s.registered[group], address)
+		}
+		if listed.RequiresLogin {
+			s.reserved[group] = max(s.reserved[group], address)
+		}
 		s.mu.Unlock()
 		secret := s.node.options.Secret(group)
-		for _, text := range texts {
+		for _, text := range listed.Contacts {
 			if c, ok := parseContact(group, text, secret); ok {
 				all = append(all, c)
 			}
@@ -195,12 +217,12 @@ func (s *surveyor) askNameServer(ctx context.Context, address string) {
 }
 
 // registrations returns the answer to protocol.CodeContacts. A NameServer that refuses it still lists its broker groups.
-func (s *surveyor) registrations(ctx context.Context, address string) (groups map[string][]string) {
+func (s *surveyor) registrations(ctx context.Context, address string) (groups map[string]protocol.GroupContacts) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	client := remoting.NewClient(remoting.ClientOptions{Dial: s.node.options.Dial, Language: protocol.Java, Version: protocol.Version})
 	defer client.Close()
-	ext := protocol.Fields{}.Set("clusterName", s.config.Cluster).Set(protocol.RegisterNodeField, s.node.options.Name)
+	ext := protocol.Fields{}.Set(protocol.ContactsTicketsField, s.tickets()).Set(protocol.RegisterNodeField, s.node.options.Name)
 	if secret, _ := s.config.Namesrv.LoadSecret(); len(secret) > 0 { // the members report an error
 		ext = protocol.SignRegistration(protocol.RegistrationKey(secret), protocol.CodeContacts, ext, nil, uint64(time.Now().UnixNano()))
 	}
@@ -212,11 +234,20 @@ func (s *surveyor) registrations(ctx context.Context, address string) (groups ma
 	if resp, err = client.Invoke(ctx, address, &remoting.Command{Code: protocol.CodeGetBrokerClusterInfo}); err != nil || info.Decode(resp.Body) != nil {
 		return nil
 	}
-	groups = map[string][]string{}
+	groups = map[string]protocol.GroupContacts{}
 	for name := range info.BrokerAddrTable {
-		groups[name] = nil
+		groups[name] = protocol.GroupContacts{Running: true}
 	}
 	return groups
+}
+
+func (s *surveyor) tickets() string {
+	var all []string
+	for _, g := range s.config.Brokers {
+		all = append(all, string(identity.NewTicket(s.config.Cluster, s.node.options.Secret(g.Name))))
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), " ")
 }
 
 // newestLayout returns the newest layout of the first node's cluster. If that node has none, it is the cluster of most
@@ -242,7 +273,19 @@ func newestLayout(nodes []description) (newest *layout.Layout) {
 	return newest
 }
 
-// isNewer compares two layouts, which may be nil. Without a cluster id, only the versions of one layout are comparable.
+// isNewer compares two layouts, which may be nil. A replaced catalog group may have gone on to any version, so its
+// lineage comes first. Without a cluster id, only the versions of one layout are comparable.
 func isNewer(l, than *layout.Layout) bool {
-	return l != nil && (than == nil || l.Version > than.Version && (l.ID == than.ID || l.Cluster != ""))
+	switch {
+	case l == nil || than == nil:
+		return l != nil
+	case hasLaterCatalog(l, than):
+		return true
+	}
+	return !hasLaterCatalog(than, l) && l.Version > than.Version && (l.ID == than.ID || l.Cluster != "")
+}
+
+func hasLaterCatalog(l, than *layout.Layout) bool {
+	return len(l.Groups) > 0 && len(than.Groups) > 0 && l.Groups[0].Name == than.Groups[0].Name && than.Groups[0].Lineage != "" &&
+		identity.ParseLineage(l.Groups[0].Lineage).Supersedes(identity.ParseLineage(than.Groups[0].Lineage))
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/agent"
 	"github.com/raftmq/raftmq/cmd/internal/founding"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -24,10 +23,11 @@ func newFounding(p *process, node string) *founding.Node {
 			}
 			return secret
 		},
-		Members: func() (all []broker.CatalogStatus) {
+		Members: func() (all []founding.Member) {
 			if ms := p.members.Load(); ms != nil {
 				for _, b := range ms.running() {
-					all = append(all, b.Status().Catalog)
+					s, users := b.Status(), b.Inspector()
+					all = append(all, founding.Member{CatalogStatus: s.Catalog, Serving: s.Serving, RequiresLogin: users != nil && users.RequiresLogin()})
 				}
 			}
 			return all

@@ -22,6 +22,9 @@ const bytesMax = 4096
 type Identity struct {
 	Cluster identity.ClusterID `json:"cluster,omitempty"` // empty until the node has learned it
 	NodeID  string             `json:"nodeID"`            // random; a wiped directory gets another
+
+	// AccessControl records that authentication is on. Once the cluster has an id, its layout does that instead.
+	AccessControl bool `json:"accessControl,omitempty"`
 }
 
 // Read returns the identity of a node's directory, which is zero if there is no file.
