@@ -90,7 +90,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	if n.protected && !enforced && byAddress != nil {
 		return byAddress
 	}
-	if (recovering || len(all) == 0 && a.local.haveClientData()) && !n.diagnostic { // its users are not known yet
+	if (recovering || len(all) == 0 && a.local.mayHaveClientData()) && !n.diagnostic { // its users are not known yet
 		return errRecovering
 	}
 	c.privileged = enforced || byAddress == nil
@@ -123,9 +123,14 @@ func loadedState(m Member) *broker.Inspector {
 	return nil
 }
 
-// haveClientData reports whether any member has loaded the state of a broker group that has served clients.
-func (l localMembers) haveClientData() bool {
-	return slices.ContainsFunc(l, func(m Member) bool { return loadedState(m) != nil && !m.Status().Catalog.Joining })
+// mayHaveClientData reports whether any member has a state, other than the current one of a broker group that has
+// never served.
+func (l localMembers) mayHaveClientData() bool {
+	return slices.ContainsFunc(l, func(m Member) bool {
+		s := m.Status()
+		neverServed := s.Catalog.Joining && s.Raft.LeaderCommit > 0 && s.Raft.AppliedIndex >= s.Raft.LeaderCommit
+		return loadedState(m) != nil && !neverServed
+	})
 }
 
 func (a *authorizer) requiresLogin() bool {

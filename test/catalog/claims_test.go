@@ -71,7 +71,9 @@ func TestAClusterWithLoginsKeepsItsNamesWhileItIsAway(t *testing.T) {
 	simulate(t, []int{1}, func(c *cluster) {
 		g := c.groups[0]
 		c.start(g)
-		c.must(errors.Join(g.at().putUser("admin", "password"), g.at().set("authenticationEnabled=true")))
+		c.must(g.at().putUser("admin", "password"))
+		c.client = c.newClient("admin", "password")
+		c.must(g.at().set("authenticationEnabled=true"))
 		c.run(5 * time.Second)
 		g.wipe()
 		g.boot()

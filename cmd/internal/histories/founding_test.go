@@ -188,7 +188,7 @@ func TestAnEmptiedCatalogGroupStaysClosedWhileTheLevelIsHeld(t *testing.T) {
 		h.config.FeatureLevelMax = 0
 		h.boot()
 		h.awaitHealth()
-		h.Refused(h.anonymously("topic create other"), "")
+		h.Refused(h.anonymously("topic create other"), "authentication failed")
 	})
 }
 
