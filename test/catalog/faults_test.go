@@ -120,7 +120,13 @@ func TestACreationDuringADeletionIsNotLost(t *testing.T) {
 }
 
 func TestASubscriptionDuringAnElectionReachesTheOtherGroups(t *testing.T) {
+	t.Run("at the present level", func(t *testing.T) { subscribeDuringAnElection(t, 0) })
+	t.Run("with the level held", func(t *testing.T) { subscribeDuringAnElection(t, levelOfCommands) })
+}
+
+func subscribeDuringAnElection(t *testing.T, level uint32) {
 	simulate(t, []int{1, 3}, func(c *cluster) {
+		c.runAtLevel(level)
 		g0, g1 := c.groups[0], c.groups[1]
 		c.start(g0, g1)
 		g1.leader().crash()
