@@ -10,6 +10,8 @@
 //	check_test.go           the invariants of package broker/internal/catalog, and convergence
 //	catalog_test.go         one scenario for each rule of docs/cluster.md
 //	adopt_test.go           adoption, recovery, and a crash at every step of a join or an adoption
+//	loss_test.go            each way in which the catalog group loses changes
+//	merge_test.go           changes on both sides of a loss, and seeded series of losses; -losses and -seed choose them
 //	history_test.go         seeded histories of admin changes and faults; -histories and -seed choose them
 //	ordered_test.go         producers that choose a queue by key, a consumer that lags, and the commands of docs/resize.md
 //	resize_test.go          one scenario for each rule of that page

@@ -80,8 +80,8 @@ var catalogMutants = []mutant{
 		pkg: catalogTests, test: "TestTheChangesOfLatecomersAreMerged",
 	},
 	{
-		name: "merge-revives-users", what: "a user from one late copy stays although a later copy has revoked it",
-		file: "broker/internal/catalogserver/merge.go", is: " || at.repeats(revision, o.point)", becomes: "",
+		name: "merge-revives-users", what: "a user whose password was changed after a restore stays, although a late copy has revoked it",
+		file: "broker/internal/catalogserver/merge.go", is: "case ours.Revoked != theirs.Revoked:", becomes: "case false:",
 		pkg: catalogTests, test: "TestTheChangesOfLatecomersAreMerged",
 	},
 }

@@ -80,9 +80,13 @@ func (c *Catalog) newUpdate() *update {
 	}
 }
 
-// rank orders the records of a sync. Those that describe the copy as a whole change with its revision, in the last entry.
+// rank orders the records of a sync. A stamp never precedes its record. Those that describe the copy as a whole change
+// with its revision, in the last entry.
 func rank(rec *state.CatalogRecord) int {
-	if rec.CatalogKey == catalogserver.HistoryKey || rec.CatalogKey == catalogserver.OwnerKey {
+	switch k := rec.CatalogKey; {
+	case k == catalogserver.HistoryKey || k == catalogserver.OwnerKey:
+		return len(applyOrder) + 1
+	case catalogserver.IsStamp(k):
 		return len(applyOrder)
 	}
 	return slices.Index(applyOrder, rec.Kind)

@@ -25,6 +25,14 @@ func (c *Catalog) IsAlone() bool {
 	return c.position().Epoch == "" || c.holdsCatalog() && len(c.deps.State.Catalog().Records(catalogserver.KindBrokerGroup)) == 1
 }
 
+// MayLackAccessControl reports whether the node knows that the cluster asks for credentials, and the broker group has
+// not synced since it was restored or recovered. Its data may be from before authentication was turned on.
+func (c *Catalog) MayLackAccessControl() bool {
+	node, p := c.deps.Surroundings(), c.position()
+	isMember := node.Cluster != "" && node.Cluster == c.ClusterID() && !c.isRenamed() // any other needs cluster adopt
+	return node.AccessControl && isMember && (p.Lineage != c.deps.Node.Lineage() || p.Revision == 0)
+}
+
 // hasIdentity reports whether the broker group has the feature level for a cluster id and a full copy.
 func (c *Catalog) hasIdentity() bool { return c.deps.State.FeatureLevel() >= state.LevelSafeguards }
 
@@ -61,6 +69,7 @@ func (s *session) prepare(ctx context.Context) error {
 	case holds && s.server.Epoch() == "":
 		return s.replaceCopy(s.server.Resume(catalogserver.Holder{
 			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.Joining(), Renamed: s.isRenamed(),
+			Outdated: s.MayLackAccessControl(),
 		}))
 	case holds:
 		return s.server.Identify(ctx, s.deps.Surroundings())

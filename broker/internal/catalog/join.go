@@ -49,10 +49,10 @@ func (c *Catalog) Join(ctx context.Context) {
 
 // awaitLevel raises the feature level of a new broker group, and waits for the lowest with which it can join.
 func (s *session) awaitLevel() {
-	needed, release := uint32(state.LevelCatalog), "0.5"
+	needed, release := uint32(state.LevelCatalog), "0.5 or later"
 	switch {
 	case s.server != nil && s.deps.Surroundings().Cluster != "":
-		needed, release = state.LevelSafeguards, "0.8"
+		needed, release = state.LevelSafeguards, "0.8 or later, and none has feature_level_max"
 	case s.server != nil && s.origin() == identity.Founded:
 		needed = 0
 	}
@@ -62,7 +62,7 @@ func (s *session) awaitLevel() {
 		if heard && s.deps.State.FeatureLevel() >= needed {
 			return
 		}
-		s.failure.Store(&failure{"waiting until all members of this broker group are running release " + release + " or later", began})
+		s.failure.Store(&failure{"waiting until all members of this broker group are running release " + release, began})
 		s.pause(pause)
 	}
 }

@@ -83,7 +83,7 @@ func ownRecords(s *state.State, config *settings.Config) []*state.CatalogRecord 
 		}
 	}
 	for _, rec := range s.CatalogCopy().Records("") {
-		isKnown := slices.Contains(applyOrder, rec.Kind) || rec.Kind == catalogserver.KindBrokerGroup || catalogserver.IsBookkeeping(rec.CatalogKey)
+		isKnown := slices.Contains(applyOrder, rec.Kind) || rec.Kind == catalogserver.KindBrokerGroup || !catalogserver.IsAdoptable(rec.CatalogKey)
 		if !isKnown && catalogserver.Concerns(rec.CatalogKey, config.Name) {
 			records = append(records, rec)
 		}

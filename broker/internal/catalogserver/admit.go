@@ -144,8 +144,8 @@ func (s *Server) checkStranger(req *Request) error {
 func (s *Server) admit(req *Request, o *offer) error {
 	catalog, at := s.state.Catalog(), s.point()
 	related := o.revision > 0 && o.Root == at.Root
-	if related && at.seen(o.point) < o.revision {
-		if err := s.merge(at, o); err != nil {
+	if related && at.end(o.Head().ID) < o.revision {
+		if err := s.merge(o); err != nil {
 			return err
 		}
 	}
@@ -167,21 +167,15 @@ func (s *Server) admit(req *Request, o *offer) error {
 	return s.store(catalog.Position(), append(records, lineage...))
 }
 
-// merge repeats the changes that only a copy has, and notes that in the history.
-func (s *Server) merge(at point, o *offer) error {
-	p, all := s.state.Catalog().Changes(0)
-	changes := slices.DeleteFunc(lostChanges(at, Index(all), o), s.changesNothing)
+// merge repeats the changes that only a copy has.
+func (s *Server) merge(o *offer) error {
+	catalog := s.state.Catalog()
+	changes := slices.DeleteFunc(lostChanges(&offer{s.point(), Index(catalog.Records("")), s.group}, o), s.changesNothing)
 	if err := s.checkLimits(changes); err != nil {
 		return err
 	}
 	UserFirst(changes)
-	return s.storeWith(p, changes, func(h *History, last uint64) {
-		for _, b := range o.Branches {
-			if end := o.end(b.ID); end > at.seen(o.point) {
-				h.Merges = appendBounded(h.Merges, Merge{Branch: b.ID, Revision: end, First: p.Revision + 1, Last: last})
-			}
-		}
-	})
+	return s.storeStamped(catalog.Position(), changes)
 }
 
 // replacement returns the records that replace a copy. They may delete topics only if the copy is an earlier state of

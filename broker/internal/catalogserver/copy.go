@@ -3,8 +3,11 @@ package catalogserver
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
@@ -35,8 +38,12 @@ func lineageKey(group string) state.CatalogKey {
 
 // IsBookkeeping reports whether a record describes a catalog itself, and so is never merged into another.
 func IsBookkeeping(k state.CatalogKey) bool {
-	return k == ClusterKey || k == HistoryKey || k.Kind == kindLineage || k.Scope == localScope
+	return k == ClusterKey || k == HistoryKey || k.Kind == kindLineage || IsStamp(k) || k.Scope == localScope
 }
+
+// IsAdoptable reports whether a broker group may bring a record into a catalog that it did not follow. An operation may
+// have been cancelled since it was copied.
+func IsAdoptable(k state.CatalogKey) bool { return !IsBookkeeping(k) && k.Kind != KindOperation }
 
 // Table reads records. Get returns nil for a missing or deleted one.
 type Table interface {
@@ -65,6 +72,23 @@ func (r Records) Get(k state.CatalogKey) *state.CatalogRecord {
 
 func isUser(rec *state.CatalogRecord) bool {
 	return rec.Kind == KindAccess && rec.Value != "" && strings.HasPrefix(rec.Name, users.UserPrefix)
+}
+
+func (r Records) hasUsers() bool { return slices.ContainsFunc(slices.Collect(maps.Values(r)), isUser) }
+
+func asksForCredentials(t Table) bool {
+	return slices.ContainsFunc([]string{settings.KeyAuthentication, settings.KeyAuthorization}, func(name string) bool {
+		rec := t.Get(state.CatalogKey{Kind: KindSetting, Name: name})
+		return rec != nil && rec.Value == "true"
+	})
+}
+
+// retiredIn returns the retired broker groups.
+func retiredIn(t Table) []string {
+	if rec := t.Get(retiredKey); rec != nil {
+		return strings.Split(rec.Value, ",")
+	}
+	return nil
 }
 
 func decode[T any](rec *state.CatalogRecord) (value T) {
@@ -107,10 +131,18 @@ func (o *offer) covers(k state.CatalogKey) bool { return o.isFull() || Concerns(
 
 func (o *offer) isFull() bool { return o.Get(OwnerKey) != nil }
 
+// isNewerThan reports whether a catalog should rather continue o than other.
 func (o *offer) isNewerThan(other *offer) bool {
-	order := cmp.Or(cmp.Compare(o.Head().Began, other.Head().Began), cmp.Compare(o.revision, other.revision))
-	if o.Root != other.Root && o.Get(ClusterKey) != nil && other.Get(ClusterKey) != nil {
-		order = cmp.Compare(other.Founded, o.Founded) // the later one began empty, for want of a copy
+	switch {
+	case o.revision == 0 || other.revision == 0:
+		return o.revision > 0
+	case o.Root == other.Root:
+		order := cmp.Or(cmp.Compare(o.Head().Began, other.Head().Began), cmp.Compare(o.revision, other.revision))
+		return order > 0 || order == 0 && o.isFull() && !other.isFull()
+	case o.Get(ClusterKey) == nil || other.Get(ClusterKey) == nil: // their revisions are unrelated
+		return o.Get(ClusterKey) != nil
+	case o.Founded > other.Founded: // the later one began empty for want of a copy, and gives way until it has users
+		return o.hasUsers()
 	}
-	return o.revision > 0 && (other.revision == 0 || order > 0)
+	return !other.hasUsers()
 }

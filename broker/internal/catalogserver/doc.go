@@ -19,6 +19,7 @@
 //	admit.go       checks who asks, and takes in an offered copy
 //	copy.go        reads such a copy
 //	history.go     says what a copy and the catalog have in common
+//	stamp.go       dates changes and deletions
 //	merge.go       finds the changes that only the copy has
 //	resume.go      collects copies, and makes a catalog from the newest
 //

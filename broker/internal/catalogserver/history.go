@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// historyMax bounds the branches and the merges that a History remembers.
+// historyMax bounds the branches that a History remembers.
 const historyMax = 32
 
 // History says who issued which revisions, as Kafka's leader epochs do for offsets. A catalog that has lost changes
@@ -16,7 +16,6 @@ type History struct {
 	Founded  int64    `json:"founded,omitempty"` // Unix time in milliseconds; 0 if that was below feature level 13
 	Copied   bool     `json:"copied,omitempty"`  // the cluster began as a copy of another
 	Branches []Branch `json:"branches"`          // oldest first, and never empty
-	Merges   []Merge  `json:"merges,omitempty"`
 }
 
 // Branch is the run of revisions that one leader has issued. It ends where the next one begins.
@@ -24,14 +23,6 @@ type Branch struct {
 	ID    string `json:"id"`
 	After uint64 `json:"after"` // the revision before its first
 	Began int64  `json:"began"` // Unix time in milliseconds, and above that of the branch before
-}
-
-// Merge says that the revisions First to Last repeat lost changes: those of a branch up to one of its revisions.
-type Merge struct {
-	Branch   string `json:"branch"`
-	Revision uint64 `json:"revision"`
-	First    uint64 `json:"first"`
-	Last     uint64 `json:"last"`
 }
 
 // HistoryIn returns the history of a catalog or a copy. Below feature level 13, the epoch is its only branch.
@@ -45,13 +36,10 @@ func HistoryIn(t Table, epoch string) History {
 // Head returns the newest branch.
 func (h History) Head() Branch { return h.Branches[len(h.Branches)-1] }
 
-func appendBounded[T any](list []T, next T) []T {
-	return append(slices.Clone(list[max(len(list)+1-historyMax, 0):]), next)
-}
-
 // branched returns the history with a new branch that follows a revision.
 func (h History) branched(after uint64) History {
-	h.Branches = appendBounded(h.Branches, Branch{ID: rand.Text()[:16], After: after, Began: max(time.Now().UnixMilli(), h.Head().Began+1)})
+	kept := slices.Clone(h.Branches[max(len(h.Branches)+1-historyMax, 0):])
+	h.Branches = append(kept, Branch{ID: rand.Text()[:16], After: after, Began: max(time.Now().UnixMilli(), h.Head().Began+1)})
 	return h
 }
 
@@ -88,18 +76,13 @@ func (p point) common(q point) (revision uint64) {
 	return revision
 }
 
-// seen returns the revision of q up to which p has all its changes, shared or merged.
-func (p point) seen(q point) uint64 {
-	revision := p.common(q)
-	for _, m := range p.Merges {
-		revision = max(revision, min(m.Revision, q.end(m.Branch)))
+// timeOf dates a revision for a stamp, by the beginning of its branch. Issuing a revision takes more than a microsecond.
+func (h History) timeOf(revision uint64) int64 {
+	in := h.Branches[0]
+	for _, b := range h.Branches {
+		if b.After < revision {
+			in = b
+		}
 	}
-	return revision
-}
-
-// repeats reports whether a revision of p only repeats changes that q has.
-func (p point) repeats(revision uint64, q point) bool {
-	return slices.ContainsFunc(p.Merges, func(m Merge) bool {
-		return m.First <= revision && revision <= m.Last && m.Revision <= q.end(m.Branch)
-	})
+	return in.Began*1000 + int64(revision) - int64(in.After)
 }

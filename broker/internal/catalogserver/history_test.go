@@ -1,6 +1,7 @@
 package catalogserver
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -33,14 +34,33 @@ func TestCommonRevision(t *testing.T) {
 	}
 }
 
-func TestAMergeLeavesAUserAndTheTopicsOfOthers(t *testing.T) {
-	record := func(kind, scope, name string) *state.CatalogRecord {
-		return &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: kind, Scope: scope, Name: name}, Value: "x", Revision: 1, Created: 1}
-	}
-	base, g0, g1, own := point{HistoryIn(Records{}, "epoch"), 5}, membership("g0"), membership("g1"), record(KindTopic, "g1", "orders")
-	catalog := Index([]*state.CatalogRecord{g0, g1, record(KindAccess, "", "User:a"), record(KindTopic, "g0", "orders"), own})
-	copied := Index([]*state.CatalogRecord{g0, g1, record(KindAccess, "", "User:b"), ownerRecord("g1")})
-	if changes := lostChanges(led(base, 1), catalog, &offer{led(base, 1), copied, "g1"}); len(changes) != 1 || *changes[0] != *tombstone(own.CatalogKey) {
+func record(kind, scope, name string) *state.CatalogRecord {
+	return &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: kind, Scope: scope, Name: name}, Value: "x", Revision: 1, Created: 1}
+}
+
+func TestAMergeLeavesTheTopicsOfOthers(t *testing.T) {
+	base, own := point{HistoryIn(Records{}, "epoch"), 5}, record(KindTopic, "g1", "orders")
+	g0, g1 := record(KindBrokerGroup, "g0", "g0"), record(KindBrokerGroup, "g1", "g1")
+	catalog := &offer{led(base, 1), Index([]*state.CatalogRecord{g0, g1, record(KindTopic, "g0", "orders"), own}), "g0"}
+	copied := &offer{led(base, 1), Index([]*state.CatalogRecord{g0, g1, ownerRecord("g1")}), "g1"}
+	if changes := lostChanges(catalog, copied); len(changes) != 1 || *changes[0] != *tombstone(own.CatalogKey) {
 		t.Errorf("changes %v", Index(changes))
+	}
+}
+
+func TestRevisionsOfUnrelatedCatalogsAreNotCompared(t *testing.T) {
+	own, leftOut := offerIn(&Request{Epoch: "adopted", Revision: 5}), offerIn(&Request{Epoch: "abandoned", Revision: 500})
+	if leftOut.isNewerThan(own) {
+		t.Error("the copy of a broker group that was left out of an adoption replaces the catalog")
+	}
+}
+
+func TestTheOldestStampsAreDropped(t *testing.T) {
+	var all []*state.CatalogRecord
+	for n := uint64(stampsMax); n > 0; n-- {
+		all = append(all, &state.CatalogRecord{CatalogKey: state.CatalogKey{Name: fmt.Sprint(n)}, Revision: n})
+	}
+	if early, dropped := surplusStamps(all[1:]), surplusStamps(all); early != nil || len(dropped) != stampsMax/10 || dropped[0].Name != "1" {
+		t.Errorf("%d and %d stamps are dropped", len(early), len(dropped))
 	}
 }

@@ -215,12 +215,7 @@ func retirementKey(group string) state.CatalogKey {
 
 var retiredKey = state.CatalogKey{Kind: KindSetting, Name: settings.KeyRetiredGroups}
 
-func (s placements) retiredGroups() []string {
-	if rec := s.state.Catalog().Get(retiredKey); rec != nil {
-		return strings.Split(rec.Value, ",")
-	}
-	return nil
-}
+func (s placements) retiredGroups() []string { return retiredIn(s.state.Catalog()) }
 
 func (s placements) stateOf(group string) string {
 	if slices.Contains(s.retiredGroups(), group) {

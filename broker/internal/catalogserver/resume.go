@@ -33,9 +33,10 @@ type Surroundings struct {
 // Holder describes a catalog group without a valid catalog.
 type Holder struct {
 	Surroundings
-	Offer   *Request // its own copy and tables
-	Empty   bool     // it has never served
-	Renamed bool     // it was restored from the backup of another broker group
+	Offer    *Request // its own copy and tables
+	Empty    bool     // it has never served
+	Outdated bool     // see catalog.Catalog.MayLackAccessControl
+	Renamed  bool     // it was restored from the backup of another broker group
 }
 
 // collection gathers the copies of the broker groups while there is no valid catalog. It keeps only the newest; the
@@ -94,6 +95,9 @@ func (c *collection) result(h *Holder, own *offer) (*offer, error) {
 	case none && h.Empty && len(missing) == 0 && h.AccessControl:
 		return nil, unavailable("the cluster asks for credentials, but no broker group has its users any more; " +
 			"run raftmq backup restore, or stop all nodes and delete their data directories to start a new cluster")
+	case len(missing) > 0 && !none && h.AccessControl && (h.Empty || h.Outdated && !asksForCredentials(own)) && !asksForCredentials(c.newest):
+		return nil, unavailable("the cluster asks for credentials, but the newest copy of the catalog is from before that; start or restore %s",
+			strings.Join(missing, ", "))
 	case len(missing) > 0 && (waited < CollectTime || none && h.Empty && (h.AccessControl || h.Cluster == "" || waited < emptyTime)):
 		return nil, waiting
 	}
@@ -108,10 +112,7 @@ func (c *collection) missingLocked(h *Holder) []string {
 			groups = append(groups, k.Name)
 		}
 	}
-	var retired []string
-	if rec := c.newest.Get(retiredKey); rec != nil {
-		retired = strings.Split(rec.Value, ",")
-	}
+	retired := retiredIn(c.newest)
 	slices.Sort(groups)
 	return slices.DeleteFunc(slices.Compact(groups), func(g string) bool { return c.answered[g] || slices.Contains(retired, g) })
 }
@@ -166,7 +167,7 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 	for k, rec := range records {
 		revision = max(revision, rec.Revision+1) // a sync may have been interrupted
 		// A copy of a cluster consists of the broker groups that are restored, and each brings its own records.
-		if IsBookkeeping(k) && k.Kind != kindLineage || k.Scope != "" && (req.Detached || h.Renamed) {
+		if IsBookkeeping(k) && k.Kind != kindLineage && !IsStamp(k) || k.Scope != "" && (req.Detached || h.Renamed) {
 			delete(records, k)
 		}
 	}

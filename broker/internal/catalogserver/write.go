@@ -36,12 +36,12 @@ func (s *Server) write(ctx context.Context, req *Request, plan plan) (*Response,
 	if err != nil {
 		return nil, err
 	}
-	records = slices.DeleteFunc(slices.Clone(records), s.changesNothing)
+	records = append(slices.DeleteFunc(slices.Clone(records), s.changesNothing), s.stamps(records)...)
 	if err := s.checkLimits(records); err != nil {
 		return nil, err
 	}
 	UserFirst(records)
-	if err := s.store(p, records); err != nil {
+	if err := s.storeStamped(p, records); err != nil {
 		return nil, err
 	}
 	resp := &Response{Epoch: p.Epoch}
@@ -82,34 +82,28 @@ func (s *Server) checkLimits(records []*state.CatalogRecord) error {
 	return nil
 }
 
-// store proposes records in entries of bounded size, starting from position p, and waits until they are applied.
+// store is storeStamped for records that have no stamps yet.
 func (s *Server) store(p state.CatalogPosition, records []*state.CatalogRecord) error {
+	return s.storeStamped(p, slices.Concat(records, s.stamps(records)))
+}
+
+// storeStamped proposes records in entries of bounded size, starting from position p, and waits until they are applied.
+// This server's first entry also begins its branch of the history.
+func (s *Server) storeStamped(p state.CatalogPosition, records []*state.CatalogRecord) error {
 	if len(records) == 0 {
 		return nil
 	}
-	return s.storeWith(p, records, nil)
-}
-
-// storeWith is store. This server's first entry also begins its branch of the history. amend, if not nil, changes the
-// history in the last entry, and is given that entry's revision.
-func (s *Server) storeWith(p state.CatalogPosition, records []*state.CatalogRecord, amend func(*History, uint64)) error {
 	defer s.wakeWatchers()
 	h := History{Root: p.Epoch, Branches: []Branch{{ID: p.Epoch}}}
 	if p.Epoch == s.state.Catalog().Position().Epoch {
 		h = s.point().History
 	}
-	for wrote := false; !wrote || len(records) > 0; wrote = true {
+	for wrote := false; len(records) > 0; wrote = true {
 		var batch []*state.CatalogRecord
 		batch, records = NextBatch(records)
-		branches, amends := s.hasIdentity() && h.Head().ID != s.branch, amend != nil && len(records) == 0
-		if branches {
+		if s.hasIdentity() && h.Head().ID != s.branch {
 			h = h.branched(p.Revision)
 			s.branch = h.Head().ID
-		}
-		if amends {
-			amend(&h, p.Revision+1)
-		}
-		if branches || amends {
 			batch = append(slices.Clip(batch), encode(HistoryKey, h))
 		}
 		if err := s.propose(state.AppendPutCatalog(nil, p, batch)); err != nil {

@@ -91,7 +91,7 @@ func (t *Term) PlanAdoption(req *catalogserver.Request) (records []*state.Catalo
 		return nil, unavailable("the leader of %s has no permit to adopt broker group %s; run raftmq cluster adopt again", t.Group, req.Group)
 	}
 	member := catalogserver.OfferedMembership(req)
-	req.Records = slices.DeleteFunc(req.Records, func(rec *state.CatalogRecord) bool { return catalogserver.IsBookkeeping(rec.CatalogKey) })
+	req.Records = slices.DeleteFunc(req.Records, func(rec *state.CatalogRecord) bool { return !catalogserver.IsAdoptable(rec.CatalogKey) })
 	offered := map[state.CatalogKey]bool{member.CatalogKey: true}
 	for _, rec := range req.Records {
 		offered[rec.CatalogKey] = true
