@@ -1,6 +1,7 @@
 package light
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
+
+var longHolds = flag.Bool("long-holds", false, "let leases delay the retention of a topic for the full three hours")
 
 // popKind is a way to pop messages. The tests of this file require the same of each, for the consumer group liteGroup.
 type popKind struct {
@@ -240,6 +243,9 @@ func TestLeasesBecomeDeadLettersWhenRetentionCannotWait(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "full disk" && !*longHolds {
+				t.Skip("needs -long-holds")
+			}
 			forEachPopKind(t, 1, configure, func(p popper) {
 				p.send("waits")
 				p.pop(liteGroup, "waits", 24*time.Hour)
