@@ -166,7 +166,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "later-queue-from-its-end", what: "a group begins at the end of a queue that is added after it subscribed",
-		file: "broker/internal/offsets/initial.go", is: "first), !in.State.HasOffset(", becomes: "first), first < 0 && !in.State.HasOffset(",
+		file: "broker/internal/backlog/lag.go", is: "first), !s.HasOffset(", becomes: "first), first < 0 && !s.HasOffset(",
 		pkg: "broker", test: "TestSubscribedBeforeSoDelivered",
 	},
 	{
