@@ -66,7 +66,7 @@ func TestRefusalsAdviseAResizeOnlyIfItWouldHelp(t *testing.T) {
 			{"more queues for a compacted topic", c.createCompacted(op, "prices", 4, "g0", "g1"), "copy it to a new topic"},
 			{"fewer queues for a compacted topic", c.createCompacted(op, "prices", 1, "g0", "g1"), "copy it to a new topic"},
 			{"fewer broker groups for a compacted topic", c.createCompacted(op, "prices", 2, "g0"), "copy it to a new topic"},
-			{"more broker groups for a compacted topic", c.createCompacted(op, "prices", 2), "copy it to a new topic"},
+			{"more broker groups for a compacted topic", c.createCompacted(op, "prices", 2, "g0", "g1", "g2"), "copy it to a new topic"},
 			{"other queues for a compacted topic, sent to a broker", g1.at().putTopic("prices", 0), "copy it to a new topic"},
 			{"a compacted topic, sent to another broker group", g2.at().putTopic("prices", 0), "is compacted"},
 			{"compaction and more queues for a fixed layout", c.createCompacted(op, "payments", 4, "g0", "g1"), "only a new topic can be compacted"},
