@@ -38,7 +38,7 @@ var arrows = map[string][]string{
 	"cmd/internal/quota":         {"cmd/internal/command", "client", "config", "internal/admin", "remoting/protocol"},
 	"cmd/internal/tiercmd":       {"cmd/internal/command", "broker", "console", "internal/health", "internal/when"},
 	"cmd/internal/dlq":           {"cmd/internal/command", "internal/when", "client", "internal/admin/deadletter"},
-	"internal/admin":             {"internal/loss", "client", "remoting", "remoting/protocol", "remoting/message", "internal/offset", "internal/when"},
+	"internal/admin":             {"internal/topicattr", "internal/loss", "client", "remoting", "remoting/protocol", "remoting/message", "internal/offset", "internal/when"},
 	"internal/admin/deadletter":  {"internal/wait", "internal/admin", "client", "internal/deadletter", "internal/topicattr", "remoting/protocol", "remoting/message", "internal/offset"},
 	"internal/admin/placement":   {"client", "remoting", "remoting/protocol", "remoting/message", "internal/topicattr", "internal/admin"},
 	"internal/namesrvkv":         {},

@@ -206,10 +206,10 @@ func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 // topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A topic that was created on first use
 // is not in the copy, and keeps its messages.
 func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
-	own := u.state.Topic(rec.Name)
-	if held := u.held(rec.CatalogKey); held != nil && held.Created != rec.Created && !u.keepTopics {
+	held := u.held(rec.CatalogKey)
+	deleted := held != nil && held.Created != rec.Created && !u.keepTopics
+	if deleted {
 		l.add(state.AppendDeleteTopic(nil, rec.Name))
-		own = nil
 	}
 	if rec.Value == "" {
 		return nil
@@ -218,15 +218,15 @@ func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	if err := json.Unmarshal([]byte(rec.Value), &t); err != nil {
 		return err
 	}
-	firstUse := t.Attributes[topicattr.AttributeUnplaced] != ""
-	if firstUse && own != nil { // it may have more queues here, with messages
-		t = *own
-	} else if firstUse {
-		if u.room--; u.room < 0 {
+	ifAbsent := t.Attributes[topicattr.AttributeUnplaced] != ""
+	if ifAbsent && !deleted {
+		if own := u.state.Topic(t.Name); own != nil { // it may have more queues here, with messages
+			t, ifAbsent = *own, false
+		} else if u.room--; u.room < 0 {
 			return nil
 		}
 	}
 	t.Attributes = topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
-	l.add(state.AppendPutTopic(nil, t, firstUse && own == nil))
+	l.add(state.AppendPutTopic(nil, t, ifAbsent))
 	return nil
 }
