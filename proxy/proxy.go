@@ -63,6 +63,9 @@ const (
 	streamWindowBytes     = 1 << 20
 	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their requests elsewhere.
 	stopMax = 5 * time.Second
+	// nameServerTime is how long one of several NameServers may take. The clients of a failed machine come here with
+	// topics that are not cached, and their 3 s must suffice to get past the NameServer of that machine.
+	nameServerTime = time.Second
 	// prefaceMax is how long a new connection may take to begin HTTP/2. Even a forced stop waits for such connections.
 	prefaceMax = 10 * time.Second
 )
@@ -74,7 +77,11 @@ func New(o Options) (*Proxy, error) {
 		return nil, err
 	}
 	logger := o.Logger.Named("grpc")
-	c, err := client.New(client.Options{NameServers: o.NameServers, Dial: o.Dial, Logger: logger})
+	lookups := client.Options{NameServers: o.NameServers, Dial: o.Dial, Logger: logger}
+	if len(o.NameServers) > 1 {
+		lookups.Timeout = nameServerTime
+	}
+	c, err := client.New(lookups)
 	if err != nil {
 		return nil, err
 	}
