@@ -166,7 +166,7 @@ func (c *coordinator) releasePolls() {
 
 func (c *coordinator) observe() *layout.Observed {
 	o := &layout.Observed{Reports: map[string]*layout.Report{}, Retired: map[string]bool{}, Complete: time.Since(c.began) > layout.DownAfter}
-	o.AccessControl = c.AccessControl()
+	o.AccessControl, o.Floating = c.AccessControl(), c.Config.FloatingAddress.IsValid()
 	o.Heard, o.Reconciles = time.Since(c.began) >= firstReportsTime, c.reconciles()
 	o.Cluster, o.Origin = c.Catalog.ClusterID(), identity.ParseLineage(c.Lineage()).Origin()
 	for _, rec := range c.State.Catalog().Records(catalogserver.KindBrokerGroup) {

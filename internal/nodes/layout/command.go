@@ -118,7 +118,7 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	var err error
 	switch {
 	case c.AddNode != nil:
-		if err = next.addNode(*c.AddNode); err == nil {
+		if err = next.addNode(*c.AddNode, o.Floating); err == nil {
 			err = next.setViews(next.Node(c.AddNode.Name), c.AddNode.Views)
 		}
 	case len(c.RemoveNodes) > 0:
@@ -189,15 +189,21 @@ func (l *Layout) nodeNames() (names []string) {
 	return names
 }
 
-func (l draft) addNode(n Node) error {
+func (l draft) addNode(n Node, floating bool) error {
 	if n.Zone != "" && !validName.MatchString(n.Zone) {
 		return fmt.Errorf("%q is not a name for a zone: use 1 to 64 letters, digits, dashes and underscores", n.Zone)
+	}
+	if err := l.checkFloating(n); floating && err != nil {
+		return err
 	}
 	if known := l.Node(n.Name); known != nil {
 		return known.update(n)
 	}
 	n.RaftHost, n.State = cmp.Or(n.RaftHost, n.Host), Active
 	like, used := l.Nodes[0], l.usedPorts(n.Host)
+	if floating { // a node that inherits the address of a removed one must serve its gRPC clients on the same port
+		used = l.usedPorts(n.RaftHost)
+	}
 	switch {
 	case !validName.MatchString(n.Name):
 		return fmt.Errorf("%q is not a name for a node: use 1 to 64 letters, digits, dashes and underscores", n.Name)

@@ -107,6 +107,7 @@ type Observed struct {
 
 	AccessControl bool              // authentication is on
 	Refused       map[string]string // by node, why a process of that name was refused within DownAfter
+	Floating      bool              // the Host of a node is its floating address
 }
 
 func (o *Observed) isUp(node string) bool { return o.Reports[node] != nil }
