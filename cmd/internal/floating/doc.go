@@ -15,8 +15,8 @@
 //
 // # Invariants
 //
-//  1. A node takes the address of another only with the votes of a majority of all nodes, and only after the
-//     owner has held it.
+//  1. A node takes the address of another only with the votes of a majority of the nodes with members, and only
+//     after the owner has held it.
 //  2. Without those votes, a node gives an address up as soon as it learns of another holder.
 //  3. An address expires unless the process renews it, so the host of a frozen or killed process loses it.
 //  4. A client reaches the service that the owner of the address has on that port, under its own address, or is reset.

@@ -94,6 +94,7 @@ func (l *lan) add(services string) *machine {
 	i := len(l.nodes)
 	m := &machine{lan: l, expiries: map[netip.Addr]time.Time{}, sockets: map[netip.AddrPort]*socket{}}
 	m.Node = Node{Name: fmt.Sprint(i), Peer: fmt.Sprintf("10.0.0.1%d:1", i), Address: netip.MustParseAddr(fmt.Sprint("10.0.0.2", i)), Ports: map[uint16]string{}}
+	m.Empty, m.stop = services == "", func() {}
 	for port, name := range services {
 		m.Ports[uint16(port+1)] = string(name)
 	}

@@ -198,6 +198,18 @@ func TestNodesAreAddedAndRemoved(t *testing.T) {
 	})
 }
 
+func TestEmptyNodesDoNotCountTowardsAMajority(t *testing.T) {
+	onLAN(t, threeNodes, func(l *lan) {
+		l.nodes[0].stop()
+		l.pass(tick)
+		c, replacement := l.connect(0, 1, "1a"), l.add("")
+		l.expect("1 1 2 -")
+		l.expectReset(c, false)
+		replacement.start()
+		l.expect("1 1 2 3")
+	})
+}
+
 func TestClosedConnectionsAreForgotten(t *testing.T) {
 	onLAN(t, threeNodes, func(l *lan) {
 		closed, open := l.connect(0, 1, "0a"), l.connect(0, 1, "0a")

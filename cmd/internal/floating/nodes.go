@@ -23,7 +23,9 @@ func NodesOf(c *config.Config) (nodes []Node) {
 			}
 		}
 		add(c.GRPCAddress(name), GRPCService)
-		for _, g := range c.Groups(name) {
+		groups := c.Groups(name)
+		n.Empty = len(groups) == 0
+		for _, g := range groups {
 			client, vip := ServicesOf(g.Name)
 			add(g.Peer(name).Client, client)
 			add(g.VIP(g.Peer(name).Client), vip)

@@ -15,6 +15,7 @@ type Node struct {
 	Peer    string            // "host:port" at which other nodes reach its Manager; it never moves
 	Address netip.Addr        // its floating address; invalid if it has none
 	Ports   map[uint16]string // the service on each client port of Address, by the name given to Manager.Listen
+	Empty   bool              // it has no member, and may never have run, so it does not count towards a majority
 }
 
 // Health is what a node can do for clients.

@@ -85,15 +85,19 @@ func (v view) hasFloated(owner Node) bool {
 	return false
 }
 
-// hasWon reports whether a majority of all nodes votes for node to hold an address.
+// hasWon reports whether a majority of the nodes with members votes for node to hold an address.
 func (v view) hasWon(node string, address netip.Addr) bool {
-	votes := 0
+	votes, voters := 0, 0
 	for _, n := range v.nodes {
+		if n.Empty {
+			continue
+		}
+		voters++
 		if s := v.states[n.Name]; s != nil && s.Votes[address] == node {
 			votes++
 		}
 	}
-	return votes > len(v.nodes)/2
+	return votes > voters/2
 }
 
 // holders returns the nodes that say that they hold an address.
