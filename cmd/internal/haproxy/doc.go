@@ -2,7 +2,7 @@
 //
 // # What it is not
 //
-// It neither runs HAProxy nor asks the cluster: it reads only the cluster file.
+// It neither runs nor reloads HAProxy.
 //
 // # Flow
 //
@@ -13,4 +13,5 @@
 //
 //  1. HAProxy sends PROXY protocol headers exactly if the cluster file accepts them.
 //  2. The sessions of a failed member are reset; those of a member that is only leaving are kept.
+//  3. Only existing members are listed. The port of a planned one may still go to another broker group.
 package haproxy

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"slices"
 	"strings"
@@ -24,8 +25,9 @@ var configTemplate string
 var rulesTemplate string
 
 // New returns the command "raftmq generate haproxy".
-func New(command.Environment) *cobra.Command {
-	var file, bind string
+func New(env command.Environment) *cobra.Command {
+	admin := command.Admin{Settings: command.Settings{Env: env}}
+	var bind string
 	var nftables bool
 	cmd := &cobra.Command{
 		Use:   "haproxy",
@@ -35,20 +37,21 @@ checks readiness on the admin ports, and resets the sessions of a failed member 
 at once. If the cluster file has proxy_protocol.from, it passes on the clients' addresses.
 
 All members of a broker group must advertise the load balancer as their client address, as in a file from
-raftmq config init --balancer.
+raftmq config init --balancer. The command asks the running cluster where its members are, so run it again
+after they have moved.
 
 If you have Java 4.x consumers, also load the output of --nftables on HAProxy's machine. Without it they
 miss the reset, and pause for 30 s.`,
 		Example: "  raftmq generate haproxy -c cluster.hcl > /etc/haproxy/haproxy.cfg\n  raftmq generate haproxy -c cluster.hcl --nftables > raftmq.nft",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file == "" {
+			if admin.Settings.File == "" {
 				return command.Usagef("name the cluster file with -c FILE")
 			}
 			if err := command.CheckHost("--bind", bind); bind != "" && err != nil {
 				return err
 			}
-			c, err := config.Load(config.Source{File: file})
+			c, err := load(cmd, &admin)
 			if err != nil {
 				return err
 			}
@@ -56,21 +59,56 @@ miss the reset, and pause for 30 s.`,
 			if nftables {
 				templateText = rulesTemplate
 			}
-			text, err := generate(templateText, &c.Config, bind)
+			text, err := generate(templateText, c, bind, cmd.ErrOrStderr())
 			if err != nil {
-				return fmt.Errorf("%s: %w", file, err)
-			}
-			if len(c.ProxyProtocol.From) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning: proxy_protocol.from is not set, so all clients will have the load balancer's address and its rights")
+				return fmt.Errorf("%s: %w", admin.Settings.File, err)
 			}
 			fmt.Fprint(cmd.OutOrStdout(), text)
 			return command.PrintJSON(cmd, map[string]string{"config": text})
 		},
 	}
-	cmd.Flags().StringVarP(&file, "config", "c", "", "cluster `FILE` in HCL or YAML")
+	admin.Settings.AddFile(cmd)
+	admin.User.Add(cmd)
 	cmd.Flags().StringVar(&bind, "bind", "", "`HOST` on which HAProxy listens (default: all interfaces, or the advertised loopback address)")
 	cmd.Flags().BoolVar(&nftables, "nftables", false, "print the nftables rules that go with the configuration instead")
 	return command.WithJSON(cmd)
+}
+
+// load returns the cluster file with the members of the running cluster.
+func load(cmd *cobra.Command, admin *command.Admin) (*config.Loaded, error) {
+	file, c, err := admin.Configuration()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := frontAddresses(c); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	credentials, err := admin.Credentials()
+	if err != nil {
+		return nil, err
+	}
+	current := command.Current(cmd.Context(), c, credentials, admin.Settings.Env)
+	if current == c {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: no node has said where the members run. If any have moved, run this command again while the cluster is up, "+
+			"with its admin token or --access-key")
+	}
+	return current, nil
+}
+
+// frontAddresses returns the load balancer's address for each broker group of the cluster file.
+func frontAddresses(c *config.Loaded) (map[string]string, error) {
+	if len(c.Brokers) == 0 {
+		return nil, errors.New("there is no broker group")
+	}
+	fronts := map[string]string{}
+	for _, g := range c.WithLayout(nil).Brokers {
+		if !g.OneAddress() && (len(g.Peers) > 1 || g.Peers[0].Listen == "") {
+			return nil, fmt.Errorf("clients would bypass the load balancer: give every peer of broker group %q its address as client, "+
+				"or create the file with raftmq config init --balancer IP", g.Name)
+		}
+		fronts[g.Name] = g.Peers[0].Client
+	}
+	return fronts, nil
 }
 
 // port is one port of HAProxy, with the members behind it.
@@ -104,33 +142,40 @@ func (p *port) add(c *config.Config, node, address string) {
 	}
 }
 
-func generate(templateText string, c *config.Config, bind string) (string, error) {
-	if len(c.Brokers) == 0 {
-		return "", errors.New("there is no broker group")
+func generate(templateText string, c *config.Loaded, bind string, warnings io.Writer) (string, error) {
+	fronts, err := frontAddresses(c)
+	if err != nil {
+		return "", err
+	}
+	if len(c.ProxyProtocol.From) == 0 {
+		fmt.Fprintln(warnings, "warning: proxy_protocol.from is not set, so all clients will have the load balancer's address and its rights")
 	}
 	var idle time.Duration
 	for _, g := range c.Brokers {
-		if !g.OneAddress() && (len(g.Peers) > 1 || g.Peers[0].Listen == "") {
-			return "", fmt.Errorf("clients would bypass the load balancer: give every peer of broker group %q its address as client, "+
-				"or create the file with raftmq config init --balancer IP", g.Name)
+		if slices.ContainsFunc(g.Peers, func(p config.Peer) bool { return p.Client != fronts[g.Name] }) {
+			fmt.Fprintf(warnings, "warning: clients of broker group %s bypass the load balancer. List its members in the cluster file, "+
+				"with the load balancer's address as client, and restart their nodes\n", g.Name)
 		}
 		idle = max(idle, g.Limits.IdleTimeout)
 	}
-	ports := portsOf(c, bind)
+	ports := portsOf(&c.Config, fronts, bind)
 	if err := check(ports); err != nil {
 		return "", err
 	}
 	var text strings.Builder
-	err := template.Must(template.New("").Parse(templateText)).Execute(&text, map[string]any{
+	err = template.Must(template.New("").Parse(templateText)).Execute(&text, map[string]any{
 		"Ports": ports, "ProxyProtocol": len(c.ProxyProtocol.From) > 0, "IdleSeconds": int((idle + time.Minute).Seconds()),
 	})
 	return text.String(), err
 }
 
-func portsOf(c *config.Config, bind string) (ports []port) {
+func portsOf(c *config.Config, fronts map[string]string, bind string) (ports []port) {
 	const probe = "/readyz?balancer"
 	for _, g := range c.Brokers {
-		host, number, _ := config.SplitAddress(g.Peers[0].Client)
+		if fronts[g.Name] == "" {
+			continue
+		}
+		host, number, _ := config.SplitAddress(fronts[g.Name])
 		client := port{Name: "client." + g.Name, Bind: bindAddress(bind, host, number), Check: probe + "&group=" + g.Name}
 		vip := port{Name: "vip." + g.Name, Bind: g.VIP(client.Bind), Check: client.Check}
 		for _, p := range g.Peers {
@@ -144,7 +189,7 @@ func portsOf(c *config.Config, bind string) (ports []port) {
 		grpc.add(c, node, c.DialGRPC(node))
 	}
 	if len(grpc.Servers) > 0 {
-		host, _, _ := config.SplitAddress(c.Brokers[0].Peers[0].Client)
+		host, _, _ := config.SplitAddress(fronts[c.Brokers[0].Name])
 		_, number, _ := config.SplitAddress(cmp.Or(c.GRPC.Listen, grpc.Servers[0].Address))
 		grpc.Bind = bindAddress(bind, host, number)
 	}

@@ -54,7 +54,7 @@ func TestFilesThatCannotWorkAreRefused(t *testing.T) {
 	} {
 		c := balanced(2, 3, 20000)
 		change(&c)
-		if _, err := generate(configTemplate, &c, ""); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := generate(configTemplate, &config.Loaded{Config: c}, "", io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
@@ -82,7 +82,7 @@ func isolated(t *testing.T) bool {
 		run(t, "ip", "link", "set", "lo", "up")
 		return true
 	}
-	run(t, "unshare", "--net", "env", "ISOLATED_TEST="+t.Name(), "TEST_BINARY="+commandtest.Program(t), os.Args[0], "-test.run="+t.Name())
+	run(t, "unshare", "--net", "--mount", "env", "ISOLATED_TEST="+t.Name(), "TEST_BINARY="+commandtest.Program(t), os.Args[0], "-test.run="+t.Name())
 	return false
 }
 
@@ -101,6 +101,9 @@ func generated(t *testing.T, cluster string, flags ...string) string {
 
 func TestHAProxyAcceptsTheLayoutsOfConfigInit(t *testing.T) {
 	needHAProxy(t)
+	if !isolated(t) { // the command looks for the nodes
+		return
+	}
 	for _, flags := range []string{
 		"--balancer 10.0.0.5",
 		"--balancer 10.0.0.5 --hosts 10.0.0.10",
@@ -141,14 +144,7 @@ func TestHAProxyPassesOnAddressesAndResetsTheClientsOfAFrozenMember(t *testing.T
 		t.Fatal(err)
 	}
 	defer app.Close()
-	var got client.PullResult
-	commandtest.Eventually(t, "a message passes through HAProxy", func() bool {
-		if sent, err := app.NewProducer(client.ProducerOptions{Group: "p"}).Send(t.Context(), &client.Message{Topic: "T", Body: []byte("x")}); err == nil {
-			got, _ = app.NewPullConsumer("c").Pull(t.Context(), client.NewPullRequest(sent.Queue, 0))
-		}
-		return len(got.Messages) > 0
-	})
-	if born := got.Messages[0].BornHost.Addr().String(); born != "127.0.0.9" {
+	if born := addressSeen(t, app); born != "127.0.0.9" {
 		t.Errorf("the broker saw the client at %s", born)
 	}
 
@@ -167,4 +163,22 @@ func TestHAProxyPassesOnAddressesAndResetsTheClientsOfAFrozenMember(t *testing.T
 	if _, err := io.ReadAll(session); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the session ended with %v, want a reset", err)
 	}
+}
+
+// addressSeen sends a message, and returns the address of its sender as the broker has stored it.
+func addressSeen(t *testing.T, app *client.Client) string {
+	var got client.PullResult
+	var logged string
+	commandtest.Eventually(t, "a message passes through HAProxy", func() bool {
+		sent, err := app.NewProducer(client.ProducerOptions{Group: "p"}).Send(t.Context(), &client.Message{Topic: "T", Body: []byte("x")})
+		if err == nil {
+			got, err = app.NewPullConsumer("c").Pull(t.Context(), client.NewPullRequest(sent.Queue, sent.QueueOffset))
+		}
+		if err != nil && err.Error() != logged {
+			logged = err.Error()
+			t.Log(logged)
+		}
+		return len(got.Messages) > 0
+	})
+	return got.Messages[0].BornHost.Addr().String()
 }
