@@ -61,6 +61,9 @@ func (v *validator) floating() {
 	if !c.Floating.Enabled {
 		return
 	}
+	if c.Tier.Rehearsal {
+		v.problem("floating.enabled", "a rehearsal could take the floating addresses of the real cluster", "turn floating.enabled off, and advertise fixed addresses")
+	}
 	users := map[string]string{} // by host
 	use := func(address, user string) {
 		host, _, _ := SplitAddress(address)

@@ -44,6 +44,7 @@ func TestFloatingAddressesAreValidated(t *testing.T) {
 		"has client_listen":          func(c *Config) { c.Brokers[1].Peers[0].Listen = ":10921" },
 		"broker.b.listen binds only": func(c *Config) { c.Brokers[1].Listen = "10.0.0.10" },
 		"grpc.listen binds only":     func(c *Config) { c.GRPC.Listen = "127.0.0.1:8081" },
+		"a rehearsal could take":     func(c *Config) { c.Tier.Rehearsal = true },
 		"share the machine":          func(c *Config) { c.Brokers[0].Peers[1].Raft = "10.0.0.10:41911" },
 		"both use 10.0.0.10:10911":   func(c *Config) { c.Floating.Port = 10911 },
 	} {

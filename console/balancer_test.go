@@ -10,7 +10,8 @@ func TestABalancerKeepsSessionsThroughElectionsAndDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &member{status: leading()}
 		m.status.NameServers = map[string]string{"a:1": "refused"}
-		handler := New(Options{Brokers: []Member{m}}).Handler()
+		var told string
+		handler := New(Options{Brokers: []Member{m}, BalancerTold: func(group string) { told += group }}).Handler()
 		for _, step := range []struct {
 			name             string
 			after            time.Duration
@@ -31,6 +32,9 @@ func TestABalancerKeepsSessionsThroughElectionsAndDrains(t *testing.T) {
 					t.Errorf("%s, %q: %d, want %d", step.name, query, got, want)
 				}
 			}
+		}
+		if told != "RaftNode00" {
+			t.Errorf("the process has heard of %q, want only the one 404 for its broker group", told)
 		}
 	})
 }

@@ -31,6 +31,9 @@ func (c *Nodes) findings() []health.Finding {
 		groups = append(groups, one.facts(name))
 	}
 	found := health.CheckNodes(groups)
+	for _, a := range c.Floating {
+		found = append(found, health.CheckAddress(a.Address, a.Owner, a.Holders)...)
+	}
 	for _, denied := range c.Denied {
 		found = append(found, health.AdminDenied.Find("address", denied.Address))
 	}

@@ -18,6 +18,7 @@ type healthHandler struct {
 	local           localMembers
 	nameServer      string
 	nameServerReady func() error
+	balancerTold    func(group string)
 	lastWorking     sync.Map // broker group → time.Time at which a load balancer's check last found the member working
 }
 
@@ -121,6 +122,9 @@ func (h *healthHandler) answerBalancer(w http.ResponseWriter, group string) {
 		case status != http.StatusOK:
 			status, text = http.StatusNotFound, "leaving"
 		}
+	}
+	if status == http.StatusNotFound && group != "" && h.balancerTold != nil {
+		h.balancerTold(group)
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)

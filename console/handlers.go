@@ -58,7 +58,7 @@ func newHandlers(o Options) *handlers {
 		series:      &seriesHandler{local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local), recorders: histories, file: o.HistoryFile, fs: vfs.OS(), logger: o.Logger},
 		search:      &searchHandler{local: local, router: rt},
 		summary:     &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
-		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady},
+		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady, balancerTold: o.BalancerTold},
 		session:     &sessionHandler{auth: auth, local: local, topology: topo},
 		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, floating: o.Floating, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},

@@ -69,4 +69,6 @@ type Options struct {
 	ClusterUsers func() (users *broker.Authority, required bool)
 	// Floating returns who holds each floating address, as this node sees it. Optional.
 	Floating func() []FloatingAddress
+	// BalancerTold is called when /readyz?balancer has answered that the member of a broker group is leaving. Optional.
+	BalancerTold func(group string)
 }

@@ -98,6 +98,22 @@ groups:
         annotations:
           description: The refused member runs on an old copy of its data directory, or runs twice. Stop it and rebuild it with raftmq raft rejoin.
           summary: '{{ $labels.node }} refuses another member of {{ $labels.broker_group }}'
+      - alert: RaftmqAddressTakenOver
+        expr: raftmq_floating_stand_in > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: The address returns when its owner is ready. If that node runs, check its log, its network interface and floating.port.
+          summary: '{{ $labels.node }} holds the floating address of {{ $labels.owner }}'
+      - alert: RaftmqAddressUnsettled
+        expr: raftmq_floating_holders != 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: Check that its owner and a majority of the nodes run, and that they reach each other at floating.port.
+          summary: '{{ $labels.node }} knows no holder, or several, of the floating address {{ $labels.address }}'
       - alert: RaftmqCatalogBehind
         expr: raftmq_catalog_sync_failing_seconds > 15
         for: 1m

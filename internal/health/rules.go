@@ -61,6 +61,7 @@ func rule(id string, severity Severity, alert, summary, action string) *Rule {
 }
 
 const (
+	checkVotes = "Check that {node} and a majority of the nodes run, and that they reach each other at floating.port."
 	startNode  = "Start {node}, or check its machine and network. If it is lost for good, replace it with raftmq node add and raftmq node remove {node}."
 	freeDisk   = "Free disk space, or lower store.retention and reload."
 	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail."
@@ -135,6 +136,13 @@ var (
 		"The consumer groups, backups and disk trends of {group} were not checked, because {node} runs an older release.", "Upgrade {node}.")
 	AdminDenied = rule("admin_denied", Warning, "",
 		"The admin port {address} refuses your credentials, so the status of that node is unknown.", "Use the same admin token and the same users on all nodes.")
+	AddressTakenOver = rule("address_taken_over", Warning, "RaftmqAddressTakenOver",
+		"{nodes} holds the floating address {address} of {node}.",
+		"The address returns when {node} is ready. If it runs, check its log, its network interface and floating.port.")
+	AddressUnheld = rule("address_unheld", Warning, "RaftmqAddressUnsettled",
+		"Nobody holds the floating address {address} of {node}.", checkVotes)
+	AddressContested = rule("address_contested", Warning, "RaftmqAddressUnsettled",
+		"Several nodes hold the floating address {address}, which can break connections: {nodes}.", checkVotes)
 	CatalogBehind = rule("catalog_behind", Warning, "RaftmqCatalogBehind",
 		"{group} has been unable to sync with the cluster catalog for {seconds}. It refuses admin changes, and users that were revoked since still work there.",
 		"Check that the first broker group of the cluster file has a leader that {group} can reach. Run raftmq cluster adopt only if the log of {group} asks for it.")

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -50,6 +51,8 @@ func TestFloatingAddress(t *testing.T) {
 	}
 	l.awaitHolder("n0")
 	l.send()
+	l.awaitOutput(nil, "n0 belongs on 10.78.0.10", "broker", "--node", "n0")
+	l.awaitOutput(nil, "belongs to node n2", "node", "add", "n5", "--host", "10.78.0.12", "--raft-host", "10.78.0.15")
 	for _, fault := range []struct {
 		name       string
 		begin, end func()
@@ -61,6 +64,8 @@ func TestFloatingAddress(t *testing.T) {
 	} {
 		l.move(fault.name, fault.begin, "n[1-4]")
 		if fault.name == "freeze" {
+			l.awaitMetric(`raftmq_floating_stand_in{address="` + floatingAddress + `",.*owner="n0"} 1`)
+			l.awaitMetric(`raftmq_floating_holders{address="` + floatingAddress + `",.*} 1`)
 			l.eventually("the frozen host loses the address", func() error {
 				if out := l.ip(l.hosts[0], "address show dev eth0"); strings.Contains(out, floatingAddress) {
 					return errors.New(out)
@@ -74,12 +79,101 @@ func TestFloatingAddress(t *testing.T) {
 	l.awaitOutput(nil, "took over the floating address "+floatingAddress+" of n0", "events")
 	l.awaitOutput(nil, "n0 took its floating address "+floatingAddress+" back", "events")
 	l.awaitOutput(l.hosts[0], `OK +floating addresses +`+floatingAddress, "doctor", "--all")
+
+	l.authenticate()
+	l.move("kill with authentication", signal(syscall.SIGKILL), "n[1-4]")
+	for _, user := range []string{"", "elsewhere"} {
+		for _, port := range []string{":10911", ":10921"} {
+			l.eventually(fmt.Sprintf("%s refuses the user %q", port, user), func() error {
+				c := l.client(user)
+				defer c.Close()
+				if _, err := c.Invoke(t.Context(), floatingAddress+port, protocol.CodeSendMessageV2, floatingSend, []byte("x")); !client.IsUnauthorized(err) {
+					return fmt.Errorf("got %v", err)
+				}
+				return nil
+			})
+		}
+	}
+
+	n0.Wait()
+	l.move("return with a supervisor", func() { l.start(0, "broker", "--node", "n0", "--supervise") }, "n0")
+	child, err := console.Client{Address: "10.78.0.10:8082", Token: l.token}.Process(t.Context())
+	l.must(err)
+	l.move("crash", func() { syscall.Kill(child.PID, syscall.SIGKILL) }, "n0")
+	l.send()
+}
+
+const floatingPassword = "password-of-all"
+
+var floatingSend = &protocol.SendMessageHeader{ProducerGroup: "shop", Topic: "orders", DefaultTopic: "TBW102"}
+
+// authenticate turns authentication on. The user "here" has rights at the test's address, and "elsewhere" at those of
+// the nodes, so a relay that showed its own address would swap them.
+func (l *floatingLAN) authenticate() {
+	password := filepath.Join(filepath.Dir(l.file), "password")
+	l.must(os.WriteFile(password, []byte(floatingPassword), 0o600))
+	for _, line := range []string{
+		"user create root --super --password-file " + password,
+		"user create here --password-file " + password,
+		"user create elsewhere --password-file " + password,
+		"acl allow here all * --from 10.78.0.1",
+		"acl allow elsewhere all * --from 10.78.0.8/29,10.78.0.16/28",
+		"acl on --access-key root --secret-key-file " + password,
+	} {
+		l.eventually(line, func() error {
+			if out, err := l.run(nil, l.binary, append(strings.Fields(line), "-c", l.file)...); !strings.Contains(out, "exist") {
+				return err
+			}
+			return nil // an attempt that timed out has created the user
+		})
+	}
+	l.user = "here"
+}
+
+func (l *floatingLAN) client(user string) *client.Client {
+	o := client.Options{NameServers: []string{"10.78.0.11:9876"}, Dial: l.dial}
+	if user != "" {
+		o.AccessKey, o.SecretKey = user, floatingPassword
+	}
+	c, err := client.New(o)
+	l.must(err)
+	return c
+}
+
+// awaitMetric waits until a node other than n0 exports a matching line.
+func (l *floatingLAN) awaitMetric(pattern string) {
+	l.t.Helper()
+	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	l.eventually(pattern, func() error {
+		for i := 1; i < len(l.hosts); i++ {
+			resp, err := direct.Get(fmt.Sprintf("http://10.78.0.1%d:8082/metrics", i))
+			if err != nil {
+				return err
+			}
+			text, _ := io.ReadAll(resp.Body)
+			if resp.Body.Close(); regexp.MustCompile(pattern).Match(text) {
+				return nil
+			}
+		}
+		return errors.New("no node exports it")
+	})
+}
+
+// packagedPrivileges returns the arguments with which setpriv leaves a program only the capabilities that the
+// package's drop-in grants.
+func (l *floatingLAN) packagedPrivileges() []string {
+	text, err := os.ReadFile("../../deploy/floating.conf")
+	l.must(err)
+	granted := regexp.MustCompile(`(?m)^AmbientCapabilities=(.*)`).FindStringSubmatch(string(text))[1]
+	list := "-all," + strings.NewReplacer("cap_", "+", " ", ",").Replace(strings.ToLower(granted))
+	return []string{"--securebits=+noroot", "--no-new-privs", "--inh-caps=" + list, "--ambient-caps=" + list}
 }
 
 // floatingLAN is a layer-2 network of hosts. The test itself is at 10.78.0.1.
 type floatingLAN struct {
 	t            *testing.T
 	binary, file string
+	user, token  string
 	hosts        []*Host
 	roots        *x509.CertPool
 	next         map[string]int // by broker group, the lowest offset that the next send may get
@@ -104,6 +198,8 @@ func newFloatingLAN(t *testing.T) *floatingLAN {
 	_, err = l.run(nil, binary, "config", "init", l.file, "--groups", "2", "--tls", "--hosts", strings.Join(fixed, ","), "--floating", strings.Join(floating, ","))
 	l.must(err)
 	c, err := config.Load(config.Source{File: l.file})
+	l.must(err)
+	l.token, err = c.Admin.LoadToken()
 	l.must(err)
 	c.DataDir, c.Linger, c.Namesrv.Addrs, c.Admin.Allow = "data", 0, c.Namesrv.Addrs[1:2], []string{"10.78.0.1/32"}
 	c.Brokers[0].Peers, c.Brokers[1].Peers = c.Brokers[0].Peers[:3], slices.Delete(c.Brokers[1].Peers, 1, 3)
@@ -152,7 +248,7 @@ func (l *floatingLAN) ip(on *Host, commands ...string) (out string) {
 
 func (l *floatingLAN) start(host int, args ...string) *exec.Cmd {
 	var log strings.Builder
-	cmd := exec.Command(l.binary, append(args, "-c", l.file)...)
+	cmd := exec.Command("setpriv", slices.Concat(l.packagedPrivileges(), []string{l.binary}, args, []string{"-c", l.file})...)
 	cmd.Stderr, cmd.Env, cmd.SysProcAttr = &log, []string{}, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	l.must(l.hosts[host].start(cmd))
 	l.t.Cleanup(func() {
@@ -187,7 +283,7 @@ func (l *floatingLAN) awaitOutput(on *Host, pattern string, args ...string) {
 func (l *floatingLAN) awaitHolder(pattern string) {
 	l.t.Helper()
 	l.eventually("the holder is "+pattern, func() error {
-		p, err := console.Client{Address: "10.78.0.11:8082"}.Process(l.t.Context())
+		p, err := console.Client{Address: "10.78.0.11:8082", Token: l.token}.Process(l.t.Context())
 		if seen := fmt.Sprint(p.Floating); !regexp.MustCompile(floatingAddress + ` n0 \[` + pattern + `\]`).MatchString(seen) {
 			return errors.Join(err, errors.New(seen))
 		}
@@ -241,8 +337,7 @@ func (l *floatingLAN) send() {
 	l.t.Helper()
 	for group, port := range map[string]string{"RaftNode00": ":10911", "RaftNode01": ":10921"} {
 		l.eventually("sending to "+group, func() error {
-			c, err := client.New(client.Options{NameServers: []string{"10.78.0.11:9876"}, Dial: l.dial})
-			l.must(err)
+			c := l.client(l.user)
 			defer c.Close()
 			ctx, at := l.t.Context(), floatingAddress+port
 			settings, err := c.Invoke(ctx, at, protocol.CodeGetBrokerConfig, nil, nil)
@@ -256,8 +351,7 @@ func (l *floatingLAN) send() {
 			if _, err := c.Invoke(ctx, at, protocol.CodeUpdateAndCreateTopic, topic, nil); err != nil {
 				return err
 			}
-			header := &protocol.SendMessageHeader{ProducerGroup: "shop", Topic: "orders", DefaultTopic: "TBW102"}
-			sent, err := c.Invoke(ctx, at, protocol.CodeSendMessageV2, header, []byte("x"))
+			sent, err := c.Invoke(ctx, at, protocol.CodeSendMessageV2, floatingSend, []byte("x"))
 			if err != nil {
 				return err
 			}

@@ -39,6 +39,7 @@ type faultyNode struct {
 	realDir             string
 	peers               []raftlog.Peer
 	cutFrom             string                       // a Raft address that it cannot dial
+	floating            []adminport.FloatingAddress  // its view of the floating addresses
 	sees                func(other *faultyNode) bool // whether it knows the admin port of another node; nil: of all
 
 	broker                *broker.Broker
@@ -134,6 +135,7 @@ func (c *faultyCluster) start(n *faultyNode) {
 	n.stopMember = c.run(n.broker.Run)
 	n.server = adminport.New(adminport.Options{
 		Listener: c.listen(n.admin), Brokers: []adminport.Member{n.broker},
+		Floating: func() []adminport.FloatingAddress { return n.floating },
 		Groups: func() (all []string) {
 			for _, other := range c.nodes {
 				all = append(all, other.group)

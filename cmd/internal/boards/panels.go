@@ -77,6 +77,8 @@ var board = []row{
 		lines("Replication lag in entries", "raftmq_raft_lag_entries"),
 		lines("Stuck members", "raftmq_raft_stuck_members"),
 		lines("Refused members", "raftmq_raft_refused_members"),
+		lines("Floating addresses taken over", "raftmq_floating_stand_in"),
+		lines("Holders of each floating address", "raftmq_floating_holders"),
 		lines("Committed index", "raftmq_raft_commit_index"),
 		lines("Applied index", "raftmq_raft_applied_index"),
 		lines("Last index", "raftmq_raft_last_index"),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -74,6 +75,8 @@ func TestQueriesAreAnswered(t *testing.T) {
 	if len(open) < len(metrics) {
 		t.Fatalf("%d queries for %d metrics", len(open), len(metrics))
 	}
+	// These need a network of their own. TestFloatingAddress reads them.
+	maps.DeleteFunc(open, func(expr string, _ error) bool { return strings.Contains(expr, "raftmq_floating_") })
 	if wait.Until(ctx, func() bool {
 		for expr := range open {
 			if open[expr] = answered(ctx, at(7), expr); open[expr] == nil {

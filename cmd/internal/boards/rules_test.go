@@ -28,10 +28,11 @@ func tool(t *testing.T, name string) string {
 
 // The labels of the series below, as they come from a member and from the rules that sum over a group.
 const (
-	ofGroup  = `broker_group="RaftNode00",cluster="c"`
-	ofMember = ofGroup + `,node="n0"`
-	ofReader = `broker_group="RaftNode00",cluster="c",consumer_group="billing",node="n0"`
-	ofHolder = ofReader + `,kind="consumer_group",topic="orders"`
+	ofGroup   = `broker_group="RaftNode00",cluster="c"`
+	ofMember  = ofGroup + `,node="n0"`
+	ofReader  = `broker_group="RaftNode00",cluster="c",consumer_group="billing",node="n0"`
+	ofHolder  = ofReader + `,kind="consumer_group",topic="orders"`
+	ofAddress = `address="10.0.0.21",cluster="c",node="n0",owner="n1"`
 
 	heldSpace = `raftmq_disk_held_bytes{` + ofMember + `}`
 )
@@ -47,6 +48,8 @@ var healthy = map[string]string{
 	`raftmq_raft_lag_entries{` + ofMember + `}`:                   "5+0x180",
 	`raftmq_raft_stuck_members{` + ofMember + `}`:                 "0+0x180",
 	`raftmq_raft_refused_members{` + ofMember + `}`:               "0+0x180",
+	`raftmq_floating_stand_in{` + ofAddress + `}`:                 "0+0x177 1+0x3", // a restart
+	`raftmq_floating_holders{` + ofAddress + `}`:                  "1+0x180",
 	`raftmq_log_damaged{` + ofMember + `}`:                        "0+0x180",
 	`raftmq_member_failed{` + ofMember + `}`:                      "0+0x180",
 	`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`:       "0+0x180",
@@ -86,6 +89,8 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqNotServing":        {`raftmq_serving{` + ofMember + `}`, "1+0x170 0+0x10", ofMember},
 	"RaftmqMemberStuck":       {`raftmq_raft_stuck_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberRefused":     {`raftmq_raft_refused_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
+	"RaftmqAddressTakenOver":  {`raftmq_floating_stand_in{` + ofAddress + `}`, "0+0x170 1+0x10", ofAddress},
+	"RaftmqAddressUnsettled":  {`raftmq_floating_holders{` + ofAddress + `}`, "1+0x170 0+0x10", ofAddress},
 	"RaftmqCatalogBehind":     {`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`, "0+0x170 0+60x10", ofMember},
 	"RaftmqTierFenced":        {`raftmq_tier_state{` + ofMember + `,state="fenced"}`, "0+0x170 1+0x10", ofMember + `,state="fenced"`},
 	"RaftmqTierDamaged":       {`raftmq_tier_damaged_objects{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},

@@ -88,6 +88,13 @@ func TestDeployUnitsAreValid(t *testing.T) {
 		if analyze == "" {
 			continue
 		}
+		if name == "raftmq-broker.service" {
+			dropIn, err := os.ReadFile("../../../deploy/floating.conf")
+			if err != nil {
+				t.Fatal(err)
+			}
+			text += string(dropIn)
+		}
 		unit := filepath.Join(t.TempDir(), name) // where the program is installed
 		if err := os.WriteFile(unit, []byte(strings.Replace(text, "/usr/bin/raftmq", os.Args[0], 1)), 0o600); err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/floating/netif"
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/health"
 )
 
 const checkFloating = "floating addresses"
@@ -95,17 +96,14 @@ func floatingHolders(ctx context.Context, r *report, found *console.Nodes) {
 	if len(found.Floating) == 0 {
 		return
 	}
-	const advice = "check that a majority of the nodes runs, and that they reach each other at floating.port"
 	for _, a := range found.Floating {
-		switch {
-		case len(a.Holders) == 0:
-			r.wrong(checkFloating, a.Address, "nobody holds the address of "+a.Owner, advice)
-		case len(a.Holders) > 1:
-			r.wrong(checkFloating, a.Address, "several nodes hold it: "+strings.Join(a.Holders, ", "), advice)
-		case a.Holders[0] != a.Owner:
-			r.warn(checkFloating, a.Address, a.Holders[0]+" stands in for "+a.Owner, "it returns when "+a.Owner+" is ready")
-		default:
+		switch f := health.NewReport(health.CheckAddress(a.Address, a.Owner, a.Holders)).Findings; {
+		case len(f) == 0:
 			r.ok(checkFloating, a.Address, "%s holds its own address", a.Owner)
+		case f[0].ID == health.AddressTakenOver.ID:
+			r.warn(checkFloating, a.Address, f[0].Summary, f[0].Action)
+		default:
+			r.wrong(checkFloating, a.Address, f[0].Summary, f[0].Action)
 		}
 	}
 	ctx, cancel := command.WithTimeout(ctx, command.LookTimeout)

@@ -71,6 +71,8 @@ type members struct {
 	failing sync.Mutex  // held while a member's failure is recorded, so that the last one knows that it is the last
 	leaving atomic.Bool // a stop was asked for, and the members wait for their clients to leave
 
+	balancer balancerNotices
+
 	listing sync.Mutex
 	all     []*member // replaced, never changed; once the services run, read it with list
 }
@@ -150,6 +152,9 @@ func (m *members) leave(asked, atOnce context.Context) (ctx context.Context, wai
 			members.Go(func() {
 				linger, cancel := context.WithTimeout(atOnce, m.drain.left(b))
 				defer cancel()
+				if g := groupOf(m.process.current(), b.Status().Name); g != nil && g.OneAddress() {
+					m.balancer.afterTold(g.Name, cancel)
+				}
 				b.Retire(linger)
 			})
 		}
@@ -216,7 +221,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
-	o.Floating = p.floater.status
+	o.Floating, o.BalancerTold = p.floater.status, m.balancer.told
 	o.AdminOf = func(group, other string) string { return p.configOf(group).AdminFrom(node, other) }
 	o.Groups, o.PeersOf, o.AddressesOf = p.groups, p.peersOf, m.addressesOf
 	o.Admins = func() []string { return adminPorts(p.current(), node) }

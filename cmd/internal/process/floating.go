@@ -6,12 +6,16 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftmq/raftmq/cmd/internal/floating"
 	"github.com/raftmq/raftmq/cmd/internal/floating/netif"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/errno"
 )
 
 // floater connects a process to its floating addresses. It is nil if they are off. Only the goroutine of the manager
@@ -55,6 +59,9 @@ func (f *floater) open(node string) error {
 	if !c.FloatingAddress(node).IsValid() {
 		o.Logger.Warn("this node has no floating address, so nobody stands in for it", "next", "add nodes with --host FLOATING_ADDRESS --raft-host HOST")
 	}
+	if err := checkMachine(node, c.FloatingPeer(node)); err != nil {
+		return err
+	}
 	device, err := netif.Find(c.Floating.Interface, floating.Addresses(f.currentNodes()))
 	if err != nil {
 		return err
@@ -71,6 +78,20 @@ func (f *floater) open(node string) error {
 	}
 	o.Link = f.link
 	f.manager = floating.New(o)
+	return prometheus.WrapRegistererWith(prometheus.Labels{"cluster": c.Cluster, "node": node}, p.metrics).Register(floatingGauges{node, f.manager.Status})
+}
+
+// checkMachine refuses a node that was started on the wrong machine. It would count the votes for the real node as its
+// own, and draw that node's clients.
+func checkMachine(node, peer string) error {
+	host, _, _ := config.SplitAddress(peer) // validated
+	ln, err := net.Listen("tcp", config.JoinAddress(host, 0))
+	if errno.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("node %s belongs on %s, which is not an address of this machine; check --node or RAFTMQ_NODE", node, host)
+	}
+	if err == nil { // a name that does not resolve now proves nothing
+		ln.Close()
+	}
 	return nil
 }
 

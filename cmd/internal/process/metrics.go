@@ -2,9 +2,11 @@ package process
 
 import (
 	"runtime"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raftmq/raftmq/cmd/internal/floating"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/internal/release"
 	"github.com/raftmq/raftmq/proxy"
@@ -14,8 +16,20 @@ var metricBuild = metric.Info{Name: "raftmq_build_info", Kind: metric.Gauge, Lab
 
 var metricMemberFailed = metric.Info{Name: "raftmq_member_failed", Kind: metric.Gauge, Help: "1 if this member has failed while its node continues with other broker groups. Its other metrics are then absent."}
 
+var metricHolders = metric.Info{
+	Name: "raftmq_floating_holders", Kind: metric.Gauge, Labels: []string{"address", "owner"},
+	Help: "Nodes that hold a floating address, among this node and those that it hears. Normally 1.",
+}
+
+var metricStandIn = metric.Info{
+	Name: "raftmq_floating_stand_in", Kind: metric.Gauge, Labels: []string{"address", "owner"},
+	Help: "1 if this node holds the floating address of another node.",
+}
+
 // Metrics are those of a serving process, besides the ones that Prometheus' library has for all Go programs.
-func Metrics() []metric.Info { return append(proxy.Metrics(), metricBuild, metricMemberFailed) }
+func Metrics() []metric.Info {
+	return append(proxy.Metrics(), metricBuild, metricMemberFailed, metricHolders, metricStandIn)
+}
 
 func buildInfo() prometheus.Collector {
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: metricBuild.Name, Help: metricBuild.Help}, metricBuild.Labels)
@@ -30,4 +44,30 @@ func failureGauge(m *member) prometheus.Collector {
 		}
 		return 0
 	})
+}
+
+// floatingGauges exports one node's view of the floating addresses.
+type floatingGauges struct {
+	node   string
+	status func() []floating.Status
+}
+
+func describe(m metric.Info) *prometheus.Desc {
+	return prometheus.NewDesc(m.Name, m.Help, m.Labels, nil)
+}
+
+func (floatingGauges) Describe(out chan<- *prometheus.Desc) {
+	out <- describe(metricHolders)
+	out <- describe(metricStandIn)
+}
+
+func (g floatingGauges) Collect(out chan<- prometheus.Metric) {
+	for _, s := range g.status() {
+		standsIn := 0.0
+		if s.Owner != g.node && slices.Contains(s.Holders, g.node) {
+			standsIn = 1
+		}
+		out <- prometheus.MustNewConstMetric(describe(metricHolders), prometheus.GaugeValue, float64(len(s.Holders)), s.Address.String(), s.Owner)
+		out <- prometheus.MustNewConstMetric(describe(metricStandIn), prometheus.GaugeValue, standsIn, s.Address.String(), s.Owner)
+	}
 }

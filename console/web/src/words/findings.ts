@@ -1,4 +1,5 @@
 // Chinese for the health findings, by rule: what is wrong, and what to do. The API returns English, from internal/health/rules.go.
+const checkVotes = "请检查 {node} 和多数节点是否在运行，以及它们能否通过 floating.port 互相连接。";
 const startNode = "请启动 {node}，或检查它的机器和网络。如果该节点无法恢复，请用 raftmq node add 和 raftmq node remove {node} 替换它。";
 const freeDisk = "请释放磁盘空间，或调低 store.retention 并重新加载配置。";
 const checkGroup = "请运行 raftmq group lag {consumer} 查看各队列的堆积。增加消费者，或排查消费缓慢、失败的原因。";
@@ -18,6 +19,9 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   few_voters: ["{group} 已失去容错能力：{expected} 个成员中只有 {voters} 个有投票权。", "请启动其他成员，集群会自动修复其中的空成员。其余成员请用 raftmq raft rejoin 或 raftmq raft add-peer 恢复。"],
   lost_directory: ["{node} 的数据目录为空，已不再是 {group} 的成员。", "集群会自动修复它。如果 raftmq cluster moves 没有显示修复，请用 raftmq raft rejoin {node} 重建它。"],
   member_stuck: ["{node} 能响应心跳，但不再接收 {group} 的日志。", "请先检查它的磁盘，再查看进程日志。"],
+  address_taken_over: ["{nodes} 正代为持有 {node} 的浮动地址 {address}。", "{node} 就绪后会收回该地址。如果它在运行，请检查它的日志、网卡和 floating.port。"],
+  address_unheld: ["没有节点持有 {node} 的浮动地址 {address}。", checkVotes],
+  address_contested: ["多个节点同时持有浮动地址 {address}，连接可能中断：{nodes}。", checkVotes],
   catalog_behind: ["{group} 已有 {seconds} 无法与集群目录同步。它会拒绝管理变更，此后被撤销的用户在那里仍然有效。", "请检查集群文件中的第一个 Broker 组是否有 Leader，以及 {group} 能否连接它。仅当 {group} 的日志要求时才运行 raftmq cluster adopt。"],
   catalog_joining: ["{group} 是新建的，取得集群目录之后才会为客户端提供服务。", "请检查集群文件中的第一个 Broker 组是否在运行且已升级，以及 {group} 的节点是否持有它的 Raft 密钥。"],
   catalog_not_adopted: ["{group} 没有跟随集群目录，停机期间会错过管理变更。", "请运行 raftmq cluster adopt。"],

@@ -1,0 +1,26 @@
+package process
+
+import (
+	"sync"
+	"time"
+)
+
+// otherChecksTime is how long the checks of the VIP port and of a second load balancer may lag behind the first check.
+// It is two intervals of raftmq generate haproxy.
+const otherChecksTime = time.Second
+
+// balancerNotices ends the wait of stopping members behind a load balancer. Their clients never leave by themselves, so
+// waiting is of no use once the load balancer knows.
+type balancerNotices struct {
+	waiting sync.Map // from broker group to func()
+}
+
+// afterTold arranges for stop to be called when the load balancers know that the member of a broker group is leaving.
+func (n *balancerNotices) afterTold(group string, stop func()) { n.waiting.Store(group, stop) }
+
+// told is console.Options.BalancerTold.
+func (n *balancerNotices) told(group string) {
+	if stop, ok := n.waiting.LoadAndDelete(group); ok {
+		time.AfterFunc(otherChecksTime, stop.(func()))
+	}
+}
