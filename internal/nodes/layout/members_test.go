@@ -111,3 +111,12 @@ func TestAMoveCopiesAgainIfItsNewMemberIsWipedAtTheEnd(t *testing.T) {
 		t.Errorf("%s", w.l.Encode())
 	}
 }
+
+func TestACreationWithTooFewNodesKeepsNoCommandWaiting(t *testing.T) {
+	w := newWorld(3, []int{0})
+	w.l.Groups = append(w.l.Groups, Group{Name: "g1", Retired: true, Creation: &Creation{Next: []string{"n0", "n1", "n2"}}})
+	w.mustApply(t, Command{RemoveNodes: []string{"n2"}})
+	if w.settle(); !Describe(w.l, w.observe()).Moves[0].Blocked {
+		t.Errorf("%s", w.l.Encode())
+	}
+}

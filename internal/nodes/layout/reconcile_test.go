@@ -227,6 +227,9 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 		}
 		w.check(t)
 		status := Describe(w.l, w.observe())
+		if slices.ContainsFunc(status.Moves, func(m MoveStatus) bool { return m.Kind == Create && m.Blocked }) {
+			return // too few nodes are left
+		}
 		for _, s := range status.Groups {
 			if g := w.l.Group(s.Name); w.leader(w.raft[s.Name]) == "" && g.Creation == nil || slices.ContainsFunc(g.Members, func(m Member) bool { return m.Held != "" }) {
 				return

@@ -143,6 +143,10 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 	if g.Creation != nil && !g.isCancelled() {
 		s := MoveStatus{Move: Move{Group: g.Name, To: strings.Join(g.founders(), ","), Phase: Queued}, Kind: Create, Waiting: "its members are starting"}
 		for _, node := range g.founders() {
+			if g.Retired && !l.Has(node) && slices.Contains(draft{l}.substitute(g, o), node) {
+				s.Blocked, s.Waiting = true, fmt.Sprintf("node %s was removed, and no other can take its place; add a node, or cancel", node)
+				break
+			}
 			if problem := o.member(node, g.Name).Problem; problem != "" {
 				s.Waiting = fmt.Sprintf("the member on %s has failed: %s", node, problem)
 			} else if !o.isUp(node) {
