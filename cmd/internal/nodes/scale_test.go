@@ -189,7 +189,7 @@ func TestToolsWorkWhenNoNodeOfTheFileIsLeft(t *testing.T) {
 	if out := c.run("topic", "consume", "orders", "--from", "first", "--count", "1"); !strings.Contains(out, "before") {
 		t.Errorf("consumed %q", out)
 	}
-	if left, _ := os.ReadDir(filepath.Join(c.dir, "data", "n3")); len(left) != 4 {
-		t.Errorf("n3 should have three members and its layout: %v", left)
+	if left, _ := os.ReadDir(filepath.Join(c.dir, "data", "n3")); len(left) != 5 {
+		t.Errorf("n3 should have three members, its layout and its identity: %v", left)
 	}
 }
