@@ -139,7 +139,7 @@ var arrows = map[string][]string{
 	"test/light": {},
 
 	"internal/admin/lightadmin": {"internal/admin", "remoting/protocol", "client", "internal/admin/placement", "internal/topicattr", "internal/offset", "remoting/message"},
-	"cmd/internal/light":        {"cmd/internal/command", "client", "internal/admin/lightadmin"},
+	"cmd/internal/light":        {"cmd/internal/command", "client", "internal/admin", "internal/admin/lightadmin"},
 
 	"internal/objectstore":           {},
 	"internal/objectstore/memstore":  {"internal/objectstore"},
