@@ -12,7 +12,7 @@
 // # Flow
 //
 // [Mirror.Run] looks at the old brokers again and again (old.go, sources.go), makes topics and groups (make.go), and starts a lane for each queue (lane.go).
-// A lane finds its place (place.go), then pulls and sends one message after the other (send.go); RocketMQ's pop retries go to their group's retry topic
+// A lane finds its place (place.go, light.go), then pulls and sends one message after the other (send.go); RocketMQ's pop retries go to their group's retry topic
 // (popretry.go). Offsets are carried over behind the lanes (groups.go), and back after an offset reset (reset.go). A [Report] counts what can still become a
 // message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //

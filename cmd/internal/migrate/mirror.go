@@ -54,6 +54,7 @@ var (
 type Mirror struct {
 	from, to          *client.Client
 	originals, copies *client.PullConsumer
+	lightSupport      sync.Map // by the address of an old broker
 	opts              Options
 
 	carried  map[reading]carried // owned by the goroutine of Run

@@ -4,12 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // place is the progress of a queue's copy. It is not stored as a whole: locate derives it from the two clusters.
@@ -105,7 +101,7 @@ func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p
 			slowest = min(slowest, read)
 		}
 		if slowest > p.first {
-			if has, err := l.hasLightQueues(ctx); err != nil {
+			if has, err := l.mayHaveLightQueues(ctx); err != nil {
 				return p, err
 			} else if !has {
 				p.next = slowest
@@ -114,24 +110,6 @@ func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p
 	}
 	p.floor, p.rewound = p.next, none
 	return p, nil
-}
-
-// hasLightQueues reports whether the old topic has light queues, whose readers have no offsets in its queues. Only raftmq
-// can tell.
-func (l *lane) hasLightQueues(ctx context.Context) (bool, error) {
-	route, err := l.m.from.Route(ctx, l.from.Topic)
-	if err != nil {
-		return false, err
-	}
-	addr, ok := route.Replica(l.from.Broker, 0)
-	if !ok { // without a leader to ask, copying all is safe
-		return true, nil
-	}
-	page, err := lightadmin.List(ctx, admin.LeaderAt(l.m.from, addr), lightadmin.Request{Topic: l.from.Topic, Limit: 1})
-	if client.IsCode(err, protocol.RequestCodeNotSupported) || client.IsCode(err, protocol.NoPermission) {
-		return false, nil
-	}
-	return page.Total > 0, err
 }
 
 // findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The copy continues behind its original, also if the note in

@@ -88,6 +88,9 @@ func together(some []*message.Message) int {
 		if i > 0 && (m.BornTimestamp != first.BornTimestamp || size > batchMax) || sysFlagOf(m) != 0 || m.ReconsumeTimes > 0 || message.IsRetryTopic(m.Topic) {
 			return max(i, 1)
 		}
+		if list, _ := message.Property(m.Properties, message.PropertyMultiDispatch); strings.Contains(list, ",") {
+			return max(i, 1) // a whole batch may name no more light queues than one message
+		}
 	}
 	return len(some)
 }
