@@ -90,9 +90,11 @@ func (v *View) HasLeft(group, topic string) bool {
 }
 
 // Lost returns how many messages retention has removed that consumer groups had not consumed. A message counts until
-// the consumer offset passes it or its light queue is swept.
-func (v *View) Lost() map[stats.GroupTopic]int64 {
-	lost := maps.Clone(v.lightLost.current(v.state, v.measureLightLost))
+// the consumer offset passes it or its light queue is swept. Removals after the log index asOf may be missing.
+func (v *View) Lost() (lost map[stats.GroupTopic]int64, asOf offset.Index) {
+	v.lightLost.current(v.state, v.measureLightLost)
+	lost, asOf = v.lightLost.last()
+	lost = maps.Clone(lost)
 	groups, _ := v.state.Groups()
 	for _, g := range groups {
 		for _, c := range v.state.ConsumerOffsets(g.Name) {
@@ -106,5 +108,5 @@ func (v *View) Lost() map[stats.GroupTopic]int64 {
 			}
 		}
 	}
-	return lost
+	return lost, asOf
 }

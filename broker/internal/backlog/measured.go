@@ -49,6 +49,13 @@ func (m *measured[T]) at(applied offset.Index, queues int, scan func() T) T {
 	return m.value
 }
 
+// last returns the latest result, and the applied index at which its scan began.
+func (m *measured[T]) last() (T, offset.Index) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.value, m.applied
+}
+
 func (m *measured[T]) setLocked(value T, applied offset.Index, began time.Time) {
 	m.value, m.applied, m.until, m.renewing = value, applied, time.Now().Add(reuseFactor*time.Since(began)), false
 }

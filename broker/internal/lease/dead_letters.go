@@ -176,6 +176,8 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 	}
 	if strings.HasPrefix(q.Topic, topicattr.LiteQueuePrefix) { // another property names the lite topic
 		copied.Properties = message.RemoveProperty(message.RemoveProperty(copied.Properties, message.PropertyMultiDispatch), state.PropertyLightOffset)
+	} else if !q.isLight { // its producer has set it, and a resend would take it for the mark of a light queue
+		copied.Properties = message.RemoveProperty(copied.Properties, state.PropertyLightOffset)
 	}
 	ingest.ToDeadLetter(&copied, target, m.Host(), p.Deliveries)
 	letter := ingest.NewRecord(target, copied)

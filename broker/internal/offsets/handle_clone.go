@@ -3,6 +3,7 @@ package offsets
 import (
 	"cmp"
 	"context"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -63,12 +65,25 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 	}
 	return h.light.inBackground(r, func(ctx context.Context, payer rpc.Payer) error {
 		committed := func(p light.Progress) (offset.Queue, error) { return p.Consumer.Offset(), nil }
-		if err := h.light.set(ctx, r, payer, q.To, h.light.Backlog.LightProgress(q.From, q.Topic), committed); err != nil {
+		if err := h.light.set(ctx, r, payer, q.To, h.lightProgress(&q), committed); err != nil {
 			return err
 		}
 		h.cloneQueues(r, &q, payer)
 		return nil
 	})
+}
+
+// lightProgress yields the progress to copy. A lite group without an offset stands at the first message, whereas
+// another consumer group has nothing to copy then.
+func (h *cloneHandler) lightProgress(q *protocol.CloneOffsetHeader) iter.Seq[light.Progress] {
+	return func(yield func(light.Progress) bool) {
+		for p := range h.light.Backlog.LightProgress(q.From, q.Topic) {
+			parent, _, _ := topicattr.SplitLiteQueue(p.Queue.Name)
+			if (p.Started || backlog.IsLiteGroupOf(h.state, q.From, parent)) && !yield(p) {
+				return
+			}
+		}
+	}
 }
 
 // cloneQueues copies the offsets in the queues of topics, and answers r.

@@ -45,7 +45,15 @@ func (h *lightOffsets) Rules() []rpc.Rule {
 func (h *lightOffsets) claims(ext protocol.Fields) bool {
 	group, _ := ext.Get("group")
 	topic, _ := ext.Get("topic")
-	return h != nil && (h.isLightQueue(topic) || h.State.Topic(topic) != nil && h.Backlog.ReadsLight(group, topic))
+	switch queue, _ := ext.Get("queueId"); {
+	case h == nil:
+		return false
+	case h.State.Topic(topic) == nil:
+		return h.isLightQueue(topic)
+	case queue != "" && queue[0] != '-': // any other consumer group may be about to read the parent itself
+		return backlog.IsLiteGroupOf(h.State, group, topic)
+	}
+	return h.Backlog.ReadsLight(group, topic)
 }
 
 // isLightQueue is also true for a missing lite topic of an existing parent, which another broker group may have.

@@ -129,9 +129,7 @@ func (t *Cleaner) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-t.expirer.roundsDone: // at once, before consumers and the sweep of light queues pass over what is gone
-			if t.expirer.expired.Swap(false) {
-				t.losses.report()
-			}
+			t.losses.report(t.expirer.expired.Swap(false))
 		case <-tick.C:
 			removed := false
 			if time.Since(lastTick) < voterSilence {
@@ -139,9 +137,7 @@ func (t *Cleaner) Run(ctx context.Context) {
 			} else {
 				clear(t.took)
 			}
-			if t.expirer.expired.Swap(false) || removed {
-				t.losses.report()
-			}
+			t.losses.report(t.expirer.expired.Swap(false) || removed)
 			lastTick = time.Now()
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
 )
 
 // lossReporter records an event when retention starts to remove messages that a consumer group has not consumed. The leader runs it after each removal.
@@ -16,11 +17,22 @@ type lossReporter struct {
 	backlog  *backlog.View
 	events   *events.Recorder
 	reported map[stats.GroupTopic]int64 // not reported again until the consumer group has caught up
+	awaited  offset.Index               // of the last removal, or 0 once a report has covered it
 }
 
-// report records one event for all consumer groups that have started to lose messages.
-func (lr *lossReporter) report() {
-	lost := lr.backlog.Lost()
+// report records one event for all consumer groups that have started to lose messages. Without a new removal, it
+// only completes a report for which the light queues had not been scanned yet.
+func (lr *lossReporter) report(removed bool) {
+	if removed {
+		lr.awaited = lr.state.Applied()
+	}
+	if lr.awaited == 0 {
+		return
+	}
+	lost, asOf := lr.backlog.Lost()
+	if asOf >= lr.awaited {
+		lr.awaited = 0
+	}
 	started := maps.Clone(lost)
 	maps.DeleteFunc(started, func(key stats.GroupTopic, _ int64) bool { return lr.reported[key] > 0 })
 	lr.reported = lost
