@@ -28,7 +28,11 @@ type Where struct {
 // the exceptions. Then Put also works with RocketMQ's brokers.
 func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where) ([]client.TopicChanged, error) {
 	if !where.Groups.isZero() || where.Ordered != nil && *where.Ordered {
-		return c.putPlaced(ctx, change, where)
+		changed, err := c.putPlaced(ctx, change, where)
+		if err != nil && strings.Contains(err.Error(), "changed at the same time") { // another tool has placed it
+			return c.putPlaced(ctx, change, where)
+		}
+		return changed, err
 	}
 	addrs, missing := where.Brokers, error(nil)
 	if addrs == nil {
@@ -60,7 +64,11 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 			return nil, s.requireEach(s.holders())
 		case needsLayout && s.requireCatalog(s.groups(isActive)) == nil:
 			change.WriteQueues = cmp.Or(change.WriteQueues, change.ReadQueues)
-			return c.Create(ctx, change, Selection{}, true)
+			changed, err := c.Create(ctx, change, Selection{}, true)
+			if changed == nil && errors.As(err, new(*client.ResponseError)) { // another tool may have created it meanwhile
+				return c.Create(ctx, change, Selection{}, true)
+			}
+			return changed, err
 		case len(holders)+len(s.groups(hasTopic)) > 0 && !s.spreads(change, repeated):
 			if all = holders; len(all) == 0 { // it was placed just now, or its leader has just returned
 				return nil, fmt.Errorf("topic %s: %w; try again", change.Name, errAgain)
