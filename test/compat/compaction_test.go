@@ -103,7 +103,11 @@ func TestCompactedTopic(t *testing.T) {
 	if n := c.delivered(killed); n == 0 {
 		t.Error("the replaced member has delivered nothing")
 	}
-	c.mustRun(t, "topic", "produce", topic, "--key", "tool", "-m", "by raftmq topic produce", "--count", "5")
+	produce := []string{"topic", "produce", topic, "--key", "tool", "-m", "by raftmq topic produce", "--count", "5"}
+	if _, err := c.run(t.Context(), produce...); err == nil {
+		t.Error("the command has chosen a queue, although the Go client maps keys in its own way")
+	}
+	c.mustRun(t, append(produce, "--broker", "RaftNode00", "--queue", "1")...)
 	last["tool"] = "by raftmq topic produce"
 	read("after sends by the command")
 }

@@ -31,8 +31,10 @@ func validateKind(s *state.State, old, wanted *state.Topic) error {
 	case s.FeatureLevel() >= state.LevelTopicKinds:
 	case gained.Is(topicattr.Lite), lite != topicattr.LiteConfigOf(old.Attributes) && lite != topicattr.LiteConfig{}:
 		return rpc.Refuse(rpc.ErrSystem, "%s", rpc.RemarkLightNotEnabled)
-	case gained.Is(topicattr.Compacted | topicattr.Priority):
-		return rpc.Refuse(rpc.ErrUnavailable, "%s topics can be created when every member of this broker group runs release 0.7 or later", gained&^topicattr.Ordered)
+	case gained.Is(topicattr.Compacted):
+		return rpc.Refuse(rpc.ErrUnavailable, "compacted topics can be created when every member of this broker group runs release 0.7 or later")
+	case gained.Is(topicattr.Priority):
+		return rpc.Refuse(rpc.ErrUnavailable, "attribute [message.type] can be PRIORITY when every member of this broker group runs a release that has priorities")
 	}
 	return topics.CheckNewName(s, wanted.Name)
 }

@@ -36,7 +36,8 @@ func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
 		return is.Selector, nil
 	case is.Selector == topicattr.Undecided || is.Selector == topicattr.Enforced:
 	case !chosen && (layout != nil || t.WriteQueues > 1 || len(s.placements.Holders(t.Name)) > 1):
-		return "", rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted and its producers choose the queues, so a send must name the queue of its key", t.Name)
+		return "", rpc.Refuse(rpc.ErrIllegalMessage, "topic %s is compacted and its producers choose the queues, "+
+			"so a send must name the queue of its key, as raftmq topic produce --queue does", t.Name)
 	case layout == nil:
 		return topicattr.Custom, nil
 	default:
