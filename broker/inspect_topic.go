@@ -50,6 +50,14 @@ type TopicReader struct {
 	Lag     int64  `json:"lag"`     // messages of this topic not yet consumed
 }
 
+// FixedLayout returns the fixed layout of a topic and its selector as routes have them, or "" if it has none.
+func (i *Inspector) FixedLayout(topic string) (layout, selector string) {
+	if t := i.state.Topic(topic); t != nil && t.Described().Layout != "" {
+		return t.Described().Layout, string(t.Described().Selector)
+	}
+	return "", ""
+}
+
 // Topic returns the details of the named topic, or nil if it does not exist.
 func (i *Inspector) Topic(name string) *Topic {
 	t := i.state.Topic(name)

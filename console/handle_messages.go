@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -12,7 +13,9 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -198,6 +201,24 @@ func (m *NewMessage) check() error {
 	return nil
 }
 
+// chooseQueue places a message in an ordered topic as raftmq topic produce --broker does. Otherwise the queue is -1,
+// and the broker chooses.
+func (m *NewMessage) chooseQueue(ctx context.Context, o *operator, i *broker.Inspector, t *broker.Topic) (queue int32, messageGroup string, _ error) {
+	layout, _ := i.FixedLayout(t.Name)
+	if kind := topicattr.KindOf(t.Name, t.Ordered || layout != "", t.Attributes); kind.Rules().Kind != topicattr.Ordered {
+		return -1, "", nil
+	}
+	keyed := client.Message{Topic: t.Name, Keys: []string{m.Keys}}
+	q, err := admin.KeyQueue(ctx, o.client, &keyed)
+	if q == nil {
+		return -1, "", err
+	}
+	if q.Broker != o.broker {
+		err = badParameter{"keys", fmt.Errorf("topic %s is ordered, and this key belongs in broker group %s; send the message there", t.Name, q.Broker)}
+	}
+	return q.ID, keyed.Properties[message.PropertyShardingKey], err
+}
+
 // Sent is the response to a NewMessage.
 type Sent struct {
 	ID     string `json:"id"`
@@ -211,15 +232,22 @@ const consoleGroup = "CONSOLE_PRODUCER"
 func (h *messageHandler) sendMessage() http.HandlerFunc {
 	return serveChange(h.router, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, m NewMessage) (*Sent, error) {
 		topic := r.PathValue("topic")
-		if i.Topic(topic) == nil {
+		t := i.Topic(topic)
+		if t == nil {
 			return nil, badParameter{"topic", errNoTopic}
 		}
 		if err := m.check(); err != nil {
 			return nil, err
 		}
+		queue, messageGroup, err := m.chooseQueue(ctx, o, i, t)
+		if err != nil {
+			return nil, err
+		}
 		var ids message.UniqueIDs
 		pairs := []message.KeyValue{{Name: message.PropertyUniqueKey, Value: ids.Next()}, {Name: message.PropertyWait, Value: "true"}}
-		for _, kv := range []message.KeyValue{{Name: message.PropertyTags, Value: m.Tag}, {Name: message.PropertyKeys, Value: m.Keys}} {
+		for _, kv := range []message.KeyValue{
+			{Name: message.PropertyTags, Value: m.Tag}, {Name: message.PropertyKeys, Value: m.Keys}, {Name: message.PropertyShardingKey, Value: messageGroup},
+		} {
 			if kv.Value != "" {
 				pairs = append(pairs, kv)
 			}
@@ -227,7 +255,7 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if m.Priority != nil {
 			pairs = append(pairs, message.KeyValue{Name: message.PropertyPriority, Value: strconv.Itoa(int(*m.Priority))})
 		}
-		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: -1, BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
+		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: queue, BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
 		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, header, []byte(m.Body))
 		if o.track(err) != nil {
 			return nil, err

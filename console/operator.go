@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -178,7 +179,9 @@ func (n localNameServer) answer(r *remoting.Request) *remoting.Command {
 			return &remoting.Command{Code: protocol.TopicNotExist, Remark: "there is no topic " + h.Topic}
 		}
 		queues := protocol.QueueData{BrokerName: n.group, Perm: t.Perm, ReadQueueNums: t.ReadQueues, WriteQueueNums: t.WriteQueues}
-		return &remoting.Command{Body: protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{member}, QueueDatas: []protocol.QueueData{queues}}.Encode()}
+		route := protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{member}, QueueDatas: []protocol.QueueData{queues}}
+		layout, selector := n.inspector.FixedLayout(h.Topic)
+		return &remoting.Command{Ext: protocol.Fields{}.Set(topicattr.LayoutField, layout).Set(topicattr.SelectorField, selector), Body: route.Encode()}
 	}
 	return &remoting.Command{Code: protocol.RequestCodeNotSupported, Remark: "only routes are known here"}
 }

@@ -45,10 +45,14 @@ func simulate(t *testing.T, layout simcluster.Layout, test func(c cluster)) {
 
 // run runs a raftmq command as root, and returns its output.
 func (c cluster) run(line string) (string, error) {
+	return c.runWithInput(line, strings.NewReader(password+"\n"))
+}
+
+func (c cluster) runWithInput(line string, in io.Reader) (string, error) {
 	var out strings.Builder
 	host := c.Net.Host(simcluster.ClientHost)
 	err := cli.Run(machine.With(c.Ctx, machine.Simulated{Dial: host.Dial, Listen: host.Listen}), command.Environment{
-		Args: strings.Fields("raftmq " + line), Stdin: strings.NewReader(password + "\n"), Stdout: &out, Stderr: io.Discard, Dial: host.Dial,
+		Args: strings.Fields("raftmq " + line), Stdin: in, Stdout: &out, Stderr: io.Discard, Dial: host.Dial,
 		Environ: []string{"NAMESRV_ADDR=" + c.NameServers[0], "ROCKETMQ_ACCESS_KEY=root", "ROCKETMQ_SECRET_KEY=" + password},
 	})
 	return out.String(), err

@@ -36,8 +36,9 @@ type topicProduceCommand struct {
 	messageGroup string
 	queueID      int32
 
-	queue  *client.Queue // nil if any will do
-	chosen time.Time     // when queue was chosen
+	queue *client.Queue // nil if any will do
+	route *client.Route // by which queue was chosen; nil if the topic had none
+	asked time.Time     // when the route was last asked for
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
@@ -140,17 +141,35 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	})
 }
 
-// choiceAge is how long a chosen queue is used. A resize pauses its topic for much longer.
+// choiceAge is how long a chosen queue is used without a look at the route. A resize pauses its topic for much longer.
 const choiceAge = 10 * time.Second
+
+// mustChoose reports whether the topic has got its first route or another fixed layout. Nothing else, such as a broker
+// group that is missing from the route, may move a key.
+func (o *topicProduceCommand) mustChoose(ctx context.Context, c *client.Client, topic string) bool {
+	first := o.asked.IsZero()
+	if o.route != nil && time.Since(o.asked) < choiceAge {
+		return false
+	}
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
+	defer cancel()
+	route, err := c.RefreshRoute(ctx, topic)
+	if o.asked = time.Now(); err != nil || o.route != nil && route.FixedLayout == o.route.FixedLayout {
+		return first
+	}
+	o.route = route
+	return true
+}
 
 // chooseQueue keeps o.queue up to date.
 func (o *topicProduceCommand) chooseQueue(ctx context.Context, cmd *cobra.Command, c *client.Client, topic string) (err error) {
-	if !o.chosen.IsZero() && (o.queue == nil || time.Since(o.chosen) < choiceAge) {
+	anyQueue := len(o.keys) == 0 && len(o.properties) == 0 && !cmd.Flags().Changed("queue")
+	if anyQueue || !o.mustChoose(ctx, c, topic) {
 		return nil
 	}
 	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
 	defer cancel()
-	o.chosen, o.queue = time.Now(), &client.Queue{Topic: topic, ID: o.queueID}
+	o.queue = &client.Queue{Topic: topic, ID: o.queueID}
 	switch {
 	case o.liteTopic != "":
 		*o.queue, err = lightadmin.HomeQueue(ctx, c, topic, o.liteTopic)
