@@ -17,7 +17,8 @@ func TestFloatingAddressesAreShownAsAllNodesSeeThem(t *testing.T) {
 			{Address: "192.0.2.23", Owner: "n3", Holders: []string{}},
 		}
 	}
-	p := c.up().overview(c.nodes[0])
+	p := open(t, c.up().nodes[0].admin, "en")
+	p.visit(calmOverview)
 	p.showsFinding("address_contested", "192.0.2.21", "n0, n1")
 	p.showsFinding("address_taken_over", "n1 holds the floating address 192.0.2.22 of n2")
 	p.showsFinding("address_unheld", "192.0.2.23 of n3")
