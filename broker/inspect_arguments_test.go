@@ -17,10 +17,10 @@ func TestMovesCoversOnlyTheTopicThatIsNamed(t *testing.T) {
 			want  string
 		}{
 			{"missing", Place{Offset: -1}, "[]"},
-			{"T", Place{Offset: 4}, "[{T 0 10 4}]"},
-			{"", Place{Offset: 4}, "[{T 0 10 4}]"},
+			{"T", Place{Offset: 4}, "[{T 0 10 4 false}]"},
+			{"", Place{Offset: 4}, "[{T 0 10 4 false}]"},
 			{"T", Place{Offset: 11}, "[]"},
-			{"T", Place{Offset: -1, Time: time.UnixMilli(0)}, "[{T 0 10 0} {T 1 0 0} {T 2 0 0} {T 3 0 0}]"},
+			{"T", Place{Offset: -1, Time: time.UnixMilli(0)}, "[{T 0 10 0 false} {T 1 0 0 false} {T 2 0 0 false} {T 3 0 0 false}]"},
 		} {
 			if moves, err := g.members[leader].broker.Inspector().Moves("g", c.topic, c.to); err != nil || fmt.Sprint(moves) != c.want {
 				t.Errorf("topic %q to %+v: got %v, %v; want %s", c.topic, c.to, moves, err, c.want)
