@@ -19,8 +19,9 @@ type ack struct {
 	place  int64 // in the log; -1: not told
 }
 
-// readAck reads the answer at the start of b, if it is whole, and its size; 0: it is not. Answers that look as expected are not decoded: three
-// fields are picked out. The names of fields cannot stand in a value, where their quotes would be escaped.
+// readAck reads the answer at the start of b, if it is whole, and its size; 0: it is not. Answers that look as expected
+// are not decoded: three fields are picked out. The names of fields cannot stand in a value, where their quotes would
+// be escaped.
 func readAck(b []byte) (a ack, size int, err error) {
 	if len(b) < framePrefix {
 		return ack{}, 0, nil

@@ -39,7 +39,8 @@ func (s *Settings) partSize() int {
 // perSend is how many messages each send carries.
 func (s *Settings) perSend() int { return max(1, s.Batch) }
 
-// batch makes the body of the lane's next send, each message of it with an id of its own. It stays as it is until the next one.
+// batch makes the body of the lane's next send, each message of it with an id of its own. It stays as it is until the
+// next one.
 func (s *streams) batch(m *sending, body []byte) []byte {
 	m.batch = m.batch[:0]
 	for i := range int64(s.settings.Batch) {

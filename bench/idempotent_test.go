@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// BenchmarkIdempotentSends reports the throughput of a topic with a de-duplication window relative to a topic without one, on the cluster that NAMESRV_ADDR
-// names. A machine's speed varies from second to second by more than that difference, so each iteration is one pair of short bursts, in alternating order.
+// BenchmarkIdempotentSends reports the throughput of a topic with a de-duplication window relative to a topic without
+// one, on the cluster that NAMESRV_ADDR names. A machine's speed varies from second to second by more than that
+// difference, so each iteration is one pair of short bursts, in alternating order.
 func BenchmarkIdempotentSends(b *testing.B) {
 	nameServers := os.Getenv("NAMESRV_ADDR")
 	if nameServers == "" {
@@ -55,13 +56,15 @@ func BenchmarkIdempotentSends(b *testing.B) {
 	}
 }
 
-// createTopicWithWindow creates a topic without follower aliases, because a send that a follower forwards is always idempotent.
+// createTopicWithWindow creates a topic without follower aliases, because a send that a follower forwards is always
+// idempotent.
 func createTopicWithWindow(b *testing.B, c *client.Client, topic, window string) {
 	leaders, err := c.Admin().Leaders(b.Context(), "")
 	if err != nil {
 		b.Fatal(err)
 	}
-	if _, err := c.Admin().ChangeTopic(b.Context(), leaders, client.TopicChange{Name: topic, Attributes: "+follower.aliases=off,+dedup.window=" + window}); err != nil {
+	if _, err := c.Admin().ChangeTopic(b.Context(), leaders,
+		client.TopicChange{Name: topic, Attributes: "+follower.aliases=off,+dedup.window=" + window}); err != nil {
 		b.Fatal(err)
 	}
 	_ = wait.Until(b.Context(), func() bool { // the context does not end while the benchmark runs

@@ -16,12 +16,13 @@ type path struct {
 // masters maps the broker names of a topic's route to their addresses with broker id 0.
 type masters map[string]string
 
-// fetchMasters returns the masters of the topic's route. With Settings.Aliases they include the follower aliases, which package client leaves out.
-// Otherwise the route may come from the client's cache, unless fresh is set.
+// fetchMasters returns the masters of the topic's route. With Settings.Aliases they include the follower aliases, which
+// package client leaves out. Otherwise the route may come from the client's cache, unless fresh is set.
 func (s *streams) fetchMasters(ctx context.Context, fresh bool) (masters, error) {
 	c, found := s.links.clients[0], masters{}
 	if s.settings.Aliases {
-		resp, err := s.links.routes.InvokeNameServer(ctx, protocol.CodeGetRouteInfoByTopic, &protocol.RouteHeader{Topic: s.settings.Topic, AcceptStandardJSONOnly: true}, nil)
+		resp, err := s.links.routes.InvokeNameServer(ctx, protocol.CodeGetRouteInfoByTopic,
+			&protocol.RouteHeader{Topic: s.settings.Topic, AcceptStandardJSONOnly: true}, nil)
 		if err != nil {
 			return nil, routeError(err)
 		}

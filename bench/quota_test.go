@@ -22,8 +22,9 @@ const (
 	quotaPhase    = 2 * time.Second
 )
 
-// BenchmarkNoisyTenant reports what a topic that is offered ten times its quota gets, and the p99 send latency of a neighbour topic with and without that load,
-// on the cluster that NAMESRV_ADDR names. Each iteration measures the neighbour once alone and once beside the noisy tenant, in about 6 s.
+// BenchmarkNoisyTenant reports what a topic that is offered ten times its quota gets, and the p99 send latency of a
+// neighbour topic with and without that load, on the cluster that NAMESRV_ADDR names. Each iteration measures the
+// neighbour once alone and once beside the noisy tenant, in about 6 s.
 func BenchmarkNoisyTenant(b *testing.B) {
 	nameServers := os.Getenv("NAMESRV_ADDR")
 	if nameServers == "" {

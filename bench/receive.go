@@ -32,7 +32,8 @@ func (s *Settings) validateReceive() (problems []error) {
 	return problems
 }
 
-// receive sends messages, then receives them all, then acknowledges them all, each for itself, as simple consumers do. Each step is a stream of its own.
+// receive sends messages, then receives them all, then acknowledges them all, each for itself, as simple consumers do.
+// Each step is a stream of its own.
 func (r *running) receive(ctx context.Context) error {
 	body, err := newPayload(r.settings.Payload, r.settings.Size)
 	if err != nil {
@@ -43,7 +44,8 @@ func (r *running) receive(ctx context.Context) error {
 		return err
 	}
 	defer w.leave()
-	sent, received, acked := NewRecorder("sent", r.settings, r.settings.Connections), NewRecorder("received", r.settings, r.settings.Connections), NewRecorder("acknowledged", r.settings, r.settings.Connections)
+	sent, received, acked := NewRecorder("sent", r.settings, r.settings.Connections),
+		NewRecorder("received", r.settings, r.settings.Connections), NewRecorder("acknowledged", r.settings, r.settings.Connections)
 	r.begin(sent, received, acked)
 	w.sendAll(ctx, sent)
 
@@ -89,7 +91,8 @@ func (w *leaseWork) enter(ctx context.Context) error {
 	s := w.r.settings
 	admin := w.r.links.clients[0].Admin()
 	if _, err := admin.Group(ctx, s.Group); errors.Is(err, client.ErrNoGroup) {
-		usual := protocol.SubscriptionGroupConfig{GroupName: s.Group, ConsumeEnable: true, ConsumeFromMinEnable: true, ConsumeBroadcastEnable: true, RetryQueueNums: 1, RetryMaxTimes: 16}
+		usual := protocol.SubscriptionGroupConfig{GroupName: s.Group, ConsumeEnable: true, ConsumeFromMinEnable: true,
+			ConsumeBroadcastEnable: true, RetryQueueNums: 1, RetryMaxTimes: 16}
 		if err := admin.CreateGroup(ctx, w.r.target.Cluster, usual); err != nil {
 			return err
 		}
@@ -124,7 +127,8 @@ func (w *leaseWork) leave() {
 
 func (w *leaseWork) client(worker int) *simple { return w.clients[worker%len(w.clients)] }
 
-// sendAll sends until the run is over. Like the threads of an application, its goroutines send one message after another.
+// sendAll sends until the run is over. Like the threads of an application, its goroutines send one message after
+// another.
 func (w *leaseWork) sendAll(ctx context.Context, sent *Recorder) {
 	w.due = make(chan *lane, w.r.settings.Concurrency)
 	var sending sync.WaitGroup
@@ -163,7 +167,8 @@ func (w *leaseWork) store(l *lane) error {
 }
 
 // each has workers repeat one step until it is done or ctx ends.
-func (w *leaseWork) each(ctx context.Context, rec *Recorder, workers int, step func(ctx context.Context, c *simple) (messages, bytes int64, more bool, err error)) {
+func (w *leaseWork) each(ctx context.Context, rec *Recorder, workers int,
+	step func(ctx context.Context, c *simple) (messages, bytes int64, more bool, err error)) {
 	w.came = time.Now()
 	var working sync.WaitGroup
 	for n := range workers {

@@ -31,7 +31,8 @@ const (
 	simplePoll, simpleHold = 5 * time.Second, 5 * time.Minute
 	// simpleBatch is the most that a request receives, as in the servers' settings for clients.
 	simpleBatch = 32
-	// heartbeatInterval is that of the stock clients. RocketMQ's proxy forgets a client after two minutes without a heartbeat, and then fails its receives.
+	// heartbeatInterval is that of the stock clients. RocketMQ's proxy forgets a client after two minutes without a
+	// heartbeat, and then fails its receives.
 	heartbeatInterval = 10 * time.Second
 )
 
@@ -58,7 +59,8 @@ func (t *Target) enter(ctx context.Context, s *Settings, n int) (*simple, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &simple{settings: s, target: t, id: fmt.Sprintf("bench-%d-%d", os.Getpid(), n), topic: &pb.Resource{Name: s.Topic}, group: &pb.Resource{Name: s.Group}, leave: func() {}}
+	c := &simple{settings: s, target: t, id: fmt.Sprintf("bench-%d-%d", os.Getpid(), n), topic: &pb.Resource{Name: s.Topic},
+		group: &pb.Resource{Name: s.Group}, leave: func() {}}
 	options := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}
 	if t.Dial != nil { // which encrypts if it is to be
 		options = append(options, grpc.WithContextDialer(t.Dial))
@@ -134,8 +136,10 @@ func (c *simple) introduce(ctx context.Context) error {
 	}
 	kind := pb.ClientType_SIMPLE_CONSUMER
 	everything := &pb.SubscriptionEntry{Topic: c.topic, Expression: &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"}}
-	settings := &pb.Settings{ClientType: &kind, RequestTimeout: durationpb.New(c.settings.Timeout.Duration), UserAgent: &pb.UA{Language: pb.Language_GOLANG, Version: "5.1.4"},
-		PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: c.group, Subscriptions: []*pb.SubscriptionEntry{everything}, LongPollingTimeout: durationpb.New(simplePoll)}}}
+	settings := &pb.Settings{ClientType: &kind, RequestTimeout: durationpb.New(c.settings.Timeout.Duration),
+		UserAgent: &pb.UA{Language: pb.Language_GOLANG, Version: "5.1.4"},
+		PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: c.group, Subscriptions: []*pb.SubscriptionEntry{everything},
+			LongPollingTimeout: durationpb.New(simplePoll)}}}
 	if err := stream.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: settings}}); err != nil {
 		return err
 	}
@@ -228,6 +232,7 @@ func (c *simple) receive(ctx context.Context, most int, wait time.Duration) (got
 func (c *simple) acknowledge(ctx context.Context, l lease) error {
 	ctx, cancel := c.request(ctx, 0)
 	defer cancel()
-	resp, err := c.api.AckMessage(ctx, &pb.AckMessageRequest{Group: c.group, Topic: c.topic, Entries: []*pb.AckMessageEntry{{MessageId: l.id, ReceiptHandle: l.receipt}}})
+	resp, err := c.api.AckMessage(ctx, &pb.AckMessageRequest{Group: c.group, Topic: c.topic,
+		Entries: []*pb.AckMessageEntry{{MessageId: l.id, ReceiptHandle: l.receipt}}})
 	return outcomeOf(resp.GetStatus(), err)
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/internal/netsim"
 )
 
-// expiringProxy behaves like RocketMQ's proxy in one respect: it fails the receives of a client that has sent no heartbeat for two minutes.
+// expiringProxy behaves like RocketMQ's proxy in one respect: it fails the receives of a client that has sent no
+// heartbeat for two minutes.
 type expiringProxy struct {
 	pb.UnimplementedMessagingServiceServer
 

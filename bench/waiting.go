@@ -33,7 +33,8 @@ func (r *running) timer() int64 {
 	return r.settings.Delay.Milliseconds()
 }
 
-// waits reports whether messages do not get into their topic at once, so that their acknowledgements do not tell where they are.
+// waits reports whether messages do not get into their topic at once, so that their acknowledgements do not tell where
+// they are.
 func (s *Settings) waits() bool { return s.Delay.Duration > 0 || s.Transaction != "" }
 
 // earlyMax is how much too early a timed message may seem: its time is given in whole milliseconds.

@@ -15,7 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// beginnings runs a test with one member at the feature level that notes where groups begin, and a topic T of two queues.
+// beginnings runs a test with one member at the feature level that notes where groups begin, and a topic T of two
+// queues.
 func beginnings(t *testing.T, test func(t *testing.T, g *testGroup)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +28,8 @@ func beginnings(t *testing.T, test func(t *testing.T, g *testGroup)) {
 	})
 }
 
-// TestATopicThatIsMadeAnewIsNew: a group that comes to a topic soon after it was made gets all of it, whether there was one of that name before or not.
+// TestATopicThatIsMadeAnewIsNew: a group that comes to a topic soon after it was made gets all of it, whether there was
+// one of that name before or not.
 func TestATopicThatIsMadeAnewIsNew(t *testing.T) {
 	for name, comes := range map[string]func(g *testGroup){
 		"with a heartbeat": func(g *testGroup) { g.subscribe("c", "g", "T", "CONSUME_FROM_LAST_OFFSET") },
@@ -56,8 +58,8 @@ func TestATopicThatIsMadeAnewIsNew(t *testing.T) {
 	}
 }
 
-// TestPullClientsDecideWhereTheyBegin: who takes queues of his own choice names no topic in his heartbeats. That he has read one queue says nothing of where he
-// begins in another.
+// TestPullClientsDecideWhereTheyBegin: who takes queues of his own choice names no topic in his heartbeats. That he has
+// read one queue says nothing of where he begins in another.
 func TestPullClientsDecideWhereTheyBegin(t *testing.T) {
 	for _, kind := range []string{"CONSUME_ACTIVELY", "CONSUME_PASSIVELY"} {
 		t.Run(kind, func(t *testing.T) {
@@ -67,7 +69,8 @@ func TestPullClientsDecideWhereTheyBegin(t *testing.T) {
 				}
 				g.pass((offsets.NewQueueAge + 1000) * time.Millisecond)
 				g.send(0, "others", 0, "", "now", protocol.Success)
-				h := protocol.HeartbeatData{ClientID: "c", ConsumerDataSet: []protocol.ConsumerData{{GroupName: "g", ConsumeType: kind, MessageModel: "CLUSTERING", ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET"}}}
+				h := protocol.HeartbeatData{ClientID: "c",
+					ConsumerDataSet: []protocol.ConsumerData{{GroupName: "g", ConsumeType: kind, MessageModel: "CLUSTERING", ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET"}}}
 				g.call(0, 34, nil, h.Encode())
 				g.commit(0, 1, protocol.Success)
 				if resp := g.call(0, 14, fields("consumerGroup", "g", "topic", "T", "queueId", 1), nil); resp.Code != protocol.QueryNotFound {
@@ -78,8 +81,8 @@ func TestPullClientsDecideWhereTheyBegin(t *testing.T) {
 	}
 }
 
-// TestBeginningsHoldUpNobody: where a new group begins is looked up in the log, on a disk which turns. The requests of others that need no disk are answered as
-// if it did not.
+// TestBeginningsHoldUpNobody: where a new group begins is looked up in the log, on a disk which turns. The requests of
+// others that need no disk are answered as if it did not.
 func TestBeginningsHoldUpNobody(t *testing.T) {
 	const queues = 64
 	for name, ask := range map[string]func(n int) *remoting.Command{
@@ -128,8 +131,8 @@ func TestBeginningsHoldUpNobody(t *testing.T) {
 	}
 }
 
-// TestANewGroupIsNotedByWhoLeadsNext: a new group's first heartbeat reached only followers, which make no groups. The one that leads next knows where the group
-// begins, before and without another heartbeat.
+// TestANewGroupIsNotedByWhoLeadsNext: a new group's first heartbeat reached only followers, which make no groups. The
+// one that leads next knows where the group begins, before and without another heartbeat.
 func TestANewGroupIsNotedByWhoLeadsNext(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.administer(leader, protocol.CodeUpdateAndCreateTopic, topicFields("T", 1, 1, 6))
@@ -144,7 +147,8 @@ func TestANewGroupIsNotedByWhoLeadsNext(t *testing.T) {
 	})
 }
 
-// TestSubscriptionsThatAHeartbeatLeavesOut are noted, too: the group was deleted with its offsets while its clients went on.
+// TestSubscriptionsThatAHeartbeatLeavesOut are noted, too: the group was deleted with its offsets while its clients
+// went on.
 func TestSubscriptionsThatAHeartbeatLeavesOut(t *testing.T) {
 	beginnings(t, func(t *testing.T, g *testGroup) {
 		h := subscribed("g", 1, "T")
@@ -162,7 +166,8 @@ func TestSubscriptionsThatAHeartbeatLeavesOut(t *testing.T) {
 	})
 }
 
-// TestAClientThatLeavesDuringItsHeartbeat is not taken for a consumer afterwards: its queues would wait for it for two minutes.
+// TestAClientThatLeavesDuringItsHeartbeat is not taken for a consumer afterwards: its queues would wait for it for two
+// minutes.
 func TestAClientThatLeavesDuringItsHeartbeat(t *testing.T) {
 	beginnings(t, func(t *testing.T, g *testGroup) {
 		defer g.members[0].fs.AddHook(func(op *vfs.Op) error {
@@ -185,7 +190,8 @@ func TestAClientThatLeavesDuringItsHeartbeat(t *testing.T) {
 	})
 }
 
-// TestAHeartbeatDuringAHiccup: a leader that has not heard from its followers for a moment answers no heartbeat before it has noted where the groups begin.
+// TestAHeartbeatDuringAHiccup: a leader that has not heard from its followers for a moment answers no heartbeat before
+// it has noted where the groups begin.
 func TestAHeartbeatDuringAHiccup(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.administer(leader, protocol.CodeUpdateAndCreateTopic, topicFields("T", 1, 1, 6))
@@ -233,7 +239,8 @@ func TestProgressOnATopicThatIsMadeAnew(t *testing.T) {
 	})
 }
 
-// A consumer group that is stopped while its topic is extended to this broker group gets all of the topic's messages here, however late it returns.
+// A consumer group that is stopped while its topic is extended to this broker group gets all of the topic's messages
+// here, however late it returns.
 func TestSubscribersOfAnExtendedTopicStartAtItsFirstMessage(t *testing.T) {
 	beginnings(t, func(t *testing.T, g *testGroup) {
 		extend := func(body string) int32 {

@@ -9,10 +9,12 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// CatalogClient connects a node, which may have no member, to the leader of the catalog group. The raftmq program follows the cluster's layout with it.
+// CatalogClient connects a node, which may have no member, to the leader of the catalog group. The raftmq program
+// follows the cluster's layout with it.
 type CatalogClient struct{ client *catalogserver.Client }
 
-// NewCatalogClient returns a client. It calls options whenever it needs addresses; the group and the secret must not change. A nil dial means TCP.
+// NewCatalogClient returns a client. It calls options whenever it needs addresses; the group and the secret must not
+// change. A nil dial means TCP.
 func NewCatalogClient(options func() CatalogOptions, dial func(ctx context.Context, addr string) (net.Conn, error)) *CatalogClient {
 	first := options()
 	addresses := func() []string { return options().Addresses }
@@ -21,7 +23,8 @@ func NewCatalogClient(options func() CatalogOptions, dial func(ctx context.Conte
 	})}
 }
 
-// Report sends a node's report, and returns the answer, which may take 5 s. docs/format/catalog.md describes both. It may be called from any goroutine.
+// Report sends a node's report, and returns the answer, which may take 5 s. docs/format/catalog.md describes both. It
+// may be called from any goroutine.
 func (c *CatalogClient) Report(ctx context.Context, report []byte) ([]byte, error) {
 	resp, err := c.client.Call(ctx, &catalogserver.Request{Op: catalogserver.OpNodeReport, Body: report})
 	if err != nil {

@@ -25,8 +25,8 @@ func (c *faultyClock) now() time.Time {
 	return time.Now().Add(time.Duration(c.ahead.Load()))
 }
 
-// TestWrongClocks lets the wall clock of a leader go wrong in every way and looks at all that is decided by time: how long messages are kept, when delayed ones
-// come, and what they are stamped with.
+// TestWrongClocks lets the wall clock of a leader go wrong in every way and looks at all that is decided by time: how
+// long messages are kept, when delayed ones come, and what they are stamped with.
 func TestWrongClocks(t *testing.T) {
 	race.SkipSlow(t)
 	const kept, delay, jump = 6 * time.Minute, 3 * time.Minute, 100 * time.Hour
@@ -115,7 +115,8 @@ func TestWrongClocks(t *testing.T) {
 	}
 }
 
-// Consumers look messages up by time with a binary search, so the store timestamps of a queue must not go back at a fail-over.
+// Consumers look messages up by time with a binary search, so the store timestamps of a queue must not go back at a
+// fail-over.
 func TestANewLeaderWhoseClockIsBehindStampsNoEarlier(t *testing.T) {
 	clocks := map[string]*faultyClock{}
 	threeWith(t, func(o *Options) {

@@ -15,7 +15,8 @@ func TestContradictingSubscriptionsAreSeenEverywhere(t *testing.T) {
 		subscribe := func(i int, tags string, version int64) {
 			d := protocol.ConsumerData{GroupName: "billing", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING",
 				SubscriptionDataSet: []protocol.SubscriptionData{{Topic: "T", SubString: tags, SubVersion: version, ExpressionType: "TAG"}}}
-			clients[i].ask((leader+i)%3, protocol.CodeHeartBeat, nil, protocol.HeartbeatData{ClientID: clients[i].id, ConsumerDataSet: []protocol.ConsumerData{d}}.Encode())
+			clients[i].ask((leader+i)%3, protocol.CodeHeartBeat, nil,
+				protocol.HeartbeatData{ClientID: clients[i].id, ConsumerDataSet: []protocol.ConsumerData{d}}.Encode())
 		}
 		check := func(want ...protocol.Contradiction) {
 			t.Helper()
@@ -29,7 +30,8 @@ func TestContradictingSubscriptionsAreSeenEverywhere(t *testing.T) {
 		}
 		subscribe(0, "paid", 1)
 		subscribe(1, "paid || refunded", 2)
-		check(protocol.Contradiction{Topic: "T", Wishes: []protocol.Wish{{Type: "TAG", Filter: "paid", Clients: []string{"old"}}, {Type: "TAG", Filter: "paid || refunded", Clients: []string{"new"}}}})
+		check(protocol.Contradiction{Topic: "T", Wishes: []protocol.Wish{{Type: "TAG", Filter: "paid", Clients: []string{"old"}},
+			{Type: "TAG", Filter: "paid || refunded", Clients: []string{"new"}}}})
 		subscribe(0, "refunded||paid", 1) // an older version than that of the other client
 		check()
 	})

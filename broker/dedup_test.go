@@ -33,7 +33,8 @@ func (g *testGroup) withWindow(i int, window string) {
 	if window == "" {
 		attributes = "-dedup.window"
 	}
-	g.local(nil).wantCode(i, protocol.Success, protocol.CodeUpdateAndCreateTopic, fields("topic", "T", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6, "attributes", attributes), nil)
+	g.local(nil).wantCode(i, protocol.Success, protocol.CodeUpdateAndCreateTopic,
+		fields("topic", "T", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6, "attributes", attributes), nil)
 }
 
 func TestWhichSendsAreDuplicates(t *testing.T) {
@@ -97,7 +98,8 @@ func TestWhichSendsAreDuplicates(t *testing.T) {
 	}
 }
 
-// Whatever happens to leaders and connections between the sends of one message object: without a window each is a message, and with one only the first of each content.
+// Whatever happens to leaders and connections between the sends of one message object: without a window each is a
+// message, and with one only the first of each content.
 func TestSendsAgainstModel(t *testing.T) {
 	race.SkipSlow(t)
 	const window = time.Minute
@@ -165,7 +167,8 @@ func TestAttemptsThatComeTogetherAreStoredOnce(t *testing.T) {
 	})
 }
 
-// The first attempt is answered as unknown after a second. The member is still the leader after a stall of two seconds, but not after one of ten.
+// The first attempt is answered as unknown after a second. The member is still the leader after a stall of two seconds,
+// but not after one of ten.
 func TestASendThatIsRetriedThroughADiskStallIsStoredOnce(t *testing.T) {
 	for _, stall := range []time.Duration{2 * time.Second, 10 * time.Second} {
 		t.Run(stall.String(), func(t *testing.T) {
@@ -213,7 +216,8 @@ func TestTheWindowEndsAndMayBeSetForAllTopics(t *testing.T) {
 			t.Error("a topic with the window 0 follows the default")
 		}
 		for _, wrong := range []string{"120", "-1s", "1500ms", "25h", "soon"} {
-			g.local(nil).wantCode(0, protocol.SystemError, protocol.CodeUpdateAndCreateTopic, fields("topic", "T", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6, "attributes", "+dedup.window="+wrong), nil)
+			g.local(nil).wantCode(0, protocol.SystemError, protocol.CodeUpdateAndCreateTopic,
+				fields("topic", "T", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6, "attributes", "+dedup.window="+wrong), nil)
 		}
 	})
 }
@@ -276,7 +280,8 @@ func TestAMessageInARemovedQueueIsStoredAgain(t *testing.T) {
 	})
 }
 
-// Producers end transactions one way. An application that rolls back and sends the same message again at once can overtake its own rollback.
+// Producers end transactions one way. An application that rolls back and sends the same message again at once can
+// overtake its own rollback.
 func TestASendThatOvertakesARollbackIsDelivered(t *testing.T) {
 	for name, calls := range map[string][2][]any{"no send ids": {}, "two send ids": {{protocol.FieldSendID, "1"}, {protocol.FieldSendID, "2"}}} {
 		t.Run(name, func(t *testing.T) {

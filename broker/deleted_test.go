@@ -57,7 +57,8 @@ func (t *kept) walk(name string, v reflect.Value) {
 // boundedTable has the newest changes of the topic table, changesMax at most.
 const boundedTable = "member.registrar.topics.changes"
 
-// TestWhatWasDeletedIsForgotten: topics, groups and clients come and go, and nothing of them stays in the memory of the leader.
+// TestWhatWasDeletedIsForgotten: topics, groups and clients come and go, and nothing of them stays in the memory of the
+// leader.
 func TestWhatWasDeletedIsForgotten(t *testing.T) {
 	race.SkipSlow(t)
 	const many = 50

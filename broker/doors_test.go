@@ -17,7 +17,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// withDoors runs a test with a group of three and a NameServer of ours that shows its doors. All members are registered.
+// withDoors runs a test with a group of three and a NameServer of ours that shows its doors. All members are
+// registered.
 func withDoors(t *testing.T, test func(g *testGroup, leader int)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { o.NameServers = append(o.NameServers, "ours:9876") })
@@ -58,8 +59,8 @@ func behind(addr string) (place int) {
 	return place - 1
 }
 
-// stockProducer sends as the Java client does by default: over the queues in turn, three times at most, each time to another broker name than
-// before. It never asks for the route again.
+// stockProducer sends as the Java client does by default: over the queues in turn, three times at most, each time to
+// another broker name than before. It never asks for the route again.
 type stockProducer struct {
 	group  *testGroup
 	queues []protocol.MessageQueue
@@ -201,12 +202,14 @@ func TestToolsWalkARoute(t *testing.T) {
 	})
 }
 
-// What is stored is found by whoever asks for it, however soon others on the same host have asked, and by which members.
+// What is stored is found by whoever asks for it, however soon others on the same host have asked, and by which
+// members.
 func TestQueriesThroughOtherMembers(t *testing.T) {
 	withDoors(t, func(g *testGroup, leader int) {
 		g.send(leader, "T", 0, "KEYS\x01order-1\x02", "m", protocol.Success)
 		finds := func(way int, language protocol.Language) bool {
-			resp, err := g.client.Invoke(context.Background(), g.members[way%3].addr(), &remoting.Command{Code: 12, Language: language, Version: 401, Ext: queryFields("T", "order-1")})
+			resp, err := g.client.Invoke(context.Background(), g.members[way%3].addr(),
+				&remoting.Command{Code: 12, Language: language, Version: 401, Ext: queryFields("T", "order-1")})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -227,14 +230,16 @@ func TestQueriesThroughOtherMembers(t *testing.T) {
 	})
 }
 
-// Stock clients ask all broker names at once, and put the answers together. Any of the requests may be the first to arrive.
+// Stock clients ask all broker names at once, and put the answers together. Any of the requests may be the first to
+// arrive.
 func TestAQueryOfAllBrokerNamesAtOnce(t *testing.T) {
 	withDoors(t, func(g *testGroup, leader int) {
 		g.send(leader, "T", 0, "KEYS\x01order-1\x02", "m", protocol.Success)
 		g.alike()
 		for name, ways := range map[string][]int{
 			"leader last": {1, 2, 0}, "leader first": {0, 1, 2}, "old route": {1, 2},
-			"leader last, a member is away": {1, 1, 0}, "leader first, a member is away": {0, 1, 1}, "old route, a member is away": {1, 1}, // both doors lead to the other follower
+			// both doors lead to the other follower
+			"leader last, a member is away": {1, 1, 0}, "leader first, a member is away": {0, 1, 1}, "old route, a member is away": {1, 1},
 		} {
 			found, query := make(chan string, len(ways)), queryFields("T", "order-1")
 			for _, way := range ways {
@@ -283,7 +288,8 @@ func TestRequestsUnderTheNameOfADoor(t *testing.T) {
 				t.Errorf("a pull that does not wait, under the name %q: %d %q", name, resp.Code, resp.Remark)
 			}
 			begin := time.Now()
-			waits := pullFields(fmt.Sprint("new", i), "T", 3, 1, "bname", name, "sysFlag", protocol.PullSuspend|protocol.PullSubscription, "suspendTimeoutMillis", 10_000)
+			waits := pullFields(fmt.Sprint("new", i), "T", 3, 1, "bname", name, "sysFlag", protocol.PullSuspend|protocol.PullSubscription,
+				"suspendTimeoutMillis", 10_000)
 			if resp := g.call(at, 11, waits, nil); resp.Code != protocol.PullNotFound || time.Since(begin) < 10*time.Second {
 				t.Errorf("a pull that may wait, under the name %q: %d %q after %s", name, resp.Code, resp.Remark, time.Since(begin))
 			}
@@ -306,7 +312,8 @@ func TestAliasesOffForOneTopic(t *testing.T) {
 	withDoors(t, func(g *testGroup, leader int) {
 		update := func(member int, attributes string, wantNames int) {
 			t.Helper()
-			if resp := g.administer(member, 17, fields("topic", "P", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6, "attributes", attributes)); resp.Code != protocol.Success {
+			if resp := g.administer(member, 17, fields("topic", "P", "readQueueNums", 4, "writeQueueNums", 4, "perm", 6,
+				"attributes", attributes)); resp.Code != protocol.Success {
 				t.Fatalf("%q: %d %q", attributes, resp.Code, resp.Remark)
 			}
 			if got, other := len(g.route("P").QueueDatas), len(g.route("T").QueueDatas); got != wantNames || other != 3 {
@@ -325,13 +332,15 @@ func TestAliasesOffForOneTopic(t *testing.T) {
 
 func TestAliasesOffNeedsTheFeatureLevel(t *testing.T) {
 	one(t, func(o *Options) { o.Raft.Level = state.LevelSends }, func(t *testing.T, g *testGroup) {
-		if resp := g.updateTopicAttributes("A", "+follower.aliases=off"); resp.Code != protocol.ServiceNotAvailable || !strings.Contains(resp.Remark, "follower.aliases") {
+		if resp := g.updateTopicAttributes("A", "+follower.aliases=off"); resp.Code != protocol.ServiceNotAvailable ||
+			!strings.Contains(resp.Remark, "follower.aliases") {
 			t.Errorf("got %d %q, want a refusal that names the attribute", resp.Code, resp.Remark)
 		}
 	})
 }
 
-// A topic that is created from each entry of a route equals the source topic, and an administrator can still remove its read queues.
+// A topic that is created from each entry of a route equals the source topic, and an administrator can still remove its
+// read queues.
 func TestTopicCopiedFromARoute(t *testing.T) {
 	type update struct {
 		member            int // 0 is the leader
@@ -358,7 +367,8 @@ func TestTopicCopiedFromARoute(t *testing.T) {
 		} {
 			for _, u := range c.updates {
 				g.pass(u.after)
-				if resp := g.administer((leader+u.member)%3, 17, fields("topic", topic, "readQueueNums", u.read, "writeQueueNums", u.write, "perm", u.perm)); resp.Code != protocol.Success {
+				if resp := g.administer((leader+u.member)%3, 17,
+					fields("topic", topic, "readQueueNums", u.read, "writeQueueNums", u.write, "perm", u.perm)); resp.Code != protocol.Success {
 					t.Fatalf("%s, %+v: %d %q", topic, u, resp.Code, resp.Remark)
 				}
 			}
@@ -369,7 +379,8 @@ func TestTopicCopiedFromARoute(t *testing.T) {
 		}
 		g.administer(leader, 17, topicFields("own-tool", 4, 4, 6))
 		zero := &remoting.Command{Code: 17, Language: protocol.Go, Version: 401, Ext: topicFields("own-tool", 0, 4, 6)}
-		if _, err := g.local(nil).client.Invoke(g.t.Context(), g.members[(leader+1)%3].addr(), zero); err != nil || g.route("own-tool").QueueDatas[0].ReadQueueNums != 0 {
+		if _, err := g.local(nil).client.Invoke(g.t.Context(), g.members[(leader+1)%3].addr(), zero); err != nil ||
+			g.route("own-tool").QueueDatas[0].ReadQueueNums != 0 {
 			t.Errorf("raftmq's own client could not remove the read queues: %v", err)
 		}
 	})

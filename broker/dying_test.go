@@ -16,13 +16,14 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A process that dies closes its sockets one after the other, and the word of it takes longer to one follower than to the other. The groups of this file live in bubbles of
-// testing/synctest.
+// A process that dies closes its sockets one after the other, and the word of it takes longer to one follower than to
+// the other. The groups of this file live in bubbles of testing/synctest.
 
 // noTimers is less than Raft's timers need to replace a leader.
 const noTimers = 400 * time.Millisecond
 
-// busyProducer has sent under all names of the group, so that the followers' streams to the leader are open. Its next send begins under name number first.
+// busyProducer has sent under all names of the group, so that the followers' streams to the leader are open. Its next
+// send begins under name number first.
 func busyProducer(g *testGroup, first int) *stockProducer {
 	p := newStockProducer(g, "T")
 	for i := range p.queues {
@@ -46,7 +47,8 @@ func (g *testGroup) copies(i int, body string) (n int) {
 	return n
 }
 
-// A send that meets the end of the leader gets through with three attempts, under whichever name it begins, and with a de-duplication window is stored once.
+// A send that meets the end of the leader gets through with three attempts, under whichever name it begins, and with a
+// de-duplication window is stored once.
 func TestASendOutlivesItsLeader(t *testing.T) {
 	race.SkipSlow(t)
 	for fault, ends := range map[string]func(g *testGroup, leader int){
@@ -88,7 +90,8 @@ func TestASendOutlivesItsLeader(t *testing.T) {
 	}
 }
 
-// The follower that hears of the death first cannot win, and its request for a vote makes the other one forget its leader. That one stands all the same.
+// The follower that hears of the death first cannot win, and its request for a vote makes the other one forget its
+// leader. That one stands all the same.
 func TestTheLongerLogHearsOfTheDeathLate(t *testing.T) {
 	for late := 1; late <= 2; late++ {
 		for _, lag := range []time.Duration{0, 5 * time.Millisecond, 80 * time.Millisecond} {
@@ -115,7 +118,8 @@ func TestTheLongerLogHearsOfTheDeathLate(t *testing.T) {
 	}
 }
 
-// A send whose stream to the leader breaks is not sent again. Its client hears that the outcome is unknown as soon as another attempt is worth it, and soon in any case.
+// A send whose stream to the leader breaks is not sent again. Its client hears that the outcome is unknown as soon as
+// another attempt is worth it, and soon in any case.
 func TestWhenAnUnknownOutcomeIsTold(t *testing.T) {
 	for name, tt := range map[string]struct {
 		breaks  func(g *testGroup, leader, follower int)
@@ -155,7 +159,8 @@ func TestWhenAnUnknownOutcomeIsTold(t *testing.T) {
 	}
 }
 
-// Stock consumers take an error for an answer (broker/internal/rpc/workarounds.go), so their questions go to the next leader.
+// Stock consumers take an error for an answer (broker/internal/rpc/workarounds.go), so their questions go to the next
+// leader.
 func TestAConsumersQuestionOutlivesItsLeader(t *testing.T) {
 	questions := map[int32]protocol.Fields{
 		protocol.CodeQueryConsumerOffset:        fields("consumerGroup", "g", "topic", "T", "queueId", 0),

@@ -8,16 +8,19 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-// Kinds of events in the event log of a broker group (state.Event.Kind). Each comment names the keys of state.Event.Fields. The field "led" is the term
-// in which the member was the leader when the event happened, and is empty if it was not the leader.
+// Kinds of events in the event log of a broker group (state.Event.Kind). Each comment names the keys of
+// state.Event.Fields. The field "led" is the term in which the member was the leader when the event happened, and is
+// empty if it was not the leader.
 const (
-	// EventElection means that the member became the leader. "term" is its term, "former" and "former_term" identify the previous leader if one is known,
-	// and "cause" says why the leader changed (see CauseStopped). History adds "by", who requested a transfer; "last_send", when the last message of earlier
-	// terms was stored, in Unix milliseconds; and "gap_ms", the time from then until the first acknowledged send of this term. That gap includes any
-	// time in which producers were idle. "leaderless_ms" does not: it is the time from the last contact with the former leader until this one was ready.
+	// EventElection means that the member became the leader. "term" is its term, "former" and "former_term" identify the
+	// previous leader if one is known, and "cause" says why the leader changed (see CauseStopped). History adds "by", who
+	// requested a transfer; "last_send", when the last message of earlier terms was stored, in Unix milliseconds; and
+	// "gap_ms", the time from then until the first acknowledged send of this term. That gap includes any time in which
+	// producers were idle. "leaderless_ms" does not: it is the time from the last contact with the former leader until
+	// this one was ready.
 	EventElection = events.Election
-	// EventStarted means that the member started. "build" and "commit" identify the program. History adds "after", which is "stop" or "crash" depending on
-	// how the previous process ended.
+	// EventStarted means that the member started. "build" and "commit" identify the program. History adds "after", which
+	// is "stop" or "crash" depending on how the previous process ended.
 	EventStarted = events.Started
 	// EventStopped means that the member began a planned shutdown. Field: "led".
 	EventStopped = events.Stopped
@@ -25,10 +28,11 @@ const (
 	EventDrained = events.Drained
 	// EventUndrained means that the withdrawal ended.
 	EventUndrained = events.Undrained
-	// EventTransferred means that the member transferred leadership on request (Broker.HandOver). Fields: "led", and "by", who requested the transfer.
+	// EventTransferred means that the member transferred leadership on request (Broker.HandOver). Fields: "led", and "by",
+	// who requested the transfer.
 	EventTransferred = events.Transferred
-	// EventStalled means that a disk operation took so long that the member stopped taking part in Raft. Field: "led". History adds "took_ms" once the disk
-	// has responded.
+	// EventStalled means that a disk operation took so long that the member stopped taking part in Raft. Field: "led".
+	// History adds "took_ms" once the disk has responded.
 	EventStalled = events.Stalled
 	// EventDiskFull means that the member refuses messages for lack of disk space. "text" has the details.
 	EventDiskFull = events.DiskFull
@@ -36,7 +40,8 @@ const (
 	EventDiskFree = events.DiskFree
 	// EventDamaged means that the member found corruption in its files. Fields: "led", and "text" with the details.
 	EventDamaged = events.Damaged
-	// EventRepaired means that the member repaired corrupt data with a copy from the member named in "from". "text" has the details.
+	// EventRepaired means that the member repaired corrupt data with a copy from the member named in "from". "text" has
+	// the details.
 	EventRepaired = events.Repaired
 	// EventAdded means that the member named in "member" joined the broker group as a non-voter.
 	EventAdded = events.Added
@@ -48,17 +53,20 @@ const (
 	EventRemoved = events.Removed
 	// EventLevel means that the feature level of the broker group was raised to "level".
 	EventLevel = events.Level
-	// EventSettings means that settings were changed by a request or by Broker.Reload. "changed" lists name=value pairs, "by" says who changed them, and
-	// "from" is the host that sent the request.
+	// EventSettings means that settings were changed by a request or by Broker.Reload. "changed" lists name=value pairs,
+	// "by" says who changed them, and "from" is the host that sent the request.
 	EventSettings = events.SettingsChanged
-	// EventUnread means that retention began to remove messages that consumer groups had not consumed. "groups" counts the affected pairs of consumer group
-	// and topic, "messages" counts the messages, and "group" and "topic" name the pair that lost the most.
+	// EventUnread means that retention began to remove messages that consumer groups had not consumed. "groups" counts the
+	// affected pairs of consumer group and topic, "messages" counts the messages, and "group" and "topic" name the pair
+	// that lost the most.
 	EventUnread = events.Unread
-	// EventChange means that an administrator changed something. The fields "request", "on", "with", "by" and "from" are those of Change.
+	// EventChange means that an administrator changed something. The fields "request", "on", "with", "by" and "from" are
+	// those of Change.
 	EventChange = events.AdminChange
 	// EventBackup means that the host in "to" received a complete backup of the member, up to the Raft index in "through".
 	EventBackup = events.Backup
-	// EventObjectDamaged means that a read found the archived object named in "object" damaged or missing. "text" has the details.
+	// EventObjectDamaged means that a read found the archived object named in "object" damaged or missing. "text" has the
+	// details.
 	EventObjectDamaged = events.ObjectDamaged
 	// EventRepairing means that the cluster has begun to replace the empty or missing "member" of the broker group named
 	// in "group". The catalog group records it.
@@ -69,8 +77,8 @@ const (
 	EventAddressReturned = events.AddressReturned
 )
 
-// Values of the "cause" field of an EventElection. The new leader records a raftlog.Cause; History replaces it with one of these when an event of the
-// previous leader explains the election.
+// Values of the "cause" field of an EventElection. The new leader records a raftlog.Cause; History replaces it with one
+// of these when an event of the previous leader explains the election.
 const (
 	CauseStopped     = events.CauseStopped     // the previous leader was shut down
 	CauseDrained     = events.CauseDrained     // the previous leader was withdrawn from clients
@@ -79,13 +87,13 @@ const (
 	CauseStalled     = events.CauseStalled     // the previous leader's disk stopped responding
 )
 
-// FieldFor is the name of the request field (extFields) in which the console passes on the host of the person who made the request. The event log shows
-// that host together with the one that sent the request.
+// FieldFor is the name of the request field (extFields) in which the console passes on the host of the person who made
+// the request. The event log shows that host together with the one that sent the request.
 const FieldFor = rpc.FieldFor
 
-// History returns the events for display, each completed with information from related events. An election gets the reason why the previous leader left
-// and the time for which no send was acknowledged; a start gets how the previous process ended; a disk stall gets its duration. Events that only serve
-// to complete others are omitted.
+// History returns the events for display, each completed with information from related events. An election gets the
+// reason why the previous leader left and the time for which no send was acknowledged; a start gets how the previous
+// process ended; a disk stall gets its duration. Events that only serve to complete others are omitted.
 //
 // The input must be ordered by event number, and so is the result. The input is not modified.
 func History(all []*state.Event) []state.Event { return events.History(all) }
@@ -99,16 +107,18 @@ type Change struct {
 	From    string // host of the client
 }
 
-// NoteChange records an EventChange for a change that did not arrive through the client port; those that do are recorded automatically. It does not wait
-// for replication, and does nothing until the member has recovered. An immediate repetition of the same change is recorded once.
+// NoteChange records an EventChange for a change that did not arrive through the client port; those that do are
+// recorded automatically. It does not wait for replication, and does nothing until the member has recovered. An
+// immediate repetition of the same change is recorded once.
 func (b *Broker) NoteChange(c Change) {
 	if m := b.member.Load(); m != nil {
 		m.events.RecordChange(events.Change(c))
 	}
 }
 
-// NoteBackup records an EventBackup: the host named by to has received a complete backup of this member, up to the Raft index through. It waits at most
-// half a second for the event to be replicated, and does nothing until the member has recovered.
+// NoteBackup records an EventBackup: the host named by to has received a complete backup of this member, up to the Raft
+// index through. It waits at most half a second for the event to be replicated, and does nothing until the member has
+// recovered.
 func (b *Broker) NoteBackup(through uint64, to string) {
 	if m := b.member.Load(); m != nil {
 		m.events.Record(events.Backup, "through", strconv.FormatUint(through, 10), "to", to)
@@ -116,8 +126,9 @@ func (b *Broker) NoteBackup(through uint64, to string) {
 	}
 }
 
-// NoteAddress records that this member's node now holds the floating address of the node owner: an EventAddressTaken, or
-// an EventAddressReturned for its own. It does not wait for replication, and does nothing until the member has recovered.
+// NoteAddress records that this member's node now holds the floating address of the node owner: an EventAddressTaken,
+// or an EventAddressReturned for its own. It does not wait for replication, and does nothing until the member has
+// recovered.
 func (b *Broker) NoteAddress(address, owner string) {
 	switch m := b.member.Load(); {
 	case m == nil:

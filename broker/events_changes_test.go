@@ -22,7 +22,8 @@ func (g *testGroup) changes(i int) (all []string) {
 	return all
 }
 
-// TestChangesAreKept says who changed what, whichever member was asked: once for a change that a tool repeats, never for a question or a refusal, and without secrets.
+// TestChangesAreKept says who changed what, whichever member was asked: once for a change that a tool repeats, never
+// for a question or a refusal, and without secrets.
 func TestChangesAreKept(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		local := g.local(nil)
@@ -39,7 +40,8 @@ func TestChangesAreKept(t *testing.T) {
 		local.allow(leader, "root", "Nonsense", "Pub", "Allow", protocol.InvalidParameter)
 		root := g.as("root", "hunter2")
 		root.allow(leader, "root", "Topic:a\nb", "Pub", "Allow", protocol.Success)
-		root.wantCode(leader, protocol.Success, protocol.CodeUpdateAndCreateACLConfig, fields("accessKey", "shop", "secretKey", "swordfish", "defaultTopicPerm", "DENY"), nil)
+		root.wantCode(leader, protocol.Success, protocol.CodeUpdateAndCreateACLConfig,
+			fields("accessKey", "shop", "secretKey", "swordfish", "defaultTopicPerm", "DENY"), nil)
 		root.wantCode(leader, protocol.Success, protocol.CodeDeleteTopicInBroker, fields("topic", "bills"), nil)
 		want := []string{
 			"|127.0.0.1|UPDATE_AND_CREATE_TOPIC|Topic:orders|perm=6 readQueueNums=4 writeQueueNums=4",
@@ -69,7 +71,8 @@ func TestChangesAreKept(t *testing.T) {
 func TestEveryChangeIsAwaited(t *testing.T) {
 	for code, r := range startingRules() {
 		info, _ := protocol.Lookup(code)
-		changing := slices.ContainsFunc([]string{"UPDATE", "DELETE", "CREATE", "RESET", "SET_", "ELECT", "CLONE", "RESUME"}, func(s string) bool { return strings.Contains(info.Name, s) })
+		changing := slices.ContainsFunc([]string{"UPDATE", "DELETE", "CREATE", "RESET", "SET_", "ELECT", "CLONE", "RESUME"},
+			func(s string) bool { return strings.Contains(info.Name, s) })
 		if !changing || r.Class != protocol.Admin || r.NoEffect || r.AuditsItself {
 			continue
 		}

@@ -32,9 +32,11 @@ func TestHistoryJoinsWhatSeveralSay(t *testing.T) {
 		lines []string
 		want  string // of the last event that is shown
 	}{
-		"a disk that answered long before is no reason":    {[]string{"n0 disk_stalled led=5", "n0 disk_answered took_ms=1200", election + "silent"}, "election silent"},
-		"one that hangs is":                                {[]string{"n0 disk_stalled led=5", election + "silent"}, "election disk stalled"},
-		"also if it is told later":                         {[]string{election + "silent", "n0 disk_stalled led=5", "n0 disk_answered took_ms=1200"}, "disk_stalled took 1200"},
+		"a disk that answered long before is no reason": {[]string{"n0 disk_stalled led=5", "n0 disk_answered took_ms=1200", election + "silent"},
+			"election silent"},
+		"one that hangs is": {[]string{"n0 disk_stalled led=5", election + "silent"}, "election disk stalled"},
+		"also if it is told later": {[]string{election + "silent", "n0 disk_stalled led=5", "n0 disk_answered took_ms=1200"},
+			"disk_stalled took 1200"},
 		"that of another reign is not":                     {[]string{"n0 disk_stalled led=4", election + "silent"}, "election silent"},
 		"who asked for a transfer did not kill the leader": {[]string{"n0 transferred led=5 by=eve", election + "died"}, "election died"},
 		"a planned stop that could not hand over":          {[]string{"n0 stopped led=5", election + "died"}, "election stopped"},

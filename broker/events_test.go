@@ -91,7 +91,8 @@ func TestLeaderlessTimeExcludesIdleProducers(t *testing.T) {
 	})
 }
 
-// TestEachCauseLeavesOneEvent: whatever ends a reign, one event says so with the right reason, and it is there on every member.
+// TestEachCauseLeavesOneEvent: whatever ends a reign, one event says so with the right reason, and it is there on every
+// member.
 func TestEachCauseLeavesOneEvent(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end  func(g *testGroup, leader int)
@@ -104,7 +105,8 @@ func TestEachCauseLeavesOneEvent(t *testing.T) {
 			g.pass(time.Second)
 			g.start(leader)
 		}, []string{"new election cause=died former=old", "old started after=crash"}, time.Second},
-		"its host is silent": {func(g *testGroup, leader int) { g.net.Isolate(g.members[leader].name) }, []string{"new election cause=silent former=old"}, 500 * time.Millisecond},
+		"its host is silent": {func(g *testGroup, leader int) { g.net.Isolate(g.members[leader].name) },
+			[]string{"new election cause=silent former=old"}, 500 * time.Millisecond},
 		"its disk hangs": {func(g *testGroup, leader int) {
 			_, release := g.members[leader].fs.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpSync && strings.Contains(op.Path, "/commitlog/") })
 			sent := make(chan struct{})
@@ -164,7 +166,8 @@ func TestEachCauseLeavesOneEvent(t *testing.T) {
 	}
 }
 
-// TestWhoeverStopsLastIsBelieved: the last members of a group that is stopped whole can tell nobody, and have not crashed all the same.
+// TestWhoeverStopsLastIsBelieved: the last members of a group that is stopped whole can tell nobody, and have not
+// crashed all the same.
 func TestWhoeverStopsLastIsBelieved(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.eventually("the events of the start", func() bool { return len(g.members[leader].broker.State().Events(0)) >= 5 })

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// BenchmarkConsumerGroups lists 2,000 groups, each with a place in the 8 queues of one of 1,000 topics, as the overview of the console does.
+// BenchmarkConsumerGroups lists 2,000 groups, each with a place in the 8 queues of one of 1,000 topics, as the overview
+// of the console does.
 func BenchmarkConsumerGroups(b *testing.B) {
 	const topics, groups, queues = 1000, 2000, 8
 	r := newRealBroker(b)
@@ -19,7 +20,8 @@ func BenchmarkConsumerGroups(b *testing.B) {
 		config := protocol.SubscriptionGroupConfig{GroupName: fmt.Sprint("group", n), ConsumeEnable: true}
 		r.expect(protocol.Success, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, config.Encode())
 		for queue := range queues {
-			r.expect(protocol.Success, protocol.CodeUpdateConsumerOffset, fields("consumerGroup", fmt.Sprint("group", n), "topic", fmt.Sprint("topic", n%topics), "queueId", queue, "commitOffset", 0), nil)
+			r.expect(protocol.Success, protocol.CodeUpdateConsumerOffset,
+				fields("consumerGroup", fmt.Sprint("group", n), "topic", fmt.Sprint("topic", n%topics), "queueId", queue, "commitOffset", 0), nil)
 		}
 	}
 	i := r.broker.Inspector()

@@ -23,7 +23,8 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 		}
 		for i := range 3 {
 			id := string(rune('A' + i))
-			g.send(leader, "T", 0, message.EncodeProperties(message.KeyValue{Name: message.PropertyUniqueKey, Value: id}, message.KeyValue{Name: message.PropertyTags, Value: "a"}), "body "+id, protocol.Success)
+			g.send(leader, "T", 0, message.EncodeProperties(message.KeyValue{Name: message.PropertyUniqueKey, Value: id},
+				message.KeyValue{Name: message.PropertyTags, Value: "a"}), "body "+id, protocol.Success)
 		}
 		subscribe("all", "*")
 		subscribe("some", "b || c")
@@ -59,7 +60,8 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 		}
 		some := Fate{Group: "some", Fate: FateFiltered, Clients: 1, Filter: "b || c"}
 		check("A", Fate{Group: "all", Fate: FatePassed, Clients: 1, Filter: "*"}, Fate{Group: "fails", Fate: FateWaits, Clients: 1, Filter: "a"}, some)
-		check("C", Fate{Group: "all", Fate: FateWaits, Clients: 1, Filter: "*", Before: 1}, Fate{Group: "fails", Fate: FateWaits, Clients: 1, Filter: "a", Before: 2}, some)
+		check("C", Fate{Group: "all", Fate: FateWaits, Clients: 1, Filter: "*", Before: 1},
+			Fate{Group: "fails", Fate: FateWaits, Clients: 1, Filter: "a", Before: 2}, some)
 
 		back := func(level int32) {
 			h := protocol.SendBackHeader{Group: "fails", Offset: int64(find("A").PhysicalOffset), DelayLevel: level, OriginTopic: "T", MaxReconsumeTimes: 16}
@@ -76,7 +78,8 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 		back(-1)
 		check("A", all, Fate{Group: "fails", Fate: FateDead, Clients: 1, Filter: "a", Deliveries: 1}, some)
 
-		if groups := inspector().ConsumerGroups(); len(groups) != 3 || groups[0].Lag != 2 || groups[1].DeadLetters != 1 || groups[1].Retries != 1 || groups[2].Clients != 1 {
+		if groups := inspector().ConsumerGroups(); len(groups) != 3 || groups[0].Lag != 2 || groups[1].DeadLetters != 1 ||
+			groups[1].Retries != 1 || groups[2].Clients != 1 {
 			t.Errorf("groups: %+v", groups)
 		}
 		var newest []*message.Message
@@ -100,7 +103,8 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 	})
 }
 
-// A dead letter that was sent again stands as its newest copy does, and a message after it with the same id stands by itself.
+// A dead letter that was sent again stands as its newest copy does, and a message after it with the same id stands by
+// itself.
 func TestWhatBecameOfADeadLetterSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, nil)

@@ -23,7 +23,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// features lists every package that serves requests, with the dependencies that it gets from the member. To add a feature, add an entry.
+// features lists every package that serves requests, with the dependencies that it gets from the member. To add a
+// feature, add an entry.
 var features = []feature{
 	newFeature(produce.Feature, func(m *member) produce.Deps {
 		return produce.Deps{
@@ -132,7 +133,8 @@ func newFeature[D any](f rpc.Feature[D], deps func(m *member) D) feature {
 	return feature{handlers: func(m *member) []rpc.Handler { return f.Build(deps(m)) }, rules: f.Rules}
 }
 
-// startingRules returns the rule table that is used until the member has recovered. It has the rules of all requests, but no handlers.
+// startingRules returns the rule table that is used until the member has recovered. It has the rules of all requests,
+// but no handlers.
 func startingRules() rpc.RuleTable {
 	t := rpc.RuleTable{}
 	for _, f := range features {

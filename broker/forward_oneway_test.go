@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestSendsThatWantNoAnswerOutliveTheLeader: they come through a follower while the leader goes, with or without a word. Each is stored once, whether the leader had
-// stored it or not. It runs in a bubble of testing/synctest, as all tests with three members do.
+// TestSendsThatWantNoAnswerOutliveTheLeader: they come through a follower while the leader goes, with or without a
+// word. Each is stored once, whether the leader had stored it or not. It runs in a bubble of testing/synctest, as all
+// tests with three members do.
 func TestSendsThatWantNoAnswerOutliveTheLeader(t *testing.T) {
 	race.SkipSlow(t)
 	for name, ends := range map[string]func(g *testGroup, leader, follower int){
@@ -63,7 +64,8 @@ func TestSendsThatWantNoAnswerOutliveTheLeader(t *testing.T) {
 					before := g.stored(leader)
 					time.AfterFunc(50*time.Millisecond, func() { ends(g, leader, follower) })
 					for n := range sends {
-						send := &remoting.Command{Code: protocol.CodeSendMessageV2, Version: protocol.VersionGoAway + 1, Ext: sendFields("T", 0, unique(fmt.Sprint(n))), Body: []byte("x")}
+						send := &remoting.Command{Code: protocol.CodeSendMessageV2, Version: protocol.VersionGoAway + 1,
+							Ext: sendFields("T", 0, unique(fmt.Sprint(n))), Body: []byte("x")}
 						if err := g.client.Oneway(t.Context(), g.members[follower].addr(), send); err != nil {
 							t.Fatal(err)
 						}

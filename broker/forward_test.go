@@ -13,8 +13,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestTheStreamOutlivesEveryRequest: a request at each limit of the wire comes to a follower while others are on their way to the leader. The others get
-// their answers, nothing is stored twice, and the odd one is told what is wrong with it.
+// TestTheStreamOutlivesEveryRequest: a request at each limit of the wire comes to a follower while others are on their
+// way to the leader. The others get their answers, nothing is stored twice, and the odd one is told what is wrong with
+// it.
 func TestTheStreamOutlivesEveryRequest(t *testing.T) {
 	full := func(f protocol.Fields) protocol.Fields {
 		for i := len(f); i < 256; i++ {
@@ -83,7 +84,8 @@ func size(t *testing.T, ext protocol.Fields) int {
 	return len(frame) - 8
 }
 
-// TestAFollowerThatStopsHandsOnAllItTook: what wants no answer is still on its way to the leader when everything else is done.
+// TestAFollowerThatStopsHandsOnAllItTook: what wants no answer is still on its way to the leader when everything else
+// is done.
 func TestAFollowerThatStopsHandsOnAllItTook(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		const sends = 500

@@ -53,7 +53,8 @@ func (g *testGroup) createUser(i int, u protocol.UserInfo, want int32) {
 
 func (g *testGroup) allow(i int, user, resource, actions, decision string, want int32) {
 	g.t.Helper()
-	info := protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{{Resource: resource, Actions: strings.Split(actions, ","), Decision: decision}}}}}
+	info := protocol.ACLInfo{Policies: []protocol.PolicyInfo{
+		{Entries: []protocol.PolicyEntryInfo{{Resource: resource, Actions: strings.Split(actions, ","), Decision: decision}}}}}
 	g.wantCode(i, want, protocol.CodeAuthCreateACL, fields("subject", "User:"+user), info.Encode())
 }
 
@@ -63,7 +64,8 @@ func (g *testGroup) administered(i int) *testGroup {
 	return g.local(nil)
 }
 
-// checked makes a super user, one that may send to A and one that may consume it as g, and has requests checked from then on.
+// checked makes a super user, one that may send to A and one that may consume it as g, and has requests checked from
+// then on.
 func (g *testGroup) checked(i int) (admin, producer, consumer *testGroup) {
 	g = g.administered(i)
 	g.send(i, "A", 0, "", "first", protocol.Success)
@@ -178,7 +180,8 @@ func TestUsersAndRulesAreAdministered(t *testing.T) {
 	})
 }
 
-// Who may administrate users does not become one who may do everything: not by making such a user, changing or deleting one, nor by having nothing checked.
+// Who may administrate users does not become one who may do everything: not by making such a user, changing or deleting
+// one, nor by having nothing checked.
 func TestOnlySuperUsersDecideWhoMayDoEverything(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		admin, p, _ := g.checked(0)
@@ -267,7 +270,8 @@ func TestWhatWouldBeRefused(t *testing.T) {
 	})
 }
 
-// A flood of wrong passwords is counted by reason, and costs a line of the log every few seconds, which names user and address and no password.
+// A flood of wrong passwords is counted by reason, and costs a line of the log every few seconds, which names user and
+// address and no password.
 func TestFloodOfWrongPasswords(t *testing.T) {
 	const flood = 10_000
 	registry := prometheus.NewRegistry()

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// An account that mqadmin's updateAclConfig creates has the rights that it has in RocketMQ 4, and getAclConfig shows it as it was written.
+// An account that mqadmin's updateAclConfig creates has the rights that it has in RocketMQ 4, and getAclConfig shows it
+// as it was written.
 func TestUpdateACLConfigGrantsWhatRocketMQ4Does(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		admin, _, _ := g.checked(0)

@@ -76,7 +76,8 @@ func TestMessageIDsNameAHostOfTheClientsNetwork(t *testing.T) {
 
 // TestASilentNameServerDelaysNoStart: a name in client_views may mean something to clients only.
 func TestASilentNameServerDelaysNoStart(t *testing.T) {
-	// The first lookup of a process creates channels in package net. They must not belong to a synctest bubble, or a later lookup crashes.
+	// The first lookup of a process creates channels in package net. They must not belong to a synctest bubble, or a later
+	// lookup crashes.
 	offline := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
 	_, _ = offline.LookupHost(t.Context(), "nowhere.invalid")
 	usual := net.DefaultResolver

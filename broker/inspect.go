@@ -19,9 +19,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Inspector answers operators' queries about topics, consumer groups, clients, messages and users. It reads only this member's applied state and its
-// view of the connected clients, so it also works on a follower and while there is no leader, and its results may be behind the leader's. Apart from
-// Login and LoginWithProof, its methods check no permissions. Those that read archived messages wait for the object store, for a few seconds at most.
+// Inspector answers operators' queries about topics, consumer groups, clients, messages and users. It reads only this
+// member's applied state and its view of the connected clients, so it also works on a follower and while there is no
+// leader, and its results may be behind the leader's. Apart from Login and LoginWithProof, its methods check no
+// permissions. Those that read archived messages wait for the object store, for a few seconds at most.
 type Inspector struct {
 	// LightQueues lists and describes light queues and lite topics.
 	LightQueues lightadmin.Inspector
@@ -51,10 +52,12 @@ func (b *Broker) Inspector() *Inspector {
 	return nil
 }
 
-// summaryWait is how long a summary waits for the object store. After that it leaves out the times and sizes of archived messages.
+// summaryWait is how long a summary waits for the object store. After that it leaves out the times and sizes of
+// archived messages.
 const summaryWait = 1500 * time.Millisecond
 
-// waitingReader returns a reader that waits for the object store for at most wait in all, and the function that releases it.
+// waitingReader returns a reader that waits for the object store for at most wait in all, and the function that
+// releases it.
 func waitingReader(ctx context.Context, s *state.State, wait time.Duration) (state.MessageReader, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	return s.Blocking(ctx), cancel
@@ -150,8 +153,8 @@ type GroupQueue struct {
 	Held    time.Time `json:"held,omitzero"`     // when Holder began to pull the queue
 }
 
-// queues returns the progress of a consumer group in its retry topic and in each topic in which it has committed an offset, grouped by topic. Topics
-// from which its clients have unsubscribed are omitted.
+// queues returns the progress of a consumer group in its retry topic and in each topic in which it has committed an
+// offset, grouped by topic. Topics from which its clients have unsubscribed are omitted.
 func (i groupInspector) queues(group string) (all []GroupQueue) {
 	names, retry := i.backlog.Topics(group), message.RetryTopic(group)
 	if !slices.Contains(names, retry) { // retries count even before the first commit
@@ -167,10 +170,12 @@ func (i groupInspector) queues(group string) (all []GroupQueue) {
 	return all
 }
 
-// queue returns the progress of a consumer group in one queue, without the fields that only Inspector.Consumer fills in.
+// queue returns the progress of a consumer group in one queue, without the fields that only Inspector.Consumer fills
+// in.
 func (i groupInspector) queue(group string, t *state.Topic, queue int32) GroupQueue {
 	lag := i.backlog.QueueLag(group, t, queue)
-	q := GroupQueue{Topic: t.Name, Queue: queue, Retry: message.IsRetryTopic(t.Name), Offset: int64(lag.Next), Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight}
+	q := GroupQueue{Topic: t.Name, Queue: queue, Retry: message.IsRetryTopic(t.Name), Offset: int64(lag.Next),
+		Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight}
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	if committed, _, ok := i.state.ConsumerOffset(group, t.Name, queue); ok && committed > i.state.Origin(k) {
 		q.Removed = max(0, int64(i.state.Range(k).Min-committed))
@@ -208,7 +213,8 @@ func (i *Inspector) Consumer(name string) *Consumer {
 		return nil
 	}
 	c := &Consumer{
-		ConsumerGroup: i.groups.summary(g), RetryMax: g.RetryMaxTimes, Ordered: g.ConsumeMessageOrderly, Broadcast: g.ConsumeBroadcastEnable, Queues: i.groups.queues(name),
+		ConsumerGroup: i.groups.summary(g), RetryMax: g.RetryMaxTimes, Ordered: g.ConsumeMessageOrderly,
+		Broadcast: g.ConsumeBroadcastEnable, Queues: i.groups.queues(name),
 		Members: convertClients(i.clients.List(name)), Subscriptions: groupSubscriptions(i.clients.Consumers, name),
 		Contradictions: i.clients.Consumers.Contradictions(name),
 	}
@@ -246,7 +252,8 @@ func (i groupInspector) setOwner(group string, q *GroupQueue) {
 	}
 }
 
-// oldestStoreTime returns the store time of the message at q.Offset, or zero if it cannot be read, for example because retention has just removed it.
+// oldestStoreTime returns the store time of the message at q.Offset, or zero if it cannot be read, for example because
+// retention has just removed it.
 func (i groupInspector) oldestStoreTime(messages state.MessageReader, q *GroupQueue) time.Time {
 	t := i.state.Topic(q.Topic)
 	if t == nil {
@@ -266,8 +273,8 @@ type LagPoint struct {
 	Seconds int64     `json:"seconds"` // age of the oldest of those messages
 }
 
-// LagHistory returns the lag of a consumer group since this member started, oldest sample first, for at most a week. The last hour has one sample per
-// minute. Before that, each sample is the maximum of 15 minutes.
+// LagHistory returns the lag of a consumer group since this member started, oldest sample first, for at most a week.
+// The last hour has one sample per minute. Before that, each sample is the maximum of 15 minutes.
 //
 // Deprecated: The console's charts have the same data, and keep it across restarts.
 func (i *Inspector) LagHistory(group string) []LagPoint {

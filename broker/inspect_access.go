@@ -43,8 +43,8 @@ func convertRule(e *protocol.PolicyEntryInfo, isDefault bool) Rule {
 	return Rule{Resource: e.Resource, Actions: e.Actions, Deny: e.Decision == "Deny", From: e.SourceIPs, Default: isDefault}
 }
 
-// TopicUser describes a user's access to one topic. In each list, the first rule that applies to the client's address decides. If none applies, access
-// is denied.
+// TopicUser describes a user's access to one topic. In each list, the first rule that applies to the client's address
+// decides. If none applies, access is denied.
 type TopicUser struct {
 	Name     string `json:"name"`
 	Super    bool   `json:"super,omitempty"`    // a super user may do everything
@@ -57,7 +57,8 @@ type TopicUser struct {
 func (i *Inspector) TopicUsers(topic string) []TopicUser {
 	all, on := []TopicUser{}, rpc.TopicResource(topic)
 	for _, a := range i.auth.Accounts().Sorted() {
-		all = append(all, TopicUser{Name: a.Name, Super: a.Super, Disabled: a.Disabled, Read: decidingRules(a, on, access.Sub), Write: decidingRules(a, on, access.Pub)})
+		all = append(all, TopicUser{Name: a.Name, Super: a.Super, Disabled: a.Disabled, Read: decidingRules(a, on, access.Sub),
+			Write: decidingRules(a, on, access.Pub)})
 	}
 	return all
 }

@@ -21,7 +21,8 @@ type Client struct {
 	TLS       *bool    `json:"tls,omitempty"`             // all its connections use TLS; nil if that is unknown, as for gRPC clients
 }
 
-// Clients returns the clients that send heartbeats to any member, sorted by ID. A client with several connections is listed once.
+// Clients returns the clients that send heartbeats to any member, sorted by ID. A client with several connections is
+// listed once.
 func (i *Inspector) Clients() []Client { return convertClients(i.clients.List("")) }
 
 // Contradicting returns the sorted names of the consumer groups whose clients have inconsistent subscriptions.

@@ -33,9 +33,9 @@ func (i *Inspector) Message(at offset.Physical) (*message.Message, error) {
 	return &m, nil
 }
 
-// ByKey calls visit, newest first, for up to limit messages of the topic that have the given key or producer-assigned message ID (UNIQ_KEY). Messages
-// are passed one at a time because their bodies together may not fit in memory. Only the newest 4,096 entries of the key index with the key's hash are
-// examined. A negative limit counts as 0.
+// ByKey calls visit, newest first, for up to limit messages of the topic that have the given key or producer-assigned
+// message ID (UNIQ_KEY). Messages are passed one at a time because their bodies together may not fit in memory. Only
+// the newest 4,096 entries of the key index with the key's hash are examined. A negative limit counts as 0.
 //
 // If it cannot search the whole archive, it returns an error unless it has found a message.
 func (i *Inspector) ByKey(topic, key string, limit int, visit func(*message.Message)) error {
@@ -54,8 +54,9 @@ func (i *Inspector) ByKey(topic, key string, limit int, visit func(*message.Mess
 	})
 }
 
-// forEachWithHash calls visit, newest first and while it asks for more, for the messages with one of the key hashes that were stored at or after since (ms).
-// Once visit has found a message, an outage of the object store and the limit of a search are no errors.
+// forEachWithHash calls visit, newest first and while it asks for more, for the messages with one of the key hashes
+// that were stored at or after since (ms). Once visit has found a message, an outage of the object store and the limit
+// of a search are no errors.
 func forEachWithHash(messages state.MessageReader, hashes []uint32, since int64, visit func(*message.Message) (found, more bool)) error {
 	last, foundAny := offset.Physical(-1), false
 	for at, err := range messages.ByKeys(hashes, since, math.MaxInt64, msginfo.KeyLookupMax) {
@@ -82,20 +83,21 @@ func forEachWithHash(messages state.MessageReader, hashes []uint32, since int64,
 	return nil
 }
 
-// ByID returns the message with the given producer-assigned ID (UNIQ_KEY) from any topic, or nil if there is none. A copy in a system, retry or
-// dead-letter topic is returned only if no ordinary topic has the message.
+// ByID returns the message with the given producer-assigned ID (UNIQ_KEY) from any topic, or nil if there is none. A
+// copy in a system, retry or dead-letter topic is returned only if no ordinary topic has the message.
 func (i *Inspector) ByID(ctx context.Context, id string) (found *message.Message, err error) {
 	return i.ByIDAmong(ctx, id, func(*message.Message) bool { return true })
 }
 
-// ByIDAmong is like ByID, but considers only the messages for which visible returns true. Producers choose the IDs, so another user's message may have
-// the same one.
+// ByIDAmong is like ByID, but considers only the messages for which visible returns true. Producers choose the IDs, so
+// another user's message may have the same one.
 func (i *Inspector) ByIDAmong(ctx context.Context, id string, visible func(*message.Message) bool) (found *message.Message, err error) {
 	return findByID(ctx, i.state, id, 0, visible)
 }
 
-// findByID returns the oldest message of any topic that has the given producer-assigned ID, was stored at or after since (ms) and is accepted. It prefers
-// ordinary topics to copies. Searching the archive is slow, so it returns the first message of an ordinary topic that it finds there.
+// findByID returns the oldest message of any topic that has the given producer-assigned ID, was stored at or after
+// since (ms) and is accepted. It prefers ordinary topics to copies. Searching the archive is slow, so it returns the
+// first message of an ordinary topic that it finds there.
 func findByID(ctx context.Context, s *state.State, id string, since int64, accept func(*message.Message) bool) (best *message.Message, err error) {
 	topics, _ := s.Topics()
 	hashes := make([]uint32, len(topics))
@@ -130,8 +132,9 @@ func isCopy(m *message.Message) bool {
 	return message.IsSystemTopic(m.Topic) || message.IsRetryTopic(m.Topic) || message.IsDLQTopic(m.Topic)
 }
 
-// Before calls visit, newest first, for the newest limit messages of the topic that were stored at or before until. A zero until means no upper bound. A
-// queue of -1 selects all queues. A negative limit counts as 0. A topic that does not exist has no messages.
+// Before calls visit, newest first, for the newest limit messages of the topic that were stored at or before until. A
+// zero until means no upper bound. A queue of -1 selects all queues. A negative limit counts as 0. A topic that does
+// not exist has no messages.
 func (i *Inspector) Before(topic string, queue int32, until time.Time, limit int, visit func(*message.Message)) error {
 	return i.Search(topic, queue, until, limit, func(m *message.Message) bool {
 		visit(m)
@@ -172,8 +175,10 @@ func (i *Inspector) Search(topic string, queue int32, until time.Time, limit int
 	return nil
 }
 
-// appendNewestUnits appends to dst the last limit units of queue k whose messages were stored at or before until. A zero until means no upper bound.
-func appendNewestUnits(s *state.State, messages state.MessageReader, dst []consumequeue.Unit, k consumequeue.Key, until time.Time, limit int) ([]consumequeue.Unit, error) {
+// appendNewestUnits appends to dst the last limit units of queue k whose messages were stored at or before until. A
+// zero until means no upper bound.
+func appendNewestUnits(s *state.State, messages state.MessageReader, dst []consumequeue.Unit, k consumequeue.Key,
+	until time.Time, limit int) ([]consumequeue.Unit, error) {
 	bounds := s.Range(k)
 	end := bounds.Max
 	if !until.IsZero() {
@@ -300,8 +305,8 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub clients.GroupSubs
 	}
 }
 
-// setRetryStatus looks for copies of m that the consumer group sent back for a retry, that became dead letters, or that were resent from the dead-letter
-// topic. If there are any, it fills in f from the newest copy and returns true.
+// setRetryStatus looks for copies of m that the consumer group sent back for a retry, that became dead letters, or that
+// were resent from the dead-letter topic. If there are any, it fills in f from the newest copy and returns true.
 func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
 	id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
 	if id == "" {
@@ -344,8 +349,9 @@ func physicalOffsetOf(m *message.Message) offset.Physical {
 	return m.PhysicalOffset
 }
 
-// newestCopy returns the newest message of the topic with the given ID, or nil. A message older than original is ignored: it is a copy of an earlier
-// send with the same ID. If realTopic is not empty, only messages with that destination topic (REAL_TOPIC) count.
+// newestCopy returns the newest message of the topic with the given ID, or nil. A message older than original is
+// ignored: it is a copy of an earlier send with the same ID. If realTopic is not empty, only messages with that
+// destination topic (REAL_TOPIC) count.
 func (i deliveryTracer) newestCopy(topic, id, realTopic string, original *message.Message) *message.Message {
 	var last *message.Message
 	if i.state.Topic(topic) == nil {

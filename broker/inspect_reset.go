@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Place is the target of an offset reset: a queue offset, a time, or the end of the queue. The zero Place means offset 0; set Offset to -1 to use Time.
+// Place is the target of an offset reset: a queue offset, a time, or the end of the queue. The zero Place means offset
+// 0; set Offset to -1 to use Time.
 type Place struct {
 	Offset int64     // queue offset; if negative, Time decides
 	Time   time.Time // the first message stored at or after this time; zero means the end of the queue
@@ -29,8 +30,9 @@ type Move struct {
 	Light bool `json:"-"`
 }
 
-// Moves previews an offset reset and changes nothing. It returns one Move for each readable queue of the topic, and none if the topic does not exist. If
-// topic is empty, it covers all topics that the consumer group consumes except retry topics. Queues whose range does not include to.Offset are omitted.
+// Moves previews an offset reset and changes nothing. It returns one Move for each readable queue of the topic, and
+// none if the topic does not exist. If topic is empty, it covers all topics that the consumer group consumes except
+// retry topics. Queues whose range does not include to.Offset are omitted.
 func (i *Inspector) Moves(group, topic string, to Place) (all []Move, err error) {
 	queues := i.groups.queues(group)
 	if t := i.state.Topic(topic); t != nil {

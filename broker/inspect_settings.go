@@ -2,8 +2,8 @@ package broker
 
 import "github.com/raftmq/raftmq/broker/internal/settings"
 
-// Override is a setting that was changed with an admin request. It applies to all members of the broker group and takes precedence over their
-// configuration files.
+// Override is a setting that was changed with an admin request. It applies to all members of the broker group and takes
+// precedence over their configuration files.
 type Override struct {
 	Name  string `json:"name"` // RocketMQ's name of the setting
 	Value string `json:"value"`

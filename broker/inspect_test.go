@@ -76,7 +76,8 @@ func TestConsumeQueueIsShown(t *testing.T) {
 			if all.MinQueueIndex != 0 || all.MaxQueueIndex != 11 || len(all.QueueData) != 2 || all.SubscriptionData == nil || all.SubscriptionData.SubString != "B" {
 				t.Fatalf("member %d: %+v", i, all)
 			}
-			if first, tagged := all.QueueData[0], all.QueueData[1]; first.Eval || !tagged.Eval || tagged.PhysicOffset <= first.PhysicOffset || tagged.TagsCode != message.TagsCode("B") {
+			if first, tagged := all.QueueData[0], all.QueueData[1]; first.Eval || !tagged.Eval || tagged.PhysicOffset <= first.PhysicOffset ||
+				tagged.TagsCode != message.TagsCode("B") {
 				t.Errorf("member %d: %+v", i, all.QueueData)
 			}
 			g.inspect(i, 321, &all, fields("topic", "T", "queueId", 0, "index", 99, "count", 5, "consumerGroup", "nobody"))
@@ -115,7 +116,8 @@ func TestProgressOfAllGroups(t *testing.T) {
 			g.pass(time.Minute)
 			var span protocol.ConsumeTimeSpan
 			g.inspect(i, 303, &span, fields("topic", "T", "group", "g"))
-			if q := span.ConsumeTimeSpanSet[0]; len(span.ConsumeTimeSpanSet) != 4 || q.DelayTime < 60_000 || q.MinTimeStamp <= 0 || q.MinTimeStamp > q.ConsumeTimeStamp || q.ConsumeTimeStamp > q.MaxTimeStamp {
+			if q := span.ConsumeTimeSpanSet[0]; len(span.ConsumeTimeSpanSet) != 4 || q.DelayTime < 60_000 || q.MinTimeStamp <= 0 ||
+				q.MinTimeStamp > q.ConsumeTimeStamp || q.ConsumeTimeStamp > q.MaxTimeStamp {
 				t.Errorf("member %d: %+v", i, span)
 			}
 			if q := span.ConsumeTimeSpanSet[1]; q.MaxTimeStamp != -1 || q.DelayTime != 0 {
@@ -194,7 +196,8 @@ func TestMembersStand(t *testing.T) {
 				}
 				continue
 			}
-			if !ha.Master || ha.InSyncSlaveNums != 2 || len(ha.HAConnectionInfo) != 2 || ha.HAConnectionInfo[0].Diff != 0 || ha.HAConnectionInfo[1].SlaveAckOffset != ha.MasterCommitLogMaxOffset {
+			if !ha.Master || ha.InSyncSlaveNums != 2 || len(ha.HAConnectionInfo) != 2 || ha.HAConnectionInfo[0].Diff != 0 ||
+				ha.HAConnectionInfo[1].SlaveAckOffset != ha.MasterCommitLogMaxOffset {
 				t.Errorf("leader: %+v", ha)
 			}
 		}
@@ -204,7 +207,8 @@ func TestMembersStand(t *testing.T) {
 		var epochs protocol.EpochCache
 		g.inspect(next, 1007, &epochs, nil)
 		n := len(epochs.EpochList)
-		if n < 2 || epochs.EpochList[n-1].Epoch <= epochs.EpochList[n-2].Epoch || epochs.EpochList[n-1].StartOffset != epochs.EpochList[n-2].EndOffset || epochs.EpochList[n-1].EndOffset != epochs.MaxOffset {
+		if n < 2 || epochs.EpochList[n-1].Epoch <= epochs.EpochList[n-2].Epoch ||
+			epochs.EpochList[n-1].StartOffset != epochs.EpochList[n-2].EndOffset || epochs.EpochList[n-1].EndOffset != epochs.MaxOffset {
 			t.Errorf("epochs %+v", epochs)
 		}
 		g.pass(5 * time.Second)
@@ -214,7 +218,8 @@ func TestMembersStand(t *testing.T) {
 		}
 		var replicas protocol.BrokerReplicas
 		g.inspect(next, 1006, &replicas, nil, protocol.BrokerNames{"RaftNode00", "another"}.Encode()...)
-		if r := replicas.ReplicasInfoTable["RaftNode00"]; len(replicas.ReplicasInfoTable) != 1 || len(r.InSyncReplicas) != 2 || len(r.NotInSyncReplicas) != 1 || r.NotInSyncReplicas[0].Alive {
+		if r := replicas.ReplicasInfoTable["RaftNode00"]; len(replicas.ReplicasInfoTable) != 1 || len(r.InSyncReplicas) != 2 ||
+			len(r.NotInSyncReplicas) != 1 || r.NotInSyncReplicas[0].Alive {
 			t.Errorf("replicas %+v", replicas)
 		}
 	})
@@ -253,13 +258,14 @@ func TestConsumersSayWhereTheyAre(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		queue := protocol.MessageQueue{Topic: "T", BrokerName: "RaftNode00"}
 		var asked atomic.Int32
-		consumer := remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("consumer").Dial, Language: protocol.Java, Version: 401, Handler: remoting.HandlerFunc(func(r *remoting.Request) {
-			if r.Code != protocol.CodeGetConsumerStatusFromClient {
-				return
-			}
-			asked.Add(1)
-			r.Reply(&remoting.Command{Body: protocol.ConsumerStatus{MessageQueueTable: map[protocol.MessageQueue]int64{queue: 5}}.Encode()})
-		})})
+		consumer := remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("consumer").Dial, Language: protocol.Java,
+			Version: 401, Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+				if r.Code != protocol.CodeGetConsumerStatusFromClient {
+					return
+				}
+				asked.Add(1)
+				r.Reply(&remoting.Command{Body: protocol.ConsumerStatus{MessageQueueTable: map[protocol.MessageQueue]int64{queue: 5}}.Encode()})
+			})})
 		defer consumer.Close()
 		beat := &remoting.Command{Code: 34, Language: protocol.Java, Version: 401, Body: consumerHeartbeat("c", "g", "T")}
 		if resp, err := consumer.Invoke(context.Background(), g.members[(leader+1)%3].addr(), beat); err != nil || resp.Code != 0 {
@@ -383,7 +389,8 @@ func TestAResumptionThatWasLostCanBeRepeated(t *testing.T) {
 	})
 }
 
-// TestNothingIsSaidOfMessagesWhoseKeysLack: while the index of keys is made again nobody knows whether a given-up transaction was resumed, or a timed message waits.
+// TestNothingIsSaidOfMessagesWhoseKeysLack: while the index of keys is made again nobody knows whether a given-up
+// transaction was resumed, or a timed message waits.
 func TestNothingIsSaidOfMessagesWhoseKeysLack(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		m := g.members[0].broker.member.Load()
@@ -430,7 +437,8 @@ func TestInspectionWithoutALeader(t *testing.T) {
 		g.pass(10 * time.Second)
 		all := fields("topic", "T", "group", "g", "queueId", 0, "index", 0, "count", 1, "isOrder", false, "srcGroup", "g", "destGroup", "g", "compareGroup", "g",
 			"msgId", "x", "clusterName", "c", "brokerName", "b", "brokerId", 1)
-		for code, want := range map[int32]int32{321: 0, 907: 0, 1007: 0, 317: 14, 303: 14, 343: 14, 345: 14, 314: 14, 308: 14, 323: 14, 223: 14, 43: 14, 45: 14, 61: 14, 1002: 14, 1005: 14, 1006: 14} {
+		for code, want := range map[int32]int32{321: 0, 907: 0, 1007: 0, 317: 14, 303: 14, 343: 14, 345: 14, 314: 14, 308: 14,
+			323: 14, 223: 14, 43: 14, 45: 14, 61: 14, 1002: 14, 1005: 14, 1006: 14} {
 			if resp := g.administer(left, code, all); resp.Code != want {
 				t.Errorf("%d: %d %q, want %d", code, resp.Code, resp.Remark, want)
 			}

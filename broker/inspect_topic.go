@@ -28,7 +28,8 @@ type Topic struct {
 
 	Bytes  int64     `json:"bytes"`           // size of the retained messages, estimated from the oldest and the newest of each queue
 	Oldest time.Time `json:"oldest,omitzero"` // store time of the oldest retained message
-	// RetentionSeconds is the topic's own retention, or else that of the broker group. RetentionBytes applies to the log, which all topics share. 0 means no limit.
+	// RetentionSeconds is the topic's own retention, or else that of the broker group. RetentionBytes applies to the log,
+	// which all topics share. 0 means no limit.
 	RetentionSeconds int64 `json:"retention_seconds"`
 	RetentionBytes   int64 `json:"retention_bytes"`
 }
@@ -95,8 +96,8 @@ func (i *Inspector) Topic(name string) *Topic {
 	return result
 }
 
-// consumes reports whether a consumer group has a recorded subscription to t or an offset in it, and its clients have not unsubscribed since. A lite
-// group always consumes its parent topic.
+// consumes reports whether a consumer group has a recorded subscription to t or an offset in it, and its clients have
+// not unsubscribed since. A lite group always consumes its parent topic.
 func (i groupInspector) consumes(group string, t *state.Topic) bool {
 	if i.backlog.ReadsLight(group, t.Name) {
 		return true
@@ -129,7 +130,8 @@ func describeQueue(s *state.State, messages state.MessageReader, k consumequeue.
 // sizeSampleCount is the number of messages at each end of a queue from which its size is estimated.
 const sizeSampleCount = 32
 
-// measureTopic estimates the size of a topic's retained messages, and returns the store time of the oldest. It skips what it cannot read.
+// measureTopic estimates the size of a topic's retained messages, and returns the store time of the oldest. It skips
+// what it cannot read.
 func measureTopic(s *state.State, messages state.MessageReader, t *state.Topic) (bytes int64, oldest time.Time) {
 	var first consumequeue.Unit
 	units := make([]consumequeue.Unit, 0, 2*sizeSampleCount)

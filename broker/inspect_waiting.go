@@ -22,7 +22,8 @@ const (
 	WaitsForTransaction = "transaction" // a half message, waiting for a commit or rollback
 )
 
-// Waiting describes a pending message: a delayed, scheduled or half message that is stored in a system topic and not yet visible to consumers.
+// Waiting describes a pending message: a delayed, scheduled or half message that is stored in a system topic and not
+// yet visible to consumers.
 type Waiting struct {
 	Kind     string    `json:"kind"`               // one of the WaitsFor constants
 	Topic    string    `json:"topic"`              // destination topic
@@ -50,8 +51,9 @@ type pendingMessage struct {
 	checks int               // transaction checks so far
 }
 
-// Waiting counts the pending messages and lists up to limit of each kind; a negative limit counts as 0. Of the scheduled messages, only the 65,536 that
-// were stored first are candidates for the list. Archived messages that cannot be read are counted but not listed.
+// Waiting counts the pending messages and lists up to limit of each kind; a negative limit counts as 0. Of the
+// scheduled messages, only the 65,536 that were stored first are candidates for the list. Archived messages that cannot
+// be read are counted but not listed.
 func (i *Inspector) Waiting(limit int) (*WaitingMessages, error) {
 	result := &WaitingMessages{Counts: map[string]int64{}, First: []Waiting{}}
 	for _, find := range []func(*state.State, *WaitingMessages, int) ([]pendingMessage, error){firstDelayed, firstScheduled, firstHalfMessages} {
@@ -107,16 +109,17 @@ func (i *Inspector) Held(m *message.Message) (*Waiting, error) {
 	return &w, nil
 }
 
-// Ended is the outcome of a message that is no longer pending. Topic and Position are zero if it was rolled back or recalled.
+// Ended is the outcome of a message that is no longer pending. Topic and Position are zero if it was rolled back or
+// recalled.
 type Ended struct {
 	Kind     string `json:"kind"`               // one of the WaitsFor constants
 	Topic    string `json:"topic,omitempty"`    // topic of the message that was stored in its place
 	Position int64  `json:"position,omitempty"` // physical offset of that message
 }
 
-// Ended returns the outcome of a delayed, scheduled or half message. Call it only after Held has returned nil for m. It returns nil for any other
-// message, and when the outcome cannot be determined: m has no producer-assigned ID, its destination topic was deleted, or the key index is being
-// rebuilt.
+// Ended returns the outcome of a delayed, scheduled or half message. Call it only after Held has returned nil for m. It
+// returns nil for any other message, and when the outcome cannot be determined: m has no producer-assigned ID, its
+// destination topic was deleted, or the key index is being rebuilt.
 func (i *Inspector) Ended(ctx context.Context, m *message.Message) (*Ended, error) {
 	kind := map[string]string{message.ScheduleTopic: WaitsForLevel, message.TimerTopic: WaitsForTime, message.HalfTopic: WaitsForTransaction}[m.Topic]
 	id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
@@ -166,8 +169,8 @@ func earliestDue(all []pendingMessage, limit int) []pendingMessage {
 	return all[:min(limit, len(all))]
 }
 
-// firstDelayed returns the limit delayed messages that are due next, and counts all pending ones in result. Messages of one delay level are due in queue
-// order, so it reads only the first of each level.
+// firstDelayed returns the limit delayed messages that are due next, and counts all pending ones in result. Messages of
+// one delay level are due in queue order, so it reads only the first of each level.
 func firstDelayed(s *state.State, result *WaitingMessages, limit int) (all []pendingMessage, err error) {
 	t := s.Topic(message.ScheduleTopic)
 	if t == nil {
@@ -205,7 +208,8 @@ func firstHalfMessages(s *state.State, result *WaitingMessages, limit int) ([]pe
 	return oldestPending(s, result, WaitsForTransaction, message.HalfTopic, state.HalfMessages, limit)
 }
 
-// oldestPending returns the oldest limit pending messages of a system topic, and counts all pending ones in result under kind.
+// oldestPending returns the oldest limit pending messages of a system topic, and counts all pending ones in result
+// under kind.
 func oldestPending(s *state.State, result *WaitingMessages, kind, topic string, table state.Waiting, limit int) (all []pendingMessage, err error) {
 	t := s.Topic(topic)
 	if t == nil {

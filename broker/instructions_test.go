@@ -54,7 +54,8 @@ func instructionRows(section string) (rows []instructionRow) {
 }
 
 func (g *testGroup) updateTopicAttributes(topic, attributes string) *remoting.Command {
-	h := protocol.CreateTopicHeader{Topic: topic, DefaultTopic: message.AutoCreateKey, ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, TopicFilterType: topics.SingleTag, Attributes: attributes}
+	h := protocol.CreateTopicHeader{Topic: topic, DefaultTopic: message.AutoCreateKey, ReadQueueNums: 1, WriteQueueNums: 1,
+		Perm: 6, TopicFilterType: topics.SingleTag, Attributes: attributes}
 	return g.local(nil).call(0, protocol.CodeUpdateAndCreateTopic, h.AppendFields(nil), nil)
 }
 
@@ -62,7 +63,8 @@ func (g *testGroup) updateGroupField(name, value string) *remoting.Command {
 	return g.local(nil).call(0, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, fmt.Appendf(nil, `{"groupName":"G",%q:%s}`, name, value))
 }
 
-// The page names every property, attribute and setting that the code knows, and a broker accepts and refuses what the page says.
+// The page names every property, attribute and setting that the code knows, and a broker accepts and refuses what the
+// page says.
 func TestInstructionsPage(t *testing.T) {
 	page := readText(t, "../docs/instructions.md")
 	properties := submatches(`(?m)^\tProperty\w+ += "(.+?)"`, readText(t, "../remoting/message/message.go"))

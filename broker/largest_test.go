@@ -21,8 +21,8 @@ func smallMessages(n int, properties func(i int) string) []byte {
 	return body
 }
 
-// TestABatchIsLimitedByItsBytes: RocketMQ's example SplitBatchProducer sends 12,466 messages at a time, and its broker takes as many as fit into 4 MiB when they are
-// stored: of the smallest ones of a stock client 28,000.
+// TestABatchIsLimitedByItsBytes: RocketMQ's example SplitBatchProducer sends 12,466 messages at a time, and its broker
+// takes as many as fit into 4 MiB when they are stored: of the smallest ones of a stock client 28,000.
 func TestABatchIsLimitedByItsBytes(t *testing.T) {
 	race.SkipSlow(t)
 	example := func(i int) string { return fmt.Sprintf("KEYS\x01OrderID%d\x02TAGS\x01Tag\x02", i) }
@@ -41,7 +41,8 @@ func TestABatchIsLimitedByItsBytes(t *testing.T) {
 				}
 				want += int64(n)
 			}
-			for what, body := range map[string][]byte{"more than the ids of fit an answer": smallMessages(31_000, none), "more than 4 MiB": smallMessages(50_000, example)} {
+			for what, body := range map[string][]byte{"more than the ids of fit an answer": smallMessages(31_000, none),
+				"more than 4 MiB": smallMessages(50_000, example)} {
 				if resp := g.call(i, protocol.CodeSendBatchMessage, sendFields("T", 0, "", "m", true), body); resp.Code != protocol.MessageIllegal {
 					t.Errorf("%s: %d %q", what, resp.Code, resp.Remark)
 				}
@@ -53,14 +54,15 @@ func TestABatchIsLimitedByItsBytes(t *testing.T) {
 	})
 }
 
-// TestAllPropertiesThatFitAMessage: as many as a stored message can have are taken and given back; what the broker adds gives way. A consumer that sends such a
-// message back is told that a retry finds no room, and keeps it.
+// TestAllPropertiesThatFitAMessage: as many as a stored message can have are taken and given back; what the broker adds
+// gives way. A consumer that sends such a message back is told that a retry finds no room, and keeps it.
 func TestAllPropertiesThatFitAMessage(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for i, n := range []int{32_000, 32_148, 32_700, message.PropertiesMax - 1, message.PropertiesMax} {
 			p := "k\x01" + strings.Repeat("v", n-3) + "\x02"
 			g.send(0, "T", 0, p, "x", protocol.Success)
-			if resp := g.call(0, protocol.CodeSendBatchMessage, sendFields("T", 1, "", "m", true), message.AppendBatchPart(nil, message.BatchPart{Properties: p, Body: []byte("x")})); resp.Code != protocol.Success {
+			if resp := g.call(0, protocol.CodeSendBatchMessage, sendFields("T", 1, "", "m", true),
+				message.AppendBatchPart(nil, message.BatchPart{Properties: p, Body: []byte("x")})); resp.Code != protocol.Success {
 				t.Errorf("a batch with %d bytes of properties: %d %q", n, resp.Code, resp.Remark)
 			}
 			for queue := range 2 {

@@ -17,7 +17,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// attached is a client with a connection to one member, as behind a balancer. It answers whatever a broker asks with its name.
+// attached is a client with a connection to one member, as behind a balancer. It answers whatever a broker asks with
+// its name.
 type attached struct {
 	g    *testGroup
 	id   string
@@ -32,12 +33,13 @@ func attach(g *testGroup, id string) *attached { return attachFrom(g, id, id) }
 // attachFrom attaches a client on a host that has others.
 func attachFrom(g *testGroup, host, id string) *attached {
 	a := &attached{g: g, id: id, asked: map[int32]int{}}
-	a.conn = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host(host).Dial, Language: protocol.Java, Version: 401, Handler: remoting.HandlerFunc(func(r *remoting.Request) {
-		a.mu.Lock()
-		a.asked[r.Code]++
-		a.mu.Unlock()
-		r.Reply(&remoting.Command{Remark: a.id, Body: r.Body})
-	})})
+	a.conn = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host(host).Dial, Language: protocol.Java, Version: 401,
+		Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+			a.mu.Lock()
+			a.asked[r.Code]++
+			a.mu.Unlock()
+			r.Reply(&remoting.Command{Remark: a.id, Body: r.Body})
+		})})
 	g.t.Cleanup(func() { _ = a.conn.Close() })
 	return a
 }
@@ -86,8 +88,8 @@ func (a *attached) consumers(member int) string {
 	return strings.Join(list.ConsumerIDList, " ")
 }
 
-// toClients are the codes that a broker sends to clients and whose answers other members relay. They answer a transaction check themselves
-// (TestARefusedCheckDoesNotCount).
+// toClients are the codes that a broker sends to clients and whose answers other members relay. They answer a
+// transaction check themselves (TestARefusedCheckDoesNotCount).
 var toClients = []int32{
 	protocol.CodeNotifyConsumerIDsChanged, protocol.CodeResetConsumerClientOffset, protocol.CodeGetConsumerStatusFromClient,
 	protocol.CodeGetConsumerRunningInfo, protocol.CodeConsumeMessageDirectly,
@@ -137,7 +139,8 @@ func TestAClientIsKnownEverywhere(t *testing.T) {
 	})
 }
 
-// askedBy has a member send each request that there is for clients, and tells it through the administration where there is one.
+// askedBy has a member send each request that there is for clients, and tells it through the administration where there
+// is one.
 func (a *attached) askedBy(member int, msgID string) {
 	t := a.g.t
 	t.Helper()
@@ -163,7 +166,8 @@ func (a *attached) askedBy(member int, msgID string) {
 	}
 }
 
-// TestTheListStaysWholeWhenAMemberDies: its clients come back through others, and say who they are with their next heartbeat.
+// TestTheListStaysWholeWhenAMemberDies: its clients come back through others, and say who they are with their next
+// heartbeat.
 func TestTheListStaysWholeWhenAMemberDies(t *testing.T) {
 	for name, end := range map[string]func(g *testGroup, i int){"killed": (*testGroup).kill, "stopped": (*testGroup).stop} {
 		t.Run(name, func(t *testing.T) {
@@ -208,7 +212,8 @@ func TestTheListStaysWholeWhenAMemberDies(t *testing.T) {
 	}
 }
 
-// TestADeadClientOfALostMemberIsNotWaitedFor if it had connections to the others, too, as clients have that know the address of each member.
+// TestADeadClientOfALostMemberIsNotWaitedFor if it had connections to the others, too, as clients have that know the
+// address of each member.
 func TestADeadClientOfALostMemberIsNotWaitedFor(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		dies, stays := attach(g, "dies"), attach(g, "stays")
@@ -269,7 +274,8 @@ func TestLocksEndWithTheClient(t *testing.T) {
 	}
 }
 
-// TestSubscribedThroughAFollower: what is sent after the answer to the first heartbeat is for the group, whichever member answered.
+// TestSubscribedThroughAFollower: what is sent after the answer to the first heartbeat is for the group, whichever
+// member answered.
 func TestSubscribedThroughAFollower(t *testing.T) {
 	threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
 		g.send(leader, "T", 0, "", "before", protocol.Success)
@@ -362,7 +368,8 @@ func TestAnOddClientHidesNoOther(t *testing.T) {
 	})
 }
 
-// TestTheLastConsumerIsBelieved everywhere, also if its clock is behind that of one that has left: what others wanted would have its messages passed over.
+// TestTheLastConsumerIsBelieved everywhere, also if its clock is behind that of one that has left: what others wanted
+// would have its messages passed over.
 func TestTheLastConsumerIsBelieved(t *testing.T) {
 	threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
 		beat := func(c *attached, member int, tag string, version int64) {
@@ -385,7 +392,8 @@ func TestTheLastConsumerIsBelieved(t *testing.T) {
 	})
 }
 
-// TestTheLastThatSubscribedHasLeft: the others of its group pull from queues of their own choice. What it was subscribed to hides no progress anywhere.
+// TestTheLastThatSubscribedHasLeft: the others of its group pull from queues of their own choice. What it was
+// subscribed to hides no progress anywhere.
 func TestTheLastThatSubscribedHasLeft(t *testing.T) {
 	threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
 		beat := func(c *attached, member int, topics ...string) {
@@ -417,7 +425,8 @@ func TestTheLastThatSubscribedHasLeft(t *testing.T) {
 	})
 }
 
-// TestAGoodByeThatComesLate frees nothing: its client has started again meanwhile, under the same name as containers do, and has locked its queue.
+// TestAGoodByeThatComesLate frees nothing: its client has started again meanwhile, under the same name as containers
+// do, and has locked its queue.
 func TestAGoodByeThatComesLate(t *testing.T) {
 	secret := secretly(t)
 	for name, change := range map[string]func(*Options){"in plain text": behindOne, "by TLS": func(o *Options) { behindOne(o); secret(o) }} {

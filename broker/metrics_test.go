@@ -44,7 +44,8 @@ func checkValues(t *testing.T, got, want map[string]float64) {
 	}
 }
 
-// A group fails at one message until it is a dead letter, and leaves two others unread. What the metrics, code 208 and code 315 say of it.
+// A group fails at one message until it is a dead letter, and leaves two others unread. What the metrics, code 208 and
+// code 315 say of it.
 func TestTrafficOfTopicsAndGroups(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	one(t, func(o *Options) { o.Metrics = registry }, func(t *testing.T, g *testGroup) {
@@ -105,8 +106,10 @@ func TestTrafficOfTopicsAndGroups(t *testing.T) {
 		if s := g.stats(0, "TOPIC_PUT_NUMS", "T"); s.Minute.Sum != 0 || s.Hour.Sum != 3 {
 			t.Errorf("two minutes later: %+v", s)
 		}
-		for _, key := range [][2]string{{"TOPIC_PUT_NUMS", "nowhere"}, {"GROUP_GET_NUMS", "T"}, {"GROUP_GET_NUMS", "T@nobody"}, {"GROUP_GET_LATENCY", "T@g"}, {"GROUP_GET_LATENCY", "1@T@g"}, {"BROKER_PUT_NUMS", "other"}, {"MOONS", "T"}} {
-			if resp := g.call(0, protocol.CodeViewBrokerStatsData, fields("statsName", key[0], "statsKey", key[1]), nil); resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, "not exist") {
+		for _, key := range [][2]string{{"TOPIC_PUT_NUMS", "nowhere"}, {"GROUP_GET_NUMS", "T"}, {"GROUP_GET_NUMS", "T@nobody"},
+			{"GROUP_GET_LATENCY", "T@g"}, {"GROUP_GET_LATENCY", "1@T@g"}, {"BROKER_PUT_NUMS", "other"}, {"MOONS", "T"}} {
+			if resp := g.call(0, protocol.CodeViewBrokerStatsData, fields("statsName", key[0], "statsKey", key[1]), nil); resp.Code != protocol.SystemError ||
+				!strings.Contains(resp.Remark, "not exist") {
 				t.Errorf("%v = %d %q", key, resp.Code, resp.Remark)
 			}
 		}
@@ -121,7 +124,8 @@ func TestTrafficOfTopicsAndGroups(t *testing.T) {
 	})
 }
 
-// How far a group is behind is told once in its broker group, also after the leader has died: sums over all members are right.
+// How far a group is behind is told once in its broker group, also after the leader has died: sums over all members are
+// right.
 func TestOnlyTheLeaderTellsBacklogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		registries := map[string]*prometheus.Registry{"n0": prometheus.NewRegistry(), "n1": prometheus.NewRegistry(), "n2": prometheus.NewRegistry()}

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestEveryWayOfACommit takes each way on which a consumer's offset comes, and holds it against what may happen meanwhile.
+// TestEveryWayOfACommit takes each way on which a consumer's offset comes, and holds it against what may happen
+// meanwhile.
 func TestEveryWayOfACommit(t *testing.T) {
 	update := func(at int64) protocol.Fields {
 		return fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", at)
@@ -82,7 +83,8 @@ func TestEveryWayOfACommit(t *testing.T) {
 	}
 }
 
-// TestCommitsWhileTheirGroupIsDeleted: what comes between the proposal of the deletion and its end does not bring offsets back.
+// TestCommitsWhileTheirGroupIsDeleted: what comes between the proposal of the deletion and its end does not bring
+// offsets back.
 func TestCommitsWhileTheirGroupIsDeleted(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "x", protocol.Success)
@@ -130,7 +132,8 @@ func TestALeaderThatStopsHandsOnWhatItGathered(t *testing.T) {
 	})
 }
 
-// A leader that is cut off still proposes the one-way commits that it has gathered. They fail when it steps down, and must reach its successor.
+// A leader that is cut off still proposes the one-way commits that it has gathered. They fail when it steps down, and
+// must reach its successor.
 func TestACommitThatADeposedLeaderProposedReachesTheNextOne(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.send(leader, "T", 0, "", "x", protocol.Success)

@@ -48,8 +48,8 @@ func panicking(t *testing.T) {
 	}
 }
 
-// TestAPanicEndsOneRequest: each request code meets a handler that panics: on the leader, on a follower or behind it, and after it has waited. It is
-// answered, and the process goes on.
+// TestAPanicEndsOneRequest: each request code meets a handler that panics: on the leader, on a follower or behind it,
+// and after it has waited. It is answered, and the process goes on.
 func TestAPanicEndsOneRequest(t *testing.T) {
 	everyCode := func(t *testing.T, g *testGroup, i int) {
 		client := remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("127.0.0.1").Dial}) // admin requests come from here, too
@@ -82,7 +82,8 @@ func TestAPanicEndsOneRequest(t *testing.T) {
 	})
 }
 
-// TestAPanicOfACompletionEndsOneRequest: requests are answered by the goroutines that applied their entry, or got an answer from elsewhere.
+// TestAPanicOfACompletionEndsOneRequest: requests are answered by the goroutines that applied their entry, or got an
+// answer from elsewhere.
 func TestAPanicOfACompletionEndsOneRequest(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "x", protocol.Success)

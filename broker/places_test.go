@@ -39,7 +39,8 @@ func threeWith(t *testing.T, change func(*Options), test func(t *testing.T, g *t
 	})
 }
 
-// TestOneAddressAtANameServerOfAnotherMake: RocketMQ's takes an address for one broker, so the leader alone may speak for it.
+// TestOneAddressAtANameServerOfAnotherMake: RocketMQ's takes an address for one broker, so the leader alone may speak
+// for it.
 func TestOneAddressAtANameServerOfAnotherMake(t *testing.T) {
 	threeBehindOne(t, func(t *testing.T, g *testGroup, leader int) {
 		stays := func(when string) {
@@ -64,8 +65,8 @@ func TestOneAddressAtANameServerOfAnotherMake(t *testing.T) {
 	})
 }
 
-// TestAMemberThatIsCutOff sends consumers away at once. Behind a balancer they have no other address, and would come back thousands of times a second: there
-// they wait, and go on when the member has a leader again.
+// TestAMemberThatIsCutOff sends consumers away at once. Behind a balancer they have no other address, and would come
+// back thousands of times a second: there they wait, and go on when the member has a leader again.
 func TestAMemberThatIsCutOff(t *testing.T) {
 	addresses := func(t *testing.T, test func(*testing.T, *testGroup, int)) {
 		withDoors(t, func(g *testGroup, leader int) { test(g.t, g, leader) })

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestUnsupportedPopInstructionsAreRefused: none of them acknowledges or changes the message of the topic that has the same offset.
+// TestUnsupportedPopInstructionsAreRefused: none of them acknowledges or changes the message of the topic that has the
+// same offset.
 func TestUnsupportedPopInstructionsAreRefused(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "m", protocol.Success)

@@ -14,7 +14,8 @@ func inGroup(group, tag string) string {
 	return "__SHARDINGKEY\x01" + group + "\x02TAGS\x01" + tag + "\x02"
 }
 
-// TestPopSkipsALongRunOfFilteredMessages: one receive finds the message behind the run, and needs few log entries for that.
+// TestPopSkipsALongRunOfFilteredMessages: one receive finds the message behind the run, and needs few log entries for
+// that.
 func TestPopSkipsALongRunOfFilteredMessages(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		const run = pop.OrderedScanMax + 100
@@ -43,7 +44,8 @@ func TestPopSkipsALongRunOfFilteredMessages(t *testing.T) {
 	})
 }
 
-// TestAFilterKeepsTheOrderOfAMessageGroup: a long poll gets the next matching message as soon as the previous one is acknowledged, and not before.
+// TestAFilterKeepsTheOrderOfAMessageGroup: a long poll gets the next matching message as soon as the previous one is
+// acknowledged, and not before.
 func TestAFilterKeepsTheOrderOfAMessageGroup(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for i := range 91 {

@@ -46,7 +46,8 @@ func TestOrderedPopWaitsForTheMessageGroup(t *testing.T) {
 	})
 }
 
-// TestAnOrderedGroupGoesBack: messages that were done come again after a lower offset was committed, and after the group was deleted and begins anew.
+// TestAnOrderedGroupGoesBack: messages that were done come again after a lower offset was committed, and after the
+// group was deleted and begins anew.
 func TestAnOrderedGroupGoesBack(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for i := range 5 {

@@ -18,8 +18,8 @@ func (g *testGroup) configureGroup(i int, ordered bool, retries int32) {
 	}
 }
 
-// TestNoNewMessageOvertakesAFailingOne: the consumer acknowledges all of a batch but its first message. That one comes again alone, also from a new leader,
-// until it is a dead letter. Other message groups go on.
+// TestNoNewMessageOvertakesAFailingOne: the consumer acknowledges all of a batch but its first message. That one comes
+// again alone, also from a new leader, until it is a dead letter. Other message groups go on.
 func TestNoNewMessageOvertakesAFailingOne(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.configureGroup(leader, true, 2)
@@ -49,8 +49,8 @@ func TestNoNewMessageOvertakesAFailingOne(t *testing.T) {
 	})
 }
 
-// TestMessagesInFlightWhenAGroupBecomesOrdered: they hold up their message group, and come again when their time is over. The leader may have served the
-// consumer group in order before.
+// TestMessagesInFlightWhenAGroupBecomesOrdered: they hold up their message group, and come again when their time is
+// over. The leader may have served the consumer group in order before.
 func TestMessagesInFlightWhenAGroupBecomesOrdered(t *testing.T) {
 	for _, orderedBefore := range []bool{false, true} {
 		one(t, nil, func(t *testing.T, g *testGroup) {
@@ -77,7 +77,8 @@ func TestMessagesInFlightWhenAGroupBecomesOrdered(t *testing.T) {
 	}
 }
 
-// TestOnePerMessageGroup: the replicated setting of the consumer group decides whether the field has an effect. It also holds behind filtered messages.
+// TestOnePerMessageGroup: the replicated setting of the consumer group decides whether the field has an effect. It also
+// holds behind filtered messages.
 func TestOnePerMessageGroup(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for _, body := range []string{"a0", "a1", "b0", "b1"} {

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestAnOrderedGroupGoesOnWhenItsDeadLetterIsHardToWrite: the first message of a message group has had its last attempt.
+// TestAnOrderedGroupGoesOnWhenItsDeadLetterIsHardToWrite: the first message of a message group has had its last
+// attempt.
 func TestAnOrderedGroupGoesOnWhenItsDeadLetterIsHardToWrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		obstacle func(g *testGroup)
@@ -41,7 +42,8 @@ func TestAnOrderedGroupGoesOnWhenItsDeadLetterIsHardToWrite(t *testing.T) {
 	}
 }
 
-// TestADamagedMessageStopsOnlyItsQueue: no other member has a copy. Every receive gets a message of another queue, wherever its search begins.
+// TestADamagedMessageStopsOnlyItsQueue: no other member has a copy. Every receive gets a message of another queue,
+// wherever its search begins.
 func TestADamagedMessageStopsOnlyItsQueue(t *testing.T) {
 	one(t, func(o *Options) { o.Raft.TailCacheBytes, o.Raft.SegmentBytes = 1, 16<<10 }, func(t *testing.T, g *testGroup) {
 		for i := range 50 {
@@ -80,7 +82,8 @@ func TestAMessageLargerThanAnAnswerIsDeliveredAlone(t *testing.T) {
 	})
 }
 
-// TestFailingMessagesDoNotStarveNewOnes: redeliveries come first and fill every answer, but only until they are dead letters.
+// TestFailingMessagesDoNotStarveNewOnes: redeliveries come first and fill every answer, but only until they are dead
+// letters.
 func TestFailingMessagesDoNotStarveNewOnes(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.configureGroup(0, false, 2)
@@ -94,7 +97,8 @@ func TestFailingMessagesDoNotStarveNewOnes(t *testing.T) {
 	})
 }
 
-// TestTheLookAheadGoesOnAfterItsLimit: a message group behind lanesAhead waiting messages is served once the failing first one is a dead letter.
+// TestTheLookAheadGoesOnAfterItsLimit: a message group behind lanesAhead waiting messages is served once the failing
+// first one is a dead letter.
 func TestTheLookAheadGoesOnAfterItsLimit(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.configureGroup(0, true, 0)

@@ -32,7 +32,8 @@ func TestGroupsChangeBetweenPullAndPop(t *testing.T) {
 	})
 }
 
-// TestWhoStillPullsDoesNotThrowAGroupBack: while consumers are replaced, one that pulls says every 5 s how far it is, and others take messages one by one.
+// TestWhoStillPullsDoesNotThrowAGroupBack: while consumers are replaced, one that pulls says every 5 s how far it is,
+// and others take messages one by one.
 func TestWhoStillPullsDoesNotThrowAGroupBack(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		for i := range 600 {

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Topics Aa and BB have the same hash. Each gets its own retried messages only, at the first delivery and at later ones, even behind more of the other's than
-// fit into one answer.
+// Topics Aa and BB have the same hash. Each gets its own retried messages only, at the first delivery and at later
+// ones, even behind more of the other's than fit into one answer.
 func TestRetriesOfTopicsWithEqualHashesAreToldApart(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for _, topic := range []string{"Aa", "Aa", "Aa", "BB"} {
@@ -19,7 +19,8 @@ func TestRetriesOfTopicsWithEqualHashesAreToldApart(t *testing.T) {
 				t.Fatal(err)
 			}
 			g.ack(0, "g", topic, g.pop(0, popFields("g", topic))[0], protocol.Success)
-			if resp := g.call(0, protocol.CodeConsumerSendMsgBack, fields("offset", uint64(at), "group", "g", "delayLevel", 1, "originTopic", topic), nil); resp.Code != protocol.Success {
+			if resp := g.call(0, protocol.CodeConsumerSendMsgBack, fields("offset", uint64(at), "group", "g", "delayLevel", 1, "originTopic", topic),
+				nil); resp.Code != protocol.Success {
 				t.Fatalf("%d %q", resp.Code, resp.Remark)
 			}
 		}

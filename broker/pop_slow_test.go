@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestASlowDiskHoldsUpNoAcknowledgement: the leader looks for message groups on a disk that takes a second for each read, while another consumer is done with what it has.
+// TestASlowDiskHoldsUpNoAcknowledgement: the leader looks for message groups on a disk that takes a second for each
+// read, while another consumer is done with what it has.
 func TestASlowDiskHoldsUpNoAcknowledgement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { o.Raft.TailCacheBytes = 32 << 10 })

@@ -79,7 +79,8 @@ func (g *testGroup) ack(i int, group, topic string, p popped, want int32) {
 // invisible changes the lease of a message.
 func (g *testGroup) invisible(i int, group, topic string, p *popped, d time.Duration, more ...any) {
 	g.t.Helper()
-	h := protocol.ChangeInvisibleTimeHeader{ConsumerGroup: group, Topic: topic, QueueID: p.receipt.QueueID, Receipt: p.receipt.String(), Offset: p.receipt.QueueOffset, InvisibleTime: d.Milliseconds()}
+	h := protocol.ChangeInvisibleTimeHeader{ConsumerGroup: group, Topic: topic, QueueID: p.receipt.QueueID,
+		Receipt: p.receipt.String(), Offset: p.receipt.QueueOffset, InvisibleTime: d.Milliseconds()}
 	ext := h.AppendFields(nil)
 	for i := 0; i < len(more); i += 2 {
 		ext = ext.Set(more[i].(string), fmt.Sprint(more[i+1]))
@@ -259,7 +260,8 @@ func TestExhaustedMessagesBecomeDeadLetters(t *testing.T) {
 		g.send(leader, "T", 1, "", "m1", protocol.Success)
 		one := g.pop(leader, popFields("g", "T"))
 		g.wantPopped("the next message", one, "m1/0")
-		h := protocol.AckMessageHeader{ConsumerGroup: "g", Topic: "T", QueueID: 1, Receipt: one[0].receipt.String(), Offset: one[0].receipt.QueueOffset, DeadLetter: true}
+		h := protocol.AckMessageHeader{ConsumerGroup: "g", Topic: "T", QueueID: 1, Receipt: one[0].receipt.String(),
+			Offset: one[0].receipt.QueueOffset, DeadLetter: true}
 		for range 2 {
 			if resp := g.call((leader+1)%3, protocol.CodeAckMessage, h.AppendFields(nil), nil); resp.Code != protocol.Success {
 				t.Errorf("given up by its consumer: %d %q", resp.Code, resp.Remark)
@@ -277,7 +279,8 @@ func TestExhaustedMessagesBecomeDeadLetters(t *testing.T) {
 	})
 }
 
-// TestWornMessagesWithAllPropertiesThatFit: there is no room for what the broker says of a dead letter, which gives way.
+// TestWornMessagesWithAllPropertiesThatFit: there is no room for what the broker says of a dead letter, which gives
+// way.
 func TestWornMessagesWithAllPropertiesThatFit(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		config := protocol.DefaultSubscriptionGroupConfig("g")
@@ -306,7 +309,8 @@ func TestWornMessagesWithAllPropertiesThatFit(t *testing.T) {
 	})
 }
 
-// TestWornMessagesNeedNoConsumer: the last leases end while nobody asks for messages, and the leader is another one then.
+// TestWornMessagesNeedNoConsumer: the last leases end while nobody asks for messages, and the leader is another one
+// then.
 func TestWornMessagesNeedNoConsumer(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		config := protocol.DefaultSubscriptionGroupConfig("g")
@@ -357,7 +361,8 @@ func TestPopFilters(t *testing.T) {
 		g.wantPopped("by tag", g.pop(leader, popFields("tags", "T", "expType", "TAG", "exp", "yes || maybe")), "299/0 599/0 899/0")
 		g.wantPopped("by expression", g.pop(leader, popFields("sql", "T", "expType", "SQL92", "exp", "n BETWEEN 500 AND 501")), "500/0 501/0")
 		for _, group := range []string{"tags", "sql"} {
-			if resp := g.call(leader, protocol.CodePopMessage, popFields(group, "T", "expType", "SQL92", "exp", "n = 'none'"), nil); resp.Code != protocol.PollingTimeout {
+			if resp := g.call(leader, protocol.CodePopMessage, popFields(group, "T", "expType", "SQL92", "exp", "n = 'none'"),
+				nil); resp.Code != protocol.PollingTimeout {
 				t.Errorf("%s: %d %q", group, resp.Code, resp.Remark)
 			}
 		}
@@ -551,7 +556,8 @@ func TestBadPops(t *testing.T) {
 	})
 }
 
-// TestReceivesShareWhatIsThere: one reserves all messages while it reads, and has room for a part of them. Another one that came meanwhile gets the rest.
+// TestReceivesShareWhatIsThere: one reserves all messages while it reads, and has room for a part of them. Another one
+// that came meanwhile gets the rest.
 func TestReceivesShareWhatIsThere(t *testing.T) {
 	for _, order := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Each pop waits once for its turn. That must not advance the rotation, or a consumer would only ever start at every second queue.
+// Each pop waits once for its turn. That must not advance the rotation, or a consumer would only ever start at every
+// second queue.
 func TestThrottledPopsReachEveryQueue(t *testing.T) {
 	for _, queues := range []int{3, 4} { // an even number with the retry queue, and without it
 		one(t, nil, func(t *testing.T, g *testGroup) {

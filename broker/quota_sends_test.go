@@ -7,7 +7,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The first attempt is proposed but not yet stored when its retry arrives. A refusal would tell the producer that the message is not stored.
+// The first attempt is proposed but not yet stored when its retry arrives. A refusal would tell the producer that the
+// message is not stored.
 func TestRetryOfAProposedSendIsNotCharged(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		root, shop := g.withTenants(leader), g.tenant("shop")

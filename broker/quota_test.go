@@ -41,12 +41,13 @@ func (g *testGroup) listQuotas(i int) string {
 
 // sendAsync sends without waiting. done gets the response code, or -1 if there is no response.
 func (g *testGroup) sendAsync(i int, code int32, ext protocol.Fields, body []byte, done func(code int32)) {
-	g.client.Go(g.members[i].addr(), &remoting.Command{Code: code, Language: protocol.Java, Version: 401, Ext: ext, Body: body}, 10*time.Second, func(resp *remoting.Command, err error) {
-		if err != nil {
-			resp = &remoting.Command{Code: -1}
-		}
-		done(resp.Code)
-	})
+	g.client.Go(g.members[i].addr(), &remoting.Command{Code: code, Language: protocol.Java, Version: 401, Ext: ext, Body: body},
+		10*time.Second, func(resp *remoting.Command, err error) {
+			if err != nil {
+				resp = &remoting.Command{Code: -1}
+			}
+			done(resp.Code)
+		})
 }
 
 // burst sends numbered messages at once on one connection. It returns a function that waits for their response codes.
@@ -133,7 +134,8 @@ func TestTenTimesTheSendQuotaGetsTheQuota(t *testing.T) {
 				all.Add(1)
 				shop.sendAsync(at, protocol.CodeSendMessageV2, tt.ext, tt.body, func(code int32) {
 					defer all.Done()
-					if took := time.Since(sent); code != protocol.Success && (code != protocol.FlowControl || took < quota.SendWaitMax-quota.SendTick) || took > quota.SendWaitMax+100*time.Millisecond {
+					if took := time.Since(sent); code != protocol.Success && (code != protocol.FlowControl || took < quota.SendWaitMax-quota.SendTick) ||
+						took > quota.SendWaitMax+100*time.Millisecond {
 						t.Errorf("%s: code %d after %v", tt.name, code, took)
 					}
 					if code == protocol.Success && sent.Sub(began) >= quotaWarmUp {
@@ -166,7 +168,8 @@ func TestOnewaySendsAreCharged(t *testing.T) {
 	})
 }
 
-// Consumers that ask as fast as they can share the quota. Pulls are served by the member that the client asks, and pops by the leader.
+// Consumers that ask as fast as they can share the quota. Pulls are served by the member that the client asks, and pops
+// by the leader.
 func TestConsumersGetTheirQuota(t *testing.T) {
 	aloneAndThroughAFollower(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
 		root.fill(leader, "orders", 3000, 1000)
@@ -359,9 +362,12 @@ func TestRequestsThatAreExemptFromQuotas(t *testing.T) {
 		shop.wantCode(0, protocol.Success, protocol.CodeSendMessageV2, idempotent, make([]byte, 60_000))
 		shop.invisible(0, "billing", "orders", &taken[0], time.Minute)
 		shop.ack(0, "billing", "orders", taken[0], protocol.Success)
-		shop.wantCode(0, protocol.Success, protocol.CodeConsumerSendMsgBack, fields("offset", int64(taken[0].PhysicalOffset), "group", "billing", "delayLevel", 1), nil)
-		shop.wantCode(0, protocol.Success, protocol.CodeUpdateConsumerOffset, fields("consumerGroup", "billing", "topic", "orders", "queueId", 0, "commitOffset", 1), nil)
-		shop.wantCode(0, protocol.Success, protocol.CodeLockBatchMQ, nil, []byte(strings.NewReplacer("$group", "billing", "$client", "shop@1", "$topic", "orders").Replace(lockProbe)))
+		shop.wantCode(0, protocol.Success, protocol.CodeConsumerSendMsgBack,
+			fields("offset", int64(taken[0].PhysicalOffset), "group", "billing", "delayLevel", 1), nil)
+		shop.wantCode(0, protocol.Success, protocol.CodeUpdateConsumerOffset,
+			fields("consumerGroup", "billing", "topic", "orders", "queueId", 0, "commitOffset", 1), nil)
+		shop.wantCode(0, protocol.Success, protocol.CodeLockBatchMQ, nil,
+			[]byte(strings.NewReplacer("$group", "billing", "$client", "shop@1", "$topic", "orders").Replace(lockProbe)))
 		if took := time.Since(began); took >= quota.SendWaitMax-quota.SendTick {
 			t.Errorf("the exempt requests took %v", took)
 		}
@@ -464,7 +470,8 @@ func TestQuotaAdministration(t *testing.T) {
 		}
 		root.wantCode(follower, protocol.Success, admin.CodeDeleteQuota, fields("subject", "User:shop"), nil)
 		g.pass(time.Second)
-		for _, want := range []string{"admin|127.0.0.1|SET_QUOTA||sendBytes=2000 sendMessages=10 subject=user:shop", "admin|127.0.0.1|DELETE_QUOTA||subject=User:shop"} {
+		for _, want := range []string{"admin|127.0.0.1|SET_QUOTA||sendBytes=2000 sendMessages=10 subject=user:shop",
+			"admin|127.0.0.1|DELETE_QUOTA||subject=User:shop"} {
 			if !slices.Contains(g.changes(leader), want) {
 				t.Errorf("the audit log lacks %s: %q", want, g.changes(leader))
 			}
@@ -486,7 +493,8 @@ func TestQuotasNeedTheFeatureLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 1, func(o *Options) { o.Raft.Level = state.LevelCatalog - 1 })
 		local := g.administered(g.leader())
-		if resp := local.wantCode(0, protocol.ServiceNotAvailable, admin.CodeSetQuota, fields("subject", "Topic:T", "sendBytes", 5), nil); !strings.Contains(resp.Remark, "upgrade") {
+		if resp := local.wantCode(0, protocol.ServiceNotAvailable, admin.CodeSetQuota, fields("subject", "Topic:T", "sendBytes", 5),
+			nil); !strings.Contains(resp.Remark, "upgrade") {
 			t.Errorf("remark %q", resp.Remark)
 		}
 	})

@@ -19,7 +19,8 @@ func (g *testGroup) renumber(i int) {
 	}
 }
 
-// The answer to a send-back must not confirm guesses about the topic or the id of a message that the client may not read.
+// The answer to a send-back must not confirm guesses about the topic or the id of a message that the client may not
+// read.
 func TestSendBackAfterARecoveryRevealsNothing(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.renumber(0)
@@ -30,7 +31,8 @@ func TestSendBackAfterARecoveryRevealsNothing(t *testing.T) {
 		}
 		_, _, consumer := g.checked(0)
 		for _, guess := range [][2]string{{"originTopic", "B"}, {"originTopic", "C"}, {"originMsgId", "order-1017"}, {"originMsgId", "order-1018"}} {
-			consumer.wantCode(0, protocol.NoPermission, protocol.CodeConsumerSendMsgBack, fields("offset", int64(at), "group", "g", "delayLevel", 1, guess[0], guess[1]), nil)
+			consumer.wantCode(0, protocol.NoPermission, protocol.CodeConsumerSendMsgBack,
+				fields("offset", int64(at), "group", "g", "delayLevel", 1, guess[0], guess[1]), nil)
 		}
 	})
 }

@@ -23,10 +23,11 @@ type asker struct {
 
 func (g *testGroup) asker(id string) *asker {
 	a := &asker{id: id, got: make(chan *remoting.Request, 10)}
-	a.Client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host(id).Dial, Language: protocol.Java, Version: 401, Handler: remoting.HandlerFunc(func(r *remoting.Request) {
-		a.got <- r
-		r.Reply(&remoting.Command{Code: protocol.Success})
-	})})
+	a.Client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host(id).Dial, Language: protocol.Java, Version: 401,
+		Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+			a.got <- r
+			r.Reply(&remoting.Command{Code: protocol.Success})
+		})})
 	g.t.Cleanup(func() { _ = a.Close() })
 	return a
 }

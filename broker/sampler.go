@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Sample has the counters of all topics and consumer groups at one time. They come from the replicated state, so they are the same on every member and
-// continue across a fail-over.
+// Sample has the counters of all topics and consumer groups at one time. They come from the replicated state, so they
+// are the same on every member and continue across a fail-over.
 type Sample struct {
 	Topics    []TopicSample    // without system, retry and dead-letter topics
 	Consumers []ConsumerSample // sorted by name
@@ -47,7 +47,8 @@ type TopicProgress struct {
 	Oldest   time.Time // store time of the oldest message of Lag; zero if there is none
 }
 
-// Sampler measures a member. It remembers store times between samples, to avoid reading them from disk again, so Sample must not be called concurrently.
+// Sampler measures a member. It remembers store times between samples, to avoid reading them from disk again, so Sample
+// must not be called concurrently.
 type Sampler struct {
 	broker      *Broker
 	lags        map[stats.GroupTopic]stats.Lag
@@ -95,7 +96,8 @@ func (s *Sampler) Sample() Sample {
 	return sample
 }
 
-// IsSystemTopic reports whether a topic is one that the members of a broker group create for themselves, which includes retry and dead-letter topics.
+// IsSystemTopic reports whether a topic is one that the members of a broker group create for themselves, which includes
+// retry and dead-letter topics.
 func IsSystemTopic(topic, cluster, brokerGroup string) bool {
 	switch topic {
 	case brokerGroup, cluster, cluster + message.ReplyTopicPostfix:
@@ -104,7 +106,8 @@ func IsSystemTopic(topic, cluster, brokerGroup string) bool {
 	return message.IsSystemTopic(topic) || message.IsRetryTopic(topic) || message.IsDLQTopic(topic)
 }
 
-// addProgress fills in the retries of a consumer group and its progress in each topic that it consumes, and adds the measurements to lags.
+// addProgress fills in the retries of a consumer group and its progress in each topic that it consumes, and adds the
+// measurements to lags.
 func (s *Sampler) addProgress(c *ConsumerSample, m *member, lags map[stats.GroupTopic]stats.Lag) {
 	measure := func(t *state.Topic) (lag stats.Lag, oldest time.Time) {
 		k := stats.GroupTopic{Group: c.Name, Topic: t.ID}
@@ -193,14 +196,16 @@ type LatencyBucket struct {
 	Count   int64   `json:"count"`
 }
 
-// Usage returns the usage of the member. ok is false until it has recovered. Any goroutine may call it, and it may wait for the disk.
+// Usage returns the usage of the member. ok is false until it has recovered. Any goroutine may call it, and it may wait
+// for the disk.
 func (s *Sampler) Usage() (u Usage, ok bool) {
 	m := s.broker.member.Load()
 	if m == nil {
 		return Usage{}, false
 	}
 	raft := m.node.Status()
-	u = Usage{Started: m.started, Connections: m.clients.Count(), LogBytes: int64(raft.NextPosition - raft.FirstPosition), DiskReserve: m.options.Raft.ReserveBytes}
+	u = Usage{Started: m.started, Connections: m.clients.Count(), LogBytes: int64(raft.NextPosition - raft.FirstPosition),
+		DiskReserve: m.options.Raft.ReserveBytes}
 	u.MessagesIn, u.MessagesOut = m.metrics.Totals()
 	m.metrics.EachSendBucket(func(seconds float64, count int64) {
 		u.SendLatency = append(u.SendLatency, LatencyBucket{seconds, count})

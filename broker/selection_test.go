@@ -84,7 +84,8 @@ func TestWrongExpressionsAreRefused(t *testing.T) {
 		}
 		resp := g.call(0, 11, pullFields("g", "T", 0, 0, bySQL(wrong)...), nil)
 		refused("a pull", resp.Code, resp.Remark)
-		check := protocol.CheckClientRequest{ClientID: "c", Group: "g", SubscriptionData: protocol.SubscriptionData{Topic: "T", ExpressionType: "SQL92", SubString: wrong}}
+		check := protocol.CheckClientRequest{ClientID: "c", Group: "g",
+			SubscriptionData: protocol.SubscriptionData{Topic: "T", ExpressionType: "SQL92", SubString: wrong}}
 		resp = g.call(0, protocol.CodeCheckClientConfig, nil, check.Encode())
 		refused("a check", resp.Code, resp.Remark)
 		h := subscribed("g", 1000, "T")
@@ -99,7 +100,8 @@ func TestWrongExpressionsAreRefused(t *testing.T) {
 		if resp = g.call(0, protocol.CodeHeartBeat, nil, h.Encode()); resp.Code != protocol.Success {
 			t.Errorf("a heartbeat with another group: %d %q", resp.Code, resp.Remark)
 		}
-		if resp = g.call(0, 11, pullFields("g", "T", 0, 0, "sysFlag", protocol.PullSubscription, "expressionType", "XPATH"), nil); resp.Code != protocol.SubscriptionParseFailed {
+		if resp = g.call(0, 11, pullFields("g", "T", 0, 0, "sysFlag", protocol.PullSubscription, "expressionType", "XPATH"),
+			nil); resp.Code != protocol.SubscriptionParseFailed {
 			t.Errorf("another type: %d %q", resp.Code, resp.Remark)
 		}
 	})
@@ -165,8 +167,8 @@ func TestParkedPullByExpression(t *testing.T) {
 	})
 }
 
-// A Java client with fingerprints leaves out subscriptions whose texts are as before, and so a version that a rebalance has raised. It has to be asked for them:
-// its pulls wait for that version.
+// A Java client with fingerprints leaves out subscriptions whose texts are as before, and so a version that a rebalance
+// has raised. It has to be asked for them: its pulls wait for that version.
 func TestVersionThatIsNeverToldIsAskedFor(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, property("a", "1"), "x", protocol.Success)
@@ -203,8 +205,8 @@ func TestVersionThatIsNeverToldIsAskedFor(t *testing.T) {
 	})
 }
 
-// A Go consumer names TAG in its pulls although it filters by an expression. A broker that has started again sends it nothing that it did not ask for, and does not
-// keep those waiting who filter by tags.
+// A Go consumer names TAG in its pulls although it filters by an expression. A broker that has started again sends it
+// nothing that it did not ask for, and does not keep those waiting who filter by tags.
 func TestGoConsumersOfAnExpressionWaitForTheirHeartbeat(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.administered(0)
@@ -212,7 +214,8 @@ func TestGoConsumersOfAnExpressionWaitForTheirHeartbeat(t *testing.T) {
 			g.send(0, "T", 0, property("a", fmt.Sprint(i)), fmt.Sprint(i), protocol.Success)
 		}
 		pull := func(group string) *remoting.Command {
-			req := &remoting.Command{Code: protocol.CodePullMessage, Language: protocol.Go, Version: 317, Ext: pullFields(group, "T", 0, 0, "sysFlag", 0, "expressionType", "TAG")}
+			req := &remoting.Command{Code: protocol.CodePullMessage, Language: protocol.Go, Version: 317,
+				Ext: pullFields(group, "T", 0, 0, "sysFlag", 0, "expressionType", "TAG")}
 			resp, err := g.client.Invoke(t.Context(), g.members[0].addr(), req)
 			if err != nil {
 				t.Fatal(err)
@@ -231,7 +234,8 @@ func TestGoConsumersOfAnExpressionWaitForTheirHeartbeat(t *testing.T) {
 		if resp := pull("g"); bodiesOf(t, resp) != "3" {
 			t.Errorf("with its heartbeat: %d %q: %s", resp.Code, resp.Remark, bodiesOf(t, resp))
 		}
-		if resp := g.administer(0, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"g","retryMaxTimes":3}`)...); resp.Code != protocol.Success {
+		if resp := g.administer(0, protocol.CodeUpdateAndCreateSubscriptionGroup, nil,
+			[]byte(`{"groupName":"g","retryMaxTimes":3}`)...); resp.Code != protocol.Success {
 			t.Errorf("its settings are changed: %d %q", resp.Code, resp.Remark)
 		}
 		g.stop(0)

@@ -102,7 +102,8 @@ func (g *testGroup) leaves(i int) {
 	g.pass(10 * time.Millisecond)
 }
 
-// Sends wait at both survivors while there is no leader, so one of them waits at the next leader. Their client has gone, and will send elsewhere.
+// Sends wait at both survivors while there is no leader, so one of them waits at the next leader. Their client has
+// gone, and will send elsewhere.
 func TestAWaitingSendIsDroppedWithItsConnection(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		single(unique("0"), "so that T is there").at(g, leader)
@@ -134,7 +135,8 @@ func TestAWaitingSendIsDroppedWithItsConnection(t *testing.T) {
 	})
 }
 
-// TestABrokenLinkDeliversNothingLate: what a follower could not hand on in time does not reach the leader when their link heals.
+// TestABrokenLinkDeliversNothingLate: what a follower could not hand on in time does not reach the leader when their
+// link heals.
 func TestABrokenLinkDeliversNothingLate(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		follower := (leader + 1) % 3

@@ -26,7 +26,8 @@ func (c *slowLink) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// slowConsumer is the client of a consumer behind a slow link, which asks as stock clients do: once for each queue, and again after 30 s.
+// slowConsumer is the client of a consumer behind a slow link, which asks as stock clients do: once for each queue, and
+// again after 30 s.
 type slowConsumer struct {
 	g        *testGroup
 	client   *remoting.Client
@@ -75,9 +76,9 @@ func (c *slowConsumer) consume(queues int, from int64, size int) {
 	}
 }
 
-// TestAConsumerBehindASlowLinkCatchesUp: whatever the link takes, large messages in many queues come as fast as it takes them: nothing is sent twice, and
-// no request times out, although all of them together take longer than clients wait. So it is with messages that were there, in memory or on disk, and with
-// those that come while it waits.
+// TestAConsumerBehindASlowLinkCatchesUp: whatever the link takes, large messages in many queues come as fast as it
+// takes them: nothing is sent twice, and no request times out, although all of them together take longer than clients
+// wait. So it is with messages that were there, in memory or on disk, and with those that come while it waits.
 func TestAConsumerBehindASlowLinkCatchesUp(t *testing.T) {
 	race.SkipSlow(t)
 	const queues, size = 40, 1 << 20
@@ -112,8 +113,8 @@ func TestAConsumerBehindASlowLinkCatchesUp(t *testing.T) {
 	}
 }
 
-// TestParkedPullsHoldUpNoRequest: a process has one connection for all its consumer groups, with a parked pull for each queue, and its heartbeats are
-// answered beside them.
+// TestParkedPullsHoldUpNoRequest: a process has one connection for all its consumer groups, with a parked pull for each
+// queue, and its heartbeats are answered beside them.
 func TestParkedPullsHoldUpNoRequest(t *testing.T) {
 	const queues, inFlight = 300, 100
 	one(t, func(o *Options) { o.Limits.InFlight = inFlight }, func(t *testing.T, g *testGroup) {
@@ -134,8 +135,8 @@ func TestParkedPullsHoldUpNoRequest(t *testing.T) {
 	})
 }
 
-// TestLargeSendsThroughAFollower: after a hand-over producers go on sending to the former leader, which forwards. However much is under way, each send is
-// answered as if the leader had been asked.
+// TestLargeSendsThroughAFollower: after a hand-over producers go on sending to the former leader, which forwards.
+// However much is under way, each send is answered as if the leader had been asked.
 func TestLargeSendsThroughAFollower(t *testing.T) {
 	race.SkipSlow(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
@@ -150,16 +151,17 @@ func TestLargeSendsThroughAFollower(t *testing.T) {
 				client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("producer").Dial})
 				defer client.Close()
 			}
-			client.Go(g.members[follower].addr(), &remoting.Command{Code: 310, Ext: sendFields("T", 0, ""), Body: body}, 10*time.Second, func(resp *remoting.Command, err error) {
-				switch {
-				case err != nil:
-					failed <- err.Error()
-				case resp.Code != protocol.Success:
-					failed <- resp.Remark
-				default:
-					failed <- ""
-				}
-			})
+			client.Go(g.members[follower].addr(), &remoting.Command{Code: 310, Ext: sendFields("T", 0, ""), Body: body},
+				10*time.Second, func(resp *remoting.Command, err error) {
+					switch {
+					case err != nil:
+						failed <- err.Error()
+					case resp.Code != protocol.Success:
+						failed <- resp.Remark
+					default:
+						failed <- ""
+					}
+				})
 		}
 		for range sends {
 			if why := <-failed; why != "" {

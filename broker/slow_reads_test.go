@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestSlowReadsHoldUpNobody: one client asks for much that lies on a disk which turns, of the leader and through a follower. The requests of others that need
-// no disk are answered as if it did not.
+// TestSlowReadsHoldUpNobody: one client asks for much that lies on a disk which turns, of the leader and through a
+// follower. The requests of others that need no disk are answered as if it did not.
 func TestSlowReadsHoldUpNobody(t *testing.T) {
 	race.SkipSlow(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,8 @@ func TestSlowReadsHoldUpNobody(t *testing.T) {
 				var asked sync.WaitGroup
 				for range 1000 {
 					asked.Add(1)
-					client.Go(g.members[i].addr(), &remoting.Command{Code: ask.code, Language: protocol.Java, Version: 401, Ext: ask.ext}, time.Minute, func(*remoting.Command, error) { asked.Done() })
+					client.Go(g.members[i].addr(), &remoting.Command{Code: ask.code, Language: protocol.Java, Version: 401, Ext: ask.ext},
+						time.Minute, func(*remoting.Command, error) { asked.Done() })
 				}
 				g.pass(10 * time.Millisecond)
 				began := time.Now()

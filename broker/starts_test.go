@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// startOf is where a client that is new to a queue begins: what the broker knows, else the end for the default, which it asks for next.
+// startOf is where a client that is new to a queue begins: what the broker knows, else the end for the default, which
+// it asks for next.
 func (g *testGroup) startOf(i int, group, topic string, queue int, ownOnly bool) int64 {
 	g.t.Helper()
 	resp := g.call(i, 14, fields("consumerGroup", group, "topic", topic, "queueId", queue, "setZeroIfNotFound", !ownOnly), nil)
@@ -38,7 +39,8 @@ func heartbeatFrom(client, group, topic, from string) []byte {
 	}}}.Encode()
 }
 
-// TestSubscribedBeforeSoDelivered subscribes groups, lets things happen to their topics while nobody of them is there, and looks where they begin.
+// TestSubscribedBeforeSoDelivered subscribes groups, lets things happen to their topics while nobody of them is there,
+// and looks where they begin.
 func TestSubscribedBeforeSoDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { o.HotBytes = 1 })

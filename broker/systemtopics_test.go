@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A group that a former release made lacks topics of this one. They are there when a member of this release leads, and what somebody chose for another stays.
+// A group that a former release made lacks topics of this one. They are there when a member of this release leads, and
+// what somebody chose for another stays.
 func TestAnOldGroupGetsNewSystemTopics(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		m := g.members[leader].broker.member.Load()

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A consumer sends heartbeats to every member. It goes on over the same connections with the credentials of a new user that has the same rules.
+// A consumer sends heartbeats to every member. It goes on over the same connections with the credentials of a new user
+// that has the same rules.
 func TestConsumerChangesItsUser(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		admin := g.withTenants(leader)
@@ -22,7 +23,8 @@ func TestConsumerChangesItsUser(t *testing.T) {
 		admin.allow(leader, "pay2", "Topic:payroll", "All", "Allow", protocol.Success)
 		admin.allow(leader, "pay2", "Group:hr", "All", "Allow", protocol.Success)
 		user, app := "pay", *g
-		app.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("127.0.0.1").Dial, Sign: func(c *remoting.Command) { signAs(user, user+"-password")(c) }})
+		app.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("127.0.0.1").Dial,
+			Sign: func(c *remoting.Command) { signAs(user, user+"-password")(c) }})
 		defer app.client.Close()
 		h := subscribed("hr", 1, "payroll")
 		h.ClientID = "pay@1"
@@ -37,7 +39,8 @@ func TestConsumerChangesItsUser(t *testing.T) {
 	})
 }
 
-// The user may look up every topic and is denied consuming payroll, which hides its messages (TestDenyingSubHidesMessagesFromGet).
+// The user may look up every topic and is denied consuming payroll, which hides its messages
+// (TestDenyingSubHidesMessagesFromGet).
 func TestDeniedTopicIsNotFoundInTheBrokersOwnTopics(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		admin, shop := g.withTenants(0), g.tenant("shop")
@@ -49,7 +52,8 @@ func TestDeniedTopicIsNotFoundInTheBrokersOwnTopics(t *testing.T) {
 			position := admin.store(0, "payroll", secretText, append(kind, "KEYS", "k")...)
 			g.pass(time.Second)
 			shop.wantCode(0, protocol.NoPermission, protocol.CodeViewMessageByID, fields("offset", position), nil)
-			if resp := shop.call(0, protocol.CodeQueryMessage, fields("topic", topic, "key", "k", "maxNum", 1, "beginTimestamp", 0, "endTimestamp", 1<<50), nil); resp.Code == protocol.Success {
+			if resp := shop.call(0, protocol.CodeQueryMessage, fields("topic", topic, "key", "k", "maxNum", 1, "beginTimestamp", 0, "endTimestamp", 1<<50),
+				nil); resp.Code == protocol.Success {
 				m, _, _ := message.DecodeStored(resp.Body)
 				t.Errorf("shop finds %q in %s", m.Body, topic)
 			}
@@ -57,7 +61,8 @@ func TestDeniedTopicIsNotFoundInTheBrokersOwnTopics(t *testing.T) {
 	})
 }
 
-// previousRelease is a stream from a follower to the leader, on which the test sends what a member sends whose release does not report users.
+// previousRelease is a stream from a follower to the leader, on which the test sends what a member sends whose release
+// does not report users.
 func (g *testGroup) previousRelease(leader int) func(code int32, ext protocol.Fields, body []byte) *remoting.Command {
 	follower := g.members[(leader+1)%3].broker.member.Load()
 	to := follower.roles.Load().Leader

@@ -27,8 +27,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// probe is a well-formed request. Its fields are name=value between semicolons. Each word with a $ stands for several values, those of the other tenant first (see
-// scene.values), and the request is sent with every combination.
+// probe is a well-formed request. Its fields are name=value between semicolons. Each word with a $ stands for several
+// values, those of the other tenant first (see scene.values), and the request is sent with every combination.
 type probe struct {
 	fields, body string
 	// answer is what a super user gets, if that is not success.
@@ -87,7 +87,8 @@ var probes = map[int32]probe{
 	protocol.CodeQueryConsumeQueue:          {fields: queueProbe + ";index=0;count=10"},
 
 	// The topics of the scene have no lite topics. test/light has the tenants of those.
-	protocol.CodePopLiteMessage:      {fields: queueProbe + ";clientId=$client;maxMsgNum=32;invisibleTime=10000;pollTime=0;bornTime=0", answer: protocol.InvalidParameter},
+	protocol.CodePopLiteMessage: {fields: queueProbe + ";clientId=$client;maxMsgNum=32;invisibleTime=10000;pollTime=0;bornTime=0",
+		answer: protocol.InvalidParameter},
 	protocol.CodeLiteSubscriptionCtl: {body: `{"subscriptionSet":[{"action":"COMPLETE_REMOVE","clientId":"$client","group":"$group","topic":"$topic"}]}`},
 	protocol.CodeGetBrokerLiteInfo:   {},
 	protocol.CodeGetParentTopicInfo:  {fields: "topic=$topic", answer: protocol.InvalidParameter},
@@ -115,7 +116,9 @@ var probes = map[int32]probe{
 	protocol.CodeGetTopicConfig:                  {fields: "topic=$topic"},
 	protocol.CodeGetSubscriptionGroupConfig:      {fields: "group=$group"},
 
-	protocol.CodeUpdateAndCreateStaticTopic:           {fields: "topic=$topic;readQueueNums=2;writeQueueNums=2;perm=6", body: `{"topic":"$topic","bname":"RaftNode00","totalQueues":1}`, answer: protocol.InvalidParameter}, // it exists
+	// it exists
+	protocol.CodeUpdateAndCreateStaticTopic: {fields: "topic=$topic;readQueueNums=2;writeQueueNums=2;perm=6",
+		body: `{"topic":"$topic","bname":"RaftNode00","totalQueues":1}`, answer: protocol.InvalidParameter},
 	protocol.CodeUpdateAndCreateTopic:                 {fields: "topic=$topic;readQueueNums=2;writeQueueNums=2;perm=6"},
 	protocol.CodeUpdateAndCreateTopicList:             {body: `{"topicConfigList":[{"topicName":"$topic","readQueueNums":2,"writeQueueNums":2,"perm":6}]}`},
 	protocol.CodeDeleteTopicInBroker:                  {fields: "topic=$topic"},
@@ -164,8 +167,10 @@ var probes = map[int32]probe{
 	layout.CodeShow: {body: `{}`}, layout.CodeChange: {body: `{}`},
 	admin.CodeCatalogInventory: {body: `{}`}, admin.CodeCatalogAdopt: {body: `{}`},
 	protocol.CodeGetBrokerConfig: {}, protocol.CodeGetBrokerRuntimeInfo: {}, protocol.CodeGetBrokerHAStatus: {}, protocol.CodeGetBrokerEpochCache: {},
-	protocol.CodeControllerGetMetadataInfo: {}, protocol.CodeCleanExpiredConsumeQueue: {}, protocol.CodeCleanUnusedTopic: {}, protocol.CodeDeleteExpiredCommitLog: {},
-	protocol.CodeGetAllTopicConfig: {}, protocol.CodeGetSystemTopicListFromBroker: {}, protocol.CodeGetAllSubscriptionGroupConfig: {}, protocol.CodeGetAllProducerInfo: {},
+	protocol.CodeControllerGetMetadataInfo: {}, protocol.CodeCleanExpiredConsumeQueue: {}, protocol.CodeCleanUnusedTopic: {},
+	protocol.CodeDeleteExpiredCommitLog: {},
+	protocol.CodeGetAllTopicConfig:      {}, protocol.CodeGetSystemTopicListFromBroker: {}, protocol.CodeGetAllSubscriptionGroupConfig: {},
+	protocol.CodeGetAllProducerInfo:       {},
 	protocol.CodeGetAllMessageRequestMode: {}, protocol.CodeGetAllConsumerOffset: {}, protocol.CodeGetAllDelayOffset: {}, protocol.CodeGetBrokerConsumeStats: {},
 	protocol.CodeGetTimerMetrics: {},
 }
@@ -194,7 +199,8 @@ func newScene(g *testGroup, admin *tenant, leader int) *scene {
 		g.t.Fatalf("popped %v", taken)
 	}
 	positions = append(positions,
-		pay.store(leader, "payroll", secretText+" in a transaction", "KEYS", "k", "TRAN_MSG", "true", "PGROUP", "pay-producers", "CHECK_IMMUNITY_TIME_IN_SECONDS", "7000"),
+		pay.store(leader, "payroll", secretText+" in a transaction", "KEYS", "k", "TRAN_MSG", "true", "PGROUP", "pay-producers",
+			"CHECK_IMMUNITY_TIME_IN_SECONDS", "7000"),
 		pay.store(leader, "payroll", secretText+" with a delay", "KEYS", "k", "DELAY", "18"),
 		pay.store(leader, "%RETRY%hr", secretText+" again", "KEYS", "k", "RETRY_TOPIC", "orders"),
 		pay.store(leader, "%RETRY%hr", secretText+" once more"))
@@ -215,7 +221,8 @@ func newScene(g *testGroup, admin *tenant, leader int) *scene {
 			property("REPLY_TO_CLIENT", "pay@1", "CORRELATION_ID", "c1"), property("REPLY_TO_CLIENT", "pay@1"+produce.ReplyUserSeparator+"pay", "CORRELATION_ID", "c1"),
 			property("UNIQ_KEY", "PAY1", "KEYS", "k", "REAL_TOPIC", "payroll", "RETRY_TOPIC", "payroll", "DELAY", "1"),
 			property("UNIQ_KEY", "PAY2", "REAL_TOPIC", "payroll", "TIMER_DELAY_MS", "1"),
-			property("REAL_TOPIC", "payroll", "TIMER_DELIVER_MS", due, "TIMER_DEL_UNIQKEY", "PAY2"), property("TIMER_DELIVER_MS", due, "TIMER_DEL_UNIQKEY", "payroll+PAY2"),
+			property("REAL_TOPIC", "payroll", "TIMER_DELIVER_MS", due, "TIMER_DEL_UNIQKEY", "PAY2"),
+			property("TIMER_DELIVER_MS", due, "TIMER_DEL_UNIQKEY", "payroll+PAY2"),
 		},
 	}
 	for _, p := range positions {
@@ -228,7 +235,8 @@ func newScene(g *testGroup, admin *tenant, leader int) *scene {
 // renew does what the clients of pay do from time to time.
 func (s *scene) renew() {
 	s.pay.beat(s.leader, protocol.Success, "pay@1", "hr", "payroll", "pay-producers")
-	s.pay.wantCode(s.leader, protocol.Success, protocol.CodeLockBatchMQ, nil, []byte(strings.NewReplacer("$group", "hr", "$client", "pay@1", "$topic", "payroll").Replace(lockProbe)))
+	s.pay.wantCode(s.leader, protocol.Success, protocol.CodeLockBatchMQ, nil,
+		[]byte(strings.NewReplacer("$group", "hr", "$client", "pay@1", "$topic", "payroll").Replace(lockProbe)))
 }
 
 // requests are all combinations of a probe.
@@ -281,13 +289,14 @@ func (s *scene) ofPay() string {
 	maps.DeleteFunc(settings, func(name, _ string) bool { return strings.HasSuffix(name, "/billing") })
 	consumers, _ := m.clients.Consumers.ConsumerIDs("hr", func(*clients.Client) bool { return false })
 	fmt.Fprintf(&b, "group %+v\noffsets %v\ntransaction %d %v; timed %v\nusers %d; settings %v; term %d\nconsumers %v %+v; producers %d\n",
-		st.Group("hr"), offsets, checks, open, timed, st.Access().Version, settings, m.self.Term(), consumers, m.clients.Consumers.Subscription("hr", "payroll").Subscription,
+		st.Group("hr"), offsets, checks, open, timed, st.Access().Version, settings, m.self.Term(), consumers,
+		m.clients.Consumers.Subscription("hr", "payroll").Subscription,
 		len(m.clients.Producers.AllowedToSend("pay-producers", "payroll")))
 	return b.String()
 }
 
-// reveals reports whether an answer has a message of pay or, in its fields or its body, a name of pay's that the request did not have. The properties that shop
-// has forged come back with its own messages.
+// reveals reports whether an answer has a message of pay or, in its fields or its body, a name of pay's that the
+// request did not have. The properties that shop has forged come back with its own messages.
 func reveals(req, resp *remoting.Command) bool {
 	asked, data := textOfCommand(req), fmt.Sprint(resp.Ext, strings.ReplaceAll(string(resp.Body), "\x01pay", ""))
 	return strings.Contains(textOfCommand(resp), secretText) || slices.ContainsFunc([]string{"payroll", "pay@1", "pay-producers"}, func(name string) bool {
@@ -295,8 +304,8 @@ func reveals(req, resp *remoting.Command) bool {
 	})
 }
 
-// The user shop sends every request with every name, id, position, receipt and property of the user pay, whose clients run meanwhile. So does a client without
-// credentials.
+// The user shop sends every request with every name, id, position, receipt and property of the user pay, whose clients
+// run meanwhile. So does a client without credentials.
 func TestTwoTenants(t *testing.T) {
 	race.SkipSlow(t)
 	everyWay(t, func(t *testing.T, g *testGroup, admin *tenant, leader, at int) {
@@ -306,7 +315,8 @@ func TestTwoTenants(t *testing.T) {
 			admin.makeTopicAndGroup(leader, "orders", "billing") // shop may have deleted its own
 			shop.beat(at, protocol.Success, "shop@1", "billing", "orders", "pay-producers")
 			s.renew()
-			poll := s.pay.later(leader, protocol.CodePullMessage, pullFields("hr", "payroll", 0, s.delivered, "sysFlag", protocol.PullSuspend|protocol.PullSubscription, "suspendTimeoutMillis", 60_000))
+			poll := s.pay.later(leader, protocol.CodePullMessage,
+				pullFields("hr", "payroll", 0, s.delivered, "sysFlag", protocol.PullSuspend|protocol.PullSubscription, "suspendTimeoutMillis", 60_000))
 			before := s.ofPay()
 			requests := s.requests(code)
 			for _, req := range requests {
@@ -338,7 +348,8 @@ func TestTwoTenants(t *testing.T) {
 	})
 }
 
-// Each request has a probe, and the probes are well formed: TestTwoTenants does not pass because the broker cannot read them.
+// Each request has a probe, and the probes are well formed: TestTwoTenants does not pass because the broker cannot read
+// them.
 func TestEveryRequestHasATenantProbe(t *testing.T) {
 	for code, rule := range startingRules() {
 		if _, ok := probes[code]; !ok && rule.Class != protocol.Peer {
@@ -349,9 +360,11 @@ func TestEveryRequestHasATenantProbe(t *testing.T) {
 		s := newScene(g, g.withTenants(leader), leader)
 		// These take away what others need.
 		last := []int32{
-			protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodePullMessage, protocol.CodeLitePullMessage, protocol.CodeUnregisterClient, protocol.CodeEndTransaction, protocol.CodeInvokeBrokerToResetOffset,
+			protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodePullMessage, protocol.CodeLitePullMessage,
+			protocol.CodeUnregisterClient, protocol.CodeEndTransaction, protocol.CodeInvokeBrokerToResetOffset,
 			protocol.CodeUpdateAndCreateSubscriptionGroup, protocol.CodeUpdateAndCreateSubscriptionGroupList, protocol.CodeUpdateConsumerOffset,
-			protocol.CodeDeleteSubscriptionGroup, protocol.CodeDeleteTopicInBroker, protocol.CodeAuthDeleteACL, protocol.CodeAuthDeleteUser, protocol.CodeDeleteACLConfig,
+			protocol.CodeDeleteSubscriptionGroup, protocol.CodeDeleteTopicInBroker, protocol.CodeAuthDeleteACL,
+			protocol.CodeAuthDeleteUser, protocol.CodeDeleteACLConfig,
 			protocol.CodeUpdateBrokerConfig, protocol.CodeControllerElectMaster,
 		}
 		for _, code := range append(slices.DeleteFunc(slices.Sorted(maps.Keys(probes)), func(c int32) bool { return slices.Contains(last, c) }), last...) {

@@ -20,14 +20,15 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The tests of tenants have three users: admin, shop with topic orders and consumer group billing, and pay with topic payroll and consumer group hr. The body of
-// each message of pay contains secretText.
+// The tests of tenants have three users: admin, shop with topic orders and consumer group billing, and pay with topic
+// payroll and consumer group hr. The body of each message of pay contains secretText.
 const (
 	secretText    = "salary"
 	tenantReplies = "TestCluster" + message.ReplyTopicPostfix
 )
 
-// tenant is a client of one user, with connections of its own. It keeps what brokers push to it, and answers with success.
+// tenant is a client of one user, with connections of its own. It keeps what brokers push to it, and answers with
+// success.
 type tenant struct {
 	*testGroup
 	mu     sync.Mutex
@@ -122,7 +123,8 @@ func (c *tenant) makeTopicAndGroup(i int, topic, group string) {
 	c.wantCode(i, protocol.Success, protocol.CodeUpdateAndCreateSubscriptionGroup, nil, protocol.DefaultSubscriptionGroupConfig(group).Encode())
 }
 
-// everyWay runs a test with clients that are connected to the leader, and again with clients that are connected to a follower.
+// everyWay runs a test with clients that are connected to the leader, and again with clients that are connected to a
+// follower.
 func everyWay(t *testing.T, test func(t *testing.T, g *testGroup, admin *tenant, leader, at int)) {
 	for distance, name := range []string{"on the leader", "through a follower"} {
 		t.Run(name, func(t *testing.T) {
@@ -139,12 +141,13 @@ func textOfCommand(c *remoting.Command) string {
 
 func (g *testGroup) later(i int, code int32, ext protocol.Fields) chan *remoting.Command {
 	answer := make(chan *remoting.Command, 1)
-	g.client.Go(g.members[i].addr(), &remoting.Command{Code: code, Language: protocol.Java, Version: 401, Ext: ext}, time.Minute, func(resp *remoting.Command, err error) {
-		if err != nil {
-			resp = &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}
-		}
-		answer <- resp
-	})
+	g.client.Go(g.members[i].addr(), &remoting.Command{Code: code, Language: protocol.Java, Version: 401, Ext: ext},
+		time.Minute, func(resp *remoting.Command, err error) {
+			if err != nil {
+				resp = &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}
+			}
+			answer <- resp
+		})
 	return answer
 }
 
@@ -256,7 +259,8 @@ func TestRevokedUserReceivesNothingMore(t *testing.T) {
 				pay.beat(at, protocol.Success, "pay@1", "hr", "payroll", "PG")
 				g.pass(time.Second)
 				polls := []chan *remoting.Command{
-					pay.later(at, protocol.CodePullMessage, pullFields("hr", "payroll", 0, 0, "sysFlag", protocol.PullSuspend|protocol.PullSubscription, "suspendTimeoutMillis", 20_000)),
+					pay.later(at, protocol.CodePullMessage,
+						pullFields("hr", "payroll", 0, 0, "sysFlag", protocol.PullSuspend|protocol.PullSubscription, "suspendTimeoutMillis", 20_000)),
 					pay.later(at, protocol.CodePopMessage, popFields("hr", "payroll", "pollTime", 20_000)),
 					pay.later(at, protocol.CodeNotification, popFields("hr", "payroll", "pollTime", 20_000)),
 				}
@@ -313,13 +317,15 @@ func TestFieldsOfMembersAreNotBelievedOfClients(t *testing.T) {
 	})
 }
 
-// Users that share a consumer group, as all accounts with defaultGroupPerm SUB do, still cannot act as each other's clients.
+// Users that share a consumer group, as all accounts with defaultGroupPerm SUB do, still cannot act as each other's
+// clients.
 func TestClientIDsBelongToTheirUser(t *testing.T) {
 	everyWay(t, func(t *testing.T, g *testGroup, admin *tenant, leader, at int) {
 		admin.allow(leader, "shop", "Group:*", "Sub", "Allow", protocol.Success)
 		admin.allow(leader, "shop", "Topic:payroll", "Sub", "Allow", protocol.Success)
 		shop, pay := g.tenant("shop"), g.tenant("pay")
-		lock := protocol.LockBatchRequest{ClientID: "pay@1", ConsumerGroup: "hr", MQSet: []protocol.MessageQueue{{BrokerName: "RaftNode00", Topic: "payroll"}}}.Encode()
+		lock := protocol.LockBatchRequest{ClientID: "pay@1", ConsumerGroup: "hr",
+			MQSet: []protocol.MessageQueue{{BrokerName: "RaftNode00", Topic: "payroll"}}}.Encode()
 		pay.beat(at, protocol.Success, "pay@1", "hr", "payroll")
 		pay.wantCode(at, protocol.Success, protocol.CodeLockBatchMQ, nil, lock)
 		g.pass(time.Second)
@@ -357,7 +363,8 @@ func TestRepliesGoToTheUserWhoAsked(t *testing.T) {
 		// ask sends a request, and returns the reply address that its consumer gets.
 		ask := func(c *tenant, topic, address string) string {
 			t.Helper()
-			m, _, _ := message.DecodeStored(admin.call(at, protocol.CodeViewMessageByID, fields("offset", c.store(at, topic, "ping", "REPLY_TO_CLIENT", address)), nil).Body)
+			m, _, _ := message.DecodeStored(admin.call(at, protocol.CodeViewMessageByID,
+				fields("offset", c.store(at, topic, "ping", "REPLY_TO_CLIENT", address)), nil).Body)
 			address, _ = message.Property(m.Properties, "REPLY_TO_CLIENT")
 			return address
 		}
@@ -406,7 +413,8 @@ func TestProducersPropertiesDecideNothing(t *testing.T) {
 		}
 		shop.store(at, "%DLQ%billing", "directly", "RETRY_TOPIC", "payroll")
 		shop.store(at, "%DLQ%billing", "directly", "DLQ_ORIGIN_TOPIC", "payroll")
-		shop.wantCode(at, protocol.Success, protocol.CodeSendMessageV2, sendFields("%RETRY%billing", 0, property("RETRY_TOPIC", "payroll"), "j", 99), []byte("exhausted"))
+		shop.wantCode(at, protocol.Success, protocol.CodeSendMessageV2,
+			sendFields("%RETRY%billing", 0, property("RETRY_TOPIC", "payroll"), "j", 99), []byte("exhausted"))
 		batch := message.AppendBatchPart(nil, message.BatchPart{Body: []byte("in a batch"), Properties: property("RETRY_TOPIC", "payroll")})
 		shop.wantCode(at, protocol.Success, protocol.CodeSendBatchMessage, sendFields("%DLQ%billing", 0, "", "m", true), batch)
 		shop.store(at, "%DLQ%billing", "honest", "RETRY_TOPIC", "orders")
@@ -441,7 +449,8 @@ func TestWildcardsDoNotOpenTheBrokersOwnTopics(t *testing.T) {
 			if c.deny != "" {
 				admin.allow(0, user, c.deny, "Sub", "Deny", protocol.Success)
 			}
-			if resp := g.tenant(user).call(0, protocol.CodePullMessage, pullFields("billing", message.ScheduleTopic, 0, 0, "sysFlag", protocol.PullSubscription), nil); (resp.Code != protocol.NoPermission) != c.opens {
+			if resp := g.tenant(user).call(0, protocol.CodePullMessage,
+				pullFields("billing", message.ScheduleTopic, 0, 0, "sysFlag", protocol.PullSubscription), nil); (resp.Code != protocol.NoPermission) != c.opens {
 				t.Errorf("%+v: %d %s", c, resp.Code, resp.Remark)
 			}
 		}

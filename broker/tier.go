@@ -66,7 +66,8 @@ type TierLoss struct {
 	// From and To are the first and the last store time of the object's interval.
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
-	// WholeInterval means that the object is an index. All messages of the interval are lost then, and nothing says how many they are.
+	// WholeInterval means that the object is an index. All messages of the interval are lost then, and nothing says how
+	// many they are.
 	WholeInterval bool `json:"whole_interval"`
 	// Messages and Ranges include what other damaged or skipped objects of the same interval and retention had.
 	Messages int64           `json:"messages"`
@@ -82,10 +83,12 @@ type TierLostRange struct {
 	Last  int64  `json:"last"`
 }
 
-// ErrTierRefused is wrapped by the errors of [TierAdmin] for a request that does not fit the archive, such as skipping an intact object. Nothing has changed.
+// ErrTierRefused is wrapped by the errors of [TierAdmin] for a request that does not fit the archive, such as skipping
+// an intact object. Nothing has changed.
 var ErrTierRefused = archive.ErrRefused
 
-// TierAdmin operates the second tier. Its methods wait for the object store. All but BytesByTopic return raftlog.ErrNotLeader on a follower.
+// TierAdmin operates the second tier. Its methods wait for the object store. All but BytesByTopic return
+// raftlog.ErrNotLeader on a follower.
 type TierAdmin struct {
 	archiver *archive.Archiver
 	member   *member
@@ -99,15 +102,17 @@ func NewTierAdmin(b *Broker) *TierAdmin {
 	return nil
 }
 
-// Verify checks the next intervals of the archive, oldest first, for about 2 s but at least one. Repeat it with the report's Cursor, also on a later leader,
-// until that is empty. The steps cover what was archived at the first one. A member runs one step at a time. Damage is in the report, and is not an error.
+// Verify checks the next intervals of the archive, oldest first, for about 2 s but at least one. Repeat it with the
+// report's Cursor, also on a later leader, until that is empty. The steps cover what was archived at the first one. A
+// member runs one step at a time. Damage is in the report, and is not an error.
 func (t *TierAdmin) Verify(ctx context.Context, c TierCheck) (TierReport, error) {
 	report, err := t.archiver.Verify(ctx, archive.Check(c))
 	return TierReport(report), err
 }
 
-// BytesByTopic returns the uncompressed size of each topic's archived messages, including expired ones that share objects with live ones. The map is nil if there
-// is no archive. A member reads each index once, and for about 2 s in each call: repeat the call until complete is true.
+// BytesByTopic returns the uncompressed size of each topic's archived messages, including expired ones that share
+// objects with live ones. The map is nil if there is no archive. A member reads each index once, and for about 2 s in
+// each call: repeat the call until complete is true.
 func (t *TierAdmin) BytesByTopic(ctx context.Context) (bytes map[string]int64, complete bool, err error) {
 	return t.archiver.BytesByTopic(ctx)
 }
@@ -122,8 +127,8 @@ func (t *TierAdmin) Loss(ctx context.Context, object string) (TierLoss, error) {
 	return loss, err
 }
 
-// Skip gives up the messages in a damaged or missing object, so that consumers pass over them. For an index, those are all messages of its interval. An intact
-// object is refused.
+// Skip gives up the messages in a damaged or missing object, so that consumers pass over them. For an index, those are
+// all messages of its interval. An intact object is refused.
 func (t *TierAdmin) Skip(ctx context.Context, object string) error {
 	return t.archiver.Skip(ctx, object)
 }
@@ -131,8 +136,8 @@ func (t *TierAdmin) Skip(ctx context.Context, object string) error {
 // TakeOver makes a fenced or read-only broker group the owner of its archive, and fences the present owner.
 func (t *TierAdmin) TakeOver(ctx context.Context) error { return t.archiver.TakeOver(ctx) }
 
-// Discard gives up the named archive, and with it all messages that are not in the log. It works without the store, and deletes no object. If all members are
-// still configured with a tier, a new archive begins once they reach it.
+// Discard gives up the named archive, and with it all messages that are not in the log. It works without the store, and
+// deletes no object. If all members are still configured with a tier, a new archive begins once they reach it.
 func (t *TierAdmin) Discard(ctx context.Context, archive string) error {
 	return t.archiver.Discard(ctx, archive)
 }
@@ -152,7 +157,8 @@ func (m *member) objectDamaged(e *tier.DamagedError) {
 }
 
 func tierMetrics(s archive.Status) stats.Tier {
-	return stats.Tier{InUse: s.State != archive.StateOff, HasProblem: s.Problem != "", Lag: s.Lag, LagBytes: s.LagBytes, Bytes: s.Bytes, State: s.State, Damaged: s.Damaged}
+	return stats.Tier{InUse: s.State != archive.StateOff, HasProblem: s.Problem != "", Lag: s.Lag, LagBytes: s.LagBytes,
+		Bytes: s.Bytes, State: s.State, Damaged: s.Damaged}
 }
 
 // LossReport counts the unread, pending and consumed messages that a change would destroy.

@@ -60,7 +60,8 @@ func TestARecallHandleOfAnEarlierRelease(t *testing.T) {
 		g.waitTransactions()
 		m := g.members[0].broker.member.Load()
 		stored := ingest.NewRecord(m.State.Topic(message.TimerTopic), message.Message{
-			Topic: message.TimerTopic, Body: []byte("x"), StoreHost: m.host(), BornHost: m.host(), Properties: "UNIQ_KEY\x01A\x02REAL_TOPIC\x01T\x02TIMER_OUT_MS\x011\x02",
+			Topic: message.TimerTopic, Body: []byte("x"), StoreHost: m.host(), BornHost: m.host(),
+			Properties: "UNIQ_KEY\x01A\x02REAL_TOPIC\x01T\x02TIMER_OUT_MS\x011\x02",
 		})
 		stored.Delay = 60_000
 		done := make(rpc.OutcomeChan, 1)

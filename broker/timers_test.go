@@ -68,7 +68,8 @@ func TestTimedMessagesComeOnTime(t *testing.T) {
 func TestTimesThatAreNone(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
-		for _, properties := range []string{"TIMER_DELAY_SEC\x01soon\x02", "TIMER_DELAY_SEC\x013456001\x02", "TIMER_DELIVER_MS\x0199999999999999999999\x02", "TIMER_DELIVER_MS\x019007199254740991\x02"} {
+		for _, properties := range []string{"TIMER_DELAY_SEC\x01soon\x02", "TIMER_DELAY_SEC\x013456001\x02",
+			"TIMER_DELIVER_MS\x0199999999999999999999\x02", "TIMER_DELIVER_MS\x019007199254740991\x02"} {
 			g.send(0, "T", 1, properties, "x", protocol.MessageIllegal)
 		}
 	})
@@ -265,7 +266,8 @@ func TestATimedMessageWaitsOnce(t *testing.T) {
 	})
 }
 
-// A timed message that cannot be read holds up none of the others: no other member has a copy, so this one goes on leading.
+// A timed message that cannot be read holds up none of the others: no other member has a copy, so this one goes on
+// leading.
 func TestADamagedTimedMessageIsSetAside(t *testing.T) {
 	one(t, func(o *Options) { o.Raft.TailCacheBytes, o.Raft.SegmentBytes = 1, 16<<10 }, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
@@ -280,7 +282,8 @@ func TestADamagedTimedMessageIsSetAside(t *testing.T) {
 	})
 }
 
-// The log is not kept for a timed message that cannot be read and of which there is no other copy, whether it is due or waits on.
+// The log is not kept for a timed message that cannot be read and of which there is no other copy, whether it is due or
+// waits on.
 func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
 	const size = 1 << 20
 	for name, c := range map[string]struct{ delay, waits, came int }{"due": {20, 0, 49}, "waits": {36000, 49, 0}} {
@@ -302,7 +305,8 @@ func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
 					t.Error("the log is kept for a message that nobody can read")
 				}
 				k := consumequeue.Key{Topic: s.Topic(message.TimerTopic).ID}
-				if waits, came := s.WaitCount(state.TimedMessages, s.Range(k).Max), s.Range(consumequeue.Key{Topic: s.Topic("T").ID, Queue: 1}).Max; int(waits) != c.waits || int(came) != c.came {
+				if waits, came := s.WaitCount(state.TimedMessages, s.Range(k).Max),
+					s.Range(consumequeue.Key{Topic: s.Topic("T").ID, Queue: 1}).Max; int(waits) != c.waits || int(came) != c.came {
 					t.Errorf("%d messages wait and %d came, want %d and %d", waits, came, c.waits, c.came)
 				}
 			})
@@ -310,7 +314,8 @@ func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
 	}
 }
 
-// A wall clock that is an hour ahead delivers nothing an hour early: whether it jumps while its member leads, or was wrong before that one had to lead.
+// A wall clock that is an hour ahead delivers nothing an hour early: whether it jumps while its member leads, or was
+// wrong before that one had to lead.
 func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
 	race.SkipSlow(t)
 	const delay, ahead, within = 30 * time.Minute, time.Hour, 2 * clock.TimelineSlack
@@ -401,8 +406,8 @@ func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
 	}
 }
 
-// A clock that was ahead when messages came keeps none of those waiting that are to come after a time, nor transactions: it may have been set right since, or
-// its member may be dead. What is to come at a time waits for that.
+// A clock that was ahead when messages came keeps none of those waiting that are to come after a time, nor
+// transactions: it may have been set right since, or its member may be dead. What is to come at a time waits for that.
 func TestMessagesThatWaitAfterAClockThatWasAhead(t *testing.T) {
 	race.SkipSlow(t)
 	for _, dies := range []bool{false, true} {

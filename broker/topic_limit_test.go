@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Every way to make a topic refuses one that is too many and names the limit. What exists, and what consumer groups need, goes on.
+// Every way to make a topic refuses one that is too many and names the limit. What exists, and what consumer groups
+// need, goes on.
 func TestTheTopicLimitIsRefusedAtCreation(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "last", 0, "", "x", protocol.Success)
@@ -49,7 +50,8 @@ func TestARefusedGroupIsNoConsumer(t *testing.T) {
 		if resp := g.administer(0, protocol.CodeGetConsumerConnectionList, fields("consumerGroup", "G")); resp.Code != protocol.ConsumerNotOnline {
 			t.Errorf("its connections: %d %s", resp.Code, resp.Body)
 		}
-		if resp := g.administer(0, protocol.CodeQueryTopicConsumeByWho, fields("topic", "T")); resp.Code != protocol.Success || strings.Contains(string(resp.Body), `"G"`) {
+		if resp := g.administer(0, protocol.CodeQueryTopicConsumeByWho, fields("topic", "T")); resp.Code != protocol.Success ||
+			strings.Contains(string(resp.Body), `"G"`) {
 			t.Errorf("the topic's consumers: %d %s", resp.Code, resp.Body)
 		}
 	})

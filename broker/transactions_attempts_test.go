@@ -130,14 +130,16 @@ func TestAProducerThatAcceptsNoCheckLosesItsTurn(t *testing.T) {
 	})
 }
 
-// A follower stops reading from the leader when too many bytes of requests are unanswered. Checks that a proxy never confirms must not bring it there.
+// A follower stops reading from the leader when too many bytes of requests are unanswered. Checks that a proxy never
+// confirms must not bring it there.
 func TestAStalledProxyHoldsUpNoOtherProducerOfItsMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { quickChecks(o); o.Limits.InFlightSize = 1 << 20 })
 		leader := g.leader()
 		follower, s := (leader+1)%3, g.members[leader].broker.State()
 		g.eventually("the feature level", func() bool { return s.FeatureLevel() >= txn.LevelConfirmedChecks })
-		stalled := remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("proxy").Dial, Handler: remoting.HandlerFunc(func(r *remoting.Request) { r.Discard() })})
+		stalled := remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("proxy").Dial,
+			Handler: remoting.HandlerFunc(func(r *remoting.Request) { r.Discard() })})
 		defer stalled.Close()
 		g.joinProducers(stalled, follower, "proxy", protocol.Fields{{Key: protocol.FieldConfirmsChecks, Value: "true"}})
 		for i := range 16 {
@@ -145,7 +147,8 @@ func TestAStalledProxyHoldsUpNoOtherProducerOfItsMember(t *testing.T) {
 		}
 		p := newTransactional(g)
 		data := protocol.HeartbeatData{ClientID: "healthy", ProducerDataSet: []protocol.ProducerData{{GroupName: "other"}}}
-		if _, err := p.client.Invoke(context.Background(), g.members[follower].addr(), &remoting.Command{Code: protocol.CodeHeartBeat, Body: data.Encode()}); err != nil {
+		if _, err := p.client.Invoke(context.Background(), g.members[follower].addr(),
+			&remoting.Command{Code: protocol.CodeHeartBeat, Body: data.Encode()}); err != nil {
 			t.Fatal(err)
 		}
 		g.send(leader, "T", 2, strings.Replace(halfProperties("x"), "\x01PG\x02", "\x01other\x02", 1), "x", protocol.Success)

@@ -34,7 +34,8 @@ type transactional struct {
 
 func newTransactional(g *testGroup, members ...int) *transactional {
 	p := &transactional{g: g, decided: map[string]int32{}, checks: map[string]int{}}
-	p.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("producer").Dial, Language: protocol.Java, Version: 401, Handler: remoting.HandlerFunc(p.checked)})
+	p.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("producer").Dial, Language: protocol.Java,
+		Version: 401, Handler: remoting.HandlerFunc(p.checked)})
 	g.t.Cleanup(func() { _ = p.client.Close() })
 	for _, i := range members {
 		p.beat(i)
@@ -70,7 +71,8 @@ func (p *transactional) checked(r *remoting.Request) {
 		return
 	}
 	q := protocol.EndTransactionHeader{ProducerGroup: "PG", HalfOffset: h.HalfOffset, Position: h.Position, Outcome: outcome, FromCheck: true, MsgID: h.MsgID}
-	_ = r.Conn.Oneway(&remoting.Command{Code: protocol.CodeEndTransaction, Flag: remoting.FlagOneway, Language: protocol.Java, Version: 401, Ext: q.AppendFields(nil)})
+	_ = r.Conn.Oneway(&remoting.Command{Code: protocol.CodeEndTransaction, Flag: remoting.FlagOneway, Language: protocol.Java,
+		Version: 401, Ext: q.AppendFields(nil)})
 }
 
 func (p *transactional) decide(id string, outcome int32) {
@@ -131,7 +133,8 @@ func (g *testGroup) waitTransactions() {
 	})
 }
 
-// TestWhatConsumersSendBackIsNoHalfMessage: Java consumers before 4.6.1 leave the mark of the half message on what was committed.
+// TestWhatConsumersSendBackIsNoHalfMessage: Java consumers before 4.6.1 leave the mark of the half message on what was
+// committed.
 func TestWhatConsumersSendBackIsNoHalfMessage(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
@@ -234,7 +237,8 @@ func TestProducersAreAskedAboutOpenTransactions(t *testing.T) {
 	})
 }
 
-// A producer may send its half message again after the first, which it has no answer to, was rolled back by a check: the transaction of the second is its own.
+// A producer may send its half message again after the first, which it has no answer to, was rolled back by a check:
+// the transaction of the second is its own.
 func TestAHalfMessageComesAgainAfterACheck(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.waitTransactions()
@@ -306,7 +310,8 @@ func TestManyTransactionsAreDueAtOnce(t *testing.T) {
 	})
 }
 
-// A transaction whose producer never knows is given up after 15 checks; one whose producers are gone waits two hours for them.
+// A transaction whose producer never knows is given up after 15 checks; one whose producers are gone waits two hours
+// for them.
 func TestTransactionsThatNobodyEnds(t *testing.T) {
 	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
@@ -362,7 +367,8 @@ func TestTheLogIsKeptForOpenTransactions(t *testing.T) {
 	})
 }
 
-// Whatever dies while transactions are sent, ended and checked, each is there once if it was committed, and not at all else.
+// Whatever dies while transactions are sent, ended and checked, each is there once if it was committed, and not at all
+// else.
 func TestTransactionsAcrossFailOvers(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {

@@ -17,8 +17,9 @@ import (
 // ErrUnread says that a change would hide messages from consumers.
 var ErrUnread = errors.New("unread messages would be hidden")
 
-// TopicChange says what of a topic is to be so. What is nil or empty stays as it is. A topic that is missing on a broker is made as it is on
-// the others; one that is missing on all gets 8 queues, or as many to read as to write if only one is named.
+// TopicChange says what of a topic is to be so. What is nil or empty stays as it is. A topic that is missing on a
+// broker is made as it is on the others; one that is missing on all gets 8 queues, or as many to read as to write if
+// only one is named.
 type TopicChange struct {
 	Name        string
 	ReadQueues  *int32
@@ -43,11 +44,12 @@ type TopicChanged struct {
 	unmetRetention string // protocol.UnmetRetentionField of the topic that this one is a copy of
 }
 
-// ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is read first. Nothing is changed
-// anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same time are not kept apart. Where the change fails the others get it all the same:
-// they are returned beside the error.
+// ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is
+// read first. Nothing is changed anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same
+// time are not kept apart. Where the change fails the others get it all the same: they are returned beside the error.
 //
-// Where the topic is new, the consumer groups that subscribe to it in other broker groups read it from its first message.
+// Where the topic is new, the consumer groups that subscribe to it in other broker groups read it from its first
+// message.
 func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
 	all, err := a.PlanTopic(ctx, addrs, c)
 	if err != nil {
@@ -167,7 +169,8 @@ func altered(attributes map[string]string, change string) map[string]string {
 
 // Header is the request for a part of the plan.
 func (c *TopicChange) Header(t *TopicChanged) *protocol.CreateTopicHeader {
-	h := &protocol.CreateTopicHeader{Topic: c.Name, DefaultTopic: templateTopic, ReadQueueNums: t.Is.ReadQueueNums, WriteQueueNums: t.Is.WriteQueueNums, Perm: t.Is.Perm,
+	h := &protocol.CreateTopicHeader{Topic: c.Name, DefaultTopic: templateTopic, ReadQueueNums: t.Is.ReadQueueNums,
+		WriteQueueNums: t.Is.WriteQueueNums, Perm: t.Is.Perm,
 		TopicFilterType: cmp.Or(t.Is.TopicFilterType, "SINGLE_TAG"), TopicSysFlag: t.Is.TopicSysFlag, Order: t.Is.Order, Attributes: c.Attributes}
 	if t.Was == nil { // else brokers keep the attributes that are not named
 		var all []string
@@ -265,7 +268,8 @@ func (a *Admin) held(ctx context.Context, addr, topic string, from int32) (n int
 	return n, err
 }
 
-// unread says which consumer groups have not read the queues of a topic from one on; "" if there are groups and all have.
+// unread says which consumer groups have not read the queues of a topic from one on; "" if there are groups and all
+// have.
 func (a *Admin) unread(ctx context.Context, addr, topic string, from int32) (string, error) {
 	resp, err := a.client.Invoke(ctx, addr, protocol.CodeQueryTopicConsumeByWho, &protocol.TopicHeader{Topic: topic}, nil)
 	if err != nil {
@@ -301,7 +305,8 @@ func (a *Admin) unread(ctx context.Context, addr, topic string, from int32) (str
 	return strings.Join(behind, ", "), nil
 }
 
-// Leaders are the addresses of the leaders of a cluster's broker groups, of all clusters for "". That there is none, or a group without one, is an error.
+// Leaders are the addresses of the leaders of a cluster's broker groups, of all clusters for "". That there is none, or
+// a group without one, is an error.
 func (a *Admin) Leaders(ctx context.Context, cluster string) (addrs []string, err error) {
 	err = a.onLeaders(ctx, cluster, func(addr string) error {
 		addrs = append(addrs, addr)

@@ -14,8 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Compressor compresses bodies as RocketMQ's clients do: zlib at level 5. It keeps its writers, each of which is more than a megabyte, for the
-// next body. The zero value is ready; all methods may be called from any goroutine.
+// Compressor compresses bodies as RocketMQ's clients do: zlib at level 5. It keeps its writers, each of which is more
+// than a megabyte, for the next body. The zero value is ready; all methods may be called from any goroutine.
 type Compressor struct{ writers sync.Pool }
 
 // Compress returns the compressed body in a slice of its own.
@@ -43,7 +43,8 @@ const (
 // bodyMax bounds what a compressed body may grow to.
 const bodyMax = 64 << 20
 
-// Decompress replaces a compressed body by its content and clears the flag message.FlagCompressed. After an error the message is as it was.
+// Decompress replaces a compressed body by its content and clears the flag message.FlagCompressed. After an error the
+// message is as it was.
 func Decompress(m *message.Message) error {
 	if m.SysFlag&message.FlagCompressed == 0 {
 		return nil
@@ -60,7 +61,8 @@ func Decompress(m *message.Message) error {
 	return nil
 }
 
-// expand returns what was compressed, or the beginning of it that is longer than bodyMax. Clients before 5.0 name no kind: theirs is zlib.
+// expand returns what was compressed, or the beginning of it that is longer than bodyMax. Clients before 5.0 name no
+// kind: theirs is zlib.
 func expand(body []byte, kind int32) ([]byte, error) {
 	var in io.Reader = bytes.NewReader(body)
 	switch kind {

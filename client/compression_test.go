@@ -33,7 +33,8 @@ func byZlib(w io.Writer) (io.WriteCloser, error) { return zlib.NewWriter(w), nil
 func byLZ4(w io.Writer) (io.WriteCloser, error)  { return lz4.NewWriter(w), nil }
 func byZstd(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }
 
-// Messages of every kind of compression lie between plain ones. All come; a body that nobody can read is as it was stored, says so, and hides nothing.
+// Messages of every kind of compression lie between plain ones. All come; a body that nobody can read is as it was
+// stored, says so, and hides nothing.
 func TestNoBodyHidesItsNeighbours(t *testing.T) {
 	race.SkipSlow(t)
 	body := bytes.Repeat([]byte("large "), 1000)

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A producer keeps its route for a while after somebody else has deleted the topic. A broker would create the topic again for such a send.
+// A producer keeps its route for a while after somebody else has deleted the topic. A broker would create the topic
+// again for such a send.
 func TestNoAutoCreateDoesNotBringBackADeletedTopic(t *testing.T) {
 	t.Setenv("GOTMPDIR", vfs.LargeMemDir(t)) // the cluster keeps its data in t.TempDir(), and a slow fsync would fail a send
 	mq := brokertest.Start(t, brokertest.Options{Topics: []string{"single", "batch", "control"}})

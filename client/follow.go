@@ -39,16 +39,18 @@ func (l *leaders) of(addr string) (leader string, groups int) {
 	return l.now[l.led[addr]], len(l.now)
 }
 
-// LeaderNow is who leads the broker group that addr has led, as far as the client knows, and addr itself if it knows of none. After a request that is
-// tried at one leader after the other, that is who has answered.
+// LeaderNow is who leads the broker group that addr has led, as far as the client knows, and addr itself if it knows of
+// none. After a request that is tried at one leader after the other, that is who has answered.
 func (c *Client) LeaderNow(addr string) string {
 	leader, _ := c.leaders.of(addr)
 	return cmp.Or(leader, addr)
 }
 
-// followLeader calls ask with addr. If the client insists and that is the leader of a broker group which does not answer, the next one is asked, too. With more groups
-// than one this takes half of the time at most: the others need some.
-func followLeader(ctx context.Context, c *Client, addr string, ask func(ctx context.Context, addr string) (*remoting.Command, error)) (resp *remoting.Command, err error) {
+// followLeader calls ask with addr. If the client insists and that is the leader of a broker group which does not
+// answer, the next one is asked, too. With more groups than one this takes half of the time at most: the others need
+// some.
+func followLeader(ctx context.Context, c *Client, addr string,
+	ask func(ctx context.Context, addr string) (*remoting.Command, error)) (resp *remoting.Command, err error) {
 	if c.opts.Insist == 0 {
 		return ask(ctx, addr)
 	}
@@ -88,7 +90,8 @@ func answered(err error) bool {
 	return final(err) || errors.Is(err, remoting.ErrUnencodable) || errors.Is(err, remoting.ErrFrameSize)
 }
 
-// repeatable are the requests about a broker group, not about one of its members, that do no harm when they are done twice.
+// repeatable are the requests about a broker group, not about one of its members, that do no harm when they are done
+// twice.
 var repeatable = map[int32]bool{
 	protocol.CodeQueryMessage: true, protocol.CodeViewMessageByID: true, protocol.CodeQueryConsumeQueue: true,
 	protocol.CodeQueryConsumerOffset: true, protocol.CodeUpdateConsumerOffset: true, protocol.CodeInvokeBrokerToResetOffset: true,
@@ -103,7 +106,9 @@ var repeatable = map[int32]bool{
 	protocol.CodeGetConsumerRunningInfo: true, protocol.CodeSetMessageRequestMode: true, protocol.CodeUpdateBrokerConfig: true,
 	loss.CodeOfTopic: true, loss.CodeOfBrokerGroup: true,
 
-	protocol.CodeAuthCreateUser: true, protocol.CodeAuthUpdateUser: true, protocol.CodeAuthDeleteUser: true, protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true,
-	protocol.CodeAuthCreateACL: true, protocol.CodeAuthUpdateACL: true, protocol.CodeAuthDeleteACL: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
+	protocol.CodeAuthCreateUser: true, protocol.CodeAuthUpdateUser: true, protocol.CodeAuthDeleteUser: true,
+	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true,
+	protocol.CodeAuthCreateACL: true, protocol.CodeAuthUpdateACL: true, protocol.CodeAuthDeleteACL: true,
+	protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
 	protocol.CodeUpdateAndCreateACLConfig: true, protocol.CodeGetBrokerClusterACLConfig: true,
 }

@@ -21,7 +21,8 @@ func TestAHungGroupDoesNotKeepTheOthersFromAChange(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		err := c.Admin().CreateTopic(ctx, "C", TopicSpec{Name: "T"})
-		if err == nil || !strings.Contains(err.Error(), "broker b0") || !strings.Contains(err.Error(), "broker b1") || strings.Contains(err.Error(), "broker b2") || f.topics["T"] == 0 {
+		if err == nil || !strings.Contains(err.Error(), "broker b0") || !strings.Contains(err.Error(), "broker b1") ||
+			strings.Contains(err.Error(), "broker b2") || f.topics["T"] == 0 {
 			t.Errorf("%d queues: %v", f.topics["T"], err)
 		}
 	})
@@ -29,7 +30,8 @@ func TestAHungGroupDoesNotKeepTheOthersFromAChange(t *testing.T) {
 
 // What would do harm when it is done twice, and what is about one member, is asked once.
 func TestWhatIsNotRepeated(t *testing.T) {
-	for _, code := range []int32{protocol.CodeSendMessageV2, protocol.CodeConsumerSendMsgBack, protocol.CodeConsumeMessageDirectly, protocol.CodeGetBrokerRuntimeInfo} {
+	for _, code := range []int32{protocol.CodeSendMessageV2, protocol.CodeConsumerSendMsgBack, protocol.CodeConsumeMessageDirectly,
+		protocol.CodeGetBrokerRuntimeInfo} {
 		bubble(t, []string{"b0"}, func(t *testing.T, f *fakeCluster) {
 			f.on("b0:10911", code, func(r *remoting.Request) bool { r.Discard(); r.Conn.Close(); return true })
 			c := f.client("c", func(o *Options) { o.Insist = 10 * time.Second })

@@ -28,8 +28,8 @@ func (a *Admin) Group(ctx context.Context, group string) (*protocol.Subscription
 	return found, err
 }
 
-// GroupProgress is how far a group is in the queues of all brokers, by topic; of one topic, or of all that it has offsets of for "". Other than for
-// [Admin.ConsumerProgress], no client of the group need have been there.
+// GroupProgress is how far a group is in the queues of all brokers, by topic; of one topic, or of all that it has
+// offsets of for "". Other than for [Admin.ConsumerProgress], no client of the group need have been there.
 func (a *Admin) GroupProgress(ctx context.Context, group, topic string) ([]Progress, error) {
 	var all []Progress
 	h := &protocol.ConsumeStatsHeader{ConsumerGroup: group, Topic: topic}
@@ -128,7 +128,8 @@ func (a *Admin) Running(ctx context.Context, group, clientID string) (r Running,
 	return r, err
 }
 
-// ErrSaysNothing is a consumer that answers without a word about itself: those of RocketMQ's Go client do while they have no rates yet.
+// ErrSaysNothing is a consumer that answers without a word about itself: those of RocketMQ's Go client do while they
+// have no rates yet.
 var ErrSaysNothing = errors.New("the client cannot report its status yet; try again in a minute")
 
 // RunningAt is all that a consumer says about itself, asked through the broker at addr.

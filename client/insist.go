@@ -12,8 +12,8 @@ import (
 // insistPause is between two attempts of Insist.
 const insistPause = 100 * time.Millisecond
 
-// Insist calls do until it succeeds, is refused, or ctx ends: a leader that dies meanwhile has a successor in a moment. do must be something that may be done
-// twice. The error is that of the last attempt which had its time.
+// Insist calls do until it succeeds, is refused, or ctx ends: a leader that dies meanwhile has a successor in a moment.
+// do must be something that may be done twice. The error is that of the last attempt which had its time.
 func Insist(ctx context.Context, do func() error) error { return insist(ctx, do, final) }
 
 func insist(ctx context.Context, do func() error, final func(error) bool) error {

@@ -23,9 +23,9 @@ func KeyOf(properties string) (k Key) {
 	return k
 }
 
-// QueueOf returns the queue in which the gRPC proxy and the tools store the messages with a key. With a fixed layout, its
-// broker group may be down. The id is -1 where the broker derives it from the key. ok is false if any queue will do, or if
-// none is writable.
+// QueueOf returns the queue in which the gRPC proxy and the tools store the messages with a key. With a fixed layout,
+// its broker group may be down. The id is -1 where the broker derives it from the key. ok is false if any queue will
+// do, or if none is writable.
 func (r *Route) QueueOf(k Key) (q Queue, ok bool) {
 	selector, key := topicattr.Selector(r.Selector), k.MessageGroup
 	compacted := selector != topicattr.Jump && selector != topicattr.Hash

@@ -15,7 +15,8 @@ import (
 // noRouteYet: the NameServer does not tell the route, since it has just been started.
 const noRouteYet = "no route yet"
 
-// fates are what can become of one attempt to send. Of those that are executed the client gets no answer, or one that says nothing.
+// fates are what can become of one attempt to send. Of those that are executed the client gets no answer, or one that
+// says nothing.
 var fates = map[string]struct {
 	executed bool
 	answer   func(*remoting.Request) bool // nil: the broker's address is dead
@@ -54,7 +55,8 @@ func sendThrough(t *testing.T, o ProducerOptions, sequence []string) (r SendResu
 	return r, err
 }
 
-// A send that may have been stored by any of its attempts is unknown; one that none of them can have stored is not sent.
+// A send that may have been stored by any of its attempts is unknown; one that none of them can have stored is not
+// sent.
 func TestTheOutcomeIsThatOfAllAttempts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	names := sortedKeys(fates)
@@ -78,7 +80,8 @@ func TestTheOutcomeIsThatOfAllAttempts(t *testing.T) {
 	}
 }
 
-// The same holds for a request that goes from one NameServer to the next, and the error still tells what the last one said.
+// The same holds for a request that goes from one NameServer to the next, and the error still tells what the last one
+// said.
 func TestTheOutcomeIsThatOfAllNameServers(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -48,8 +48,8 @@ func (c *tally) repeated() (out []string) {
 	return out
 }
 
-// A consumer is stopped in order again and again, at any moment of its work. What its handler has finished does not come again, and everything else
-// does, however messages are grouped into calls and whatever the handler says of them.
+// A consumer is stopped in order again and again, at any moment of its work. What its handler has finished does not
+// come again, and everything else does, however messages are grouped into calls and whatever the handler says of them.
 func TestAnOrderlyStopRepeatsNothing(t *testing.T) {
 	for seed, o := range []ConsumerOptions{
 		{},
@@ -111,7 +111,8 @@ func TestAnOrderlyStopRepeatsNothing(t *testing.T) {
 	}
 }
 
-// Messages that come after a new group has begun belong to it, whatever becomes of its first member before that has handled anything.
+// Messages that come after a new group has begun belong to it, whatever becomes of its first member before that has
+// handled anything.
 func TestANewGroupKeepsWhereItBegan(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// consumerRegistry has the running push consumers of a client, so that a broker's notification reaches the consumer of its consumer group.
+// consumerRegistry has the running push consumers of a client, so that a broker's notification reaches the consumer of
+// its consumer group.
 type consumerRegistry struct {
 	mu        sync.Mutex
 	rebalance map[string]func() // by consumer group; starts a rebalance at once

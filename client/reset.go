@@ -11,15 +11,17 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// ResetOffsets sets the group's offsets of a topic to the first messages stored at or after t, or with the zero time to the end, on all
-// brokers of the topic; force also moves them forward. A broker that cannot do it by itself (code 3), or not while no consumer is connected, is told each
-// queue's offset, which a member of the group that is running overwrites with its own.
+// ResetOffsets sets the group's offsets of a topic to the first messages stored at or after t, or with the zero time to
+// the end, on all brokers of the topic; force also moves them forward. A broker that cannot do it by itself (code 3),
+// or not while no consumer is connected, is told each queue's offset, which a member of the group that is running
+// overwrites with its own.
 func (a *Admin) ResetOffsets(ctx context.Context, group, topic string, t time.Time, force bool) error {
 	_, err := a.MoveGroup(ctx, group, topic, t, force)
 	return err
 }
 
-// MoveGroup is ResetOffsets, and returns where the group goes on in each queue. Brokers that fail do not keep the others from it.
+// MoveGroup is ResetOffsets, and returns where the group goes on in each queue. Brokers that fail do not keep the
+// others from it.
 func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time, force bool) (map[Queue]offset.Queue, error) {
 	route, err := a.client.RefreshRoute(ctx, topic)
 	if err != nil {
@@ -45,8 +47,8 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 	return all, errors.Join(failures...)
 }
 
-// MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves the group back to the first message: what
-// it delivers again is not lost.
+// MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves
+// the group back to the first message: what it delivers again is not lost.
 func (a *Admin) MoveGroupTo(ctx context.Context, group string, q Queue, to offset.Queue) error {
 	addr, err := leaderAddr(ctx, a.client, q.Topic, q.Broker)
 	if err != nil {

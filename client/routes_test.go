@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-// Producers go on with the routes that they have while NameServers do not help. These are asked now and then, not at every message, however many topics
-// and senders there are, and whether sends succeed or not.
+// Producers go on with the routes that they have while NameServers do not help. These are asked now and then, not at
+// every message, however many topics and senders there are, and whether sends succeed or not.
 func TestNameServersAreNotStormed(t *testing.T) {
 	const topics, seconds = 2, 6
 	for _, c := range []struct {

@@ -44,7 +44,8 @@ func TestEverywhereMissesAnExpectedGroupThatTheNameServerDoesNotKnow(t *testing.
 		defer c.Close()
 		c.opts.ExpectedGroups = map[string][]string{"C": {"b0", "b1"}}
 		nothing := func() error { return nil }
-		if err := c.Admin().Everywhere(t.Context(), "", nothing); !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), "b1") || strings.Contains(err.Error(), "b0") {
+		if err := c.Admin().Everywhere(t.Context(), "", nothing); !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), "b1") ||
+			strings.Contains(err.Error(), "b0") {
 			t.Errorf("all clusters: %v", err)
 		}
 		if err := c.Admin().Everywhere(t.Context(), "Other", nothing); err != nil {
@@ -63,7 +64,8 @@ func TestARefusingNameServerMattersOnlyIfItKeepsTheRoute(t *testing.T) {
 			t.Errorf("the broker has withdrawn the route: %v", err)
 		}
 		f.on("b0:10911", 215, func(r *remoting.Request) bool { r.ReplyCode(0, ""); return true })
-		if err := c.Admin().DeleteTopic(t.Context(), "", "kept"); err == nil || !strings.Contains(err.Error(), "deleted on the brokers, but NameServer ns:9876 still has its route") {
+		if err := c.Admin().DeleteTopic(t.Context(), "", "kept"); err == nil ||
+			!strings.Contains(err.Error(), "deleted on the brokers, but NameServer ns:9876 still has its route") {
 			t.Errorf("the route is still there: %v", err)
 		}
 	})

@@ -8,9 +8,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// subscribers returns the body of a request that extends a topic to another broker group: the consumer groups that subscribe to the topic anywhere. Without
-// them, a consumer group that is stopped would count as new there, and start at the end of the queues. The body is nil if the plan extends nothing, or if
-// there are no subscribers.
+// subscribers returns the body of a request that extends a topic to another broker group: the consumer groups that
+// subscribe to the topic anywhere. Without them, a consumer group that is stopped would count as new there, and start
+// at the end of the queues. The body is nil if the plan extends nothing, or if there are no subscribers.
 func subscribers(ctx context.Context, c *Client, topic string, plan []TopicChanged) ([]byte, error) {
 	var sources []string
 	for i := range plan {
@@ -53,8 +53,8 @@ func subscribers(ctx context.Context, c *Client, topic string, plan []TopicChang
 	return protocol.GroupList{GroupList: slices.Compact(all)}.Encode(), nil
 }
 
-// withSubscribers adds protocol.SubscribersField to a header. RocketMQ and older releases ignore it: they list all consumer groups that have offsets or are
-// connected, and record none.
+// withSubscribers adds protocol.SubscribersField to a header. RocketMQ and older releases ignore it: they list all
+// consumer groups that have offsets or are connected, and record none.
 type withSubscribers struct{ protocol.Header }
 
 func (h withSubscribers) AppendFields(dst protocol.Fields) protocol.Fields {

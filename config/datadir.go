@@ -19,8 +19,8 @@ func (l *loader) placeData(c *Config) {
 	}
 }
 
-// keepUnexpandedData looks for data that an earlier release, which expanded neither ~ nor ${NAME}, has stored under the literal text of data_dir. That data
-// stays in use: a member must not start empty because its path has a new meaning.
+// keepUnexpandedData looks for data that an earlier release, which expanded neither ~ nor ${NAME}, has stored under the
+// literal text of data_dir. That data stays in use: a member must not start empty because its path has a new meaning.
 func (l *loader) keepUnexpandedData(c *Config, literal string) {
 	var found []string
 	for _, dir := range []string{l.besideFile(literal), literal} {
@@ -30,7 +30,8 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 	}
 	switch {
 	case found == nil && startsAtHome(literal):
-		l.warn("data_dir", fmt.Sprintf("data_dir %q is %s for this user; a node that another user starts would not find its data", literal, c.DataDir), "write the full path for a service")
+		l.warn("data_dir", fmt.Sprintf("data_dir %q is %s for this user; a node that another user starts would not find its data", literal, c.DataDir),
+			"write the full path for a service")
 	case found == nil:
 	case len(found) == 1 && !c.hasData(c.DataDir):
 		target := shellQuote(c.DataDir)
@@ -41,15 +42,17 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 		if c.hasData(c.DataDir) {
 			found = append(found, c.DataDir)
 		}
-		p := Problem{Key: "data_dir", Message: fmt.Sprintf("data_dir %q can be several directories that have data of this node: %s", literal, strings.Join(found, " and ")),
+		p := Problem{Key: "data_dir", Message: fmt.Sprintf("data_dir %q can be several directories that have data of this node: %s",
+			literal, strings.Join(found, " and ")),
 			Hint: "write the one with the messages in full, or move the others away"}
 		l.point(&p)
 		l.ambiguous = Problems{p}
 	}
 }
 
-// placeRelativeData makes a relative data_dir relative to the file that names it, as its other paths are, so that a node finds its data wherever it is started.
-// Data of the node that lies below the working directory, and not beside the file, is used where it is.
+// placeRelativeData makes a relative data_dir relative to the file that names it, as its other paths are, so that a
+// node finds its data wherever it is started. Data of the node that lies below the working directory, and not beside
+// the file, is used where it is.
 func (l *loader) placeRelativeData(c *Config) {
 	written := c.DataDir
 	if l.source.File == "" || written == "" || filepath.IsAbs(written) || l.origins["data_dir"] != "" && !l.fromFile("data_dir") {

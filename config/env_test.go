@@ -11,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// TestServiceLinksOfKubernetes: Kubernetes puts these into every container of a namespace that has a service named raftmq, and one named raftmq-namesrv.
+// TestServiceLinksOfKubernetes: Kubernetes puts these into every container of a namespace that has a service named
+// raftmq, and one named raftmq-namesrv.
 func TestServiceLinksOfKubernetes(t *testing.T) {
 	links := `RAFTMQ_SERVICE_HOST=10.96.7.1
 RAFTMQ_SERVICE_PORT=10911
@@ -36,7 +37,8 @@ RAFTMQ_NODE=n1`
 	}
 }
 
-// TestEveryDocumentedVariableLoads finds each RAFTMQ_ name in the docs, scripts and programs. It must be a setting or be known to the loader.
+// TestEveryDocumentedVariableLoads finds each RAFTMQ_ name in the docs, scripts and programs. It must be a setting or
+// be known to the loader.
 func TestEveryDocumentedVariableLoads(t *testing.T) {
 	name, found := regexp.MustCompile(`\bRAFTMQ_[A-Z0-9_]*[A-Z0-9]\b`), map[string]string{}
 	skipped := []string{".git", "node_modules", "testdata", "test", "dist", "bin"}

@@ -2,15 +2,16 @@ package config
 
 import "slices"
 
-// grpcListen is where nodes serve the clients of RocketMQ 5 unless their file says otherwise, and grpcStride how far apart nodes on one host do it.
+// grpcListen is where nodes serve the clients of RocketMQ 5 unless their file says otherwise, and grpcStride how far
+// apart nodes on one host do it.
 const (
 	grpcListen = ":8081"
 	grpcStride = 10
 )
 
-// GRPCAddress is where a node serves the clients of RocketMQ 5, "" if it does not: the grpc address of its peer block, else that of the grpc block, where nodes
-// that share a host are ten ports apart in the order of the file. Without a host it listens where it listens for other clients. The default port gives way to
-// whatever else the file has there.
+// GRPCAddress is where a node serves the clients of RocketMQ 5, "" if it does not: the grpc address of its peer block,
+// else that of the grpc block, where nodes that share a host are ten ports apart in the order of the file. Without a
+// host it listens where it listens for other clients. The default port gives way to whatever else the file has there.
 func (c *Config) GRPCAddress(node string) string {
 	if file, added := c.placed(node); file != nil {
 		return file.GRPCAddress(node)
@@ -53,8 +54,8 @@ func (c *Config) needs(host string, port int) bool {
 	})
 }
 
-// ChoseGRPC reports whether somebody has said where a node serves the clients of RocketMQ 5. Else it does without that port when it is taken: what runs on a
-// machine was there before, and the file of a cluster may be older than the port.
+// ChoseGRPC reports whether somebody has said where a node serves the clients of RocketMQ 5. Else it does without that
+// port when it is taken: what runs on a machine was there before, and the file of a cluster may be older than the port.
 func (c *Config) ChoseGRPC(node string) bool {
 	if file, _ := c.placed(node); file != nil {
 		return file.ChoseGRPC(node)
@@ -67,8 +68,8 @@ func (c *Config) ChoseGRPC(node string) bool {
 	return c.GRPC.Listen != grpcListen
 }
 
-// DialGRPC is where clients of RocketMQ 5 reach a node, "" if it does not serve them: GRPCAddress, with the host that clients are told when it listens on all
-// interfaces.
+// DialGRPC is where clients of RocketMQ 5 reach a node, "" if it does not serve them: GRPCAddress, with the host that
+// clients are told when it listens on all interfaces.
 func (c *Config) DialGRPC(node string) string {
 	return c.told(node, c.GRPCAddress(node))
 }

@@ -18,8 +18,9 @@ type moved struct {
 	layout *layout.Layout
 }
 
-// cachedLayout returns the layout that the node has cached, or else the newest one in the data directory. It returns nil if the cluster has never been changed
-// with raftmq node add or the like, or if this machine has no node that the user may read.
+// cachedLayout returns the layout that the node has cached, or else the newest one in the data directory. It returns
+// nil if the cluster has never been changed with raftmq node add or the like, or if this machine has no node that the
+// user may read.
 func (l *loader) cachedLayout(c *Config) (newest *layout.Layout) {
 	if l.source.File == "" || len(c.Brokers) == 0 {
 		return nil
@@ -45,7 +46,8 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout) {
 		switch {
 		case errors.Is(err, fs.ErrPermission):
 		case err != nil:
-			l.problems = append(l.problems, Problem{Origin: name, Message: "the cached layout cannot be read: " + err.Error(), Hint: "delete the file; the node gets it again from the cluster"})
+			l.problems = append(l.problems, Problem{Origin: name, Message: "the cached layout cannot be read: " + err.Error(),
+				Hint: "delete the file; the node gets it again from the cluster"})
 		case c.Node == "" && !slices.ContainsFunc(c.Nodes(), func(node string) bool { return cached.Node(node) != nil }): // another cluster shares the data directory
 		case newest == nil || cached.Version > newest.Version:
 			newest = cached
@@ -57,7 +59,8 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout) {
 	return newest
 }
 
-// Layout returns the layout that has replaced the peers of the cluster file, or nil. Load finds it in the data directory. It is for the raftmq program only.
+// Layout returns the layout that has replaced the peers of the cluster file, or nil. Load finds it in the data
+// directory. It is for the raftmq program only.
 func (c *Config) Layout() *layout.Layout {
 	if c.moved == nil {
 		return nil
@@ -65,7 +68,8 @@ func (c *Config) Layout() *layout.Layout {
 	return c.moved.layout
 }
 
-// WithLayout returns the configuration with another layout; with nil, what the cluster file says. It is for the raftmq program only.
+// WithLayout returns the configuration with another layout; with nil, what the cluster file says. It is for the raftmq
+// program only.
 func (l *Loaded) WithLayout(next *layout.Layout) *Loaded {
 	with := *l
 	with.Config = l.withLayout(next)
@@ -83,8 +87,9 @@ func (l *Loaded) WithRegistered(next *layout.Layout, self string) *Loaded {
 	return &with
 }
 
-// withLayout lets the layout say which members run where. The file still has all settings, the addresses of the peers that it lists, and what the layout does
-// not know. A broker group that is only in the layout has the settings of the first one.
+// withLayout lets the layout say which members run where. The file still has all settings, the addresses of the peers
+// that it lists, and what the layout does not know. A broker group that is only in the layout has the settings of the
+// first one.
 func (c Config) withLayout(l *layout.Layout) Config {
 	return c.arrange(l, func(string) bool { return false })
 }
@@ -185,8 +190,8 @@ func (c *Config) RaftAddresses(group string) (all []string) {
 	return all
 }
 
-// placed says where the addresses of a node come from if there is a layout: from the file, or from the node's entry in the layout. They must not depend on
-// which members the node has.
+// placed says where the addresses of a node come from if there is a layout: from the file, or from the node's entry in
+// the layout. They must not depend on which members the node has.
 func (c *Config) placed(node string) (file *Config, added *layout.Node) {
 	switch {
 	case c.moved == nil:

@@ -1,7 +1,8 @@
 package config
 
-// UseListedNamesrvPort makes a NameServer listen on the port that the file's namesrv.addrs has for this machine, unless namesrv.listen is set. Of several such
-// ports it takes the default one, else the first. isLocal reports whether a host is this machine: the port of another host may belong to a load balancer.
+// UseListedNamesrvPort makes a NameServer listen on the port that the file's namesrv.addrs has for this machine, unless
+// namesrv.listen is set. Of several such ports it takes the default one, else the first. isLocal reports whether a host
+// is this machine: the port of another host may belong to a load balancer.
 func (l *Loaded) UseListedNamesrvPort(isLocal func(host string) bool) {
 	origin := l.origins["namesrv.addrs"]
 	if l.origins["namesrv.listen"] != "" || origin == "" || origin == "NAMESRV_ADDR" { // that variable is often set for clients

@@ -36,7 +36,8 @@ func (l *loader) resolvePaths(c *Config) {
 	}
 }
 
-// resolveFile resolves the path of a secret or a certificate. Earlier releases expanded nothing, so a file that exists under the literal path stays in use.
+// resolveFile resolves the path of a secret or a certificate. Earlier releases expanded nothing, so a file that exists
+// under the literal path stays in use.
 func (l *loader) resolveFile(c *Config, key string, path *string) {
 	if *path == "" || l.source.File == "" {
 		return

@@ -50,7 +50,8 @@ const meantWithin = 30
 // bytesFrom is the least number that stands for bytes, as in files of RocketMQ's, whatever is usual for the key.
 const bytesFrom = 1 << 20
 
-// meantBy proposes the units that bring number near to what is usual for the key, the nearest first: 72 is 72h for a retention of 3d.
+// meantBy proposes the units that bring number near to what is usual for the key, the nearest first: 72 is 72h for a
+// retention of 3d.
 func (f *field) meantBy(number string) string {
 	type proposal struct {
 		text     string

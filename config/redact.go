@@ -8,18 +8,21 @@ import (
 	"github.com/agext/levenshtein"
 )
 
-// Problems quote a line of the file, which may hold a secret. The file may not even parse, so secrets are found in its text and not in its tree.
+// Problems quote a line of the file, which may hold a secret. The file may not even parse, so secrets are found in its
+// text and not in its tree.
 
 var (
 	assignment = regexp.MustCompile(`([A-Za-z_][\w-]*)["']?[\s\p{Zs}]*[:=][\s\p{Zs}]*|^\s*(secret|token)\s+`)
-	// quotedValue is a string that ends properly. Any other value is masked to the end of its line, or to the next key of a flow mapping.
+	// quotedValue is a string that ends properly. Any other value is masked to the end of its line, or to the next key of
+	// a flow mapping.
 	quotedValue   = regexp.MustCompile(`^("(?:[^"\\]|\\.)*"|'(?:[^']|'')*')\s*(?:$|[,}#])`)
 	nextFlowKey   = regexp.MustCompile(`, +[a-z_]+: `)
 	onlyReference = regexp.MustCompile(`^["']?\$\{[A-Za-z_]\w*\}["']?$`)
 	continued     = regexp.MustCompile(`^(?:[|>][-+\d]*|<<-?\w+)?\s*(?:#.*)?$`)
 )
 
-// redactLine returns line number n (from 1) with asterisks for its secrets, column for column, and the texts that it has masked.
+// redactLine returns line number n (from 1) with asterisks for its secrets, column for column, and the texts that it
+// has masked.
 func redactLine(lines []string, n int) (line string, secrets []string) {
 	line = lines[n-1]
 	if continuesSecret(lines, n) {

@@ -41,20 +41,25 @@ var savedAs = []struct {
 	{name: "capital ending", ends: "CAPITALS", save: replacing()},
 	{name: "Latin-1 in a comment", save: func(s string) string { return "# gr\xfc\xdfe\n" + s }},
 	{name: "a control character in a comment", save: func(s string) string { return "# \x1b[1m\n" + s }},
-	{name: "quoted numbers and booleans", save: replacing("= 4\n", "= \"4\"\n", "default_queues: 4", "default_queues: \"4\"", "= true\n", "= \"true\"\n", "auto_create: true", "auto_create: 'True'")},
+	{name: "quoted numbers and booleans", save: replacing("= 4\n", "= \"4\"\n", "default_queues: 4", "default_queues: \"4\"",
+		"= true\n", "= \"true\"\n", "auto_create: true", "auto_create: 'True'")},
 	{name: "units in other letter cases and with a space", save: replacing("3d", "3 D", "500ms", "500 MS", "1.5s", "1.5S", "1GiB", "1 gib")},
 	{name: "no-break spaces in a comment", save: func(s string) string { return "#\u00a0a\u00a0b\n" + s }},
 
 	{name: "Latin-1 in a value", save: replacing("RaftNode00", "Gr\xfc\xdfe"), hcl: "invalid UTF-8", yaml: "invalid UTF-8"},
 	{name: "indented with a tab", save: replacing("\n  listen", "\n\tlisten"), yaml: ":5:1: the line is indented with a tab"},
-	{name: "indented with a no-break space", save: replacing("\n  listen", "\n\u00a0 listen"), hcl: ":6:1: the line is indented with a no-break space", yaml: ":5:1: the line is indented with a no-break space"},
-	{name: "a no-break space after a key", save: replacing("data_dir = ", "data_dir =\u00a0", "data_dir: ", "data_dir:\u00a0"), hcl: ":3:11: the line has a no-break space", yaml: ":3:10: the line has a no-break space"},
+	{name: "indented with a no-break space", save: replacing("\n  listen", "\n\u00a0 listen"),
+		hcl: ":6:1: the line is indented with a no-break space", yaml: ":5:1: the line is indented with a no-break space"},
+	{name: "a no-break space after a key", save: replacing("data_dir = ", "data_dir =\u00a0", "data_dir: ", "data_dir:\u00a0"),
+		hcl: ":3:11: the line has a no-break space", yaml: ":3:10: the line has a no-break space"},
 	{name: "nothing", save: func(string) string { return "" }, hcl: "the file has no settings", yaml: "the file has no settings"},
-	{name: "comments only", save: func(string) string { return "# cluster = \"a\"\r# cluster: a\r" }, hcl: "the file has no settings", yaml: "the file has no settings"},
+	{name: "comments only", save: func(string) string { return "# cluster = \"a\"\r# cluster: a\r" },
+		hcl: "the file has no settings", yaml: "the file has no settings"},
 	{name: "zeros, after a crash", save: func(s string) string { return strings.Repeat("\x00", len(s)) }, hcl: ":1:1: ", yaml: ":1:1: "},
 }
 
-// TestFilesAsTheyAreSaved: however a cluster file is saved, it gives the same configuration or a message that names the cause.
+// TestFilesAsTheyAreSaved: however a cluster file is saved, it gives the same configuration or a message that names the
+// cause.
 func TestFilesAsTheyAreSaved(t *testing.T) {
 	for _, format := range []string{"hcl", "yaml"} {
 		original := "testdata/three-node." + format

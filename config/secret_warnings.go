@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// placeholders are what templating tools and people leave where a secret belongs. A message names the form and never the text, which is in use as a secret.
+// placeholders are what templating tools and people leave where a secret belongs. A message names the form and never
+// the text, which is in use as a secret.
 var placeholders = []struct {
 	form    string
 	pattern *regexp.Regexp
@@ -24,8 +25,9 @@ var placeholders = []struct {
 	{"a masked value", regexp.MustCompile(`^(\*+|x+|X+)$`)},
 }
 
-// warnOfSecret warns about a secret, given inline under key or in the file of key_file, that is probably not what was meant. The secret is used as it is:
-// a node that read it differently would be refused by the others during a rolling upgrade.
+// warnOfSecret warns about a secret, given inline under key or in the file of key_file, that is probably not what was
+// meant. The secret is used as it is: a node that read it differently would be refused by the others during a rolling
+// upgrade.
 func (a advisor) warnOfSecret(key, inline, file string) {
 	secret := inline
 	if file != "" {

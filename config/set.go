@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// Set sets a key of block, a pointer to a struct of this package, from its text as a flag has it: Set(&broker, "store.retention", "72h"). The error says
-// why the text cannot be the value of that key, and what can. A key that does not exist is a bug and panics.
+// Set sets a key of block, a pointer to a struct of this package, from its text as a flag has it: Set(&broker,
+// "store.retention", "72h"). The error says why the text cannot be the value of that key, and what can. A key that does
+// not exist is a bug and panics.
 func Set(block any, key, text string) error {
 	v := reflect.ValueOf(block).Elem()
 	s := schemaOf(v.Type())

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// Table is a mapping of texts that == compares by its entries, as Go's maps do not allow, so that a [Peer] can have one and still be compared.
+// Table is a mapping of texts that == compares by its entries, as Go's maps do not allow, so that a [Peer] can have one
+// and still be compared.
 type Table struct{ object string } // JSON with sorted keys; "" without entries
 
 // TableOf returns a table with these entries.

@@ -9,8 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// PlainText returns a file as UTF-8 with LF line ends and without a byte-order mark, whatever editor and system saved it. What is no text, a control
-// character or a byte of another encoding, becomes U+FFFD: it does no harm in a comment, and a value that has it is refused.
+// PlainText returns a file as UTF-8 with LF line ends and without a byte-order mark, whatever editor and system saved
+// it. What is no text, a control character or a byte of another encoding, becomes U+FFFD: it does no harm in a comment,
+// and a value that has it is refused.
 func PlainText(src []byte) string {
 	text := string(src)
 	if order := utf16Order(src); order != nil {
@@ -30,8 +31,8 @@ func PlainText(src []byte) string {
 	}, text)
 }
 
-// utf16Order tells the byte order of UTF-16 by its mark or, since a configuration begins with an ASCII character, by the place of the zero byte; nil for
-// other encodings.
+// utf16Order tells the byte order of UTF-16 by its mark or, since a configuration begins with an ASCII character, by
+// the place of the zero byte; nil for other encodings.
 func utf16Order(src []byte) binary.ByteOrder {
 	switch {
 	case len(src) < 2:
@@ -50,8 +51,9 @@ var blanks = map[rune]string{
 	'\u2009': "a thin space", '\u200b': "a zero-width space", '\ufeff': "a byte-order mark",
 }
 
-// blankBehind finds the invisible character that explains a problem in lines, nil if there is none: one of blanks on the line of the problem or the one
-// before; if the syntax is wrong, also a tab that indents YAML, and one of blanks that does so on any line, since YAML may notice it late.
+// blankBehind finds the invisible character that explains a problem in lines, nil if there is none: one of blanks on
+// the line of the problem or the one before; if the syntax is wrong, also a tab that indents YAML, and one of blanks
+// that does so on any line, since YAML may notice it late.
 func blankBehind(p Problem, lines []string, yaml, syntax bool) *Problem {
 	for i, line := range lines {
 		here, near := i+1 == p.Line, i+1 == p.Line || i+2 == p.Line

@@ -46,7 +46,8 @@ func (t Tier) LoadKeys() (access, secret string, err error) {
 // loadKey is not part of validation, because NameServers and most commands load the file without having the keys.
 func loadKey(key, inline, file string) (string, error) {
 	if inline == "" && file == "" {
-		return "", Problems{{Key: "tier." + key, Message: "tier has a bucket, but no " + key, Hint: fmt.Sprintf("set %s_file, or the variable %s", key, envName("tier."+key))}}
+		return "", Problems{{Key: "tier." + key, Message: "tier has a bucket, but no " + key,
+			Hint: fmt.Sprintf("set %s_file, or the variable %s", key, envName("tier."+key))}}
 	}
 	value, err := loadSecretOf(inline, file, PlainText, 1, "write the key that the object store has issued into it")
 	if err != nil {
@@ -68,12 +69,14 @@ func (v *validator) tier() {
 	case t.Bucket != "":
 		v.bucket(t)
 	case t.Directory != "":
-		v.unusedTierKeys("with a directory", "remove it, or use a bucket", "directory", "prefix", "local_retention", "interval", "upload_rate", "cache_size", "delete_delay", "backup", "rehearsal")
+		v.unusedTierKeys("with a directory", "remove it, or use a bucket", "directory", "prefix", "local_retention", "interval",
+			"upload_rate", "cache_size", "delete_delay", "backup", "rehearsal")
 	default:
 		v.unusedTierKeys("without a bucket or a directory", "set tier bucket or tier directory")
 	}
 	if t.Prefix != "" && !prefixForm.MatchString(t.Prefix) {
-		v.problem("tier.prefix", fmt.Sprintf("tier prefix %q is not a relative path", t.Prefix), `use letters, digits and "-_." with single slashes between the parts, e.g. "raftmq/production"`)
+		v.problem("tier.prefix", fmt.Sprintf("tier prefix %q is not a relative path", t.Prefix),
+			`use letters, digits and "-_." with single slashes between the parts, e.g. "raftmq/production"`)
 	}
 }
 
@@ -90,12 +93,15 @@ func (v *validator) unusedTierKeys(when, hint string, used ...string) {
 
 func (v *validator) bucket(t Tier) {
 	if !bucketForm.MatchString(t.Bucket) {
-		v.problem("tier.bucket", fmt.Sprintf("tier bucket %q is not a bucket name", t.Bucket), "write only the name, of 3 to 63 characters; the server belongs in endpoint and a path in prefix")
+		v.problem("tier.bucket", fmt.Sprintf("tier bucket %q is not a bucket name", t.Bucket),
+			"write only the name, of 3 to 63 characters; the server belongs in endpoint and a path in prefix")
 	}
 	// The message does not quote the endpoint, which may contain a password.
 	u, err := url.Parse(t.Endpoint)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
-		v.problem("tier.endpoint", "tier endpoint is not the URL of a server", `write it as "https://HOST" or "http://HOST:PORT", without bucket, path or credentials`)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil ||
+		u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
+		v.problem("tier.endpoint", "tier endpoint is not the URL of a server",
+			`write it as "https://HOST" or "http://HOST:PORT", without bucket, path or credentials`)
 	} else if u.Scheme == "http" && t.CAFile != "" {
 		v.problem("tier.ca_file", "tier ca_file has no effect with an http endpoint", "use https, or remove it")
 	}

@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// The two languages disagree about "${": HCL starts a template there, YAML sees text. So that both give the same result, each parser replaces the "$" of a
-// variable reference with referenceMark and resolves the escape "$${". The checker, which knows the key, then expands what is marked.
+// The two languages disagree about "${": HCL starts a template there, YAML sees text. So that both give the same
+// result, each parser replaces the "$" of a variable reference with referenceMark and resolves the escape "$${". The
+// checker, which knows the key, then expands what is marked.
 
-// referenceMark is a Unicode noncharacter, which is reserved for such internal use. It is one column wide, like the "$" that it replaces.
+// referenceMark is a Unicode noncharacter, which is reserved for such internal use. It is one column wide, like the "$"
+// that it replaces.
 const referenceMark = "\ufdd0"
 
 var (

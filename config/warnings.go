@@ -19,7 +19,8 @@ func (s *Store) KeepFor() time.Duration {
 	return max(s.Retention, retentionMin)
 }
 
-// KeepBytes is how much of the newest log is kept at least, 0 for all of it. Whole intervals go, so that less than one would be next to nothing after each.
+// KeepBytes is how much of the newest log is kept at least, 0 for all of it. Whole intervals go, so that less than one
+// would be next to nothing after each.
 func (s *Store) KeepBytes() Bytes {
 	if s.RetentionSize == 0 {
 		return 0
@@ -37,7 +38,8 @@ func (a advisor) warnOf(c *Config) {
 	for i := range c.Brokers {
 		b := &c.Brokers[i]
 		if n := len(b.Peers); n%2 == 0 { // as it is between raft add-peer and remove-peer
-			a.warn("broker."+b.Name, fmt.Sprintf("broker %q has %d voters, which tolerate no more failures than %d", b.Name, n, n-1), "once no member is being replaced, use 1, 3, 5 or 7")
+			a.warn("broker."+b.Name, fmt.Sprintf("broker %q has %d voters, which tolerate no more failures than %d", b.Name, n, n-1),
+				"once no member is being replaced, use 1, 3, 5 or 7")
 		}
 		if kept := b.Store.KeepFor(); kept != b.Store.Retention {
 			a.warn("broker."+b.Name+".store.retention",
@@ -46,7 +48,8 @@ func (a advisor) warnOf(c *Config) {
 		}
 		if kept := b.Store.KeepBytes(); kept != b.Store.RetentionSize {
 			a.warn("broker."+b.Name+".store.retention_size",
-				fmt.Sprintf("broker %q store retention_size: %s is less than the %s that are deleted at a time, so %s are kept", b.Name, b.Store.RetentionSize, b.Store.BoundarySize, kept),
+				fmt.Sprintf("broker %q store retention_size: %s is less than the %s that are deleted at a time, so %s are kept",
+					b.Name, b.Store.RetentionSize, b.Store.BoundarySize, kept),
 				"to keep less, also lower boundary_size")
 		}
 		a.warnOfSecret("broker."+b.Name+".raft.secret", b.Raft.Secret, b.Raft.SecretFile)
@@ -56,7 +59,8 @@ func (a advisor) warnOf(c *Config) {
 	a.warnOfSecret("admin.token", c.Admin.Token, c.Admin.TokenFile)
 }
 
-// warnOfPath names a character around a path that was hardly meant to be a part of it: YAML takes a no-break space and typographic quotes for text.
+// warnOfPath names a character around a path that was hardly meant to be a part of it: YAML takes a no-break space and
+// typographic quotes for text.
 func (a advisor) warnOfPath(key, path string) {
 	stray := func(r rune) bool {
 		return blanks[r] != "" || unicode.IsSpace(r) || strings.ContainsRune("“”„‘’«»\"'", r)

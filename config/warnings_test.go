@@ -53,7 +53,8 @@ func TestATinyRetentionSizeKeepsAnInterval(t *testing.T) {
 	}
 }
 
-// TestDataDir: data_dir is relative to the file, data that lies below the working directory is found all the same, and nobody has to guess.
+// TestDataDir: data_dir is relative to the file, data that lies below the working directory is found all the same, and
+// nobody has to guess.
 func TestDataDir(t *testing.T) {
 	put := func(dir string) {
 		if err := os.MkdirAll(filepath.Join(dir, "n0", "G"), 0o700); err != nil {
@@ -141,7 +142,8 @@ func TestAMemberMoreThanBefore(t *testing.T) {
 	}
 }
 
-// TestAMarkBeforeASecretIsNamed: the secret stays what it is, since members of a group whose files all have the mark understand each other.
+// TestAMarkBeforeASecretIsNamed: the secret stays what it is, since members of a group whose files all have the mark
+// understand each other.
 func TestAMarkBeforeASecretIsNamed(t *testing.T) {
 	const secret = "0123456789abcdef"
 	for mark, warns := range map[string]bool{"": false, "\xef\xbb\xbf": true, "\xff\xfe": true, "\xfe\xff": true} {

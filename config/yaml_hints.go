@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// yamlRewrites turn the HCL in a hint into YAML, in this order. RocketMQ's keys have capital letters, and stay as they are.
+// yamlRewrites turn the HCL in a hint into YAML, in this order. RocketMQ's keys have capital letters, and stay as they
+// are.
 var yamlRewrites = []struct {
 	hcl  *regexp.Regexp
 	yaml string

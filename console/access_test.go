@@ -34,7 +34,8 @@ func TestWhatBecameOfAChangeOfUsers(t *testing.T) {
 	}{
 		{"a new user without a password", put(UserChange{}), nil, false, http.StatusBadRequest},
 		{"refused", put(UserChange{Password: "a"}), []error{refused}, false, http.StatusForbidden},
-		{"the leader dies, and the next one knows the new password", put(UserChange{Password: "a"}), []error{io.ErrUnexpectedEOF, refused}, true, http.StatusForbidden},
+		{"the leader dies, and the next one knows the new password", put(UserChange{Password: "a"}),
+			[]error{io.ErrUnexpectedEOF, refused}, true, http.StatusForbidden},
 		{"there is no leader", put(UserChange{Password: "a"}), []error{client.ErrNoRoute, refused}, false, http.StatusForbidden},
 	} {
 		synctest.Test(t, func(t *testing.T) {

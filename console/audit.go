@@ -63,7 +63,8 @@ func (l localMembers) auditAll(r *http.Request, request string) {
 	}
 }
 
-// auditMessages records messages that were sent through the admin port. The user is recorded only if access control has verified it.
+// auditMessages records messages that were sent through the admin port. The user is recorded only if access control has
+// verified it.
 func (l localMembers) auditMessages(r *http.Request, i *broker.Inspector, request, on, with string) {
 	c := broker.Change{Request: request, On: on, With: with, From: clientOf(r)}
 	if i.Checks() {
@@ -144,8 +145,8 @@ func filterKinds(kinds []string, all []state.Event) []state.Event {
 	return slices.DeleteFunc(all, func(e state.Event) bool { return !matchesKinds(kinds, e.Kind, e.Fields) })
 }
 
-// matchesKinds reports whether an event matches a filter. "-kind" excludes a kind, and a filter with only exclusions matches all other kinds. An election
-// after a requested transfer also matches the kind of transfers.
+// matchesKinds reports whether an event matches a filter. "-kind" excludes a kind, and a filter with only exclusions
+// matches all other kinds. An election after a requested transfer also matches the kind of transfers.
 func matchesKinds(kinds []string, kind string, fields map[string]string) bool {
 	if kind == broker.EventElection && fields["cause"] == broker.CauseTransferred && slices.Contains(kinds, broker.EventTransferred) {
 		return true

@@ -28,7 +28,8 @@ const kindNotAllowed = "not_allowed"
 
 func notAllowed(err error) *Sentence { return say("not_allowed", "{why}", "why", err.Error()) }
 
-// authorized returns the handler of a route. Every route is served through it, so this is the only place that admits a request.
+// authorized returns the handler of a route. Every route is served through it, so this is the only place that admits a
+// request.
 func (a *authorizer) authorized(row route) http.HandlerFunc {
 	n := row.requires
 	n.protected = n.protected || row.method != http.MethodGet
@@ -138,9 +139,9 @@ func (a *authorizer) requiresLogin() bool {
 	return locked
 }
 
-// authorities returns the members whose users and rules decide a request: the local member of the named broker group, or all local members if that group has
-// none that runs. recovering reports whether a member is left out because it has not loaded its state. A member that waits to join its group, or does
-// not know the users yet, is left out too.
+// authorities returns the members whose users and rules decide a request: the local member of the named broker group,
+// or all local members if that group has none that runs. recovering reports whether a member is left out because it has
+// not loaded its state. A member that waits to join its group, or does not know the users yet, is left out too.
 func (l localMembers) authorities(group string) (groups []*broker.Authority, recovering bool) {
 	members := l
 	if group != "" {
@@ -162,8 +163,8 @@ func (l localMembers) authorities(group string) (groups []*broker.Authority, rec
 	return groups, recovering
 }
 
-// logInAnywhere verifies the caller's user at the first broker group of the process that accepts it. While authentication is on, groups without it do not
-// count: anybody who may administer those can create users there.
+// logInAnywhere verifies the caller's user at the first broker group of the process that accepts it. While
+// authentication is on, groups without it do not count: anybody who may administer those can create users there.
 func (c *caller) logInAnywhere(groups []*broker.Authority, locked bool) (*broker.Login, *Sentence) {
 	refusal := errRecovering
 	if c.user == "" {
@@ -181,7 +182,8 @@ func (c *caller) logInAnywhere(groups []*broker.Authority, locked bool) (*broker
 	return nil, refusal
 }
 
-// profile guards a handler of net/http/pprof. Profiles are served on loopback listeners only, so they need no rule by address.
+// profile guards a handler of net/http/pprof. Profiles are served on loopback listeners only, so they need no rule by
+// address.
 func (a *authorizer) profile(serve http.HandlerFunc) http.HandlerFunc {
 	n := superUser().diagnose()
 	n.protected = false

@@ -89,7 +89,8 @@ func (a *authorizer) identify(r *http.Request, signed signatures) *caller {
 	case c.token || slices.ContainsFunc(a.peerSecrets, func(secret []byte) bool { return signed.verify(signedByNode, secret) }):
 		c.clientHost, c.addresses = person, []netip.Addr{parseHost(origin)}
 	default:
-		// The sender may be a node that shares no secret with this one, or a user who invents an address. Requiring both addresses is safe in both cases.
+		// The sender may be a node that shares no secret with this one, or a user who invents an address. Requiring both
+		// addresses is safe in both cases.
 		c.addresses = append(c.addresses, parseHost(origin))
 	}
 	return c

@@ -133,7 +133,8 @@ func TestDeadLetters(t *testing.T) {
 	if want := []string{"body", "'=1+1", bodies[1], bodies[2]}; err != nil || !slices.Equal(exported, want) {
 		t.Errorf("exported %q (%v), want %q", exported, err, want)
 	}
-	if lines := c.must(n, anonymous, "GET", path+"/dead-letters/export?format=jsonl&offsets=0", ""); strings.Count(lines, "\n") != 1 || !strings.Contains(lines, `"body":"=1+1"`) {
+	if lines := c.must(n, anonymous, "GET", path+"/dead-letters/export?format=jsonl&offsets=0", ""); strings.Count(lines, "\n") != 1 ||
+		!strings.Contains(lines, `"body":"=1+1"`) {
 		t.Errorf("exported %s", lines)
 	}
 	c.sample()
@@ -144,14 +145,16 @@ func TestDeadLetters(t *testing.T) {
 	if status, answer := c.ask(n, anonymous, "POST", path+"/resend", `{"to":"group","offsets":[]}`); status != http.StatusBadRequest {
 		t.Errorf("an empty selection: %d %s", status, answer)
 	}
-	if resent := c.must(n, anonymous, "POST", path+"/resend", `{"to":"group","offsets":[0,2]}`); !strings.Contains(resent, `"sent":2`) || strings.Contains(resent, "quoted") {
+	if resent := c.must(n, anonymous, "POST", path+"/resend", `{"to":"group","offsets":[0,2]}`); !strings.Contains(resent, `"sent":2`) ||
+		strings.Contains(resent, "quoted") {
 		t.Errorf("resent %s", resent)
 	}
 	if g := fetch[broker.Consumer](c, n, anonymous, path); g.Lag != 0 || !g.Oldest.IsZero() || g.Retries != 2 || g.OldestRetry.IsZero() {
 		t.Errorf("lag %d since %v, retries %d since %v", g.Lag, g.Oldest, g.Retries, g.OldestRetry)
 	}
 
-	heartbeat := protocol.HeartbeatData{ClientID: wire.ID(), ConsumerDataSet: []protocol.ConsumerData{{GroupName: "billing", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
+	heartbeat := protocol.HeartbeatData{ClientID: wire.ID(),
+		ConsumerDataSet: []protocol.ConsumerData{{GroupName: "billing", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
 	if _, err := wire.Invoke(t.Context(), n.client.Addr().String(), protocol.CodeHeartBeat, nil, heartbeat.Encode()); err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +176,8 @@ func TestConsumerGroupWithClientsElsewhereIsNotDeleted(t *testing.T) {
 	c := startCluster(t, "", "g", "h")
 	n, wire := c.nodes[0], c.wireClient("root", "consumer")
 	c.must(n, anonymous, "PUT", "/v1/consumers/billing", `{}`)
-	heartbeat := protocol.HeartbeatData{ClientID: wire.ID(), ConsumerDataSet: []protocol.ConsumerData{{GroupName: "billing", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
+	heartbeat := protocol.HeartbeatData{ClientID: wire.ID(),
+		ConsumerDataSet: []protocol.ConsumerData{{GroupName: "billing", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
 	if _, err := wire.Invoke(t.Context(), c.nodes[1].client.Addr().String(), protocol.CodeHeartBeat, nil, heartbeat.Encode()); err != nil {
 		t.Fatal(err)
 	}

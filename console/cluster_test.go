@@ -44,8 +44,9 @@ type testNode struct {
 
 func (n *testNode) address() string { return n.admin.Addr().String() }
 
-// loopbackListener listens on a port that refuses connections from the listener's Close until the test ends. An idle connection to the port keeps the
-// kernel from assigning it to another listener, in this process or in the tests of another package.
+// loopbackListener listens on a port that refuses connections from the listener's Close until the test ends. An idle
+// connection to the port keeps the kernel from assigning it to another listener, in this process or in the tests of
+// another package.
 func loopbackListener(t testing.TB) net.Listener {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -79,7 +80,8 @@ func startClusterWith(t testing.TB, token string, configure func(*broker.Options
 	ln := loopbackListener(t)
 	c := &testCluster{t: t, namesrv: ln.Addr().String()}
 	for i, group := range groups {
-		c.nodes = append(c.nodes, &testNode{name: fmt.Sprint("n", i), group: group, client: loopbackListener(t), raft: loopbackListener(t), admin: loopbackListener(t)})
+		c.nodes = append(c.nodes, &testNode{name: fmt.Sprint("n", i), group: group, client: loopbackListener(t),
+			raft: loopbackListener(t), admin: loopbackListener(t)})
 	}
 	dir := t.TempDir()
 	t.Cleanup(func() { stop(); running.Wait() })

@@ -11,11 +11,12 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 )
 
-// Credentials say who calls admin ports. Requests are signed with the token and the password. The password is never sent, and the token only to Trusted.
-// A nil *Credentials is an anonymous caller.
+// Credentials say who calls admin ports. Requests are signed with the token and the password. The password is never
+// sent, and the token only to Trusted. A nil *Credentials is an anonymous caller.
 type Credentials struct {
 	Token string
-	// Trusted are the addresses that an operator has named. They also get the token itself, because older releases do not verify signatures.
+	// Trusted are the addresses that an operator has named. They also get the token itself, because older releases do not
+	// verify signatures.
 	Trusted        []string
 	User, Password string
 

@@ -62,7 +62,8 @@ type NodeMember struct {
 // peerTimeout limits one query to another admin port or to a NameServer.
 const peerTimeout = 2 * time.Second
 
-// LookAt discovers a cluster. It queries the admin ports in start in parallel, and then the ports that their responses name.
+// LookAt discovers a cluster. It queries the admin ports in start in parallel, and then the ports that their responses
+// name.
 func LookAt(ctx context.Context, start []string) *Nodes {
 	return (*Credentials)(nil).LookAt(ctx, start)
 }
@@ -157,7 +158,8 @@ func (c *Nodes) merge(a portAnswer) []string {
 	return others
 }
 
-// dropRetired forgets the retired broker groups, and the silent admin ports that only they have named. Their members may run or not.
+// dropRetired forgets the retired broker groups, and the silent admin ports that only they have named. Their members
+// may run or not.
 func dropRetired(c *Nodes) {
 	for i := range c.Members {
 		c.Retired = append(c.Retired, c.Members[i].RetiredGroups...)
@@ -206,7 +208,8 @@ func (c *Nodes) Unseen() []string {
 	return slices.Compact(all)
 }
 
-// Leader is the serving leader of a group with the highest term, nil if none was found. Of separate copies in the same term, it is the one that c.Raft describes.
+// Leader is the serving leader of a group with the highest term, nil if none was found. Of separate copies in the same
+// term, it is the one that c.Raft describes.
 func (c *Nodes) Leader(group string) *NodeMember {
 	var best *NodeMember
 	for i := range c.Members {
@@ -217,7 +220,8 @@ func (c *Nodes) Leader(group string) *NodeMember {
 	return best
 }
 
-// HiddenLeader returns the node that leads a broker group according to its members, if that node's admin port is unknown. Otherwise it returns "".
+// HiddenLeader returns the node that leads a broker group according to its members, if that node's admin port is
+// unknown. Otherwise it returns "".
 func (c *Nodes) HiddenLeader(group string) string {
 	for _, p := range c.Raft[group].Members {
 		if p.Leader && p.Admin == "" && c.Leader(group) == nil {

@@ -40,8 +40,8 @@ func (c *Nodes) findings() []health.Finding {
 	return found
 }
 
-// healthFindings is findings without no_leader for a broker group whose followers have a leader, and only that leader's admin port has failed. The alarms keep
-// it, because commands need that port.
+// healthFindings is findings without no_leader for a broker group whose followers have a leader, and only that leader's
+// admin port has failed. The alarms keep it, because commands need that port.
 func (c *Nodes) healthFindings() []health.Finding {
 	return slices.DeleteFunc(c.findings(), func(f health.Finding) bool {
 		group := f.Params["group"]
@@ -60,9 +60,11 @@ func (c *Nodes) facts(group string) health.Group {
 		}
 		facts := health.Member{
 			Node: m.Node, Serving: m.Serving, Drained: m.Drained, Separate: m.Role == "leader" && !c.InGroup(group, m.ID), NameServers: m.NameServers,
-			DiskFull: m.Disk, Damage: m.Damage, Failure: m.Failure, Stalled: time.Duration(m.StalledMS) * time.Millisecond, DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve,
+			DiskFull: m.Disk, Damage: m.Damage, Failure: m.Failure, Stalled: time.Duration(m.StalledMS) * time.Millisecond,
+			DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve,
 			Catalog: health.Catalog{
-				Joining: m.Catalog == "joining", Following: m.Catalog == "following", Problem: m.CatalogProblem, Failing: time.Duration(m.CatalogFailingMS) * time.Millisecond,
+				Joining: m.Catalog == "joining", Following: m.Catalog == "following", Problem: m.CatalogProblem,
+				Failing: time.Duration(m.CatalogFailingMS) * time.Millisecond,
 			},
 			ResizingTopics: m.ResizingTopics, Retiring: m.Retirement != "", Operations: operationsOf(m.Operations),
 			Tier: m.Tier.facts(),
@@ -73,7 +75,8 @@ func (c *Nodes) facts(group string) health.Group {
 		g.Members, g.Expected = append(g.Members, facts), max(g.Expected, len(m.Peers))
 	}
 	for _, p := range c.Raft[group].Members {
-		facts := health.Peer{Node: p.Node, ID: p.ID, Admin: p.Admin, Voter: p.Voter, Replaced: c.lostDirectory(group, p), Stuck: time.Duration(p.StuckMS) * time.Millisecond, Refused: p.Refused}
+		facts := health.Peer{Node: p.Node, ID: p.ID, Admin: p.Admin, Voter: p.Voter, Replaced: c.lostDirectory(group, p),
+			Stuck: time.Duration(p.StuckMS) * time.Millisecond, Refused: p.Refused}
 		answered := slices.ContainsFunc(g.Members, func(m health.Member) bool { return m.Node == p.Node })
 		switch err := c.failures[p.Admin]; {
 		case answered || IsDenied(err):
@@ -95,7 +98,8 @@ func (c *Nodes) hasRaftContact(group string, p RaftPeer) bool {
 	return p.Leader && slices.ContainsFunc(c.Members, func(m NodeMember) bool { return m.Group == group && m.Serving && m.Leader == p.Node })
 }
 
-// alarms returns the findings that the commands and GET /v1/nodes report, in their wording, and the admin ports that did not answer.
+// alarms returns the findings that the commands and GET /v1/nodes report, in their wording, and the admin ports that
+// did not answer.
 func (c *Nodes) alarms() (all []*Sentence) {
 	for _, f := range c.findings() {
 		if s := Alarm(f); s != nil {
@@ -115,7 +119,8 @@ func Alarm(f health.Finding) *Sentence {
 	case health.NoLeader.ID:
 		return say("no_leader", "broker group {group} has no serving leader", "group", group)
 	case health.Unregistered.ID:
-		return say("unregistered", "{node} leads {group} and is registered at no NameServer, so that clients do not find it: {why}", "node", node, "group", group, "why", why)
+		return say("unregistered", "{node} leads {group} and is registered at no NameServer, so that clients do not find it: {why}",
+			"node", node, "group", group, "why", why)
 	case health.DiskFull.ID:
 		return say("disk_refuses", "{node} of {group} refuses sends: {why}", "node", node, "group", group, "why", why)
 	case health.LogDamaged.ID:
@@ -131,9 +136,11 @@ func Alarm(f health.Finding) *Sentence {
 	case health.LostDirectory.ID:
 		return say("lost_directory", "{node} of {group} runs with an empty directory and is not the member {member} any more; unless raftmq cluster moves shows its repair, bring it back with: raftmq raft rejoin {node}", "node", node, "group", group, "member", why)
 	case health.MemberStuck.ID:
-		return say("stuck", "{node} of {group} answers the leader and has taken no entry for {time}: see its log and its disk", "node", node, "group", group, "time", why)
+		return say("stuck", "{node} of {group} answers the leader and has taken no entry for {time}: see its log and its disk",
+			"node", node, "group", group, "time", why)
 	case health.MemberRefused.ID:
-		return say("peer_refused", "{node} of {group} is refused by the others: {why}; bring it back with: raftmq raft rejoin {node}", "node", node, "group", group, "why", why)
+		return say("peer_refused", "{node} of {group} is refused by the others: {why}; bring it back with: raftmq raft rejoin {node}",
+			"node", node, "group", group, "why", why)
 	case health.NodeDown.ID, health.NodeDownTolerated.ID, health.NodeDownNoQuorum.ID:
 		if f.Params["address"] == "" { // otherwise Nodes.Silent has its port
 			return say("member_silent", "{node} of {group} does not answer its leader", "node", node, "group", group)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// One of several NameServers that lacks a leader is an alarm on the overview. With all of them the cluster is unhealthy, which says more.
+// One of several NameServers that lacks a leader is an alarm on the overview. With all of them the cluster is
+// unhealthy, which says more.
 func TestAlarmsNameTheNameServerThatLacksLeaders(t *testing.T) {
 	leader := func(group string, nameServers map[string]string) NodeMember {
 		return NodeMember{MemberView: MemberView{Group: group, Node: "n0", ID: "n0@1", Role: "leader", Serving: true, NameServers: nameServers}}
@@ -21,7 +22,9 @@ func TestAlarmsNameTheNameServerThatLacksLeaders(t *testing.T) {
 		{[]NodeMember{leader("a", map[string]string{"x:1": "ok", "y:1": "refused"}), leader("b", map[string]string{"x:1": "ok", "y:1": "refused"})},
 			[]string{"NameServer y:1 does not know the leader of a, b; clients that ask only this one do not find it: refused"}},
 	} {
-		if got := texts(slices.DeleteFunc((&Nodes{Members: tt.members}).alarms(), func(s *Sentence) bool { return s.Kind == "unregistered" })); !slices.Equal(got, tt.want) {
+		if got := texts(slices.DeleteFunc((&Nodes{Members: tt.members}).alarms(), func(s *Sentence) bool {
+			return s.Kind == "unregistered"
+		})); !slices.Equal(got, tt.want) {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
@@ -34,9 +37,10 @@ func TestARetiredGroupIsNotMissedAndAResizeIsReported(t *testing.T) {
 	}
 	down := errors.New("g1:2 does not answer")
 	c := &Nodes{
-		Members: []NodeMember{member("g0", MemberView{Role: "leader", Serving: true, ResizingTopics: []string{"orders"}}), member("g1", MemberView{Role: "candidate"})},
-		Raft:    map[string]Raft{"g1": {Members: []RaftPeer{{Node: "other", Admin: "g1:2", Voter: true}}}},
-		Known:   []string{"g0", "g1", "g2"}, Silent: []string{down.Error()}, failures: map[string]error{"g1:2": down},
+		Members: []NodeMember{member("g0", MemberView{Role: "leader", Serving: true, ResizingTopics: []string{"orders"}}),
+			member("g1", MemberView{Role: "candidate"})},
+		Raft:  map[string]Raft{"g1": {Members: []RaftPeer{{Node: "other", Admin: "g1:2", Voter: true}}}},
+		Known: []string{"g0", "g1", "g2"}, Silent: []string{down.Error()}, failures: map[string]error{"g1:2": down},
 	}
 	dropRetired(c)
 	if found := c.findings(); len(c.Unhealthy())+len(c.Unseen()) > 0 || len(found) != 1 || found[0].ID != "topic_resizing" {

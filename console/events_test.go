@@ -27,16 +27,22 @@ func TestSentencesOfEvents(t *testing.T) {
 		"n1 took over from n0, which was shut down":                             elected(map[string]string{"cause": "stopped"}),
 		"n1 took over from n0, which was drained":                               elected(map[string]string{"cause": "drained"}),
 		"n1 took over from n0":                                                  elected(map[string]string{"cause": "of a later release"}),
-		"n1 was elected leader":                                                 {Node: "n1", Kind: broker.EventElection, Fields: map[string]string{"cause": "no leader"}},
-		"n1 was re-elected after the members lost contact":                      {Node: "n1", Kind: broker.EventElection, Fields: map[string]string{"cause": "silent", "former": "n1"}},
-		"n0 started, release 1.2 (abc)":                                         {Node: "n0", Kind: broker.EventStarted, Fields: map[string]string{"build": "1.2", "commit": "abc"}},
-		"n0 restarted after a crash, release 1.2":                               {Node: "n0", Kind: broker.EventStarted, Fields: map[string]string{"build": "1.2", "after": "crash"}},
-		"the disk of n0 stalled for 2.3s":                                       {Node: "n0", Kind: broker.EventStalled, Fields: map[string]string{"took_ms": "2300"}},
+		"n1 was elected leader": {Node: "n1", Kind: broker.EventElection,
+			Fields: map[string]string{"cause": "no leader"}},
+		"n1 was re-elected after the members lost contact": {Node: "n1", Kind: broker.EventElection,
+			Fields: map[string]string{"cause": "silent", "former": "n1"}},
+		"n0 started, release 1.2 (abc)": {Node: "n0", Kind: broker.EventStarted,
+			Fields: map[string]string{"build": "1.2", "commit": "abc"}},
+		"n0 restarted after a crash, release 1.2": {Node: "n0", Kind: broker.EventStarted,
+			Fields: map[string]string{"build": "1.2", "after": "crash"}},
+		"the disk of n0 stalled for 2.3s": {Node: "n0", Kind: broker.EventStalled,
+			Fields: map[string]string{"took_ms": "2300"}},
 		"retention removed messages of topic T that consumer group g had not consumed (other subscriptions affected: 1); messages removed: 90": {Kind: broker.EventUnread, Fields: map[string]string{"groups": "2", "group": "g", "topic": "T", "messages": "90"}},
-		"user eve at 10.0.0.5 deleted Topic:orders": {Kind: broker.EventChange, Fields: map[string]string{"by": "eve", "from": "10.0.0.5", "request": "DELETE_TOPIC_IN_BROKER", "on": "Topic:orders"}},
-		"a client at ::1 sent NEW_REQUEST (a=b)":    {Kind: broker.EventChange, Fields: map[string]string{"from": "::1", "request": "NEW_REQUEST", "with": "a=b"}},
-		"10.0.0.5 downloaded a backup from n2":      {Node: "n2", Kind: broker.EventBackup, Fields: map[string]string{"to": "10.0.0.5"}},
-		"n0 of_a_later_release a=1 b=2":             {Node: "n0", Kind: "of_a_later_release", Fields: map[string]string{"b": "2", "a": "1"}},
+		"user eve at 10.0.0.5 deleted Topic:orders": {Kind: broker.EventChange,
+			Fields: map[string]string{"by": "eve", "from": "10.0.0.5", "request": "DELETE_TOPIC_IN_BROKER", "on": "Topic:orders"}},
+		"a client at ::1 sent NEW_REQUEST (a=b)": {Kind: broker.EventChange, Fields: map[string]string{"from": "::1", "request": "NEW_REQUEST", "with": "a=b"}},
+		"10.0.0.5 downloaded a backup from n2":   {Node: "n2", Kind: broker.EventBackup, Fields: map[string]string{"to": "10.0.0.5"}},
+		"n0 of_a_later_release a=1 b=2":          {Node: "n0", Kind: "of_a_later_release", Fields: map[string]string{"b": "2", "a": "1"}},
 	} {
 		if got := describeEvent(&e); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -75,10 +81,12 @@ func TestWhichEventsAreAskedFor(t *testing.T) {
 
 func TestEventsOfSomeKinds(t *testing.T) {
 	all := func() []state.Event {
-		return []state.Event{{Number: 1, Kind: broker.EventStopped}, {Number: 2, Kind: broker.EventChange}, {Number: 3, Kind: broker.EventSettings}, {Number: 4, Kind: broker.EventBackup},
+		return []state.Event{{Number: 1, Kind: broker.EventStopped}, {Number: 2, Kind: broker.EventChange},
+			{Number: 3, Kind: broker.EventSettings}, {Number: 4, Kind: broker.EventBackup},
 			{Number: 5, Kind: broker.EventElection, Fields: map[string]string{"cause": broker.CauseTransferred}}, {Number: 6, Kind: broker.EventElection}}
 	}
-	for text, want := range map[string]string{"": "[1 2 3 4 5 6]", "kind=changes": "[2 3 4 5]", "kind=stopped,backup": "[1 4]", "kind=-change,-stopped": "[3 4 5 6]", "kind=of_a_later_release": "[]"} {
+	for text, want := range map[string]string{"": "[1 2 3 4 5 6]", "kind=changes": "[2 3 4 5]", "kind=stopped,backup": "[1 4]",
+		"kind=-change,-stopped": "[3 4 5 6]", "kind=of_a_later_release": "[]"} {
 		values, err := url.ParseQuery(text)
 		if err != nil {
 			t.Fatal(err)

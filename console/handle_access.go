@@ -62,8 +62,8 @@ func changeInGroup[B any](h *accessHandler, of func(r *http.Request, body B) adm
 // accessWait limits the wait for the local member to apply a change of users or rules.
 const accessWait = time.Second
 
-// watchAccess returns a function that waits until the local member has applied the next change of users or rules, so that callers can read their own writes.
-// Call watchAccess before sending the change.
+// watchAccess returns a function that waits until the local member has applied the next change of users or rules, so
+// that callers can read their own writes. Call watchAccess before sending the change.
 func watchAccess(i *broker.Inspector) func(ctx context.Context) {
 	on, version := i.Checks(), i.AccessVersion()
 	return func(ctx context.Context) {
@@ -82,7 +82,8 @@ func switchAccessControl(_ *http.Request, to Switch) admin.Operation {
 	return admin.SwitchAccessControl(to.On)
 }
 
-// UserChange is the body of PUT /v1/users/{user} and its variant for one broker group. It creates a user or updates the given fields.
+// UserChange is the body of PUT /v1/users/{user} and its variant for one broker group. It creates a user or updates the
+// given fields.
 type UserChange struct {
 	Password string `json:"password,omitempty"` // a new user needs one
 	Super    *bool  `json:"super,omitempty"`
@@ -104,7 +105,8 @@ func deleteUser(r *http.Request, _ struct{}) admin.Operation {
 	return admin.DeleteUser(r.PathValue("user"))
 }
 
-// NewRule is the body of PUT /v1/users/{user}/rules and its variant for one broker group. It replaces the user's rule for the same resource.
+// NewRule is the body of PUT /v1/users/{user}/rules and its variant for one broker group. It replaces the user's rule
+// for the same resource.
 type NewRule struct {
 	Resource string   `json:"resource"` // Topic:orders, Topic:orders*, Group:billing, …
 	Actions  []string `json:"actions"`
@@ -134,7 +136,8 @@ type sessionHandler struct {
 	auth     *authorizer
 }
 
-// Session is the answer of GET /v1/session: the verified credentials of the request, and what the console needs before it shows a page.
+// Session is the answer of GET /v1/session: the verified credentials of the request, and what the console needs before
+// it shows a page.
 type Session struct {
 	Required bool     `json:"required"` // authentication is on
 	Token    bool     `json:"token"`    // the request has the admin token

@@ -22,7 +22,8 @@ type GroupAccess struct {
 	Access
 }
 
-// getUsers answers with the users of all broker groups. Those of groups on other nodes come from those nodes, which check the caller again.
+// getUsers answers with the users of all broker groups. Those of groups on other nodes come from those nodes, which
+// check the caller again.
 func (h *accessHandler) getUsers(w http.ResponseWriter, r *http.Request) {
 	groups := h.topology.groups()
 	all := make([]GroupAccess, len(groups))
@@ -57,7 +58,8 @@ func (h *accessHandler) getUsers(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusOK, all)
 }
 
-// changeEverywhere returns the handler that changes the users or rules of all broker groups. After a partial failure the request can be repeated.
+// changeEverywhere returns the handler that changes the users or rules of all broker groups. After a partial failure
+// the request can be repeated.
 func changeEverywhere[B any](h *accessHandler, of func(r *http.Request, body B) admin.Operation) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body B
@@ -82,7 +84,8 @@ func changeEverywhere[B any](h *accessHandler, of func(r *http.Request, body B) 
 	}
 }
 
-// applyEverywhere changes the users or rules of every broker group of the cluster. An error means that nothing was changed.
+// applyEverywhere changes the users or rules of every broker group of the cluster. An error means that nothing was
+// changed.
 func (h *accessHandler) applyEverywhere(r *http.Request, change admin.Operation) (admin.Results, error) {
 	return h.leaders.apply(r, nil, func(ctx context.Context, in targets) admin.Results {
 		watches := map[string]func(context.Context){}
@@ -101,7 +104,8 @@ func (h *accessHandler) applyEverywhere(r *http.Request, change admin.Operation)
 	})
 }
 
-// summarize returns nil if a change is done everywhere. Otherwise its error names the broker groups that lack the change, or that may have it.
+// summarize returns nil if a change is done everywhere. Otherwise its error names the broker groups that lack the
+// change, or that may have it.
 func summarize(results admin.Results) error {
 	failed, perhaps, all := results.Names(admin.Failed), results.Names(admin.Unknown), results.Errors()
 	var whys []string

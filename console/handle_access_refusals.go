@@ -56,8 +56,8 @@ type Refused struct {
 	Why     string    `json:"why"`
 }
 
-// Refused asks the members of a broker group, of all for "", which requests they do not allow. It uses the credentials with which they were found; a token
-// that is given here is sent to all of them.
+// Refused asks the members of a broker group, of all for "", which requests they do not allow. It uses the credentials
+// with which they were found; a token that is given here is sent to all of them.
 func (c *Nodes) Refused(ctx context.Context, group, token string) *Checking {
 	return c.refused(ctx, group, func(admin string) Client { return Client{Address: admin, Token: token, Credentials: c.credentials} })
 }
@@ -92,9 +92,11 @@ func (c *Checking) merge(known *broker.Refusals) {
 	}
 }
 
-// managesAccess reports whether a request manages users or rules. Such requests are anonymous while the first users are created.
+// managesAccess reports whether a request manages users or rules. Such requests are anonymous while the first users are
+// created.
 func managesAccess(code int32) bool {
-	return code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL || code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
+	return code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL ||
+		code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
 }
 
 func (c *Checking) add(r *broker.Refusal) {

@@ -50,8 +50,9 @@ func (h *backupHandler) acknowledged(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusOK, Boundary{Index: uint64(index)})
 }
 
-// backup streams the member's data up to at least the log index "through". An error aborts the connection, which leaves the client with an incomplete
-// archive. The backup is recorded after the last byte, or by confirmBackup if the query has confirm=later.
+// backup streams the member's data up to at least the log index "through". An error aborts the connection, which leaves
+// the client with an incomplete archive. The backup is recorded after the last byte, or by confirmBackup if the query
+// has confirm=later.
 func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 	m, node, ok := h.router.node(w, r)
 	if !ok {
@@ -124,15 +125,16 @@ func (p *deadlineWriter) Write(b []byte) (int, error) {
 	return p.w.Write(b)
 }
 
-// Acknowledged asks the leader of a broker group for a log index at or above every request that has been acknowledged so far.
+// Acknowledged asks the leader of a broker group for a log index at or above every request that has been acknowledged
+// so far.
 func (c Client) Acknowledged(ctx context.Context, group string) (uint64, error) {
 	var b Boundary
 	err := c.change(ctx, http.MethodGet, groupPath(group, "acknowledged"), nil, &b)
 	return b.Index, err
 }
 
-// Backup downloads this member's data up to at least a log index. The result is an archive for raftlog.OpenBackup, and the caller must close it. Only reading
-// it to the end shows that it is complete. A read fails if the member stalls.
+// Backup downloads this member's data up to at least a log index. The result is an archive for raftlog.OpenBackup, and
+// the caller must close it. Only reading it to the end shows that it is complete. A read fails if the member stalls.
 func (c Client) Backup(ctx context.Context, group string, through uint64) (io.ReadCloser, error) {
 	return openBackup(ctx, c, fmt.Sprintf("%s?through=%d", groupPath(group, "backup"), through))
 }

@@ -59,8 +59,8 @@ func (h *consumerHandler) getConsumer() http.HandlerFunc {
 	})
 }
 
-// addQueueOwners asks the leader which client pulls each queue, because consumers normally pull from the leader. If the leader is slow, the owners are left
-// out.
+// addQueueOwners asks the leader which client pulls each queue, because consumers normally pull from the leader. If the
+// leader is slow, the owners are left out.
 func (h *consumerHandler) addQueueOwners(r *http.Request, c *broker.Consumer) {
 	group := r.PathValue("group")
 	leader := ""
@@ -88,13 +88,15 @@ func (h *consumerHandler) addQueueOwners(r *http.Request, c *broker.Consumer) {
 // enrichTimeout limits the wait for optional details from other members.
 const enrichTimeout = 500 * time.Millisecond
 
-// ConsumerChange is the body of a request that creates or updates a consumer group. Absent fields keep their value, or get the default.
+// ConsumerChange is the body of a request that creates or updates a consumer group. Absent fields keep their value, or
+// get the default.
 type ConsumerChange struct {
 	Enabled   *bool  `json:"enabled,omitempty"`   // clients may consume
 	RetryMax  *int32 `json:"retry_max,omitempty"` // redeliveries before a message becomes a dead letter
 	Ordered   *bool  `json:"ordered,omitempty"`   // deliver messages in order to gRPC consumers
 	Broadcast *bool  `json:"broadcast,omitempty"` // clients may consume in broadcasting mode
-	// LiteParent binds the consumer group to the lite topics of a topic; "" ends that. LiteMode, which needs it, is shared, exclusive or wildcard.
+	// LiteParent binds the consumer group to the lite topics of a topic; "" ends that. LiteMode, which needs it, is
+	// shared, exclusive or wildcard.
 	LiteParent *string `json:"lite_parent,omitempty"`
 	LiteMode   *string `json:"lite_mode,omitempty"`
 }
@@ -124,7 +126,8 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 			parent, mode := lightadmin.BindingOf(g.Attributes)
 			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool {
 				seen := i.Consumer(name)
-				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes && seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
+				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes &&
+					seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
 					seen.LiteParent == parent && seen.LiteMode == mode
 			})
 		})
@@ -138,15 +141,17 @@ func readConsumer(i *broker.Inspector, r *http.Request) (*broker.Consumer, error
 		return nil, say("consumer_late", "the consumer group was created, but this node has not applied that yet; reload in a moment")
 	}
 	if !callerOf(r).seesGroup(c.Name) { // the right to update it does not include the right to see its clients and offsets
-		return &broker.Consumer{ConsumerGroup: broker.ConsumerGroup{Name: c.Name, Enabled: c.Enabled}, RetryMax: c.RetryMax, Ordered: c.Ordered, Broadcast: c.Broadcast}, nil
+		return &broker.Consumer{ConsumerGroup: broker.ConsumerGroup{Name: c.Name, Enabled: c.Enabled}, RetryMax: c.RetryMax,
+			Ordered: c.Ordered, Broadcast: c.Broadcast}, nil
 	}
 	callerOf(r).hideOtherGroups(c)
 	callerOf(r).hideUsers(c.Members)
 	return c, nil
 }
 
-// hasClients reports whether a consumer group has connected clients in a broker group that the request changes. A client connects only to the broker groups
-// that have its topics, so those on other nodes are asked too. One that does not answer counts as having none.
+// hasClients reports whether a consumer group has connected clients in a broker group that the request changes. A
+// client connects only to the broker groups that have its topics, so those on other nodes are asked too. One that does
+// not answer counts as having none.
 func (h *consumerHandler) hasClients(r *http.Request, name string) (found bool) {
 	isConnected := func(i *broker.Inspector) bool { c := i.Consumer(name); return c != nil && c.Clients > 0 }
 	if group := r.PathValue("group"); group != "" {
@@ -165,7 +170,8 @@ func (h *consumerHandler) hasClients(r *http.Request, name string) (found bool) 
 	return found
 }
 
-// deleteConsumer refuses a consumer group with connected clients unless the request has ?force, as raftmq group delete does.
+// deleteConsumer refuses a consumer group with connected clients unless the request has ?force, as raftmq group delete
+// does.
 func (h *consumerHandler) deleteConsumer(r *http.Request, _ struct{}) (change, error) {
 	name, err := changeableConsumer(r)
 	if err != nil {

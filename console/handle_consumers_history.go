@@ -42,7 +42,8 @@ func (h *consumerHandler) getLagHistory() http.HandlerFunc {
 	})
 }
 
-// peerHistories returns the other members' lag histories of a consumer group. A member's last response stays cached when the member goes down.
+// peerHistories returns the other members' lag histories of a consumer group. A member's last response stays cached
+// when the member goes down.
 func (h *consumerHandler) peerHistories(ctx context.Context, as *Credentials, group, consumer string) [][]broker.LagPoint {
 	known, due := h.histories.find(groupPath(group, consumer))
 	var fetched map[string][]broker.LagPoint
@@ -76,7 +77,8 @@ func (p *lagHistories) find(key string) (known *lagHistory, due bool) {
 	return known, due
 }
 
-// fetchPeerHistories queries all other members in parallel. A member that is too slow is left out until the next refresh.
+// fetchPeerHistories queries all other members in parallel. A member that is too slow is left out until the next
+// refresh.
 func (h *consumerHandler) fetchPeerHistories(ctx context.Context, as *Credentials, group, consumer string) map[string][]broker.LagPoint {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), enrichTimeout) // fills the cache even if the caller has gone
 	defer cancel()
@@ -124,7 +126,8 @@ func fetchLagHistory(ctx context.Context, c Client, group, consumer string) (all
 	return all, nil
 }
 
-// clockSlack is the clock difference that is ignored, because the Date header has a resolution of one second and takes time to arrive.
+// clockSlack is the clock difference that is ignored, because the Date header has a resolution of one second and takes
+// time to arrive.
 const clockSlack = 3 * time.Second
 
 // mergeHistories fills the gaps in one member's lag history with samples of other members.

@@ -72,7 +72,8 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 	})
 }
 
-// resetLiteGroup resets a lite group in all its lite topics. The response has no moves, because the group has no offsets in the queues of its parent topic.
+// resetLiteGroup resets a lite group in all its lite topics. The response has no moves, because the group has no
+// offsets in the queues of its parent topic.
 func (o *operator) resetLiteGroup(r *http.Request, c *broker.Consumer, to admin.Target, dryRun bool) (*Moved, error) {
 	if to.ByOffset {
 		return nil, badParameter{"to", say("lite_offset", "each lite topic has offsets of its own; reset a lite group to first, last or a time")}
@@ -143,7 +144,8 @@ func (to *Reset) target(now time.Time) (admin.Target, error) {
 	return target, nil
 }
 
-// planReset plans a reset from the state of a local member, so that a dry run needs no leader. An offset that no queue contains gives an empty plan.
+// planReset plans a reset from the state of a local member, so that a dry run needs no leader. An offset that no queue
+// contains gives an empty plan.
 func planReset(i *broker.Inspector, group, topic string, to admin.Target) (*Moved, error) {
 	place := broker.Place{Offset: -1, Time: to.Time}
 	if to.ByOffset {

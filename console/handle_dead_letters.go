@@ -56,7 +56,8 @@ func parseDeadLetterFilter(query url.Values) (deadletter.Filter, error) {
 	return filter, nil
 }
 
-// deadLetterQueue reads the dead letters of the consumer group in a request's path from the local member. Brokers write all of them to queue 0.
+// deadLetterQueue reads the dead letters of the consumer group in a request's path from the local member. Brokers write
+// all of them to queue 0.
 type deadLetterQueue struct {
 	ctx    context.Context // of the request
 	member inspectable
@@ -107,7 +108,8 @@ func (q *deadLetterQueue) read(at offset.Queue) (*DeadLetter, error) {
 	return l, nil
 }
 
-// getDeadLetters answers with one page. It reads at most searchedMax dead letters, so with a filter a page may be short although more follow.
+// getDeadLetters answers with one page. It reads at most searchedMax dead letters, so with a filter a page may be short
+// although more follow.
 func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 	return serveQuery(h.router, errNoConsumer, func(_ *broker.Inspector, r *http.Request) (*DeadLetters, bool, error) {
 		limit, err := parseNumber(r.URL.Query().Get("limit"), 50)
@@ -146,7 +148,8 @@ func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 // exportSuffix ends the path of an export.
 const exportSuffix = "/dead-letters/export"
 
-// exportDeadLetters streams the dead letters with their whole bodies, oldest first, as CSV or as one JSON object per line.
+// exportDeadLetters streams the dead letters with their whole bodies, oldest first, as CSV or as one JSON object per
+// line.
 func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Request) {
 	if i, _ := h.router.inspector(w, r); i == nil {
 		return
@@ -164,7 +167,8 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 		reply(w, http.StatusNotFound, failure(errNoConsumer))
 		return
 	}
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": "dead-letters-" + r.PathValue("consumer") + "." + format}))
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment",
+		map[string]string{"filename": "dead-letters-" + r.PathValue("consumer") + "." + format}))
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	write := func(l *DeadLetter) error { return json.NewEncoder(w).Encode(l) }
@@ -183,7 +187,8 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 	}
 }
 
-// startCSV writes the header of an export, and returns the function that writes a row. The byte order mark tells spreadsheets that the text is UTF-8.
+// startCSV writes the header of an export, and returns the function that writes a row. The byte order mark tells
+// spreadsheets that the text is UTF-8.
 func startCSV(w io.Writer) func(*DeadLetter) error {
 	io.WriteString(w, "\uFEFFoffset,id,topic,tag,keys,attempts,sent,died,encoding,body\n") // an error means that the client has gone
 	out := csv.NewWriter(w)
@@ -205,7 +210,8 @@ func escapeFormula(cell string) string {
 	return cell
 }
 
-// Resend is the body of POST /v1/groups/{group}/consumers/{consumer}/resend, which resends dead letters. Empty filter fields match every dead letter.
+// Resend is the body of POST /v1/groups/{group}/consumers/{consumer}/resend, which resends dead letters. Empty filter
+// fields match every dead letter.
 type Resend struct {
 	To      string   `json:"to"`                // "group": only to this consumer group; "topic": to the original topic, for all its consumer groups
 	Key     string   `json:"key,omitempty"`     // a message key or a unique id
@@ -244,7 +250,8 @@ func (h *consumerHandler) resendDeadLetters() http.HandlerFunc {
 		case i.Consumer(group) == nil:
 			return nil, badParameter{"consumer", errNoConsumer}
 		}
-		reader := deadletter.Reader{Client: o.client, Group: group, Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection}, Timeout: readTimeout}
+		reader := deadletter.Reader{Client: o.client, Group: group,
+			Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection}, Timeout: readTimeout}
 		again := deadletter.Resender{Reader: reader, ToTopic: asked.To == "topic", Again: asked.Again, Dry: asked.DryRun}
 		if err := again.Check(ctx); err != nil {
 			return nil, explainOrderly(err)
@@ -277,7 +284,8 @@ func partlySent(sent int64, again bool, err error) *Sentence {
 	return say("partly_sent", "{n} were sent; repeat this to send the rest, which skips those: {why}", "n", n, "why", why)
 }
 
-// explainOrderly adds advice to the error for an orderly consumer group, which cannot receive dead letters through its retry topic.
+// explainOrderly adds advice to the error for an orderly consumer group, which cannot receive dead letters through its
+// retry topic.
 func explainOrderly(err error) error {
 	if errors.Is(err, deadletter.ErrOrderly) {
 		return badParameter{"to", &causedSentence{say("orderly", "{why}; send them to the topic", "why", err.Error()), err}}

@@ -89,8 +89,9 @@ func describeElection(e *state.Event) string {
 		text = e.Node + " was re-elected after the members lost contact"
 	default:
 		text += map[string]string{
-			string(raftlog.CauseDeath): ", which crashed", string(raftlog.CauseSilence): ", which stopped responding", string(raftlog.CauseHandOver): ", which transferred leadership",
-			broker.CauseStopped: ", which was shut down", broker.CauseDrained: ", which was drained", broker.CauseTransferred: describeRequester(f["by"]),
+			string(raftlog.CauseDeath): ", which crashed", string(raftlog.CauseSilence): ", which stopped responding",
+			string(raftlog.CauseHandOver): ", which transferred leadership",
+			broker.CauseStopped:           ", which was shut down", broker.CauseDrained: ", which was drained", broker.CauseTransferred: describeRequester(f["by"]),
 			broker.CauseDamaged: ", whose data is corrupt", broker.CauseStalled: ", whose disk stalled",
 		}[f["cause"]]
 	}

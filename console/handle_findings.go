@@ -55,8 +55,8 @@ func parseThresholds(query url.Values) (health.Thresholds, error) {
 	return t, nil
 }
 
-// getHealth answers with the findings about the nodes and about every broker group, or with ?consumer= only about that consumer group. A broker group without a
-// local member is asked for its own.
+// getHealth answers with the findings about the nodes and about every broker group, or with ?consumer= only about that
+// consumer group. A broker group without a local member is asked for its own.
 func (h *findingsHandler) getHealth(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	limits, err := parseThresholds(query)
@@ -89,8 +89,8 @@ func (h *findingsHandler) getHealth(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusOK, health.NewReport(found, remote...))
 }
 
-// unseenLocal returns a finding for each local member of whose broker group no admin port has answered, not even this one. The rules about nodes have nothing to
-// judge then, which must not count as healthy.
+// unseenLocal returns a finding for each local member of whose broker group no admin port has answered, not even this
+// one. The rules about nodes have nothing to judge then, which must not count as healthy.
 func (h *findingsHandler) unseenLocal(seen *Nodes) (found []health.Finding) {
 	own, members := h.topology.listener.Addr().String(), seen.membersByGroup()
 	err := seen.failures[own]
@@ -123,8 +123,8 @@ func (h *findingsHandler) askGroup(r *http.Request, group string) health.Report 
 	return report
 }
 
-// unchecked returns the finding for a broker group whose admin port failed to report its health. There is none for a member that is recovering, which the rules
-// about nodes report.
+// unchecked returns the finding for a broker group whose admin port failed to report its health. There is none for a
+// member that is recovering, which the rules about nodes report.
 func (c *Nodes) unchecked(group, admin string, err error) []health.Finding {
 	node := c.Members[slices.IndexFunc(c.Members, func(m NodeMember) bool { return m.Group == group && m.Admin == admin })].Node
 	switch {
@@ -145,8 +145,8 @@ func hasStatus(err error, status int) bool {
 	return errors.As(err, &refused) && refused.Status == status
 }
 
-// unseen returns the finding for a broker group of which no member has answered. It is down only if all its nodes were asked: admin ports that listen on loopback
-// cannot be. A node that refuses the caller has a finding already.
+// unseen returns the finding for a broker group of which no member has answered. It is down only if all its nodes were
+// asked: admin ports that listen on loopback cannot be. A node that refuses the caller has a finding already.
 func (h *findingsHandler) unseen(group string, seen *Nodes) []health.Finding {
 	var failures []error
 	if h.topology.nodeNames != nil {
@@ -173,8 +173,8 @@ func (h *findingsHandler) getGroupHealth() http.HandlerFunc {
 	})
 }
 
-// checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest sample. With ?consumer= it
-// judges only that consumer group.
+// checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest
+// sample. With ?consumer= it judges only that consumer group.
 func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Thresholds) (found []health.Finding) {
 	group, now, st := m.Status().Name, time.Now(), m.State()
 	recorder, c, only := h.recorders[group], callerOf(r), r.URL.Query().Get("consumer")
@@ -232,7 +232,8 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 	return limits.CheckDisks(status.Name, disks, health.Holder(nodes[nodeOf(string(status.Raft.Leader))].LogHolder))
 }
 
-// consumerFacts sums a sample over its topics. Broadcasting clients keep their offsets themselves, so the broker's lag says nothing about them.
+// consumerFacts sums a sample over its topics. Broadcasting clients keep their offsets themselves, so the broker's lag
+// says nothing about them.
 func consumerFacts(sample *broker.ConsumerSample, latest *history.Snapshot) health.Consumer {
 	current := latest.Consumer(sample.Name)
 	facts := health.Consumer{Name: sample.Name, Active: sample.Clients > 0 || current.Out > 0, Inconsistent: sample.Contradicts}
@@ -273,7 +274,8 @@ func fetchGroupHealth(ctx context.Context, c Client, group string, query url.Val
 	return report, err
 }
 
-// Health judges the nodes, and asks a member of each broker group for its findings. A broker group that cannot be asked, or runs an older release, is a finding too.
+// Health judges the nodes, and asks a member of each broker group for its findings. A broker group that cannot be
+// asked, or runs an older release, is a finding too.
 func (c *Nodes) Health(ctx context.Context) (health.Report, error) {
 	var reports []health.Report
 	var failures []error

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 )
 
-// lightQueueHandler serves the lite topics and light queues of a parent topic. Every response is one page, however many there are.
+// lightQueueHandler serves the lite topics and light queues of a parent topic. Every response is one page, however many
+// there are.
 type lightQueueHandler struct {
 	local    localMembers
 	topology *topology
@@ -71,7 +72,8 @@ func (h *lightQueueHandler) describeAll(w http.ResponseWriter, r *http.Request) 
 }
 
 // serveMerged answers for the broker groups of ?groups=, or for all.
-func serveMerged[T any](h *lightQueueHandler, w http.ResponseWriter, r *http.Request, missing error, merge func(context.Context, []lightadmin.Source, lightadmin.Request) (T, error)) {
+func serveMerged[T any](h *lightQueueHandler, w http.ResponseWriter, r *http.Request, missing error,
+	merge func(context.Context, []lightadmin.Source, lightadmin.Request) (T, error)) {
 	req, err := lightRequest(r)
 	if err != nil {
 		reply(w, http.StatusBadRequest, failure(err))
@@ -146,7 +148,8 @@ func (h *lightQueueHandler) askPeer(ctx context.Context, r *http.Request, group 
 	defer cancel()
 	err := h.peers.onBehalfOf(r).Client(at).call(ctx, http.MethodGet, path+"?"+query.Encode(), nil, answer)
 	// Another 404 comes from a node of an earlier release, or from one that has no member of the broker group any more.
-	if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Sentence != nil && (refused.Sentence.Kind == errNoTopic.Kind || refused.Sentence.Kind == errNoLightQueue.Kind) {
+	if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Sentence != nil &&
+		(refused.Sentence.Kind == errNoTopic.Kind || refused.Sentence.Kind == errNoLightQueue.Kind) {
 		return lightadmin.ErrNotFound
 	}
 	return err

@@ -31,7 +31,8 @@ func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	st := m.Status()
-	v := Raft{Group: st.Name, UUID: st.Raft.UUID, Self: string(st.Raft.Self), Term: uint64(st.Raft.Term), Leader: string(st.Raft.Leader), Images: []uint64{}, Members: []RaftPeer{}}
+	v := Raft{Group: st.Name, UUID: st.Raft.UUID, Self: string(st.Raft.Self), Term: uint64(st.Raft.Term),
+		Leader: string(st.Raft.Leader), Images: []uint64{}, Members: []RaftPeer{}}
 	for _, i := range st.Raft.Images {
 		v.Images = append(v.Images, uint64(i))
 	}
@@ -42,7 +43,8 @@ func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
 }
 
 func (t *topology) viewPeer(group string, m raftlog.Member) RaftPeer {
-	p := RaftPeer{ID: string(m.ID), Node: nodeOf(string(m.ID)), Address: m.Address, Voter: m.Voter, Leader: m.Leader, MatchIndex: uint64(m.MatchIndex), LastContactMS: -1,
+	p := RaftPeer{ID: string(m.ID), Node: nodeOf(string(m.ID)), Address: m.Address, Voter: m.Voter, Leader: m.Leader,
+		MatchIndex: uint64(m.MatchIndex), LastContactMS: -1,
 		StuckMS: m.Stuck.Milliseconds(), Refused: m.Refused, Paused: m.Paused}
 	if !m.LastContact.IsZero() {
 		p.LastContactMS = time.Since(m.LastContact).Milliseconds()
@@ -104,7 +106,8 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 // errPlaced refuses a change that the next move would undo or wait for.
 var errPlaced = errors.New("the cluster's layout decides where members run")
 
-// checkNotPlaced refuses to take the vote from a node on which the layout has a member. A further instance on that node, as after a rejoin, may go.
+// checkNotPlaced refuses to take the vote from a node on which the layout has a member. A further instance on that
+// node, as after a rejoin, may go.
 func (h *memberHandler) checkNotPlaced(st raftlog.Status, member string) error {
 	node := nodeOf(member)
 	if h.placed == nil || !h.placed(st.Group, node) || soleInstance(st, member) == nil {

@@ -19,7 +19,8 @@ const (
 	reachTTL = time.Second
 )
 
-// Reach is one element of the response to GET /v1/groups/{group}/reach: whether this member can connect to another member's Raft and client ports.
+// Reach is one element of the response to GET /v1/groups/{group}/reach: whether this member can connect to another
+// member's Raft and client ports.
 type Reach struct {
 	Node   string `json:"node"`
 	Raft   Dialed `json:"raft"`
@@ -73,7 +74,8 @@ func (h *memberHandler) reach(ctx context.Context, st broker.Status) []Reach {
 	return all
 }
 
-// reachTargets lists the other members of the Raft configuration and of the cluster file. Only the file has their client addresses.
+// reachTargets lists the other members of the Raft configuration and of the cluster file. Only the file has their
+// client addresses.
 func (t *topology) reachTargets(st broker.Status) []Reach {
 	all := []Reach{}
 	add := func(node, raft string) {

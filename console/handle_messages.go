@@ -54,13 +54,15 @@ type Message struct {
 	Cut        bool              `json:"cut,omitempty"` // Body is only its beginning
 }
 
-// viewMessage converts a message, with at most limit bytes of its body. A body with an unknown compression stays compressed.
+// viewMessage converts a message, with at most limit bytes of its body. A body with an unknown compression stays
+// compressed.
 func viewMessage(m *message.Message, limit int) Message {
 	_ = client.Decompress(m)
 	p := message.ParseProperties(m.Properties)
 	v := Message{
 		Topic: m.Topic, Queue: m.QueueID, Offset: int64(m.QueueOffset), Position: int64(m.PhysicalOffset), ID: message.OffsetID(m.StoreHost, m.PhysicalOffset),
-		UniqueID: p[message.PropertyUniqueKey], Keys: p[message.PropertyKeys], Tag: p[message.PropertyTags], Sent: time.UnixMilli(m.BornTimestamp), Sender: m.BornHost.String(),
+		UniqueID: p[message.PropertyUniqueKey], Keys: p[message.PropertyKeys], Tag: p[message.PropertyTags],
+		Sent: time.UnixMilli(m.BornTimestamp), Sender: m.BornHost.String(),
 		Stored: time.UnixMilli(m.StoreTimestamp), Deliveries: m.ReconsumeTimes, Properties: p, Size: len(m.Body), Encoding: "text",
 	}
 	if year := v.Sent.Year(); year < 0 || year > 9999 { // the producer states this time, and JSON could not encode it
@@ -76,7 +78,8 @@ func viewMessage(m *message.Message, limit int) Message {
 	return v
 }
 
-// getMessages returns the newest messages of a topic, filtered by ?key=, ?until= or ?queue=. ?tag= and ?text= search the newest searchedMax messages.
+// getMessages returns the newest messages of a topic, filtered by ?key=, ?until= or ?queue=. ?tag= and ?text= search
+// the newest searchedMax messages.
 func (h *messageHandler) getMessages() http.HandlerFunc {
 	return serveQuery(h.router, errNoTopic, func(i *broker.Inspector, r *http.Request) ([]Message, bool, error) {
 		topic, q := r.PathValue("topic"), r.URL.Query()
@@ -143,8 +146,8 @@ func (h *messageHandler) getMessage() http.HandlerFunc {
 	})
 }
 
-// findMessage returns the message with a physical offset, an offset message id or a unique id, or nil. A message that is not visible is treated as missing,
-// so that the response does not reveal its topic.
+// findMessage returns the message with a physical offset, an offset message id or a unique id, or nil. A message that
+// is not visible is treated as missing, so that the response does not reveal its topic.
 func findMessage(ctx context.Context, i *broker.Inspector, text string, visible func(*message.Message) bool) (*message.Message, error) {
 	if at, ok := parsePosition(text); ok {
 		if m, err := i.Message(at); err == nil && visible(m) {
@@ -255,7 +258,8 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if m.Priority != nil {
 			pairs = append(pairs, message.KeyValue{Name: message.PropertyPriority, Value: strconv.Itoa(int(*m.Priority))})
 		}
-		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: queue, BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
+		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: queue,
+			BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
 		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, header, []byte(m.Body))
 		if o.track(err) != nil {
 			return nil, err

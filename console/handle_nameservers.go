@@ -150,7 +150,8 @@ func routeOf(addresses map[int64]string) Route {
 	return r
 }
 
-// compare fills Groups, and marks the routes that differ from the majority. reported has nil for a NameServer that did not answer.
+// compare fills Groups, and marks the routes that differ from the majority. reported has nil for a NameServer that did
+// not answer.
 func (n *NameServers) compare(reported []map[string]Route) {
 	var groups []string
 	for _, t := range reported {
@@ -213,8 +214,9 @@ func rootCause(err error) error {
 	return err
 }
 
-// lookupLeaders returns the leader addresses of a cluster's broker groups, merged from all NameServers that answer. One NameServer is not enough: it lacks
-// broker groups after a restart, and names a former leader if the new one cannot reach it.
+// lookupLeaders returns the leader addresses of a cluster's broker groups, merged from all NameServers that answer. One
+// NameServer is not enough: it lacks broker groups after a restart, and names a former leader if the new one cannot
+// reach it.
 func (l localMembers) lookupLeaders(ctx context.Context, c *client.Client) (map[string][]string, error) {
 	answers, err := askNameServers(ctx, l.registrations(), func(ctx context.Context, server string) (info protocol.ClusterInfo, err error) {
 		resp, err := c.Invoke(ctx, server, protocol.CodeGetBrokerClusterInfo, nil, nil)

@@ -28,7 +28,8 @@ type nodeHandler struct {
 }
 
 func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
-	p := Process{Version: h.version, PID: h.pid, Started: h.started, Now: time.Now(), NameServer: h.nameServer, Groups: h.topology.groups(), Members: []MemberView{}}
+	p := Process{Version: h.version, PID: h.pid, Started: h.started, Now: time.Now(), NameServer: h.nameServer,
+		Groups: h.topology.groups(), Members: []MemberView{}}
 	if h.floating != nil {
 		p.Floating = h.floating()
 	}
@@ -72,7 +73,8 @@ type Drainer interface {
 	Drained() Drain
 }
 
-// Drain is the answer of GET, POST and DELETE /v1/drain: whether the process can be stopped without a request that fails.
+// Drain is the answer of GET, POST and DELETE /v1/drain: whether the process can be stopped without a request that
+// fails.
 type Drain struct {
 	Since time.Time `json:"since,omitzero"` // zero: it is not drained
 	Safe  bool      `json:"safe"`

@@ -78,7 +78,8 @@ func (h *searchHandler) getMatches() http.HandlerFunc {
 	})
 }
 
-// bestMatches returns the visible names that contain a text, ignoring case. Names that begin with it come first, and shorter names before longer ones.
+// bestMatches returns the visible names that contain a text, ignoring case. Names that begin with it come first, and
+// shorter names before longer ones.
 func bestMatches(names []string, text string, visible func(string) bool) []string {
 	text = strings.ToLower(text)
 	var prefixed, others []string

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// summaryHandler serves the few figures that the overview needs of all topics and consumer groups, so that it need not load their lists.
+// summaryHandler serves the few figures that the overview needs of all topics and consumer groups, so that it need not
+// load their lists.
 type summaryHandler struct {
 	local     localMembers
 	topology  *topology
@@ -18,7 +19,8 @@ type summaryHandler struct {
 	recorders recorders
 }
 
-// summary counts the topics and consumer groups that the caller may see, without those of the system. Rates and lag are those of the newest sample.
+// summary counts the topics and consumer groups that the caller may see, without those of the system. Rates and lag are
+// those of the newest sample.
 type summary struct {
 	Topics        int             `json:"topics"`
 	Consumers     int             `json:"consumers"`
@@ -109,13 +111,15 @@ func (h *summaryHandler) localTotals(m Member, c *caller) (all groupTotals) {
 	return all
 }
 
-// remoteTotals reads the whole lists of a broker group on other nodes, because the largest sums need not be among the largest of any broker group.
+// remoteTotals reads the whole lists of a broker group on other nodes, because the largest sums need not be among the
+// largest of any broker group.
 func (h *summaryHandler) remoteTotals(r *http.Request, group string) (all groupTotals) {
 	at := h.peers.adminOfGroup(r, group)
 	ctx, cancel := context.WithTimeout(r.Context(), peerTimeout)
 	defer cancel()
 	port := h.peers.onBehalfOf(r).Client(at)
-	if at == "" || port.call(ctx, http.MethodGet, groupPath(group, "topics"), nil, &all.topics) != nil || port.call(ctx, http.MethodGet, groupPath(group, "consumers"), nil, &all.consumers) != nil {
+	if at == "" || port.call(ctx, http.MethodGet, groupPath(group, "topics"), nil, &all.topics) != nil ||
+		port.call(ctx, http.MethodGet, groupPath(group, "consumers"), nil, &all.consumers) != nil {
 		return groupTotals{missing: true}
 	}
 	all.topics = slices.DeleteFunc(all.topics, func(t topicTotal) bool { return t.System })

@@ -114,7 +114,8 @@ type TopicChange struct {
 	Retention string `json:"retention,omitempty"`
 	// Compacted keeps the last message of each key beyond retention; only for a new topic.
 	Compacted bool `json:"compacted,omitempty"`
-	// LiteExpiration is the time without a message after which a lite topic is removed, such as "90m", or "never". Empty leaves it as it is.
+	// LiteExpiration is the time without a message after which a lite topic is removed, such as "90m", or "never". Empty
+	// leaves it as it is.
 	LiteExpiration string `json:"lite_expiration,omitempty"`
 }
 

@@ -10,14 +10,15 @@ import (
 	"time"
 )
 
-// feeds has the responses that the streams of /v1/watch send. Streams that watch the same path with the same rights share a feed, so the cost does not grow
-// with the number of open pages.
+// feeds has the responses that the streams of /v1/watch send. Streams that watch the same path with the same rights
+// share a feed, so the cost does not grow with the number of open pages.
 type feeds struct {
 	mu  sync.Mutex
 	all map[feedKey]*feed
 }
 
-// feedKey has everything that a response depends on. It includes the caller's token, because other nodes may grant that token more than this node does.
+// feedKey has everything that a response depends on. It includes the caller's token, because other nodes may grant that
+// token more than this node does.
 type feedKey struct {
 	path                         string
 	mayChange                    bool
@@ -28,7 +29,8 @@ type feedKey struct {
 
 func (h *watchHandler) keyOf(r *http.Request) feedKey {
 	header := r.Header
-	key := feedKey{path: r.URL.RequestURI(), mayChange: h.auth.addressRefusal(r, h.auth.identify(r, signatures{})) == nil, token: header.Get("Authorization"), user: header.Get(headerAccessKey),
+	key := feedKey{path: r.URL.RequestURI(), mayChange: h.auth.addressRefusal(r, h.auth.identify(r, signatures{})) == nil,
+		token: header.Get("Authorization"), user: header.Get(headerAccessKey),
 		secret: header.Get(headerSecretKey), anyNode: header.Get(headerAnyNode), delegated: header.Get(headerDelegated), person: header.Get(headerFor)}
 	if key.user != "" {
 		key.host = hostOf(r.RemoteAddr)
@@ -76,7 +78,8 @@ func (all *feeds) leave(key feedKey, f *feed) {
 	}
 }
 
-// invalidateAfter wraps the handler of a change, so that later streams do not join a feed from before the change. Existing feeds continue for their readers.
+// invalidateAfter wraps the handler of a change, so that later streams do not join a feed from before the change.
+// Existing feeds continue for their readers.
 func (all *feeds) invalidateAfter(change http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		change(w, r)
@@ -86,7 +89,8 @@ func (all *feeds) invalidateAfter(change http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// poll repeats a request until its context ends. Each feed polls on its own, so an unresponsive node delays no other feed.
+// poll repeats a request until its context ends. Each feed polls on its own, so an unresponsive node delays no other
+// feed.
 func (h *watchHandler) poll(f *feed, r *http.Request) {
 	defer close(f.ended)
 	for {
@@ -120,7 +124,8 @@ func (f *feed) latest() ([]byte, <-chan struct{}) {
 	return f.answer, f.newer
 }
 
-// waitsForPeers reports whether a request spends its time waiting for other processes, rather than using this one's CPU.
+// waitsForPeers reports whether a request spends its time waiting for other processes, rather than using this one's
+// CPU.
 func (l localMembers) waitsForPeers(path string) bool {
 	if rest, ok := strings.CutPrefix(path, "/v1/groups/"); ok {
 		group, _, _ := strings.Cut(rest, "/")
@@ -128,5 +133,6 @@ func (l localMembers) waitsForPeers(path string) bool {
 			return true
 		}
 	}
-	return path == nodesPath || path == healthPath || path == "/v1/nameservers" || path == usersPath || path == "/v1/configurations" || strings.HasSuffix(path, "/checking")
+	return path == nodesPath || path == healthPath || path == "/v1/nameservers" || path == usersPath ||
+		path == "/v1/configurations" || strings.HasSuffix(path, "/checking")
 }

@@ -54,30 +54,35 @@ func newHandlers(o Options) *handlers {
 		router:  rt,
 		leaders: all,
 
-		findings:    &findingsHandler{local: local, topology: topo, peers: others, router: rt, recorders: histories},
-		series:      &seriesHandler{local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local), recorders: histories, file: o.HistoryFile, fs: vfs.OS(), logger: o.Logger},
-		search:      &searchHandler{local: local, router: rt},
-		summary:     &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
-		health:      &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady, balancerTold: o.BalancerTold},
-		session:     &sessionHandler{auth: auth, local: local, topology: topo},
-		nodes:       &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, floating: o.Floating, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
+		findings: &findingsHandler{local: local, topology: topo, peers: others, router: rt, recorders: histories},
+		series: &seriesHandler{local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local),
+			recorders: histories, file: o.HistoryFile, fs: vfs.OS(), logger: o.Logger},
+		search:  &searchHandler{local: local, router: rt},
+		summary: &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
+		health:  &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady, balancerTold: o.BalancerTold},
+		session: &sessionHandler{auth: auth, local: local, topology: topo},
+		nodes: &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer,
+			floating: o.Floating, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},
 		nameServers: &nameServerHandler{local: local, slots: make(chan struct{}, nameServerQueriesMax), dial: o.Dial},
 		watch:       &watchHandler{local: local, auth: auth, feeds: feeds{all: map[feedKey]*feed{}}, logger: o.Logger},
 		access:      &accessHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, logger: o.Logger},
-		members:     &memberHandler{local: local, topology: topo, router: rt, placed: o.Placed, wishes: wishes{o.Layout, o.ChangeLayout}, logger: o.Logger, reachCache: reachCache{answers: map[string][]Reach{}, at: map[string]time.Time{}}},
+		members: &memberHandler{local: local, topology: topo, router: rt, placed: o.Placed, wishes: wishes{o.Layout, o.ChangeLayout},
+			logger: o.Logger, reachCache: reachCache{answers: map[string][]Reach{}, at: map[string]time.Time{}}},
 		backups:     &backupHandler{topology: topo, router: rt, version: o.Version, logger: o.Logger},
 		events:      &eventHandler{router: rt},
 		topics:      &topicHandler{router: rt, recorders: histories},
 		lightQueues: &lightQueueHandler{local: local, topology: topo, peers: others, router: rt},
 		messages:    &messageHandler{local: local, router: rt},
-		consumers:   &consumerHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, recorders: histories, histories: lagHistories{all: map[string]*lagHistory{}}},
-		clients:     &clientHandler{router: rt},
-		tier:        &tierHandler{topology: topo, router: rt},
+		consumers: &consumerHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, recorders: histories,
+			histories: lagHistories{all: map[string]*lagHistory{}}},
+		clients: &clientHandler{router: rt},
+		tier:    &tierHandler{topology: topo, router: rt},
 	}
 }
 
-// peerSecrets returns the secrets that sign requests between nodes: those of the options, the token, and a random one for requests of this process to itself.
+// peerSecrets returns the secrets that sign requests between nodes: those of the options, the token, and a random one
+// for requests of this process to itself.
 func peerSecrets(o Options) (secrets [][]byte) {
 	for _, secret := range append([][]byte{[]byte(rand.Text()), []byte(o.Token)}, o.PeerSecrets...) {
 		if len(secret) > 0 && !slices.ContainsFunc(secrets, func(known []byte) bool { return bytes.Equal(known, secret) }) {

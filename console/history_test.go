@@ -41,7 +41,8 @@ func TestOtherMembersFillTheGaps(t *testing.T) {
 	}
 }
 
-// Clocks of members differ, and two others may have seen different things: the page shows neither a time to come, nor in turn the one and the other.
+// Clocks of members differ, and two others may have seen different things: the page shows neither a time to come, nor
+// in turn the one and the other.
 func TestThePastOfOthersIsByOurClock(t *testing.T) {
 	status, ports := leading(), map[string]string{}
 	status.Raft.Members = append(status.Raft.Members, raftlog.Member{ID: "n2@cc"})

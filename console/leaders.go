@@ -161,7 +161,8 @@ func changeInGroups[B any](l *leaders, of changeOf[B]) http.HandlerFunc {
 		case len(results) == 0:
 			reply(w, http.StatusNotFound, failure(errNoBroker))
 		default:
-			l.logger.Info("changed in the console", "request", r.Method+" "+r.URL.Path, "client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey), "error", results.Err())
+			l.logger.Info("changed in the console", "request", r.Method+" "+r.URL.Path, "client", r.RemoteAddr,
+				"user", r.Header.Get(headerAccessKey), "error", results.Err())
 			replyResults(w, results)
 		}
 	}
@@ -186,7 +187,8 @@ func replyResults(w http.ResponseWriter, results admin.Results) {
 	reply(w, refusedStatus(results[0].Err), first)
 }
 
-// changeInPath returns the handler that makes a change in the broker group of the path, and answers with what read then finds on the local member.
+// changeInPath returns the handler that makes a change in the broker group of the path, and answers with what read then
+// finds on the local member.
 func changeInPath[B, A any](rt *router, of changeOf[B], read func(i *broker.Inspector, r *http.Request) (A, error)) http.HandlerFunc {
 	return serveChange(rt, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body B) (answer A, err error) {
 		change, err := of(r, body)

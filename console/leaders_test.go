@@ -48,7 +48,8 @@ func answering(t *testing.T, body func() []byte) string {
 	return ln.Addr().String()
 }
 
-// A NameServer that has just started knows some groups only, and one may name a leader that is gone. Those of other clusters are nobody's business here.
+// A NameServer that has just started knows some groups only, and one may name a leader that is gone. Those of other
+// clusters are nobody's business here.
 func TestAllNameServersAreAskedForTheGroups(t *testing.T) {
 	gone := closedListener(t).Addr().String()
 	young := telling(t, map[string]string{"A/one": "h1:1"})
@@ -132,14 +133,15 @@ func TestNameServersAreAskedOnceForAllGroups(t *testing.T) {
 	})
 	here := &member{status: broker.Status{Cluster: "A", Name: "one", NameServers: map[string]string{server: "ok"}}}
 	changes := 0
-	results, err := New(Options{Brokers: []Member{here}}).handlers.access.applyEverywhere(httptest.NewRequest("PUT", "/v1/users/shop", nil), func(ctx context.Context, leader admin.Leader) error {
-		changes++
-		_, err := leader.Invoke(ctx, protocol.CodeAuthGetUser, nil, nil)
-		if err == nil {
-			_, err = leader.Invoke(ctx, protocol.CodeAuthDeleteUser, nil, nil)
-		}
-		return err
-	})
+	results, err := New(Options{Brokers: []Member{here}}).handlers.access.applyEverywhere(httptest.NewRequest("PUT", "/v1/users/shop", nil),
+		func(ctx context.Context, leader admin.Leader) error {
+			changes++
+			_, err := leader.Invoke(ctx, protocol.CodeAuthGetUser, nil, nil)
+			if err == nil {
+				_, err = leader.Invoke(ctx, protocol.CodeAuthDeleteUser, nil, nil)
+			}
+			return err
+		})
 	if err = errors.Join(err, results.Err()); err != nil || changes != 3 || asked.Load() != 1 {
 		t.Errorf("%d changes with %d questions: %v", changes, asked.Load(), err)
 	}
@@ -155,7 +157,8 @@ func TestALeaderThatDiesBeforeItIsAsked(t *testing.T) {
 		})}}
 		leader.Start()
 		w := httptest.NewRecorder()
-		New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil), &Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://"), Unknown: before}, nil)
+		New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil),
+			&Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://"), Unknown: before}, nil)
 		leader.Close()
 		var f Failure
 		if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil || f.Unknown != before || strings.Contains(f.Error, "nothing was changed") == before {

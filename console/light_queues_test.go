@@ -41,7 +41,8 @@ func TestLiteTopicsOfTwoBrokerGroups(t *testing.T) {
 	first, _, third := send("g", "a1"), send("g", "b"), send("g", "a1")
 	send("h", "a1")
 	send("h", "a2")
-	subscribe := protocol.LiteSubscriptionRequest{Subscriptions: []protocol.LiteSubscription{{Action: protocol.LitePartialAdd, ClientID: "phone", Group: "gateways", Topic: "chat", LiteTopics: []string{"a1"}}}}
+	subscribe := protocol.LiteSubscriptionRequest{Subscriptions: []protocol.LiteSubscription{{Action: protocol.LitePartialAdd,
+		ClientID: "phone", Group: "gateways", Topic: "chat", LiteTopics: []string{"a1"}}}}
 	if _, err := wire.Invoke(t.Context(), n.client.Addr().String(), protocol.CodeLiteSubscriptionCtl, nil, subscribe.Encode()); err != nil {
 		t.Fatal(err)
 	}

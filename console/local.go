@@ -25,7 +25,8 @@ type restartable interface {
 	Broker() (*broker.Broker, error)
 }
 
-// current returns the broker that runs as m now, or m itself if there is none. A handler keeps the result, whose Node, State and Inspector never become nil again.
+// current returns the broker that runs as m now, or m itself if there is none. A handler keeps the result, whose Node,
+// State and Inspector never become nil again.
 func current(m Member) Member {
 	if r, can := m.(restartable); can {
 		if b, _ := r.Broker(); b != nil {

@@ -15,8 +15,8 @@ type Sentence struct {
 // Error returns the English text.
 func (s *Sentence) Error() string { return s.Text }
 
-// say returns a Sentence. parts are pairs of name and value, which replace the placeholders {name} in text. A test checks that web/src/words/server.ts
-// translates every kind.
+// say returns a Sentence. parts are pairs of name and value, which replace the placeholders {name} in text. A test
+// checks that web/src/words/server.ts translates every kind.
 func say(kind, text string, parts ...string) *Sentence {
 	s := &Sentence{Kind: kind, Text: text}
 	var places []string

@@ -111,7 +111,8 @@ func TestEverySentenceIsSaidInChinese(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kinds := append([]string{broker.EventElection, broker.EventStarted, broker.EventStopped, broker.EventStalled, broker.EventDiskFull, broker.EventDiskFree, broker.EventDamaged,
+	kinds := append([]string{broker.EventElection, broker.EventStarted, broker.EventStopped, broker.EventStalled,
+		broker.EventDiskFull, broker.EventDiskFree, broker.EventDamaged,
 		broker.EventRepaired, broker.EventRepairing, broker.EventObjectDamaged, broker.EventAddressTaken, broker.EventAddressReturned,
 		broker.EventLevel, broker.EventUnread}, changeKinds...)
 	for _, kind := range kinds {

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// memberSets passes requests to the handlers of the members that run in the process now. Handlers never see their members change: they are replaced.
+// memberSets passes requests to the handlers of the members that run in the process now. Handlers never see their
+// members change: they are replaced.
 type memberSets struct{ current atomic.Pointer[memberSet] }
 
 type memberSet struct {
@@ -23,7 +24,8 @@ func (s *memberSets) start(h *handlers) {
 	}
 }
 
-// SetBrokers replaces Options.Brokers while the server runs. Calls must not overlap. Open streams of /v1/watch end, and their clients reconnect.
+// SetBrokers replaces Options.Brokers while the server runs. Calls must not overlap. Open streams of /v1/watch end, and
+// their clients reconnect.
 func (s *Server) SetBrokers(brokers []Member) {
 	o, old := *s.options, s.members.current.Load().handlers
 	o.Brokers = brokers
@@ -53,7 +55,8 @@ func (s *memberSet) until(ctx context.Context) (context.Context, context.CancelF
 	}
 }
 
-// record records the chart history of the current members until ctx ends. It passes from one set to the next through its files.
+// record records the chart history of the current members until ctx ends. It passes from one set to the next through
+// its files.
 func (s *memberSets) record(ctx context.Context) {
 	for ctx.Err() == nil {
 		set := s.current.Load()

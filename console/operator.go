@@ -21,8 +21,8 @@ const (
 	headerSecretKey = "X-Secret-Key"
 )
 
-// operator sends client-protocol requests to a local member over an in-memory connection. The member authorizes them and forwards them to the leader, as for
-// any client on its machine.
+// operator sends client-protocol requests to a local member over an in-memory connection. The member authorizes them
+// and forwards them to the leader, as for any client on its machine.
 type operator struct {
 	client     *client.Client
 	broker     string // name of the broker group
@@ -78,7 +78,8 @@ func (o *operator) invoke(ctx context.Context, code int32, h protocol.Header, bo
 // leader returns the operator's broker group as the target of a change.
 func (o *operator) leader() admin.Leader { return admin.Leader{Name: o.broker, Invoke: o.invoke} }
 
-// localConn is an in-memory connection. The broker treats it as local, and records the HTTP client's address as its peer.
+// localConn is an in-memory connection. The broker treats it as local, and records the HTTP client's address as its
+// peer.
 type localConn struct {
 	net.Conn
 	client *net.TCPAddr
@@ -96,7 +97,8 @@ func addressOf(r *http.Request) *net.TCPAddr {
 	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 }
 
-// serveChange returns a handler that decodes the request body, calls do with an operator for the broker group in the path, and replies with the result.
+// serveChange returns a handler that decodes the request body, calls do with an operator for the broker group in the
+// path, and replies with the result.
 func serveChange[B, A any](rt *router, do func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body B) (A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		i, m := rt.inspector(w, r)
@@ -116,7 +118,8 @@ func serveChange[B, A any](rt *router, do func(ctx context.Context, o *operator,
 		defer o.client.Close()
 		answer, err := do(r.Context(), o, i, r, body)
 		if o.changed { // also if a part of it failed
-			rt.logger.Info("changed in the console", "brokerName", r.PathValue("group"), "request", r.Method+" "+r.URL.Path, "client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey))
+			rt.logger.Info("changed in the console", "brokerName", r.PathValue("group"), "request", r.Method+" "+r.URL.Path,
+				"client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey))
 		}
 		if err != nil {
 			reply(w, refusedStatus(err), o.failure(err))

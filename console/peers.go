@@ -20,7 +20,8 @@ type peers struct {
 	hung       hungPorts
 }
 
-// onBehalfOf returns the credentials with which this node calls other nodes for the client of r. They carry that client's rights and no others.
+// onBehalfOf returns the credentials with which this node calls other nodes for the client of r. They carry that
+// client's rights and no others.
 func (ps *peers) onBehalfOf(r *http.Request) *Credentials {
 	from := callerOf(r)
 	c := &Credentials{clientHost: clientOf(r), delegated: !from.admin, peerSecrets: ps.secrets}
@@ -32,13 +33,15 @@ func (ps *peers) onBehalfOf(r *http.Request) *Credentials {
 	return c
 }
 
-// client returns a client of another node for a protected route, to which the caller of r was admitted here. A node of this node's configuration also gets
-// the token: without authentication, and in older releases, it admits other machines by nothing else.
+// client returns a client of another node for a protected route, to which the caller of r was admitted here. A node of
+// this node's configuration also gets the token: without authentication, and in older releases, it admits other
+// machines by nothing else.
 func (ps *peers) client(r *http.Request, address string) Client {
 	return Client{Address: address, Token: ps.tokenFor(address), Credentials: ps.onBehalfOf(r)}
 }
 
-// tokenFor returns the admin token if this node trusts an admin port, else "". A port that only other nodes have named never gets the token.
+// tokenFor returns the admin token if this node trusts an admin port, else "". A port that only other nodes have named
+// never gets the token.
 func (ps *peers) tokenFor(admin string) string {
 	if ps.topology.trusts(admin) {
 		return ps.token
@@ -46,7 +49,8 @@ func (ps *peers) tokenFor(admin string) string {
 	return ""
 }
 
-// discover returns the status of all nodes, queried with the rights of the caller of r. Results are cached briefly, because many pages may be open.
+// discover returns the status of all nodes, queried with the rights of the caller of r. Results are cached briefly,
+// because many pages may be open.
 func (ps *peers) discover(r *http.Request) *Nodes {
 	as := ps.onBehalfOf(r)
 	return ps.discovered.of(as).get(func() *Nodes {
@@ -57,7 +61,8 @@ func (ps *peers) discover(r *http.Request) *Nodes {
 	})
 }
 
-// hungPorts remembers the admin ports that recently did not respond within peerTimeout, so that pages do not wait that long for them again.
+// hungPorts remembers the admin ports that recently did not respond within peerTimeout, so that pages do not wait that
+// long for them again.
 type hungPorts struct {
 	mu       sync.Mutex
 	timedOut map[string]time.Time
@@ -98,7 +103,8 @@ const discoveryTTL = time.Second
 // discoveryCachesMax bounds how many callers have a cached view.
 const discoveryCachesMax = 64
 
-// discoveryCaches are the cached views, one for each set of rights: other nodes may refuse one caller what they show another.
+// discoveryCaches are the cached views, one for each set of rights: other nodes may refuse one caller what they show
+// another.
 type discoveryCaches struct {
 	mu  sync.Mutex
 	all map[discoveryKey]*discoveryCache

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// permission is what a route requires of its caller, the same as for the equivalent request on the client port. The zero value admits nobody.
+// permission is what a route requires of its caller, the same as for the equivalent request on the client port. The
+// zero value admits nobody.
 type permission struct {
 	// check returns a refusal if a user lacks the permission.
 	check func(l *broker.Login, r *http.Request) *Sentence

@@ -38,7 +38,8 @@ func TestALeaderThatTheClusterFileLacksIsFound(t *testing.T) {
 	st.Raft.Leader, st.Raft.Members = "n3@dd", append(st.Raft.Members, raftlog.Member{ID: "n3@dd", Address: "10.0.0.13:40911", Voter: true, Leader: true})
 	m := &member{status: st}
 	w := httptest.NewRecorder()
-	New(Options{Brokers: []Member{m}, AdminOf: func(string, string) string { return ":8082" }}).handlers.members.topology.replyRaftError(w, m, raftlog.ErrNotLeader)
+	New(Options{Brokers: []Member{m}, AdminOf: func(string, string) string { return ":8082" }}).handlers.members.topology.replyRaftError(w,
+		m, raftlog.ErrNotLeader)
 	var f Failure
 	if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil || f.Leader != "n3" || f.LeaderAdmin != "10.0.0.13:8082" {
 		t.Errorf("%s, %v", w.Body, err)

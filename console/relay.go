@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// atLeader wraps a handler that only the leader can serve. If it refuses a browser's request because another member leads, the request is relayed to the
-// leader. Commands follow the redirect themselves.
+// atLeader wraps a handler that only the leader can serve. If it refuses a browser's request because another member
+// leads, the request is relayed to the leader. Commands follow the redirect themselves.
 func (ps *peers) atLeader(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Origin") == "" {
@@ -36,8 +36,8 @@ func (ps *peers) atLeader(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// relay sends a request to the leader that a refusal names, if that leader answers a ping, and follows further redirects. If any refusal had an unknown
-// outcome, a later failure is reported as unknown.
+// relay sends a request to the leader that a refusal names, if that leader answers a ping, and follows further
+// redirects. If any refusal had an unknown outcome, a later failure is reported as unknown.
 func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, body []byte) {
 	leader := first.LeaderAdmin
 	if err := ping(r.Context(), leader); err != nil {
@@ -112,8 +112,8 @@ func ping(ctx context.Context, admin string) error {
 // missedPingsMax is the number of consecutive failed pings after which a forwarded change is abandoned.
 const missedPingsMax = 3
 
-// whileReachable returns a context that ends when a node stops answering pings. A fixed timeout would not do, because adding a member lasts until it has
-// caught up.
+// whileReachable returns a context that ends when a node stops answering pings. A fixed timeout would not do, because
+// adding a member lasts until it has caught up.
 func whileReachable(ctx context.Context, ping func(context.Context) error) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})

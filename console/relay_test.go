@@ -23,7 +23,9 @@ func TestPagesReachTheLeaderThroughAnyNode(t *testing.T) {
 		reply(w, http.StatusOK, struct{}{})
 	}))
 	defer leader.Close()
-	follower := New(Options{Brokers: []Member{&member{status: leading()}}, AdminOf: func(string, string) string { return strings.TrimPrefix(leader.URL, "http://") }})
+	follower := New(Options{Brokers: []Member{&member{status: leading()}}, AdminOf: func(string, string) string {
+		return strings.TrimPrefix(leader.URL, "http://")
+	}})
 	h := follower.handlers.peers.atLeader(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err != nil || string(body) != `{"to":"n1"}` {
 			t.Errorf("the body was %q, %v", body, err)
@@ -81,7 +83,8 @@ func TestALeaderThatHangsIsAskedForNothing(t *testing.T) {
 	defer leader.Close()
 	defer close(over)
 	w := httptest.NewRecorder()
-	New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/raft/transfer", nil), &Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://")}, nil)
+	New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/raft/transfer", nil),
+		&Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://")}, nil)
 	if w.Code != http.StatusGatewayTimeout || !strings.Contains(w.Body.String(), "nothing was changed") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -118,7 +121,8 @@ func TestAChangeWithoutAnAnswerIsUnknown(t *testing.T) {
 	}))
 	defer leader.Close()
 	w := httptest.NewRecorder()
-	New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil), &Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://")}, nil)
+	New(Options{}).handlers.peers.relay(w, httptest.NewRequest("POST", "/v1/groups/RaftNode00/members", nil),
+		&Failure{LeaderAdmin: strings.TrimPrefix(leader.URL, "http://")}, nil)
 	var f Failure
 	if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil || !f.Unknown || f.Sentence.Kind != "outcome_unknown" {
 		t.Errorf("%d %s", w.Code, w.Body)
@@ -183,7 +187,8 @@ func TestStrangersGetNoToken(t *testing.T) {
 	known := node("known", func(w http.ResponseWriter) {
 		reply(w, http.StatusConflict, Failure{Error: "not the leader", Leader: "stranger", LeaderAdmin: stranger})
 	})
-	here := served(t, Options{Token: token, Groups: func() []string { return []string{"Elsewhere"} }, PeersOf: func(string) []string { return []string{"known"} }, AdminOf: func(string, string) string { return known }})
+	here := served(t, Options{Token: token, Groups: func() []string { return []string{"Elsewhere"} },
+		PeersOf: func(string) []string { return []string{"known"} }, AdminOf: func(string, string) string { return known }})
 	r, _ := http.NewRequest(http.MethodPost, "http://"+here+"/v1/groups/Elsewhere/raft/transfer", strings.NewReader(`{"to":"n1"}`))
 	r.Header.Set("Origin", "http://"+here)
 	r.Header.Set("Authorization", "Bearer "+token)

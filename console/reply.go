@@ -24,7 +24,8 @@ func reply(w http.ResponseWriter, status int, v any) {
 	w.Write(append(body, '\n')) // an error means that the client has gone
 }
 
-// replyRaftError answers with an error of a member: who leads if that is what is missing, and whether the change may still come.
+// replyRaftError answers with an error of a member: who leads if that is what is missing, and whether the change may
+// still come.
 func (t *topology) replyRaftError(w http.ResponseWriter, m Member, err error) {
 	why := err.Error()
 	says, status := say("failed", "{why}", "why", why), http.StatusInternalServerError

@@ -38,7 +38,8 @@ func (rt *router) member(w http.ResponseWriter, r *http.Request) (Member, bool) 
 	if rt.proxy(w, r) {
 		return nil, false
 	}
-	reply(w, http.StatusNotFound, failure(say("not_here", "no member of broker group {group} here; this process has: {here}", "group", r.PathValue("group"), "here", strings.Join(here, ", "))))
+	reply(w, http.StatusNotFound, failure(say("not_here", "no member of broker group {group} here; this process has: {here}",
+		"group", r.PathValue("group"), "here", strings.Join(here, ", "))))
 	return nil, false
 }
 
@@ -70,8 +71,8 @@ func (rt *router) inspector(w http.ResponseWriter, r *http.Request) (*broker.Ins
 	return nil, nil
 }
 
-// serveQuery returns a handler that answers from the local member of the broker group in the path. If query finds nothing, the response is 404 with the error
-// missing.
+// serveQuery returns a handler that answers from the local member of the broker group in the path. If query finds
+// nothing, the response is 404 with the error missing.
 func serveQuery[T any](rt *router, missing error, query func(i *broker.Inspector, r *http.Request) (answer T, found bool, err error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		i, _ := rt.inspector(w, r)
@@ -90,14 +91,15 @@ func serveQuery[T any](rt *router, missing error, query func(i *broker.Inspector
 	}
 }
 
-// headerAnyNode allows a request to be proxied if this node has no member of the broker group. The web console sends it; commands do not.
+// headerAnyNode allows a request to be proxied if this node has no member of the broker group. The web console sends
+// it; commands do not.
 const headerAnyNode = "X-Any-Node"
 
 // proxiedHeaders are copied to a proxied request. Origin headers are not, because this node has checked them.
 var proxiedHeaders = []string{"Authorization", "Content-Type", "Accept"}
 
-// proxy forwards a request for a broker group without a local member to a node that has one, which authorizes the caller again. It returns false if it has
-// not written a response.
+// proxy forwards a request for a broker group without a local member to a node that has one, which authorizes the
+// caller again. It returns false if it has not written a response.
 func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 	if r.Header.Get(headerAnyNode) == "" || rt.topology.listener == nil {
 		return false
@@ -136,15 +138,16 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 				reply(w, http.StatusBadGateway, outcomeUnknown(to, err))
 				return
 			}
-			reply(w, http.StatusBadGateway, failure(say("others_silent", "broker group {group} is on other nodes, and {to} does not answer: {why}", "group", r.PathValue("group"), "to", to, "why", err.Error())))
+			reply(w, http.StatusBadGateway, failure(say("others_silent", "broker group {group} is on other nodes, and {to} does not answer: {why}",
+				"group", r.PathValue("group"), "to", to, "why", err.Error())))
 		},
 	}
 	proxy.ServeHTTP(w, r)
 	return true
 }
 
-// adminOfGroup returns the admin port of a member of a broker group that runs elsewhere, "" if none answers. A user who may not see the cluster cannot find the
-// leader, and gets the first port of the cluster file that answers.
+// adminOfGroup returns the admin port of a member of a broker group that runs elsewhere, "" if none answers. A user who
+// may not see the cluster cannot find the leader, and gets the first port of the cluster file that answers.
 func (ps *peers) adminOfGroup(r *http.Request, group string) string {
 	seen := ps.discover(r)
 	if at := seen.adminOfGroup(group); at != "" || len(seen.Denied) == 0 || ps.topology.nodeNames == nil {
@@ -158,8 +161,8 @@ func (ps *peers) adminOfGroup(r *http.Request, group string) string {
 	return ""
 }
 
-// withProxyDeadline limits a proxied request. A read gets a timeout, so that a page soon turns from a hanging node to its successor. A download has no limit,
-// and a change lasts while the other node answers pings.
+// withProxyDeadline limits a proxied request. A read gets a timeout, so that a page soon turns from a hanging node to
+// its successor. A download has no limit, and a change lasts while the other node answers pings.
 func withProxyDeadline(r *http.Request, to string) (*http.Request, context.CancelFunc) {
 	if r.Method != http.MethodGet {
 		ctx, done := whileReachable(r.Context(), func(ctx context.Context) error { return ping(ctx, to) })

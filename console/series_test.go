@@ -24,7 +24,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// sample makes every node take a sample. Samples are one interval apart on a clock of the test, whatever time passes between them.
+// sample makes every node take a sample. Samples are one interval apart on a clock of the test, whatever time passes
+// between them.
 func (c *testCluster) sample() {
 	if c.sampled.IsZero() {
 		c.sampled = time.Now()
@@ -55,7 +56,8 @@ func fetch[T any](c *testCluster, n *testNode, who identity, path string) (answe
 func (c *testCluster) commit(consumer, topic string, to int64) {
 	c.t.Helper()
 	header := &protocol.UpdateConsumerOffsetHeader{ConsumerGroup: consumer, Topic: topic, CommitOffset: to}
-	if _, err := c.wireClient("root", "committer").Invoke(c.t.Context(), c.leaderFirst("g")[0].client.Addr().String(), protocol.CodeUpdateConsumerOffset, header, nil); err != nil {
+	if _, err := c.wireClient("root", "committer").Invoke(c.t.Context(), c.leaderFirst("g")[0].client.Addr().String(),
+		protocol.CodeUpdateConsumerOffset, header, nil); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, n := range c.of("g") {
@@ -251,19 +253,23 @@ func TestOtherMembersKnowAClientsUserAndTransport(t *testing.T) {
 	c.addUser("g", "root")
 	c.requireLogin("g")
 	heartbeat := protocol.HeartbeatData{ClientID: "producer", ProducerDataSet: []protocol.ProducerData{{GroupName: "p"}}}
-	if _, err := c.wireClient("root", "producer").Invoke(t.Context(), c.nodes[0].client.Addr().String(), protocol.CodeHeartBeat, nil, heartbeat.Encode()); err != nil {
+	if _, err := c.wireClient("root", "producer").Invoke(t.Context(), c.nodes[0].client.Addr().String(), protocol.CodeHeartBeat,
+		nil, heartbeat.Encode()); err != nil {
 		t.Fatal(err)
 	}
 	c.eventually("the other member lists the client", func() bool {
-		return strings.Contains(c.must(c.nodes[1], asUser("root"), "GET", "/v1/groups/g/clients", ""), `"here":false,"producer_groups":["p"],"user":"root","tls":false`)
+		return strings.Contains(c.must(c.nodes[1], asUser("root"), "GET", "/v1/groups/g/clients", ""),
+			`"here":false,"producer_groups":["p"],"user":"root","tls":false`)
 	})
 }
 
 func TestMissingNodeIsExplained(t *testing.T) {
 	for lastContactMS, want := range map[int64]string{60_000: health.NodeDown.ID, -1: health.NodeDown.ID, 50: health.AdminUnreachable.ID} {
 		seen := &Nodes{
-			Members:  []NodeMember{{MemberView: MemberView{Group: "g", Node: "n0", ID: "n0@a", Role: "leader", Serving: true}}, {MemberView: MemberView{Group: "g", Node: "n1", ID: "n1@a", Serving: true}}},
-			Raft:     map[string]Raft{"g": {Members: []RaftPeer{{Node: "n0", ID: "n0@a", Voter: true}, {Node: "n1", ID: "n1@a", Voter: true}, {Node: "n2", Voter: true, Admin: "h:1", LastContactMS: lastContactMS}}}},
+			Members: []NodeMember{{MemberView: MemberView{Group: "g", Node: "n0", ID: "n0@a", Role: "leader", Serving: true}},
+				{MemberView: MemberView{Group: "g", Node: "n1", ID: "n1@a", Serving: true}}},
+			Raft: map[string]Raft{"g": {Members: []RaftPeer{{Node: "n0", ID: "n0@a", Voter: true},
+				{Node: "n1", ID: "n1@a", Voter: true}, {Node: "n2", Voter: true, Admin: "h:1", LastContactMS: lastContactMS}}}},
 			failures: map[string]error{"h:1": errors.New("dial tcp: connection refused")},
 		}
 		found := health.NewReport(seen.findings()).Findings
@@ -274,7 +280,8 @@ func TestMissingNodeIsExplained(t *testing.T) {
 }
 
 func TestBrokerGroupThatCannotBeCheckedIsNotHealthy(t *testing.T) {
-	for status, want := range map[int]string{http.StatusInternalServerError: health.AdminUnreachable.ID, http.StatusForbidden: health.AdminDenied.ID, http.StatusNotFound: health.OlderRelease.ID} {
+	for status, want := range map[int]string{http.StatusInternalServerError: health.AdminUnreachable.ID,
+		http.StatusForbidden: health.AdminDenied.ID, http.StatusNotFound: health.OlderRelease.ID} {
 		port := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/v1/cluster":
@@ -317,8 +324,9 @@ func TestLeaderWithoutAdminPortIsNoOutage(t *testing.T) {
 			return NodeMember{MemberView: MemberView{Group: "g", Node: node, ID: node + "@a", Leader: "n2", Serving: serving}}
 		}
 		seen := &Nodes{
-			Members:  []NodeMember{follower("n0"), follower("n1")},
-			Raft:     map[string]Raft{"g": {Members: []RaftPeer{{Node: "n0", ID: "n0@a", Voter: true}, {Node: "n1", ID: "n1@a", Voter: true}, {Node: "n2", Voter: true, Leader: true, Admin: "h:1"}}}},
+			Members: []NodeMember{follower("n0"), follower("n1")},
+			Raft: map[string]Raft{"g": {Members: []RaftPeer{{Node: "n0", ID: "n0@a", Voter: true},
+				{Node: "n1", ID: "n1@a", Voter: true}, {Node: "n2", Voter: true, Leader: true, Admin: "h:1"}}}},
 			failures: map[string]error{"h:1": errors.New("dial tcp: connection refused")},
 		}
 		if report := health.NewReport(seen.healthFindings()); report.Status != want {
@@ -337,7 +345,8 @@ func TestRestoredQueuesAreNotTraffic(t *testing.T) {
 		}
 	}
 	resize := func(queues int32) {
-		invoke(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: "orders", ReadQueueNums: queues, WriteQueueNums: queues, Perm: 6, TopicFilterType: "SINGLE_TAG"})
+		invoke(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: "orders", ReadQueueNums: queues,
+			WriteQueueNums: queues, Perm: 6, TopicFilterType: "SINGLE_TAG"})
 		c.sample()
 	}
 	resize(2)

@@ -11,15 +11,18 @@ import (
 	"time"
 )
 
-// A signature proves that the sender of a request knows a secret without disclosing the secret. Commands and nodes sign their requests, so that no password
-// leaves them and the token goes only to addresses that an operator has named. A signature covers one request, and is valid for signatureWindow.
+// A signature proves that the sender of a request knows a secret without disclosing the secret. Commands and nodes sign
+// their requests, so that no password leaves them and the token goes only to addresses that an operator has named. A
+// signature covers one request, and is valid for signatureWindow.
 const (
 	headerSignature = "X-Raftmq-Signature" // KIND=HEX, separated by commas
 	headerTime      = "X-Raftmq-Time"      // seconds since 1970
 	headerUser      = "X-Raftmq-User"      // query-escaped name of the user who signed
-	// headerFor has the host of the client on whose behalf a node sends a request. It is trusted only with the token or a signature by the Raft secret.
+	// headerFor has the host of the client on whose behalf a node sends a request. It is trusted only with the token or a
+	// signature by the Raft secret.
 	headerFor = "X-Raftmq-For"
-	// headerDelegated marks a request that a node sends on behalf of a client without the token. The node's own token then does not replace a login.
+	// headerDelegated marks a request that a node sends on behalf of a client without the token. The node's own token then
+	// does not replace a login.
 	headerDelegated = "X-Raftmq-Delegated"
 
 	// signatureWindow is how far the clocks of sender and receiver may differ.
@@ -36,7 +39,8 @@ const (
 // signedText is what the signatures of a request cover.
 func signedText(r *http.Request, body []byte) []byte {
 	h := r.Header
-	return fmt.Appendf(nil, "%s %q %q %q %q %q %x", r.Method, r.URL.RequestURI(), h.Get(headerTime), h.Get(headerUser), h.Get(headerFor), h.Get(headerDelegated), sha256.Sum256(body))
+	return fmt.Appendf(nil, "%s %q %q %q %q %q %x", r.Method, r.URL.RequestURI(), h.Get(headerTime), h.Get(headerUser),
+		h.Get(headerFor), h.Get(headerDelegated), sha256.Sum256(body))
 }
 
 // sign returns one element of headerSignature.

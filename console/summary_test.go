@@ -28,7 +28,8 @@ func TestSummaryCoversAllBrokerGroups(t *testing.T) {
 		var s summary
 		c.eventually("all broker groups answer", func() bool { s = fetch[summary](c, here, anonymous, path); return len(s.Missing) == 0 })
 		topic, consumer := s.BusiestTopics[0], s.LargestLag[0]
-		if got := fmt.Sprintf("%d topics, %s has %d; %d consumer groups, lag %d, %s has %d+%d", s.Topics, topic.Name, topic.Messages, s.Consumers, s.Lag, consumer.Name, consumer.Lag, consumer.Retries); got != want {
+		if got := fmt.Sprintf("%d topics, %s has %d; %d consumer groups, lag %d, %s has %d+%d",
+			s.Topics, topic.Name, topic.Messages, s.Consumers, s.Lag, consumer.Name, consumer.Lag, consumer.Retries); got != want {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}
 	}

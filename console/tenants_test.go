@@ -18,8 +18,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Tenant A is the user shop, with all rights on the topic orders and the consumer group billing. Tenant B has the topic payroll and the consumer group hr.
-// Both read the topic news.
+// Tenant A is the user shop, with all rights on the topic orders and the consumer group billing. Tenant B has the topic
+// payroll and the consumer group hr. Both read the topic news.
 const (
 	tenantA   = "shop"
 	tenantB   = "canary-user"
@@ -48,8 +48,8 @@ type messagesOfB struct {
 	news                                    string // a message that both tenants may read
 }
 
-// probes has at least one row for each route. A super user sends them in this order, so that each change finds what it needs. other is a member that is neither
-// the leader nor the node that is asked.
+// probes has at least one row for each route. A super user sends them in this order, so that each change finds what it
+// needs. other is a member that is neither the leader nor the node that is asked.
 func probes(m messagesOfB, other *testNode) []probe {
 	const denied, missing, filtered = http.StatusForbidden, http.StatusNotFound, http.StatusOK
 	group := func(route, path, body string, tenant int, shows string) probe {
@@ -185,8 +185,9 @@ func closedListener(t *testing.T) net.Listener {
 	return ln
 }
 
-// No route shows tenant A anything of tenant B or lets it change anything, and none answers a caller without valid credentials. The cluster has no token, so the
-// requests of the super user also prove that nodes can call each other without one.
+// No route shows tenant A anything of tenant B or lets it change anything, and none answers a caller without valid
+// credentials. The cluster has no token, so the requests of the super user also prove that nodes can call each other
+// without one.
 func TestTenantsAreIsolatedOnEveryRoute(t *testing.T) {
 	for at, role := range []string{"leader", "follower"} {
 		t.Run(role, func(t *testing.T) {
@@ -266,11 +267,13 @@ func (c *testCluster) checkNoLeak(p probe, answer string) {
 	}
 }
 
-// addTenants creates both tenants in the broker group g and turns authentication on. B has a message, a scheduled one, a dead letter and a connected client.
+// addTenants creates both tenants in the broker group g and turns authentication on. B has a message, a scheduled one,
+// a dead letter and a connected client.
 func (c *testCluster) addTenants() (m messagesOfB) {
 	t, ctx, leader := c.t, c.t.Context(), c.leaderFirst("g")[0]
 	c.addUser("g", "root")
-	c.addUser("g", tenantA, "All Topic:orders", "All Group:billing", "Sub Topic:news", "Sub Topic:%LMQ%news", "Sub Topic:%LMQ%payroll", "Sub Topic:"+message.ScheduleTopic)
+	c.addUser("g", tenantA, "All Topic:orders", "All Group:billing", "Sub Topic:news", "Sub Topic:%LMQ%news", "Sub Topic:%LMQ%payroll",
+		"Sub Topic:"+message.ScheduleTopic)
 	c.addUser("g", tenantB, "All Topic:payroll", "All Group:hr", "All Topic:news", "All Topic:%LMQ%*", "Sub "+ruleOfB)
 	for _, topic := range []string{"orders", "payroll", "news"} {
 		c.must(leader, asUser("root"), "PUT", "/v1/groups/g/topics/"+topic, `{"queues":1}`)
@@ -284,7 +287,8 @@ func (c *testCluster) addTenants() (m messagesOfB) {
 		}
 	}
 	consume := func(wire *client.Client, group string, topics ...string) {
-		consumer := protocol.ConsumerData{GroupName: group, ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING", ConsumeFromWhere: "CONSUME_FROM_FIRST_OFFSET"}
+		consumer := protocol.ConsumerData{GroupName: group, ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING",
+			ConsumeFromWhere: "CONSUME_FROM_FIRST_OFFSET"}
 		for _, topic := range topics {
 			consumer.SubscriptionDataSet = append(consumer.SubscriptionDataSet, protocol.SubscriptionData{Topic: topic, SubString: "*"})
 		}

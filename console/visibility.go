@@ -74,7 +74,8 @@ func (c *caller) visibleTopic(t *broker.Topic) *broker.Topic {
 	return t
 }
 
-// hideOtherGroups removes the producer groups and the foreign consumer groups to which the clients of a consumer group also belong.
+// hideOtherGroups removes the producer groups and the foreign consumer groups to which the clients of a consumer group
+// also belong.
 func (c *caller) hideOtherGroups(g *broker.Consumer) {
 	if c.seesCluster() {
 		return
@@ -85,8 +86,8 @@ func (c *caller) hideOtherGroups(g *broker.Consumer) {
 	}
 }
 
-// hideForeignGroups removes foreign consumer groups from a message's delivery status. Producers choose ids, so the released message with the same id may be
-// in a foreign topic.
+// hideForeignGroups removes foreign consumer groups from a message's delivery status. Producers choose ids, so the
+// released message with the same id may be in a foreign topic.
 func (c *caller) hideForeignGroups(s *Story) {
 	s.Groups = slices.DeleteFunc(s.Groups, func(f broker.Fate) bool { return !c.knowsGroup(f.Group) })
 	if s.Ended != nil && s.Ended.Topic != "" && !c.readsTopic(s.Ended.Topic) {

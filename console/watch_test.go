@@ -24,7 +24,8 @@ func (s *stream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// A node that hangs lets /v1/nodes wait for it: the rest of the page comes meanwhile, and what is seen of the nodes stays fresh.
+// A node that hangs lets /v1/nodes wait for it: the rest of the page comes meanwhile, and what is seen of the nodes
+// stays fresh.
 func TestAHangingNodeHoldsUpNoPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{})
@@ -145,7 +146,8 @@ func (s *switched) Drain()         { s.drained.Store(true) }
 func (s *switched) Undrain()       { s.drained.Store(false) }
 func (s *switched) Drained() Drain { return Drain{Safe: s.drained.Load()} }
 
-// A page that asks again after a change is shown what it has changed, although other pages show the same. Those follow at their pace.
+// A page that asks again after a change is shown what it has changed, although other pages show the same. Those follow
+// at their pace.
 func TestAPageSeesItsChangeAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Drainer: &switched{}})
@@ -181,7 +183,8 @@ func TestAPageSeesItsChangeAtOnce(t *testing.T) {
 	})
 }
 
-// A token opens more at other nodes than being on this machine does, so that who has it shares no answer with who has none.
+// A token opens more at other nodes than being on this machine does, so that who has it shares no answer with who has
+// none.
 func TestATokenIsNotLentToOtherPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Token: "secret"})
@@ -208,7 +211,8 @@ func TestATokenIsNotLentToOtherPages(t *testing.T) {
 	})
 }
 
-// The overview of a user who may not see the cluster asks for four things of each of 16 broker groups, and for three of the cluster.
+// The overview of a user who may not see the cluster asks for four things of each of 16 broker groups, and for three of
+// the cluster.
 func TestStreamHasRoomForTheLargestPage(t *testing.T) {
 	c := startCluster(t, "", "g")
 	resp := c.open(c.nodes[0], anonymous, "GET", "/v1/watch?"+strings.Repeat("&path=/v1/session", 4*16+3)[1:], "")

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// fileWriter changes the queue files of an open store: it writes blocks, syncs them for a checkpoint (checkpoint.go) and removes files.
-// The flusher decides when blocks are written between checkpoints.
+// fileWriter changes the queue files of an open store: it writes blocks, syncs them for a checkpoint (checkpoint.go)
+// and removes files. The flusher decides when blocks are written between checkpoints.
 type fileWriter struct {
 	store *Store
 
@@ -24,8 +24,8 @@ func (w *fileWriter) init(s *Store) {
 	w.dirs = map[string]struct{}{}
 }
 
-// writeBlocks appends the whole blocks in q's tail to its files and removes them from the tail. If the disk is full (vfs.IsFull), the remaining blocks stay
-// in the tail for a retry. Any other error is latched (invariant 5).
+// writeBlocks appends the whole blocks in q's tail to its files and removes them from the tail. If the disk is full
+// (vfs.IsFull), the remaining blocks stay in the tail for a retry. Any other error is latched (invariant 5).
 func (w *fileWriter) writeBlocks(q *queue) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -46,8 +46,8 @@ func (w *fileWriter) writeBlocks(q *queue) error {
 	return nil
 }
 
-// writeFileLocked writes as many of q's whole blocks as fit into one file, at most max bytes, and returns the number of bytes. It needs w.mu, which also
-// keeps Committed and Reset from removing the file meanwhile.
+// writeFileLocked writes as many of q's whole blocks as fit into one file, at most max bytes, and returns the number of
+// bytes. It needs w.mu, which also keeps Committed and Reset from removing the file meanwhile.
 func (w *fileWriter) writeFileLocked(q *queue, max int) (int, error) {
 	at, units := q.wholeBlocks()
 	file, n, created := w.roomInFile(q, at, min(max, len(units))/UnitSize)
@@ -70,7 +70,8 @@ func (w *fileWriter) writeFileLocked(q *queue, max int) (int, error) {
 	return n * UnitSize, nil
 }
 
-// roomInFile returns the file for the block at queue offset at, how many of n units fit into it, and whether it has to be created.
+// roomInFile returns the file for the block at queue offset at, how many of n units fit into it, and whether it has to
+// be created.
 func (w *fileWriter) roomInFile(q *queue, at offset.Queue, n int) (file offset.Queue, fit int, created bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

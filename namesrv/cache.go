@@ -13,8 +13,9 @@ const (
 	cacheEntryBytes = 256
 )
 
-// responseCache keeps the encoded bodies of routes and of the cluster list. Nothing ever has to remove an outdated body: a lookup brings the current version
-// of the inputs, and an entry with another version is a miss. A full cache evicts random entries, so that a hit writes nothing.
+// responseCache keeps the encoded bodies of routes and of the cluster list. Nothing ever has to remove an outdated
+// body: a lookup brings the current version of the inputs, and an entry with another version is a miss. A full cache
+// evicts random entries, so that a hit writes nothing.
 //
 // It is safe for concurrent use, and its lock is a leaf. Bodies are shared between responses and must not be changed.
 type responseCache struct {

@@ -78,8 +78,8 @@ func (q query) scan(s *Server) []byte {
 	return data.Encode()
 }
 
-// history makes random changes to a Server. A registration repeats the member's previous one with at most one difference, so that one missing invalidation
-// is not hidden by another change.
+// history makes random changes to a Server. A registration repeats the member's previous one with at most one
+// difference, so that one missing invalidation is not hidden by another change.
 type history struct {
 	*rand.Rand
 	t          *testing.T

@@ -9,7 +9,8 @@ import (
 )
 
 func TestARefusalNamesItsConfigurationKey(t *testing.T) {
-	bubble(t, Options{ReadyAfter: -1, AdminAllow: []string{"0.0.0.0/0"}, Caps: Caps{Groups: 2, Members: 1, TopicsPerGroup: 2, Topics: 3, KVEntries: 1, KVBytes: 10}}, func(b *bench) {
+	bubble(t, Options{ReadyAfter: -1, AdminAllow: []string{"0.0.0.0/0"},
+		Caps: Caps{Groups: 2, Members: 1, TopicsPerGroup: 2, Topics: 3, KVEntries: 1, KVBytes: 10}}, func(b *bench) {
 		c := b.client("c")
 		defer c.Close()
 		register := func(broker, id string, topics ...string) *remoting.Command {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-// What a client is told depends on where it asks from: a broker may have other addresses for the clients of some networks, and all members of a group may
-// have the same one, of a balancer.
+// What a client is told depends on where it asks from: a broker may have other addresses for the clients of some
+// networks, and all members of a group may have the same one, of a balancer.
 
 // viewsMax bounds the networks of one member.
 const viewsMax = 256

@@ -39,7 +39,8 @@ func TestEveryPlaceTellsTheAddressOfTheNetwork(t *testing.T) {
 			want(t, host+" asks for system topics", b.ask(c, protocol.CodeGetSystemTopicListFromNS, nil), 0, `"brokerAddr":"`+addrs[0]+`"`)
 			c.Close()
 		}
-		for _, bad := range []string{"x", "192.168.0.0/16", "192.168.0.0/16=", "192.168.0.0/16=a", "192.168.0.0/16=a:1,b:1", "192.168.0.0/16=a:1;", strings.Repeat("10.0.0.0/8=a:1;", 300)} {
+		for _, bad := range []string{"x", "192.168.0.0/16", "192.168.0.0/16=", "192.168.0.0/16=a", "192.168.0.0/16=a:1,b:1",
+			"192.168.0.0/16=a:1;", strings.Repeat("10.0.0.0/8=a:1;", 300)} {
 			want(t, bad, b.registerAs(f, "10.0.0.2:10911", 1, 5, registerBody(5), "raftmqTopics", "full", "raftmqViews", bad), 1, "view")
 		}
 	})
@@ -54,7 +55,8 @@ func TestMembersWithOneAddress(t *testing.T) {
 			if members[node] == nil {
 				members[node] = b.client(node)
 			}
-			want(t, fmt.Sprint(node, " as ", id), b.registerAs(members[node], "lb:1", id, term, registerBody(term, "T"), "raftmqTopics", "full", "raftmqNode", node), 0, "")
+			want(t, fmt.Sprint(node, " as ", id), b.registerAs(members[node], "lb:1", id, term, registerBody(term, "T"),
+				"raftmqTopics", "full", "raftmqNode", node), 0, "")
 		}
 		client := b.client("c")
 		defer client.Close()
@@ -71,7 +73,8 @@ func TestMembersWithOneAddress(t *testing.T) {
 			beat := b.ask(members[node], 904, nil, "brokerName", "g", "brokerAddr", "lb:1", "clusterName", "C", "brokerId", fmt.Sprint(i), "raftmqNode", node)
 			want(t, "heartbeat of "+node, beat, 0, "")
 		}
-		asked := b.ask(members["n2"], 322, []byte(`{"counter":7,"stateVersion":5,"timestamp":1700000000000}`), "brokerName", "g", "brokerAddr", "lb:1", "clusterName", "C", "brokerId", "1", "raftmqNode", "n2")
+		asked := b.ask(members["n2"], 322, []byte(`{"counter":7,"stateVersion":5,"timestamp":1700000000000}`), "brokerName",
+			"g", "brokerAddr", "lb:1", "clusterName", "C", "brokerId", "1", "raftmqNode", "n2")
 		if node, _ := asked.Ext.Get("raftmqNode"); node != "n2" {
 			t.Errorf("322 answers node %q", node)
 		}

@@ -10,17 +10,21 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Doors: a route names some followers of a group beside the group, as brokers that take sends only (protocol.DoorName). A stock producer keeps the address of a
-// dead leader for up to 30 s, but it sends again under another broker name, and any member hands a send to the leader.
+// Doors: a route names some followers of a group beside the group, as brokers that take sends only (protocol.DoorName).
+// A stock producer keeps the address of a dead leader for up to 30 s, but it sends again under another broker name, and
+// any member hands a send to the leader.
 //
-// The names follow from the group's name and size alone, so that every NameServer shows the same ones at any time, whoever leads, is dead or has not come
-// yet: a selector by key keeps its queue. Two doors are enough for the three attempts that clients make by default, however many members there are.
+// The names follow from the group's name and size alone, so that every NameServer shows the same ones at any time,
+// whoever leads, is dead or has not come yet: a selector by key keeps its queue. Two doors are enough for the three
+// attempts that clients make by default, however many members there are.
 
-// aTool marks a connection that has asked for all brokers or all topics, as producers never do. RocketMQ's dashboard looks each broker name of a route up among the
-// brokers, where no doors are, and shows neither the settings of a topic nor sends to it if one is missing.
+// aTool marks a connection that has asked for all brokers or all topics, as producers never do. RocketMQ's dashboard
+// looks each broker name of a route up among the brokers, where no doors are, and shows neither the settings of a topic
+// nor sends to it if one is missing.
 type aTool struct{}
 
-// doorsFor is how many doors of each group the asker is shown in the route of the topic: none if it is a tool, unless it asks for a door itself.
+// doorsFor is how many doors of each group the asker is shown in the route of the topic: none if it is a tool, unless
+// it asks for a door itself.
 func (o *Options) doorsFor(r *remoting.Request, topic string) int {
 	if _, _, named := protocol.ParseDoor(topic); !named && r.Conn.Value() == (aTool{}) {
 		return 0
@@ -28,7 +32,8 @@ func (o *Options) doorsFor(r *remoting.Request, topic string) int {
 	return o.Doors
 }
 
-// doors is how many doors a group has: never more than followers. A group that does not tell its size, or is not replicated by Raft, has none.
+// doors is how many doors a group has: never more than followers. A group that does not tell its size, or is not
+// replicated by Raft, has none.
 func (g *group) doors(most int) int { return max(0, min(most, g.size-1)) }
 
 // addDoors appends the doors of the groups to a route of the topic that has the groups already.
@@ -53,13 +58,15 @@ func addDoors(data *protocol.TopicRouteData, topic string, groups []routed, most
 	}
 }
 
-// keepDoor leaves one door in a route. RocketMQ's proxy asks for the topic with a broker's name when it needs the address of that broker, as each has such a topic.
+// keepDoor leaves one door in a route. RocketMQ's proxy asks for the topic with a broker's name when it needs the
+// address of that broker, as each has such a topic.
 func keepDoor(data *protocol.TopicRouteData, door string) {
 	data.BrokerDatas = slices.DeleteFunc(data.BrokerDatas, func(b protocol.BrokerData) bool { return b.BrokerName != door })
 	data.QueueDatas = slices.DeleteFunc(data.QueueDatas, func(q protocol.QueueData) bool { return q.BrokerName != door })
 }
 
-// sentTo reports whether producers send to the topic. The others are there for tools, which ask each broker name of their routes in turn.
+// sentTo reports whether producers send to the topic. The others are there for tools, which ask each broker name of
+// their routes in turn.
 func sentTo(topic string, groups []routed) bool {
 	if message.IsRetryTopic(topic) || message.IsDLQTopic(topic) {
 		return false
@@ -67,7 +74,8 @@ func sentTo(topic string, groups []routed) bool {
 	return !slices.ContainsFunc(groups, func(r routed) bool { return topic == r.group.name || topic == r.group.cluster })
 }
 
-// behindDoor is the address of the member with the id. While that is away it is the lowest follower's, so that of all names of a group only its own leads to the leader.
+// behindDoor is the address of the member with the id. While that is away it is the lowest follower's, so that of all
+// names of a group only its own leads to the leader.
 func behindDoor(addrs map[int64]string, id int64) string {
 	if addr, ok := addrs[id]; ok {
 		return addr
@@ -76,7 +84,8 @@ func behindDoor(addrs map[int64]string, id int64) string {
 	return addrs[ids[min(1, len(ids)-1)]]
 }
 
-// doorQueues are the group's queues, to be written only. A template keeps its number of read queues, which nobody reads: a producer of a new topic takes the smaller of both.
+// doorQueues are the group's queues, to be written only. A template keeps its number of read queues, which nobody
+// reads: a producer of a new topic takes the smaller of both.
 func doorQueues(q queues) queues {
 	if q.perm&protocol.PermInherit == 0 {
 		q.read = 0

@@ -61,7 +61,8 @@ func TestDoorsOfARoute(t *testing.T) {
 		"two members":          {[]*registration{reg("l:1", 0, 5, "T").with(ofSize(2)), reg("f:1", 1, 5)}, "T", 2, "g=l:1 w4 r4 p6; ~g~1=f:1 w4 r0 p2"},
 		"one member":           {[]*registration{reg("l:1", 0, 5, "T").with(ofSize(1))}, "T", 2, "g=l:1 w4 r4 p6"},
 		"members of dbf6e5a":   {[]*registration{reg("l:1", 0, 5, "T"), reg("f:1", 1, 5)}, "T", 2, "g=l:1 w4 r4 p6"},
-		"an upgraded follower": {[]*registration{reg("l:1", 0, 5, "T"), reg("f:1", 1, 5).with(ofSize(3)), reg("l:1", 0, 5, "T")}, "T", 2, "g=l:1 w4 r4 p6; ~g~1=f:1 w4 r0 p2; ~g~2=f:1 w4 r0 p2"},
+		"an upgraded follower": {[]*registration{reg("l:1", 0, 5, "T"), reg("f:1", 1, 5).with(ofSize(3)), reg("l:1", 0, 5, "T")},
+			"T", 2, "g=l:1 w4 r4 p6; ~g~1=f:1 w4 r0 p2; ~g~2=f:1 w4 r0 p2"},
 	} {
 		table := newTable(testCaps())
 		for _, r := range c.from {
@@ -132,8 +133,9 @@ func (g *raftGroup) register(t *rapid.T, table *table, now time.Time) {
 	}
 }
 
-// TestDoorsKeepTheirNames: whatever happens to the members and to the NameServer, producers see the same names with the same queues in the same order, each of
-// them leads to a member that lives, and once all have registered a door leads to the leader only if nobody else lives.
+// TestDoorsKeepTheirNames: whatever happens to the members and to the NameServer, producers see the same names with the
+// same queues in the same order, each of them leads to a member that lives, and once all have registered a door leads
+// to the leader only if nobody else lives.
 func TestDoorsKeepTheirNames(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &raftGroup{live: make([]bool, rapid.SampledFrom([]int{3, 5}).Draw(t, "members")), leader: 0, term: 1}

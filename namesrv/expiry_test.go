@@ -54,7 +54,8 @@ func TestARouteIsToldWhole(t *testing.T) {
 		}
 	}
 	other := func(b *bench, c *remoting.Client) {
-		b.ask(c, 103, registerBody(5, "T"), "brokerName", "h", "brokerAddr", "h:10911", "clusterName", "C", "haServerAddr", "h:1", "brokerId", "0", "raftmqTopics", "full")
+		b.ask(c, 103, registerBody(5, "T"), "brokerName", "h", "brokerAddr", "h:10911", "clusterName", "C", "haServerAddr",
+			"h:1", "brokerId", "0", "raftmqTopics", "full")
 	}
 	bubble(t, Options{Groups: []string{"g", "h"}}, func(b *bench) {
 		c := b.client("c")

@@ -44,8 +44,9 @@ type brokersDue struct {
 	soon bool // it has started so recently that living brokers may not have noticed
 }
 
-// run makes the clients' changes one at a time, and in between hands unstored changes over to the brokers. It returns when ctx ends. Only this goroutine
-// changes unstoredPuts and unstoredDeletes, so a hand-over never overwrites a later change that came through this NameServer.
+// run makes the clients' changes one at a time, and in between hands unstored changes over to the brokers. It returns
+// when ctx ends. Only this goroutine changes unstoredPuts and unstoredDeletes, so a hand-over never overwrites a later
+// change that came through this NameServer.
 func (k *kvService) run(ctx context.Context, due func() brokersDue) {
 	var pending []kvChange
 	var paused <-chan time.Time
@@ -113,7 +114,8 @@ func (k *kvService) serve(ctx context.Context, w kvWrite, due func() brokersDue)
 	w.request.Reply(&remoting.Command{})
 }
 
-// write has the brokers store a change, and retries until its deadline. It keeps the change in memory if no registration names a broker group for that.
+// write has the brokers store a change, and retries until its deadline. It keeps the change in memory if no
+// registration names a broker group for that.
 func (k *kvService) write(ctx context.Context, w kvWrite, due func() brokersDue) (replicated bool, err error) {
 	for ; ; wait.Sleep(ctx, kvRetryPause) {
 		if err := k.checkCaps(w.kvChange); err != nil {

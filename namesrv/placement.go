@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Every broker group of a placed topic registers its whole layout, so a NameServer knows the queues of those that are down, also after a restart. Likewise
-// every leader registers the names of the retired broker groups.
+// Every broker group of a placed topic registers its whole layout, so a NameServer knows the queues of those that are
+// down, also after a restart. Likewise every leader registers the names of the retired broker groups.
 
 // topicPlacement is a topic's topicattr.AttributeLayout or topicattr.AttributeStatic.
 type topicPlacement struct {
@@ -33,7 +33,8 @@ func parsePlacement(attributes map[string]string) (h unique.Handle[topicPlacemen
 	return unique.Make(topicPlacement{version, text, static, attributes[topicattr.AttributeSelector]}), err
 }
 
-// orderConf returns the orderTopicConf of a route. entered is the topic's key-value entry, which no resize updates, so a fixed layout overrides it.
+// orderConf returns the orderTopicConf of a route. entered is the topic's key-value entry, which no resize updates, so
+// a fixed layout overrides it.
 func orderConf(groups []routed, entered string) string {
 	placed, _ := newestPlacement(groups)
 	if placed.fixed == "" {
@@ -42,7 +43,8 @@ func orderConf(groups []routed, entered string) string {
 	if strings.Contains(placed.fixed, ";") {
 		return placed.fixed
 	}
-	// The producers of one broker group need its follower aliases to retry, so they get the layout only if another one has created the topic on first use.
+	// The producers of one broker group need its follower aliases to retry, so they get the layout only if another one has
+	// created the topic on first use.
 	name, _, _ := strings.Cut(placed.fixed, ":")
 	if slices.ContainsFunc(groups, func(g routed) bool { return g.group.name != name && g.queues.write > 0 }) {
 		return placed.fixed
@@ -50,7 +52,8 @@ func orderConf(groups []routed, entered string) string {
 	return ""
 }
 
-// newestPlacement returns the placement with the highest version among groups, and the lowest version. A broker group that has just returned may have an old one.
+// newestPlacement returns the placement with the highest version among groups, and the lowest version. A broker group
+// that has just returned may have an old one.
 func newestPlacement(groups []routed) (newest topicPlacement, lowest int64) {
 	for _, g := range groups {
 		if g.queues.placement == (unique.Handle[topicPlacement]{}) {
@@ -67,7 +70,8 @@ func newestPlacement(groups []routed) (newest topicPlacement, lowest int64) {
 	return newest, lowest
 }
 
-// placementFields returns those of topicattr.LayoutVersionField and topicattr.LayoutField that a route request asks for. The latter also asks for topicattr.StaticField.
+// placementFields returns those of topicattr.LayoutVersionField and topicattr.LayoutField that a route request asks
+// for. The latter also asks for topicattr.StaticField.
 func placementFields(s *Server, topic string, asked protocol.Fields) (ext protocol.Fields) {
 	_, wantsVersion := asked.Get(topicattr.LayoutVersionField)
 	_, wantsFixed := asked.Get(topicattr.LayoutField)

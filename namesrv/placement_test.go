@@ -36,7 +36,8 @@ func TestOneGroupBringsTheLayoutAndTheRetiredGroups(t *testing.T) {
 	})
 }
 
-// The route of a fixed layout with one broker group has no orderTopicConf, unless producers would find other queues without it.
+// The route of a fixed layout with one broker group has no orderTopicConf, unless producers would find other queues
+// without it.
 func TestNothingOverridesAFixedLayoutOfOneGroup(t *testing.T) {
 	bubble(t, Options{ReadyAfter: -1, OrderTopicConf: true}, func(b *bench) {
 		g, h := b.client("g"), b.client("h")

@@ -8,8 +8,9 @@ import (
 
 // routeIndex finds the broker groups of a topic, and tells whether a route has changed.
 //
-// Every change that clients can see takes the next revision, and records it in the one topic or broker group that changed. A route's revision is the highest
-// among its topic and that topic's broker groups. So a change of leader costs the same for any number of topics, and leaves all other routes cached.
+// Every change that clients can see takes the next revision, and records it in the one topic or broker group that
+// changed. A route's revision is the highest among its topic and that topic's broker groups. So a change of leader
+// costs the same for any number of topics, and leaves all other routes cached.
 type routeIndex struct {
 	topics         map[string]*indexedTopic
 	revision       uint64 // of the latest change
@@ -62,7 +63,8 @@ func (t *indexedTopic) position(g *group) int {
 	return at
 }
 
-// groupChanged must be called after a change of what routes show of g: its cluster, size or write permission, or its members' ids, addresses or views.
+// groupChanged must be called after a change of what routes show of g: its cluster, size or write permission, or its
+// members' ids, addresses or views.
 func (x *routeIndex) groupChanged(g *group) {
 	g.revision = x.nextRevision()
 	x.groupsRevision = g.revision
@@ -76,7 +78,8 @@ func (x *routeIndex) groupChanged(g *group) {
 	g.networks = slices.Compact(g.networks)
 }
 
-// groupsOf returns the broker groups that have a topic, including those without members, sorted by name. The slice is valid until the next change.
+// groupsOf returns the broker groups that have a topic, including those without members, sorted by name. The slice is
+// valid until the next change.
 func (x *routeIndex) groupsOf(name string) []*group {
 	if topic := x.topics[name]; topic != nil {
 		return topic.groups
@@ -97,8 +100,9 @@ func (x *routeIndex) revisionOf(name string) uint64 {
 	return revision
 }
 
-// clientNetwork returns the smallest network in the views of groups that contains client, or the zero Prefix. Two networks are either disjoint or nested, so
-// clients with the same result match the same views, and get the same addresses.
+// clientNetwork returns the smallest network in the views of groups that contains client, or the zero Prefix. Two
+// networks are either disjoint or nested, so clients with the same result match the same views, and get the same
+// addresses.
 func clientNetwork(groups []*group, client netip.Addr) netip.Prefix {
 	var smallest netip.Prefix
 	for _, g := range groups {

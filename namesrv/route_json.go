@@ -8,8 +8,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// routeJSON is a route from routeData. It encodes to the same bytes as protocol.TopicRouteData, but without reflection, which would be most of the cost
-// of a cache miss. Names and addresses need no escaping, because they have passed validName.
+// routeJSON is a route from routeData. It encodes to the same bytes as protocol.TopicRouteData, but without reflection,
+// which would be most of the cost of a cache miss. Names and addresses need no escaping, because they have passed
+// validName.
 type routeJSON protocol.TopicRouteData
 
 func (r routeJSON) Encode() []byte {

@@ -24,8 +24,9 @@ const (
 	narrowTopics = 330 // start at each broker group, and are also on the next two
 )
 
-// BenchmarkThousandGroups measures a NameServer with 1,000 broker groups, from the decoded frame to the response. The cases named "tcp" add a loopback
-// connection and its client. cpu-ns/op is the CPU time of the process, garbage collection included, which depends less on other load than ns/op.
+// BenchmarkThousandGroups measures a NameServer with 1,000 broker groups, from the decoded frame to the response. The
+// cases named "tcp" add a loopback connection and its client. cpu-ns/op is the CPU time of the process, garbage
+// collection included, which depends less on other load than ns/op.
 //
 // The file also compiles in release 0.4, for comparison.
 func BenchmarkThousandGroups(b *testing.B) {
@@ -156,7 +157,8 @@ func largeTopics(g int) []protocol.TopicConfig {
 	return topics
 }
 
-// largeRegistration returns the request that a member sends. A leader that sends no topics reports that none has changed.
+// largeRegistration returns the request that a member sends. A leader that sends no topics reports that none has
+// changed.
 func largeRegistration(g, id int, topics []protocol.TopicConfig) remoting.Command {
 	table := protocol.RegisterBrokerBody{DataVersion: protocol.DataVersion{StateVersion: 1}, Topics: topics}
 	h := protocol.RegisterBrokerHeader{

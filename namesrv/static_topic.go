@@ -17,8 +17,8 @@ func (r staticRoute) Encode() []byte {
 	return topicattr.AddMappingsToRoute(r.routeJSON.Encode(), r.topic, r.mappings)
 }
 
-// staticMappings returns the mappings of a static topic by broker group, or nil for another topic. Each has the number of all logical queues, so clients keep
-// those of a broker group that is down in their lists.
+// staticMappings returns the mappings of a static topic by broker group, or nil for another topic. Each has the number
+// of all logical queues, so clients keep those of a broker group that is down in their lists.
 func staticMappings(groups []routed) (mappings map[string]topicattr.Mapping) {
 	for _, g := range groups {
 		if p := g.queues.placement; p != (unique.Handle[topicPlacement]{}) && p.Value().static.IsStatic() {

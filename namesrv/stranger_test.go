@@ -30,14 +30,15 @@ func pairs(texts ...string) (fields protocol.Fields) {
 
 // attempts needs a row for every request that the NameServer serves.
 var attempts = map[int32]attempt{
-	protocol.CodeRegisterBroker:                {memberFields("other:1", "0"), registerBody(99, "T"), true},
-	protocol.CodeUnregisterBroker:              {memberFields("h:1", "0"), nil, true},
-	protocol.CodeBrokerHeartbeat:               {fields: memberFields("h:1", "0")},
-	protocol.CodeQueryDataVersion:              {fields: memberFields("h:1", "0"), body: []byte(`{"counter":7,"stateVersion":5,"timestamp":1700000000000}`)},
-	protocol.CodePutKVConfig:                   {pairs("namespace", "N", "key", "k", "value", "other"), nil, true},
-	protocol.CodeDeleteKVConfig:                {pairs("namespace", "N", "key", "k"), nil, true},
-	protocol.CodeDeleteTopicInNamesrv:          {pairs("topic", "T"), nil, true},
-	protocol.CodeRegisterTopicInNamesrv:        {pairs("topic", "U"), []byte(`{"queueDatas":[{"brokerName":"g","perm":6,"readQueueNums":1,"writeQueueNums":1}]}`), true},
+	protocol.CodeRegisterBroker:       {memberFields("other:1", "0"), registerBody(99, "T"), true},
+	protocol.CodeUnregisterBroker:     {memberFields("h:1", "0"), nil, true},
+	protocol.CodeBrokerHeartbeat:      {fields: memberFields("h:1", "0")},
+	protocol.CodeQueryDataVersion:     {fields: memberFields("h:1", "0"), body: []byte(`{"counter":7,"stateVersion":5,"timestamp":1700000000000}`)},
+	protocol.CodePutKVConfig:          {pairs("namespace", "N", "key", "k", "value", "other"), nil, true},
+	protocol.CodeDeleteKVConfig:       {pairs("namespace", "N", "key", "k"), nil, true},
+	protocol.CodeDeleteTopicInNamesrv: {pairs("topic", "T"), nil, true},
+	protocol.CodeRegisterTopicInNamesrv: {pairs("topic", "U"),
+		[]byte(`{"queueDatas":[{"brokerName":"g","perm":6,"readQueueNums":1,"writeQueueNums":1}]}`), true},
 	protocol.CodeWipeWritePermOfBroker:         {pairs("brokerName", "g"), nil, true},
 	protocol.CodeAddWritePermOfBroker:          {pairs("brokerName", "g"), nil, true},
 	protocol.CodeUpdateNamesrvConfig:           {body: []byte("orderMessageEnable=true")},
@@ -55,7 +56,8 @@ var attempts = map[int32]attempt{
 	protocol.CodeGetHasUnitSubUnUnitTopicList:  {},
 }
 
-// guarded is a NameServer with a secret on a simulated network whose hosts have IP addresses, so that it can tell them apart.
+// guarded is a NameServer with a secret on a simulated network whose hosts have IP addresses, so that it can tell them
+// apart.
 type guarded struct {
 	t                       *testing.T
 	broker, admin, stranger *remoting.Client
@@ -109,14 +111,15 @@ func (g *guarded) send(c *remoting.Client, secret string, code int32, a attempt)
 
 // visible is what clients are told about routes and KV entries.
 func (g *guarded) visible() (all string) {
-	for _, code := range []int32{protocol.CodeGetRouteInfoByTopic, protocol.CodeGetBrokerClusterInfo, protocol.CodeGetAllTopicListFromNameServer, protocol.CodeGetKVListByNamespace} {
+	for _, code := range []int32{protocol.CodeGetRouteInfoByTopic, protocol.CodeGetBrokerClusterInfo,
+		protocol.CodeGetAllTopicListFromNameServer, protocol.CodeGetKVListByNamespace} {
 		all += fmt.Sprintf("%s\n", g.send(g.admin, "", code, attempts[code]).Body)
 	}
 	return all
 }
 
-// TestStrangerChangesNothing sends every request of the table from another machine, unsigned and with a wrong secret (invariant 7). The same request from
-// an allowed sender then shows that it would have had an effect.
+// TestStrangerChangesNothing sends every request of the table from another machine, unsigned and with a wrong secret
+// (invariant 7). The same request from an allowed sender then shows that it would have had an effect.
 func TestStrangerChangesNothing(t *testing.T) {
 	for _, info := range Requests() {
 		t.Run(info.Name, func(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// AckMessage notes that messages are done. One that was acknowledged before is a success; for one that somebody else has taken since, the handle is invalid.
+// AckMessage notes that messages are done. One that was acknowledged before is a success; for one that somebody else
+// has taken since, the handle is invalid.
 func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.AckMessageResponse, error) {
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return nil, err

@@ -45,7 +45,8 @@ func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held ack
 	}
 }
 
-// acknowledgeBatch is one request for all. It reports false if the broker refuses it, which it does for a single wrong entry.
+// acknowledgeBatch is one request for all. It reports false if the broker refuses it, which it does for a single wrong
+// entry.
 func (k *leaseKeeper) acknowledgeBatch(ctx context.Context, broker string, held acks) bool {
 	body := protocol.BatchAckRequest{BrokerName: broker}
 	for _, a := range held {

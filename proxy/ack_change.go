@@ -10,8 +10,9 @@ import (
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
-// ChangeInvisibleDuration changes how long a message is its client's: that is how push consumers say that they failed, and when they want it again.
-// An answer always has a receipt: Go's simple consumer keeps what it finds there, also after a failure.
+// ChangeInvisibleDuration changes how long a message is its client's: that is how push consumers say that they failed,
+// and when they want it again. An answer always has a receipt: Go's simple consumer keeps what it finds there, also
+// after a failure.
 func (p *Proxy) ChangeInvisibleDuration(ctx context.Context, req *pb.ChangeInvisibleDurationRequest) (*pb.ChangeInvisibleDurationResponse, error) {
 	handle, err := p.changeInvisible(ctx, req)
 	return &pb.ChangeInvisibleDurationResponse{Status: convert.StatusOf(err), ReceiptHandle: handle}, nil
@@ -43,9 +44,10 @@ func (p *Proxy) changeInvisible(ctx context.Context, req *pb.ChangeInvisibleDura
 	return l.handle(), nil
 }
 
-// retryDelay is how long a message has to stay away from a push consumer for Node that could not consume it, and 0 for others: they ask for the time themselves.
-// That client takes the seconds of the group's policy for milliseconds (v1.0.8, ExponentialBackoffRetryPolicy.ts, getNextAttemptDelay), and a message would be a
-// dead letter within a second.
+// retryDelay is how long a message has to stay away from a push consumer for Node that could not consume it, and 0 for
+// others: they ask for the time themselves. That client takes the seconds of the group's policy for milliseconds
+// (v1.0.8, ExponentialBackoffRetryPolicy.ts, getNextAttemptDelay), and a message would be a dead letter within a
+// second.
 func (k *leaseKeeper) retryDelay(ctx context.Context, l lease) time.Duration {
 	delivery := k.renewals.deliveryOf(l)
 	if delivery == 0 || !k.session.isNode(nil) {

@@ -9,8 +9,9 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// TestALeaseThatChangesWhileTheLeaderDies: a simple consumer asks for more time through a follower. The leader grants it, and dies before its answer
-// has arrived. The proxy asks the next one. The consumer must still be able to acknowledge the message: nobody else has had it.
+// TestALeaseThatChangesWhileTheLeaderDies: a simple consumer asks for more time through a follower. The leader grants
+// it, and dies before its answer has arrived. The proxy asks the next one. The consumer must still be able to
+// acknowledge the message: nobody else has had it.
 func TestALeaseThatChangesWhileTheLeaderDies(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		leader := c.leader()
@@ -44,7 +45,8 @@ func TestALeaseThatChangesWhileTheLeaderDies(t *testing.T) {
 	})
 }
 
-// A client that got no answer repeats the change with its old handle, perhaps through another member. That stops working when another consumer has the message.
+// A client that got no answer repeats the change with its old handle, perhaps through another member. That stops
+// working when another consumer has the message.
 func TestAChangeCanBeRepeated(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		app := c.dial(0)

@@ -6,8 +6,10 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 )
 
-// ForwardMessageToDeadLetterQueue is how push consumers of ordered groups give a message up. The message is there once, however often they ask.
-func (p *Proxy) ForwardMessageToDeadLetterQueue(ctx context.Context, req *pb.ForwardMessageToDeadLetterQueueRequest) (*pb.ForwardMessageToDeadLetterQueueResponse, error) {
+// ForwardMessageToDeadLetterQueue is how push consumers of ordered groups give a message up. The message is there once,
+// however often they ask.
+func (p *Proxy) ForwardMessageToDeadLetterQueue(ctx context.Context,
+	req *pb.ForwardMessageToDeadLetterQueueRequest) (*pb.ForwardMessageToDeadLetterQueueResponse, error) {
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return nil, err
 	}

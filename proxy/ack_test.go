@@ -100,7 +100,8 @@ func TestDeadLetters(t *testing.T) {
 	if len(s.acks) != 2 || !s.acks[0].DeadLetter || s.acks[0].Receipt != handle || !s.acks[1].DeadLetter {
 		t.Errorf("the broker was asked %+v", s.acks)
 	}
-	_, err = s.proxy.ForwardMessageToDeadLetterQueue(s.client(t.Context()), &pb.ForwardMessageToDeadLetterQueueRequest{Group: groupG, Topic: topicT, MessageId: "id"})
+	_, err = s.proxy.ForwardMessageToDeadLetterQueue(s.client(t.Context()),
+		&pb.ForwardMessageToDeadLetterQueueRequest{Group: groupG, Topic: topicT, MessageId: "id"})
 	if convert.CodeOf(err) != pb.Code_INVALID_RECEIPT_HANDLE {
 		t.Errorf("a message that the client does not have: %v", err)
 	}

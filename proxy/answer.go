@@ -45,14 +45,16 @@ func setStatus(answer protoreflect.Message, s *pb.Status) {
 	answer.Set(answer.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(s.ProtoReflect()))
 }
 
-// interceptor wraps every gRPC method. It finds the session, turns errors and panics into a response status, and counts the request.
+// interceptor wraps every gRPC method. It finds the session, turns errors and panics into a response status, and counts
+// the request.
 type interceptor struct {
 	sessions *sessions
 	logger   hclog.Logger
 	requests *prometheus.CounterVec
 }
 
-// answerUnary calls a method for the session of its client. An error becomes the status of the answer; an answer without a status is a success.
+// answerUnary calls a method for the session of its client. An error becomes the status of the answer; an answer
+// without a status is a success.
 func (i *interceptor) answerUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 	ctx, cancel := inTime(ctx)
 	defer cancel()
@@ -75,7 +77,8 @@ func (i *interceptor) answerUnary(ctx context.Context, req any, info *grpc.Unary
 	return resp, nil
 }
 
-// answerStream is answerUnary for streams: an error becomes their last element. Those of Telemetry end with an error of gRPC.
+// answerStream is answerUnary for streams: an error becomes their last element. Those of Telemetry end with an error of
+// gRPC.
 func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
 	s, err := i.sessions.of(stream.Context())
 	if err == nil {

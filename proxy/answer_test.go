@@ -131,7 +131,8 @@ func TestRequestsAreCounted(t *testing.T) {
 			got[name] = m.GetCounter().GetValue() + m.GetGauge().GetValue()
 		}
 	}
-	want := map[string]float64{"raftmq_grpc_clients": 1, "raftmq_grpc_requests_total ILLEGAL_TOPIC QueryRoute": 1, "raftmq_grpc_requests_total PROXY_TIMEOUT QueryRoute": 1}
+	want := map[string]float64{"raftmq_grpc_clients": 1, "raftmq_grpc_requests_total ILLEGAL_TOPIC QueryRoute": 1,
+		"raftmq_grpc_requests_total PROXY_TIMEOUT QueryRoute": 1}
 	if !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}

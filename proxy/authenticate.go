@@ -15,11 +15,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Brokers check the credentials of every request that reaches them. But the proxy keeps state of its own for a client, its session, and has no users. So it has a
-// broker group check the credentials before it lets a request use a session, and again before it writes that group's messages to an open stream.
+// Brokers check the credentials of every request that reaches them. But the proxy keeps state of its own for a client,
+// its session, and has no users. So it has a broker group check the credentials before it lets a request use a session,
+// and again before it writes that group's messages to an open stream.
 
 const (
-	// verdictAge is how long a verdict is reused. Most clients sign a time in whole seconds, so all requests of a user within a second share one check.
+	// verdictAge is how long a verdict is reused. Most clients sign a time in whole seconds, so all requests of a user
+	// within a second share one check.
 	verdictAge = time.Second
 	// verdictsMax bounds the cache. The least recently used verdict is dropped, and asked for again when it is needed.
 	verdictsMax = 4096
@@ -29,7 +31,8 @@ const (
 	credentialBytesMax = 1024
 )
 
-// authenticator asks broker groups whether they accept credentials. A group accepts any while its authentication is off.
+// authenticator asks broker groups whether they accept credentials. A group accepts any while its authentication is
+// off.
 type authenticator struct {
 	proxy    *Proxy
 	asking   singleflight.Group
@@ -47,7 +50,8 @@ func newAuthenticator(p *Proxy) *authenticator {
 	return &authenticator{proxy: p, verdicts: verdicts}
 }
 
-// accepts returns the verdict of the first broker group that answers. The one that a session has used last comes first, if there is one: each has users of its own.
+// accepts returns the verdict of the first broker group that answers. The one that a session has used last comes first,
+// if there is one: each has users of its own.
 func (a *authenticator) accepts(ctx context.Context, c credentials, used string) (accepted bool, err error) {
 	if slices.ContainsFunc(c, func(f protocol.Field) bool { return len(f.Value) > credentialBytesMax }) {
 		return false, convert.Refuse(pb.Code_BAD_REQUEST, "a part of header authorization or x-mq-date-time is longer than %d bytes", credentialBytesMax)
@@ -94,10 +98,13 @@ func (a *authenticator) acceptedBy(ctx context.Context, broker string, c credent
 	}
 }
 
-// ping is a request that every authenticated user may send, and that every member answers, also without a leader or a disk.
-var ping = command(protocol.CodeCheckClientConfig, noHeader{}, protocol.CheckClientRequest{SubscriptionData: protocol.SubscriptionData{ExpressionType: "TAG", SubString: "*"}}.Encode())
+// ping is a request that every authenticated user may send, and that every member answers, also without a leader or a
+// disk.
+var ping = command(protocol.CodeCheckClientConfig, noHeader{},
+	protocol.CheckClientRequest{SubscriptionData: protocol.SubscriptionData{ExpressionType: "TAG", SubString: "*"}}.Encode())
 
-// ask asks a broker group. After a failure it tries once more, at the address that a NameServer has now, unless the member was silent.
+// ask asks a broker group. After a failure it tries once more, at the address that a NameServer has now, unless the
+// member was silent.
 func (a *authenticator) ask(broker string, c credentials) (accepted bool, err error) {
 	ctx, cancel := context.WithTimeout(withCredentials(context.Background(), c), verifyTime)
 	defer cancel()
@@ -111,8 +118,8 @@ func (a *authenticator) ask(broker string, c credentials) (accepted bool, err er
 
 var errStreamRevoked = convert.Refuse(pb.Code_UNAUTHORIZED, "the credentials with which this stream was opened are not valid")
 
-// checkStream returns errStreamRevoked if a broker group now refuses the credentials with which a stream was opened, whatever their age. Another error means
-// that it did not answer.
+// checkStream returns errStreamRevoked if a broker group now refuses the credentials with which a stream was opened,
+// whatever their age. Another error means that it did not answer.
 func (a *authenticator) checkStream(ctx context.Context, broker string) error {
 	c := credentialsOf(ctx)
 	if c == nil {

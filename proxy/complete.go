@@ -22,7 +22,8 @@ const (
 	pollTimeout  = 20 * time.Second
 )
 
-// complete returns the settings of a client with what the server has to say. What the client said comes back as it was: some take it over.
+// complete returns the settings of a client with what the server has to say. What the client said comes back as it was:
+// some take it over.
 //
 // Source: GrpcClientSettingsManager.
 func (p *Proxy) complete(ctx context.Context, s *session, settings *pb.Settings) *pb.Settings {

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// connection is a client's HTTP/2 connection. gRPC reports that an answer was written as soon as it is buffered, so the end of the connection is the only
-// sign that the answer may have been lost.
+// connection is a client's HTTP/2 connection. gRPC reports that an answer was written as soon as it is buffered, so the
+// end of the connection is the only sign that the answer may have been lost.
 type connection struct {
 	net.Conn
 	closed atomic.Bool
@@ -37,8 +37,9 @@ func (c *connection) Close() error {
 // AuthType makes a connection an AuthInfo of gRPC.
 func (c *connection) AuthType() string { return "connection" }
 
-// connectionTracker gives each request its connection, as the AuthInfo of its peer. It does not encrypt: TLS is the listener's job. A stats.Handler could
-// track connections too, but with one installed gRPC copies the headers of every request and allocates an event for each of its steps.
+// connectionTracker gives each request its connection, as the AuthInfo of its peer. It does not encrypt: TLS is the
+// listener's job. A stats.Handler could track connections too, but with one installed gRPC copies the headers of every
+// request and allocates an event for each of its steps.
 type connectionTracker struct {
 	grpccredentials.TransportCredentials
 }

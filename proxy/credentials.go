@@ -10,14 +10,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// credentials are the request fields that authenticate the client to a broker. A client signs the date header of a request and nothing else, so the
-// proof is handed on and checked by the broker, which knows the users.
+// credentials are the request fields that authenticate the client to a broker. A client signs the date header of a
+// request and nothing else, so the proof is handed on and checked by the broker, which knows the users.
 type credentials protocol.Fields
 
-// scheme begins the header, which goes on with items like Credential=KEY/region/service, SignedHeaders=x-mq-date-time, Signature=HEX.
+// scheme begins the header, which goes on with items like Credential=KEY/region/service, SignedHeaders=x-mq-date-time,
+// Signature=HEX.
 const scheme = "MQv2-HMAC-SHA1 "
 
-// credentialsOf reads the headers of a request, nil if it has none. What is wrong in them is the broker's to refuse, if it asks for them at all.
+// credentialsOf reads the headers of a request, nil if it has none. What is wrong in them is the broker's to refuse, if
+// it asks for them at all.
 func credentialsOf(ctx context.Context) credentials {
 	if c, ok := ctx.Value(credentialsKey{}).(credentials); ok {
 		return c
@@ -52,7 +54,8 @@ func withCredentials(ctx context.Context, c credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
 }
 
-// credentials are those of ctx or, for what the session does without a request, those with which the client was admitted last.
+// credentials are those of ctx or, for what the session does without a request, those with which the client was
+// admitted last.
 func (b *brokerClient) credentials(ctx context.Context) credentials {
 	if c := credentialsOf(ctx); c != nil {
 		return c

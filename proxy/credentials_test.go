@@ -46,27 +46,32 @@ func TestUsersOfGRPC(t *testing.T) {
 		}
 		tell(protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: "root"}, protocol.UserInfo{Password: "r", UserType: "Super"}.Encode())
 		tell(protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: "p"}, protocol.UserInfo{Password: "pp"}.Encode())
-		rules := protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{{Resource: "Topic:T", Actions: []string{"Pub"}, Decision: "Allow"}}}}}
+		rules := protocol.ACLInfo{Policies: []protocol.PolicyInfo{
+			{Entries: []protocol.PolicyEntryInfo{{Resource: "Topic:T", Actions: []string{"Pub"}, Decision: "Allow"}}}}}
 		tell(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: "User:p"}, rules.Encode())
-		if c.admin, err = client.New(client.Options{NameServers: []string{"ns:9876"}, Dial: c.net.Host("10.0.0.102").Dial, AccessKey: "root", SecretKey: "r"}); err != nil {
+		if c.admin, err = client.New(client.Options{NameServers: []string{"ns:9876"}, Dial: c.net.Host("10.0.0.102").Dial,
+			AccessKey: "root", SecretKey: "r"}); err != nil {
 			t.Fatal(err)
 		}
 		defer c.admin.Close()
 		tell(protocol.CodeUpdateBrokerConfig, nil, []byte("authorizationEnabled=true"))
 		const group = "orderly"
-		tell(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: "User:p"}, protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
-			{Resource: "Group:" + group, Actions: []string{"Sub"}, Decision: "Allow"}}}}}.Encode())
+		tell(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: "User:p"},
+			protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
+				{Resource: "Group:" + group, Actions: []string{"Sub"}, Decision: "Allow"}}}}}.Encode())
 		inOrder := protocol.DefaultSubscriptionGroupConfig(group)
 		inOrder.ConsumeMessageOrderly = true
 		tell(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, inOrder.Encode())
-		const java, golang, cpp = "MQv2-HMAC-SHA1 Credential=%s, SignedHeaders=x-mq-date-time, Signature=%s", "MQv2-HMAC-SHA1 Credential=%s//Rocketmq, SignedHeaders=x-mq-date-time, Signature=%s",
+		const java, golang, cpp = "MQv2-HMAC-SHA1 Credential=%s, SignedHeaders=x-mq-date-time, Signature=%s",
+			"MQv2-HMAC-SHA1 Credential=%s//Rocketmq, SignedHeaders=x-mq-date-time, Signature=%s",
 			"MQv2-HMAC-SHA1 Credential=%s/cn-hangzhou/service,SignedHeaders=x-mq-date-time,Signature=%s"
 		// How a group consumes is its own members' to ask, and strangers who may not do not spoil it for them.
 		for _, one := range []struct {
 			ctx   context.Context
 			first int32
 		}{{as(t.Context(), "stranger"), anyQueue}, {signed(t.Context(), java, "p", "pp"), 0}} {
-			resp, err := c.dial(0).QueryAssignment(one.ctx, &pb.QueryAssignmentRequest{Topic: topicNamed("T"), Group: topicNamed(group), Endpoints: &pb.Endpoints{Addresses: []*pb.Address{{Host: "h", Port: 1}}}})
+			resp, err := c.dial(0).QueryAssignment(one.ctx,
+				&pb.QueryAssignmentRequest{Topic: topicNamed("T"), Group: topicNamed(group), Endpoints: &pb.Endpoints{Addresses: []*pb.Address{{Host: "h", Port: 1}}}})
 			if err != nil || len(resp.Assignments) == 0 || resp.Assignments[0].MessageQueue.Id != one.first {
 				t.Errorf("assignment %v, %v, want queue %d", resp, err, one.first)
 			}
@@ -90,11 +95,13 @@ func TestUsersOfGRPC(t *testing.T) {
 	})
 }
 
-// TestAReceiveMayComeFirst: a proxy that was started again knows nothing of a consumer that goes on asking it for messages.
+// TestAReceiveMayComeFirst: a proxy that was started again knows nothing of a consumer that goes on asking it for
+// messages.
 func TestAReceiveMayComeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)
-		ctx := s.clientWith(t.Context(), "x-mq-date-time", "20261223T201500Z", "authorization", "MQv2-HMAC-SHA1 Credential=p, SignedHeaders=x-mq-date-time, Signature=00FF")
+		ctx := s.clientWith(t.Context(), "x-mq-date-time", "20261223T201500Z", "authorization",
+			"MQv2-HMAC-SHA1 Credential=p, SignedHeaders=x-mq-date-time, Signature=00FF")
 		done := make(chan error, 1)
 		go func() { done <- s.proxy.ReceiveMessage(receiveRequest(""), &answerStream{ctx: ctx}) }()
 		r := <-s.pops

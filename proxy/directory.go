@@ -18,8 +18,8 @@ import (
 // errNoBroker: no NameServer knows a member of the broker group.
 var errNoBroker = errors.New("broker is not registered at the NameServer")
 
-// directoryPause is between two requests to a NameServer for the addresses of the brokers. Every failed attempt after that pause replaces the whole
-// cache, which has one entry for each broker group.
+// directoryPause is between two requests to a NameServer for the addresses of the brokers. Every failed attempt after
+// that pause replaces the whole cache, which has one entry for each broker group.
 const directoryPause = 100 * time.Millisecond
 
 // directory knows where the leaders of broker groups are.
@@ -38,8 +38,9 @@ func newDirectory(c *client.Client, members map[string]func(context.Context, net
 	return &directory{client: c, members: members, failed: failed}
 }
 
-// address is where a request to a broker group goes; attempt counts those before. A member in this process is asked first, and then in turn with the leader that
-// the NameServer knows: it forwards what is the leader's, unless it stops or starts.
+// address is where a request to a broker group goes; attempt counts those before. A member in this process is asked
+// first, and then in turn with the leader that the NameServer knows: it forwards what is the leader's, unless it stops
+// or starts.
 func (d *directory) address(ctx context.Context, name string, attempt int) (string, error) {
 	if d.members[name] != nil && attempt%2 == 0 && (d.failed == nil || !d.failed(name)) {
 		return memberPrefix + name, nil
@@ -79,7 +80,8 @@ func (d *directory) any(ctx context.Context) (string, error) {
 	return "", errNoBroker
 }
 
-// names returns the broker groups of this process, then the others that a NameServer has named. Only a proxy that knows none asks for them.
+// names returns the broker groups of this process, then the others that a NameServer has named. Only a proxy that knows
+// none asks for them.
 func (d *directory) names() ([]string, error) {
 	if names := d.knownNames(); len(names) > 0 {
 		return names, nil

@@ -9,7 +9,8 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 )
 
-// TestNothingIsLeasedToAClientThatHasLeft: a consumer ends while it waits for messages. Brokers do not hear that, and the next message is for the others.
+// TestNothingIsLeasedToAClientThatHasLeft: a consumer ends while it waits for messages. Brokers do not hear that, and
+// the next message is for the others.
 func TestNothingIsLeasedToAClientThatHasLeft(t *testing.T) {
 	for away := range 2 {
 		t.Run(fmt.Sprint("members from the leader: ", away), func(t *testing.T) {
@@ -40,7 +41,8 @@ func TestNothingIsLeasedToAClientThatHasLeft(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeasedThroughAMemberThatHasLeft: a member stops while consumers wait for messages through it. They go on elsewhere, and get the next message.
+// TestNothingIsLeasedThroughAMemberThatHasLeft: a member stops while consumers wait for messages through it. They go on
+// elsewhere, and get the next message.
 func TestNothingIsLeasedThroughAMemberThatHasLeft(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		send(t, c.dial(0), newMessage("T", "so that T is there"), pb.Code_OK)

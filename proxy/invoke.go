@@ -20,13 +20,15 @@ import (
 const (
 	// retryPause is between two attempts of one request.
 	retryPause = 20 * time.Millisecond
-	// doubtsMax is how often a request is sent again that may have been executed: stock producers make three attempts. Then the client gets the error.
+	// doubtsMax is how often a request is sent again that may have been executed: stock producers make three attempts.
+	// Then the client gets the error.
 	doubtsMax = 2
 	// fieldsUsual is how many header fields most requests have at most. Room for them is allocated at once.
 	fieldsUsual = 10
 )
 
-// brokerClient sends the requests of a session to broker groups. It signs them with the client's credentials and retries them across a fail-over.
+// brokerClient sends the requests of a session to broker groups. It signs them with the client's credentials and
+// retries them across a fail-over.
 type brokerClient struct {
 	session  *session
 	general  *remoting.Client // connections for all requests except sends
@@ -34,8 +36,9 @@ type brokerClient struct {
 	admitted atomic.Pointer[admission]
 }
 
-// invoke sends a request to the leader of a broker group and waits for the answer. While the group has no leader it tries again until ctx ends. An answer with a
-// code other than success or one of ok is a *client.ResponseError. The request has no effect if that says so; after another error it may have been executed.
+// invoke sends a request to the leader of a broker group and waits for the answer. While the group has no leader it
+// tries again until ctx ends. An answer with a code other than success or one of ok is a *client.ResponseError. The
+// request has no effect if that says so; after another error it may have been executed.
 func (b *brokerClient) invoke(ctx context.Context, broker string, req *remoting.Command, ok ...int32) (*remoting.Command, error) {
 	return b.retry(ctx, nil, broker, 0, func() *remoting.Command { return req }, ok)
 }
@@ -45,9 +48,10 @@ func (b *brokerClient) invokeIdempotent(ctx context.Context, broker string, req 
 	return b.retry(ctx, nil, broker, doubtsMax, func() *remoting.Command { return req }, ok)
 }
 
-// retry calls request before each attempt, and retries at most doubts times after an unknown outcome. Closing giveUp, which may be nil, ends the retries
-// but not the current attempt.
-func (b *brokerClient) retry(ctx context.Context, giveUp <-chan struct{}, broker string, doubts int, request func() *remoting.Command, ok []int32) (*remoting.Command, error) {
+// retry calls request before each attempt, and retries at most doubts times after an unknown outcome. Closing giveUp,
+// which may be nil, ends the retries but not the current attempt.
+func (b *brokerClient) retry(ctx context.Context, giveUp <-chan struct{}, broker string, doubts int,
+	request func() *remoting.Command, ok []int32) (*remoting.Command, error) {
 	var doubt error // the request may have been executed, whatever later attempts meet
 	for attempt := 0; ; attempt++ {
 		resp, err := b.attempt(ctx, broker, attempt, request(), ok)
@@ -91,7 +95,8 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 		return nil, fmt.Errorf("broker %s: %w", broker, err)
 	}
 	if resp.Code != protocol.Success && !slices.Contains(ok, resp.Code) {
-		return nil, &client.ResponseError{Code: resp.Code, Remark: convert.ValidText(resp.Remark), Addr: "broker " + broker} // a binary header may quote bytes that are not UTF-8
+		// a binary header may quote bytes that are not UTF-8
+		return nil, &client.ResponseError{Code: resp.Code, Remark: convert.ValidText(resp.Remark), Addr: "broker " + broker}
 	}
 	if own != nil && b.session != b.session.proxy.own {
 		b.admitted.Store(&admission{own, broker})

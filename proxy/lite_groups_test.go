@@ -18,7 +18,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// secondBrokerGroup is a broker group of one member that follows the catalog of the first, and keeps its data when it is stopped.
+// secondBrokerGroup is a broker group of one member that follows the catalog of the first, and keeps its data when it
+// is stopped.
 type secondBrokerGroup struct {
 	c    *cluster
 	node *simcluster.Node
@@ -73,7 +74,8 @@ func TestALiteTopicDoesNotMoveWhileItsBrokerGroupIsDown(t *testing.T) {
 		defer stop()
 		app := c.ownProxy(ctx)
 		sendLite(t, app, here, "here0")
-		if resp, err := app.SendMessage(as(ctx, "producer"), &pb.SendMessageRequest{Messages: []*pb.Message{liteMessage(away, "early")}}); err != nil || resp.Status.Code == pb.Code_OK {
+		if resp, err := app.SendMessage(as(ctx, "producer"), &pb.SendMessageRequest{Messages: []*pb.Message{liteMessage(away, "early")}}); err != nil ||
+			resp.Status.Code == pb.Code_OK {
 			t.Fatalf("a send to the broker group that is down: %v, %v", resp, err)
 		}
 		l := newLiteClient(t, app, "simple", pb.ClientType_LITE_SIMPLE_CONSUMER)
@@ -151,7 +153,8 @@ func TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe(t *testing.T) {
 			t.Errorf("the owner was told to unsubscribe from %q", successor.unsubscribed())
 		}
 
-		// That full sync has made it the owner in the other broker group too, where a remoting producer or a resize may put messages.
+		// That full sync has made it the owner in the other broker group too, where a remoting producer or a resize may put
+		// messages.
 		stray := sendHeader(liteMessage(first, "stray"))
 		if _, err := c.admin.Invoke(t.Context(), "10.0.1.1:10911", protocol.CodeSendMessageV2, &stray, []byte("body")); err != nil {
 			t.Fatal(err)

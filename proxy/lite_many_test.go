@@ -23,7 +23,8 @@ func liveBytes() int64 {
 	return int64(stats.HeapAlloc + stats.StackInuse)
 }
 
-// Push consumers of one group wait for a lite topic each. The memory that the test logs includes that of the broker, and of the consumers' gRPC streams.
+// Push consumers of one group wait for a lite topic each. The memory that the test logs includes that of the broker,
+// and of the consumers' gRPC streams.
 func TestManyLiteSubscribers(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		c.createParent()

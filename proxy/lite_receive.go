@@ -16,14 +16,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A receive of a lite consumer names the parent topic, and gets messages of all lite topics that the client has subscribed to. It differs from other receives
-// only in its request to the brokers and in its receipts, which name the lite topic.
+// A receive of a lite consumer names the parent topic, and gets messages of all lite topics that the client has
+// subscribed to. It differs from other receives only in its request to the brokers and in its receipts, which name the
+// lite topic.
 
 func isLite(t pb.ClientType) bool {
 	return t == pb.ClientType_LITE_PUSH_CONSUMER || t == pb.ClientType_LITE_SIMPLE_CONSUMER
 }
 
-// readsLiteTopics reports whether the client is a lite consumer. If it has told its type only to another member, its consumer group decides.
+// readsLiteTopics reports whether the client is a lite consumer. If it has told its type only to another member, its
+// consumer group decides.
 func (s *session) readsLiteTopics(ctx context.Context, group string) bool {
 	if is := s.clientType(); is != pb.ClientType_CLIENT_TYPE_UNSPECIFIED {
 		return isLite(is)
@@ -39,12 +41,14 @@ func (c *liteConsumer) parentOf(ctx context.Context, group string) string {
 // checkGroup refuses a consumer group that is no lite group.
 func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
 	if c.parentOf(ctx, group) == "" {
-		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs", group, topicattr.AttributeLiteParent)
+		return convert.Refuse(pb.Code_ILLEGAL_CONSUMER_GROUP, "consumer group %s has no attribute %s, which a lite consumer needs",
+			group, topicattr.AttributeLiteParent)
 	}
 	return nil
 }
 
-// forLiteTopics turns r into the receive of a lite consumer. brokers are the readable broker groups, and named is the one in the request.
+// forLiteTopics turns r into the receive of a lite consumer. brokers are the readable broker groups, and named is the
+// one in the request.
 func (r *receive) forLiteTopics(brokers []string, named string) error {
 	h, s := &r.header, r.session
 	if expression := strings.TrimSpace(h.Expression); h.ExpressionType != "TAG" || expression != "" && expression != "*" {
@@ -94,7 +98,8 @@ func (r *receive) decodeLite(ctx context.Context, resp *remoting.Command) ([]rec
 	for i := range messages {
 		m := &messages[i]
 		name, _ := message.Property(m.Properties, convert.PropertyLiteTopic)
-		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name), receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
+		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name),
+			receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
 	}
 	return all, nil
 }

@@ -15,14 +15,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A lite topic is placed like a message group: its name chooses one queue of the parent topic's fixed layout. That queue's broker group is its home.
+// A lite topic is placed like a message group: its name chooses one queue of the parent topic's fixed layout. That
+// queue's broker group is its home.
 
-// withFixedLayout returns a route of the parent topic that has a fixed layout, and asks the brokers to fix one if there is none yet. Without it, a lite topic
-// would move whenever a broker group drops out of the route.
+// withFixedLayout returns a route of the parent topic that has a fixed layout, and asks the brokers to fix one if there
+// is none yet. Without it, a lite topic would move whenever a broker group drops out of the route.
 func (s *session) withFixedLayout(ctx context.Context, route *client.Route) (_ *client.Route, err error) {
 	for attempt := 0; route.FixedLayout == ""; attempt++ {
 		if attempt > 0 && !wait.Sleep(ctx, retryPause) {
-			return nil, cmp.Or(err, convert.Refuse(pb.Code_PROXY_TIMEOUT, "topic %s has no fixed layout yet, which lite topics need; it may be being resized", route.Topic))
+			return nil,
+				cmp.Or(err, convert.Refuse(pb.Code_PROXY_TIMEOUT, "topic %s has no fixed layout yet, which lite topics need; it may be being resized", route.Topic))
 		}
 		if len(route.Brokers) == 0 {
 			return nil, fmt.Errorf("topic %s: %w", route.Topic, client.ErrNoRoute)

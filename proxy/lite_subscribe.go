@@ -19,22 +19,26 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The brokers hold the subscriptions. Every broker group of the parent topic gets all of them, because a remoting producer may store a lite topic's messages
-// in any group, and a resize may leave unread ones behind. But only the home of a lite topic decides whether a change succeeds and who owns the lite topic.
+// The brokers hold the subscriptions. Every broker group of the parent topic gets all of them, because a remoting
+// producer may store a lite topic's messages in any group, and a resize may leave unread ones behind. But only the home
+// of a lite topic decides whether a change succeeds and who owns the lite topic.
 
 const (
-	// otherGroupsTime bounds how long a partial change waits for the broker groups that are not its home. They get it with the next full sync at the latest.
+	// otherGroupsTime bounds how long a partial change waits for the broker groups that are not its home. They get it with
+	// the next full sync at the latest.
 	otherGroupsTime = 500 * time.Millisecond
 	// recentTime is for how long, at least, a partial change overrides full syncs.
 	recentTime = 10 * time.Second
-	// noticeTime bounds how long unsubscribe commands wait for a client that does not read. The rest are sent after its next full sync.
+	// noticeTime bounds how long unsubscribe commands wait for a client that does not read. The rest are sent after its
+	// next full sync.
 	noticeTime = time.Second
 )
 
 // liteConsumer passes the lite subscriptions of a session's client to the brokers.
 //
-// Clients send their full sync every 30 s without coordinating it with their partial changes, so a list that was made before a change can arrive after it and
-// undo it until the next sync. Therefore the two kinds of requests never overlap at a broker group, and a full sync is corrected by the recent changes.
+// Clients send their full sync every 30 s without coordinating it with their partial changes, so a list that was made
+// before a change can arrive after it and undo it until the next sync. Therefore the two kinds of requests never
+// overlap at a broker group, and a full sync is corrected by the recent changes.
 type liteConsumer struct {
 	session  *session
 	receives atomic.Uint32 // counts the receives that search all broker groups
@@ -69,7 +73,8 @@ func subscriptionOf(clientID string, req *pb.SyncLiteSubscriptionRequest) (chang
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return change, err
 	}
-	change = protocol.LiteSubscription{Action: liteActions[req.Action], ClientID: clientID, Group: req.Group.Name, Topic: req.Topic.Name, LiteTopics: req.LiteTopicSet}
+	change = protocol.LiteSubscription{Action: liteActions[req.Action], ClientID: clientID, Group: req.Group.Name,
+		Topic: req.Topic.Name, LiteTopics: req.LiteTopicSet}
 	for _, name := range req.LiteTopicSet {
 		if err := convert.CheckLiteTopic(name); err != nil {
 			return change, err
@@ -173,8 +178,8 @@ func (c *liteConsumer) sendToAll(ctx context.Context, route *client.Route, broke
 	return all.Wait()
 }
 
-// syncAll is sendToAll for a full sync. A broker group that has missed a take-over believes that the client has lost the lite topic, and no full sync changes
-// that. So the client then takes over there what it owns at the home.
+// syncAll is sendToAll for a full sync. A broker group that has missed a take-over believes that the client has lost
+// the lite topic, and no full sync changes that. So the client then takes over there what it owns at the home.
 func (c *liteConsumer) syncAll(ctx context.Context, route *client.Route, brokers []string, change protocol.LiteSubscription) error {
 	lost, errs := make([][]string, len(brokers)), make([]error, len(brokers))
 	var all sync.WaitGroup
@@ -239,7 +244,8 @@ func atHome(route *client.Route, broker string, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return cmp.Or(homeOf(route, name), broker) != broker })
 }
 
-// entriesFor returns what one broker group gets of a change. An offset or a count of messages applies only at the home of a lite topic.
+// entriesFor returns what one broker group gets of a change. An offset or a count of messages applies only at the home
+// of a lite topic.
 func entriesFor(route *client.Route, broker string, change protocol.LiteSubscription) []protocol.LiteSubscription {
 	if o := change.OffsetOption; o == nil || o.Type != protocol.LiteOffsetAt && o.Type != protocol.LiteOffsetTail {
 		return []protocol.LiteSubscription{change}
@@ -256,8 +262,8 @@ func entriesFor(route *client.Route, broker string, change protocol.LiteSubscrip
 	return []protocol.LiteSubscription{here, elsewhere}
 }
 
-// lost tells the client to unsubscribe from lite topics that another client has taken over at a broker group. Two clients that subscribe at the same time can
-// each win in another broker group, so only the verdict of the home counts.
+// lost tells the client to unsubscribe from lite topics that another client has taken over at a broker group. Two
+// clients that subscribe at the same time can each win in another broker group, so only the verdict of the home counts.
 func (c *liteConsumer) lost(ctx context.Context, parent, broker string, names []string) {
 	if len(names) == 0 {
 		return
@@ -278,8 +284,9 @@ func (c *liteConsumer) lost(ctx context.Context, parent, broker string, names []
 	}
 }
 
-// terminate ends the subscriptions of a client that has said good-bye. Those of a client that is merely silent stay, because it may use another member; they
-// expire at the brokers. group is the consumer group that the client names, if any.
+// terminate ends the subscriptions of a client that has said good-bye. Those of a client that is merely silent stay,
+// because it may use another member; they expire at the brokers. group is the consumer group that the client names, if
+// any.
 func (c *liteConsumer) terminate(ctx context.Context, group string) {
 	c.mu.Lock()
 	change := protocol.LiteSubscription{Action: protocol.LiteCompleteRemove, ClientID: c.session.id, Group: c.group, Topic: c.parent}
@@ -311,8 +318,8 @@ func (c *liteConsumer) turnAt(broker string) *semaphore.Weighted {
 	return c.turns[broker]
 }
 
-// note records a full sync that is about to be sent, or a partial change that has been made. Partial changes are kept for recentTime to three times
-// that, provided that another change follows.
+// note records a full sync that is about to be sent, or a partial change that has been made. Partial changes are kept
+// for recentTime to three times that, provided that another change follows.
 func (c *liteConsumer) note(change *protocol.LiteSubscription) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

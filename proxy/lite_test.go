@@ -202,7 +202,8 @@ func TestALitePushConsumerGetsOneMessageOfEachLiteTopicAtATime(t *testing.T) {
 		sendLite(t, app, "c", "c0")
 		l.subscribe("a", "b")
 		got := l.expect("a0", "b0")
-		if s := got[0].SystemProperties; s.MessageType != pb.MessageType_LITE || s.GetLiteTopic() != "a" || !maps.Equal(got[0].UserProperties, map[string]string{"a": "b"}) {
+		if s := got[0].SystemProperties; s.MessageType != pb.MessageType_LITE || s.GetLiteTopic() != "a" ||
+			!maps.Equal(got[0].UserProperties, map[string]string{"a": "b"}) {
 			t.Errorf("%v", got[0])
 		}
 		l.expect()
@@ -273,8 +274,8 @@ func TestAFullSyncDoesNotUndoARecentChange(t *testing.T) {
 	})
 }
 
-// A full sync waits for one partial change, and another waits behind it. If the full sync made that one's subscription, it would do so without the starting
-// point and without the take-over.
+// A full sync waits for one partial change, and another waits behind it. If the full sync made that one's subscription,
+// it would do so without the starting point and without the take-over.
 func TestAFullSyncDoesNotAnticipateAChange(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		c.createParent()
@@ -375,11 +376,13 @@ func TestLiteRequestsAreRefusedWithTheirOwnCodes(t *testing.T) {
 	})
 }
 
-// Every request that the proxy sends for lite topics is accepted with a client's signature, and only for the client's own topic and consumer group.
+// Every request that the proxy sends for lite topics is accepted with a client's signature, and only for the client's
+// own topic and consumer group.
 func TestLiteTopicsWithAuthentication(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		c.withTenants()
-		c.tell(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: "payroll", ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, Attributes: "+message.type=LITE"}, nil)
+		c.tell(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: "payroll", ReadQueueNums: 1,
+			WriteQueueNums: 1, Perm: 6, Attributes: "+message.type=LITE"}, nil)
 		group := protocol.DefaultSubscriptionGroupConfig("hr")
 		group.Attributes = map[string]string{"+lite.bind.topic": "payroll"}
 		c.tell(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, group.Encode())
@@ -391,7 +394,8 @@ func TestLiteTopicsWithAuthentication(t *testing.T) {
 			sent, _ := app.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{m}})
 			synced, _ := app.SyncLiteSubscription(ctx, &pb.SyncLiteSubscriptionRequest{Topic: m.Topic, Group: req.Group, LiteTopicSet: []string{"a"}})
 			got, err := messagesFor(ctx, app, req)
-			if (sent.GetStatus().GetCode() == pb.Code_OK) != allowed || (synced.GetStatus().GetCode() == pb.Code_OK) != allowed || (err == nil) != allowed || (len(got) == 1) != allowed {
+			if (sent.GetStatus().GetCode() == pb.Code_OK) != allowed || (synced.GetStatus().GetCode() == pb.Code_OK) != allowed ||
+				(err == nil) != allowed || (len(got) == 1) != allowed {
 				t.Errorf("user %s: send %v, subscription %v, receive %v, %v", user, sent, synced, got, err)
 			}
 		}

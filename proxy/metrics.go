@@ -10,8 +10,9 @@ import (
 )
 
 var (
-	metricRequests = metric.Info{Name: "raftmq_grpc_requests_total", Kind: metric.Counter, Labels: []string{"method", "code"}, Help: "Completed gRPC requests, by method and response status code."}
-	metricClients  = metric.Info{Name: "raftmq_grpc_clients", Kind: metric.Gauge, Help: "gRPC clients that were active in the last two minutes."}
+	metricRequests = metric.Info{Name: "raftmq_grpc_requests_total", Kind: metric.Counter, Labels: []string{"method", "code"},
+		Help: "Completed gRPC requests, by method and response status code."}
+	metricClients = metric.Info{Name: "raftmq_grpc_clients", Kind: metric.Gauge, Help: "gRPC clients that were active in the last two minutes."}
 )
 
 // Metrics are all metrics of a Proxy.
@@ -23,7 +24,8 @@ func (i *interceptor) register(registry prometheus.Registerer) error {
 	if registry == nil {
 		return nil
 	}
-	clients := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: metricClients.Name, Help: metricClients.Help}, func() float64 { return float64(i.sessions.count()) })
+	clients := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: metricClients.Name, Help: metricClients.Help},
+		func() float64 { return float64(i.sessions.count()) })
 	if err := registry.Register(i.requests); err != nil {
 		return err
 	}

@@ -30,7 +30,8 @@ func (p *Proxy) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest) (
 		return nil, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is outside of queue %d of topic %s, which has messages from %d to %d",
 			req.Offset, req.MessageQueue.Id, req.MessageQueue.Topic.Name, first, end)
 	}
-	h := protocol.UpdateConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name, QueueID: req.MessageQueue.Id, CommitOffset: req.Offset}
+	h := protocol.UpdateConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name,
+		QueueID: req.MessageQueue.Id, CommitOffset: req.Offset}
 	_, err = p.queues.askQueue(ctx, req.MessageQueue, protocol.CodeUpdateConsumerOffset, &h)
 	return &pb.UpdateOffsetResponse{}, err
 }
@@ -48,7 +49,8 @@ func (p *Proxy) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.Ge
 	return &pb.GetOffsetResponse{Offset: at}, err
 }
 
-// QueryOffset returns the offset of the first message, of the next one, or of the first that was stored at a time or later.
+// QueryOffset returns the offset of the first message, of the next one, or of the first that was stored at a time or
+// later.
 func (p *Proxy) QueryOffset(ctx context.Context, req *pb.QueryOffsetRequest) (*pb.QueryOffsetResponse, error) {
 	q := req.GetMessageQueue()
 	if err := convert.CheckTopic(q.GetTopic()); err != nil {
@@ -63,7 +65,8 @@ func (p *Proxy) QueryOffset(ctx context.Context, req *pb.QueryOffsetRequest) (*p
 		if req.Timestamp == nil {
 			return nil, convert.Refuse(pb.Code_BAD_REQUEST, "policy TIMESTAMP needs a timestamp")
 		}
-		code, header = protocol.CodeSearchOffsetByTimestamp, &protocol.SearchOffsetHeader{Topic: q.Topic.Name, QueueID: q.Id, Timestamp: req.Timestamp.AsTime().UnixMilli()}
+		code, header = protocol.CodeSearchOffsetByTimestamp,
+			&protocol.SearchOffsetHeader{Topic: q.Topic.Name, QueueID: q.Id, Timestamp: req.Timestamp.AsTime().UnixMilli()}
 	default:
 		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "policy %d is unknown; BEGINNING, END and TIMESTAMP are possible", req.QueryOffsetPolicy)
 	}

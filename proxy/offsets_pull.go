@@ -40,7 +40,8 @@ func (p *Proxy) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingServi
 	return p.queues.pull(ctx, q, &h, stream)
 }
 
-// pull asks again while the broker sends its client on: to the leader, or past messages that the filter does not let through.
+// pull asks again while the broker sends its client on: to the leader, or past messages that the filter does not let
+// through.
 func (qr *queueReader) pull(ctx context.Context, q *pb.MessageQueue, h *protocol.PullMessageHeader, stream pb.MessagingService_PullMessageServer) error {
 	for {
 		resp, err := qr.askQueue(ctx, q, protocol.CodePullMessage, h, protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)

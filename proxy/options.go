@@ -14,9 +14,11 @@ import (
 type Options struct {
 	Listener    net.Listener
 	NameServers []string // "host:port" each
-	// Members are the members of broker groups in this process, by the name of the group. Each serves a connection as it serves those to its client port.
+	// Members are the members of broker groups in this process, by the name of the group. Each serves a connection as it
+	// serves those to its client port.
 	Members map[string]func(ctx context.Context, conn net.Conn) error
-	// MemberFailed reports whether one of Members has failed. Requests for its broker group then go to other nodes. Optional.
+	// MemberFailed reports whether one of Members has failed. Requests for its broker group then go to other nodes.
+	// Optional.
 	MemberFailed func(group string) bool
 	// Dial opens connections to NameServers and brokers. Default TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
@@ -24,8 +26,8 @@ type Options struct {
 	MessageBytesMax int           // of a body; default 4 MiB
 	DelayMax        time.Duration // of a message with a delivery time; default 40 days
 	SessionsMax     int           // clients at a time; more are refused until one leaves or is silent for two minutes. Default 10,000
-	// UnansweredBytesMax bounds the sends of all clients that have no answer yet; more are refused until those end, at their deadlines at the latest. One alone always passes.
-	// Default 256 MiB.
+	// UnansweredBytesMax bounds the sends of all clients that have no answer yet; more are refused until those end, at
+	// their deadlines at the latest. One alone always passes. Default 256 MiB.
 	UnansweredBytesMax int64
 	Logger             hclog.Logger
 	Metrics            prometheus.Registerer // nil: none

@@ -16,13 +16,16 @@ import (
 )
 
 const (
-	// presenceTime bounds how long a client waits until its brokers know it. A broker that was not reached is told with the next heartbeat.
+	// presenceTime bounds how long a client waits until its brokers know it. A broker that was not reached is told with
+	// the next heartbeat.
 	presenceTime = 2 * time.Second
-	// producerGroupsMax keeps a heartbeat below the 1024 groups that brokers accept in one. A producer of more topics is announced in several.
+	// producerGroupsMax keeps a heartbeat below the 1024 groups that brokers accept in one. A producer of more topics is
+	// announced in several.
 	producerGroupsMax = 1000
 )
 
-// registration keeps a session's client registered with the brokers of its topics, by heartbeats in the remoting protocol.
+// registration keeps a session's client registered with the brokers of its topics, by heartbeats in the remoting
+// protocol.
 type registration struct {
 	session *session
 
@@ -38,7 +41,8 @@ type presence struct {
 	pollTimeout *durationpb.Duration // its long-poll timeout; nil if it has not sent one
 }
 
-// Heartbeat keeps a client known to its brokers. One whose settings went to another proxy, or to this one before it was started again, is known by its group.
+// Heartbeat keeps a client known to its brokers. One whose settings went to another proxy, or to this one before it was
+// started again, is known by its group.
 //
 // Source: ClientActivity#heartbeat. Difference: clients without settings are no error.
 func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
@@ -100,16 +104,19 @@ func (g *registration) pollTimeout() *durationpb.Duration {
 }
 
 func consumerData(group string, is pb.ClientType) *protocol.ConsumerData {
-	consumer := &protocol.ConsumerData{GroupName: group, ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET", MessageModel: "CLUSTERING", ConsumeType: "CONSUME_PASSIVELY"}
+	consumer := &protocol.ConsumerData{GroupName: group, ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET", MessageModel: "CLUSTERING",
+		ConsumeType: "CONSUME_PASSIVELY"}
 	if is == pb.ClientType_SIMPLE_CONSUMER || is == pb.ClientType_LITE_SIMPLE_CONSUMER {
-		// Unlike other active consumers it cannot choose its offsets. With the second value, brokers fix its start at this heartbeat.
+		// Unlike other active consumers it cannot choose its offsets. With the second value, brokers fix its start at this
+		// heartbeat.
 		consumer.ConsumeType, consumer.ConsumeFromWhere = "CONSUME_ACTIVELY", "CONSUME_FROM_MAX_OFFSET"
 	}
 	return consumer
 }
 
 func subscriptionData(entry *pb.SubscriptionEntry) protocol.SubscriptionData {
-	data := protocol.SubscriptionData{Topic: entry.Topic.Name, SubString: entry.GetExpression().GetExpression(), ExpressionType: "TAG", SubVersion: time.Now().UnixMilli()}
+	data := protocol.SubscriptionData{Topic: entry.Topic.Name, SubString: entry.GetExpression().GetExpression(),
+		ExpressionType: "TAG", SubVersion: time.Now().UnixMilli()}
 	if entry.GetExpression().GetType() == pb.FilterType_SQL {
 		data.ExpressionType = "SQL92"
 	}
@@ -166,7 +173,8 @@ func (g *registration) heartbeat() (data protocol.HeartbeatData, topics []string
 	return data, topics
 }
 
-// register sends the heartbeat to the brokers of its topics. Failures are ignored, because the next heartbeat repeats it.
+// register sends the heartbeat to the brokers of its topics. Failures are ignored, because the next heartbeat repeats
+// it.
 func (g *registration) register(ctx context.Context) {
 	data, topics := g.heartbeat()
 	if len(topics) == 0 {
@@ -214,7 +222,8 @@ func (rt *router) brokersOf(ctx context.Context, topics []string) []string {
 	return slices.Sorted(maps.Keys(brokers))
 }
 
-// unregisterProducers removes the client from its producer groups after its last stream has closed, so that transaction checks go to another producer.
+// unregisterProducers removes the client from its producer groups after its last stream has closed, so that transaction
+// checks go to another producer.
 func (g *registration) unregisterProducers() {
 	g.mu.Lock()
 	topics := slices.Collect(maps.Keys(g.presence.publishes))
@@ -245,7 +254,8 @@ func (g *registration) unregisterAll(ctx context.Context) {
 	g.unregister(ctx, topics, &header)
 }
 
-// unregister sends h to the brokers of the topics. A broker that is not reached drops the client when its connection closes.
+// unregister sends h to the brokers of the topics. A broker that is not reached drops the client when its connection
+// closes.
 func (g *registration) unregister(ctx context.Context, topics []string, h *protocol.UnregisterClientHeader) {
 	for _, broker := range g.session.proxy.routes.brokersOf(ctx, topics) {
 		if _, err := g.session.brokers.invoke(ctx, broker, command(protocol.CodeUnregisterClient, h, nil)); err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestAConsumerIsKnownByItsHeartbeats: its settings went to a proxy that was started again, or to another one. The lists of its group have it all the same, until it
-// leaves, and what the others of the group want stays known.
+// TestAConsumerIsKnownByItsHeartbeats: its settings went to a proxy that was started again, or to another one. The
+// lists of its group have it all the same, until it leaves, and what the others of the group want stays known.
 func TestAConsumerIsKnownByItsHeartbeats(t *testing.T) {
 	for away := range 2 {
 		t.Run(fmt.Sprint("members from the leader: ", away), func(t *testing.T) {
@@ -47,7 +47,8 @@ func TestAConsumerIsKnownByItsHeartbeats(t *testing.T) {
 					t.Fatal(err)
 				}
 				if err := other.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: &pb.Settings{ClientType: pb.ClientType_PUSH_CONSUMER.Enum(),
-					PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: groupG, Subscriptions: []*pb.SubscriptionEntry{{Topic: topicNamed("T")}}}}}}}); err != nil {
+					PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: groupG,
+						Subscriptions: []*pb.SubscriptionEntry{{Topic: topicNamed("T")}}}}}}}); err != nil {
 					t.Fatal(err)
 				}
 				if _, err := other.Recv(); err != nil {
@@ -69,7 +70,8 @@ func TestAConsumerIsKnownByItsHeartbeats(t *testing.T) {
 	}
 }
 
-// TestAProducerThatComesBackCanBeAsked: its stream breaks, and the next one is open before the brokers have heard of the end of the first.
+// TestAProducerThatComesBackCanBeAsked: its stream breaks, and the next one is open before the brokers have heard of
+// the end of the first.
 func TestAProducerThatComesBackCanBeAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)

@@ -44,24 +44,29 @@ type Proxy struct {
 }
 
 const (
-	// requestMin is the least that a request may have: some clients send bodies that a broker then refuses with a reason. gRPC fails a larger request, and only that one.
+	// requestMin is the least that a request may have: some clients send bodies that a broker then refuses with a reason.
+	// gRPC fails a larger request, and only that one.
 	requestMin = 16 << 20
 	// requestRoom is for all but the body of a message.
 	requestRoom = 1 << 20
 	// dialTimeout is that of RocketMQ's clients. The next attempt asks a NameServer for the address again.
 	dialTimeout = 3 * time.Second
-	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4: more wait in the client. A consumer has one for each of its queues,
-	// and each ends after pollMax.
+	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4: more wait in the
+	// client. A consumer has one for each of its queues, and each ends after pollMax.
 	streamsMax = 4096
-	// readBufferBytes is what each connection keeps for reading, also while it is idle. It holds one TLS record, the most that a read with TLS returns.
+	// readBufferBytes is what each connection keeps for reading, also while it is idle. It holds one TLS record, the most
+	// that a read with TLS returns.
 	readBufferBytes = 16 << 10
-	// writeBufferBytes lets several answers to receives share a system call. A connection holds such a buffer only while it writes.
+	// writeBufferBytes lets several answers to receives share a system call. A connection holds such a buffer only while
+	// it writes.
 	writeBufferBytes = 128 << 10
-	// The HTTP/2 flow control windows are fixed, because gRPC otherwise estimates them with a ping after nearly every request of a client that sends one at a
-	// time. That of a connection is the largest that the estimate reaches. That of a stream is extended for a larger message as soon as its length is read.
+	// The HTTP/2 flow control windows are fixed, because gRPC otherwise estimates them with a ping after nearly every
+	// request of a client that sends one at a time. That of a connection is the largest that the estimate reaches. That of
+	// a stream is extended for a larger message as soon as its length is read.
 	connectionWindowBytes = 16 << 20
 	streamWindowBytes     = 1 << 20
-	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their requests elsewhere.
+	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their
+	// requests elsewhere.
 	stopMax = 5 * time.Second
 	// nameServerTime is how long one of several NameServers may take. The clients of a failed machine come here with
 	// topics that are not cached, and their 3 s must suffice to get past the NameServer of that machine.
@@ -121,11 +126,12 @@ func New(o Options) (*Proxy, error) {
 	return p, nil
 }
 
-// Run serves until ctx ends or the listener fails; then it answers what is under way and closes all connections. The listener is closed then.
+// Run serves until ctx ends or the listener fails; then it answers what is under way and closes all connections. The
+// listener is closed then.
 func (p *Proxy) Run(ctx context.Context) error {
 	defer p.client.Close()
-	// A dial may add to serving at any time until its session is closed, and an Add to a zero counter must not race with Wait. So Run counts itself
-	// until the closing of every session is counted.
+	// A dial may add to serving at any time until its session is closed, and an Add to a zero counter must not race with
+	// Wait. So Run counts itself until the closing of every session is counted.
 	p.serving.Add(1)
 	defer p.serving.Wait()
 	defer p.serving.Done()

@@ -14,11 +14,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// What brokers ask of a client, for operators: 307 GET_CONSUMER_RUNNING_INFO, 309 CONSUME_MESSAGE_DIRECTLY; and 39 CHECK_TRANSACTION_STATE.
+// What brokers ask of a client, for operators: 307 GET_CONSUMER_RUNNING_INFO, 309 CONSUME_MESSAGE_DIRECTLY; and 39
+// CHECK_TRANSACTION_STATE.
 //
 // Source: GrpcClientChannel, LocalGrpcClient.
 
-// questionTime is the timeout of a request to a client; a broker waits a little longer. Every question ends then, which also bounds how many are pending.
+// questionTime is the timeout of a request to a client; a broker waits a little longer. Every question ends then, which
+// also bounds how many are pending.
 const questionTime = 8 * time.Second
 
 // questions are the commands that a client has not answered yet, by nonce.
@@ -108,7 +110,8 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 	}
 }
 
-// properties are those that RocketMQ's tools read. They end with an error where the start is missing, and hand messages only to consumers that are called passive.
+// properties are those that RocketMQ's tools read. They end with an error where the start is missing, and hand messages
+// only to consumers that are called passive.
 func (g *registration) properties() map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

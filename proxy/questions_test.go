@@ -16,7 +16,8 @@ func consuming(group, topic string, is pb.ClientType) *pb.Settings {
 	return &pb.Settings{ClientType: is.Enum(), PubSub: &pb.Settings_Subscription{Subscription: subscription}}
 }
 
-// RocketMQ's consumerStatus parses the start of each consumer, and queryMsgByUniqueKey hands a message only to one that is passive.
+// RocketMQ's consumerStatus parses the start of each consumer, and queryMsgByUniqueKey hands a message only to one that
+// is passive.
 func TestToolsAskConsumersHowTheyAre(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		began := time.Now()
@@ -27,11 +28,13 @@ func TestToolsAskConsumersHowTheyAre(t *testing.T) {
 			for i := range c.members {
 				var info struct{ Properties map[string]string }
 				c.eventually("it is known", func() bool {
-					resp, err := c.admin.Invoke(t.Context(), hostOf(i)+":10911", protocol.CodeGetConsumerRunningInfo, &protocol.ConsumerRunningInfoHeader{ConsumerGroup: "g" + id, ClientID: id}, nil)
+					resp, err := c.admin.Invoke(t.Context(), hostOf(i)+":10911", protocol.CodeGetConsumerRunningInfo,
+						&protocol.ConsumerRunningInfoHeader{ConsumerGroup: "g" + id, ClientID: id}, nil)
 					return err == nil && json.Unmarshal(resp.Body, &info) == nil
 				})
 				start, err := strconv.ParseInt(info.Properties["PROP_CONSUMER_START_TIMESTAMP"], 10, 64)
-				if err != nil || time.UnixMilli(start).Before(began.Truncate(time.Millisecond)) || time.UnixMilli(start).After(time.Now()) || info.Properties["PROP_CONSUME_TYPE"] != want {
+				if err != nil || time.UnixMilli(start).Before(began.Truncate(time.Millisecond)) || time.UnixMilli(start).After(time.Now()) ||
+					info.Properties["PROP_CONSUME_TYPE"] != want {
 					t.Errorf("%s, asked through %s: %v", id, c.members[i].name, info.Properties)
 				}
 			}

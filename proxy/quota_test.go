@@ -45,7 +45,8 @@ func TestSendOverQuotaGetsTooManyRequests(t *testing.T) {
 	})
 }
 
-// Tools pull without a wait, and take a result that does not advance for the end of the queue. The test is here because package client has no real broker.
+// Tools pull without a wait, and take a result that does not advance for the end of the queue. The test is here because
+// package client has no real broker.
 func TestPullOverQuotaIsNotTheEndOfTheQueue(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		c.withTenants()

@@ -20,14 +20,16 @@ import (
 // errNoMessage is no failure to a client: it asks again.
 var errNoMessage = convert.Refuse(pb.Code_MESSAGE_NOT_FOUND, "no new message")
 
-// elementMax is gRPC's default limit for one element of a stream, which the clients for C#, Node and Rust keep. They fail the whole receive on a larger one. Such
-// a message is therefore sent alone, and each failure counts as a delivery: it reaches a client that can read it, or becomes a dead letter.
+// elementMax is gRPC's default limit for one element of a stream, which the clients for C#, Node and Rust keep. They
+// fail the whole receive on a larger one. Such a message is therefore sent alone, and each failure counts as a
+// delivery: it reaches a client that can read it, or becomes a dead letter.
 const elementMax = 4 << 20
 
 // ReceiveMessage gives messages to a consumer for a time, and waits for some if there are none.
 //
-// Source: ReceiveMessageActivity of RocketMQ's proxy. Differences: a client that goes away, or does not get the answer, leaves no message leased; short waits
-// are short; a client whose settings are not known is served; a simple consumer is served from all broker groups.
+// Source: ReceiveMessageActivity of RocketMQ's proxy. Differences: a client that goes away, or does not get the answer,
+// leaves no message leased; short waits are short; a client whose settings are not known is served; a simple consumer
+// is served from all broker groups.
 func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.MessagingService_ReceiveMessageServer) error {
 	r, err := newReceive(stream.Context(), req)
 	if err != nil {
@@ -90,13 +92,14 @@ func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messag
 	return err
 }
 
-// isOversize reports whether m exceeds elementMax. Only a large body is worth the exact count: properties have at most 32 KiB.
+// isOversize reports whether m exceeds elementMax. Only a large body is worth the exact count: properties have at most
+// 32 KiB.
 func isOversize(m received) bool {
 	return len(m.message.Body) > elementMax/2 && proto.Size(messageElement(m)) > elementMax
 }
 
-// keepsPartialAnswers reports whether the client consumes the messages that arrived before a stream broke. The one for C++ does: ReceiveMessageStreamReader::OnDone
-// ignores the status of the stream. The others discard them.
+// keepsPartialAnswers reports whether the client consumes the messages that arrived before a stream broke. The one for
+// C++ does: ReceiveMessageStreamReader::OnDone ignores the status of the stream. The others discard them.
 func (s *session) keepsPartialAnswers() bool { return s.language == protocol.CPP }
 
 // limitsElements reports whether the client is known to refuse elements above elementMax.
@@ -118,5 +121,6 @@ func writeMessages(stream pb.MessagingService_ReceiveMessageServer, messages []r
 			return i, err
 		}
 	}
-	return len(messages), stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_DeliveryTimestamp{DeliveryTimestamp: timestamppb.New(time.Now())}})
+	return len(messages),
+		stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_DeliveryTimestamp{DeliveryTimestamp: timestamppb.New(time.Now())}})
 }

@@ -12,11 +12,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A simple consumer asks for the queues of its route in turn, one long poll each, so a message in another broker group would wait for several polls. Its receive
-// therefore looks at every broker group, the named one first, and then waits for a notification from any of them. Notifications lease nothing, so those that
-// lose the race need no cleanup. Push consumers have a receive for each broker group already.
+// A simple consumer asks for the queues of its route in turn, one long poll each, so a message in another broker group
+// would wait for several polls. Its receive therefore looks at every broker group, the named one first, and then waits
+// for a notification from any of them. Notifications lease nothing, so those that lose the race need no cleanup. Push
+// consumers have a receive for each broker group already.
 
-// turnMax is how long a broker group that does not answer keeps the others from being asked. If two then return messages, those of the later are given back.
+// turnMax is how long a broker group that does not answer keeps the others from being asked. If two then return
+// messages, those of the later are given back.
 const turnMax = 500 * time.Millisecond
 
 // taken is the result of a search in one broker group.
@@ -26,7 +28,8 @@ type taken struct {
 	err      error
 }
 
-// takeAnywhere returns the messages of the first broker group that has some. Only the named group's error is reported: the client names each in turn.
+// takeAnywhere returns the messages of the first broker group that has some. Only the named group's error is reported:
+// the client names each in turn.
 func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	if len(r.others) == 0 {
 		return r.take(ctx)
@@ -75,8 +78,9 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	return nil, failure
 }
 
-// search takes messages from one broker group whenever it has some, up to until. It holds turn while it takes, and keeps it if it finds messages.
-// If the named group refuses notifications, as those of the previous release do for authenticated clients, it gets a plain long poll.
+// search takes messages from one broker group whenever it has some, up to until. It holds turn while it takes, and
+// keeps it if it finds messages. If the named group refuses notifications, as those of the previous release do for
+// authenticated clients, it gets a plain long poll.
 func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{}, named bool) ([]received, error) {
 	for hasTurn := named; ; {
 		if !hasTurn {
@@ -117,8 +121,9 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 	}
 }
 
-// awaitMessage returns when the broker group has a message for the consumer group, or after pollMax. A broker cannot be told that nobody waits any more, so the
-// receives of a session share one such request, which outlives the receive that started it, but not the session.
+// awaitMessage returns when the broker group has a message for the consumer group, or after pollMax. A broker cannot be
+// told that nobody waits any more, so the receives of a session share one such request, which outlives the receive that
+// started it, but not the session.
 func (r *receive) awaitMessage(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollMax+requestTimeout)
 	defer cancel()

@@ -105,7 +105,8 @@ func TestWithoutNotificationsTheNamedGroupGetsALongPoll(t *testing.T) {
 	})
 }
 
-// A notification outlives its receive, but not its session: the bubble fails if one still waits for its next attempt after the proxy has stopped.
+// A notification outlives its receive, but not its session: the bubble fails if one still waits for its next attempt
+// after the proxy has stopped.
 func TestNotificationsEndWithTheSession(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		ctx, stopOther := context.WithCancel(t.Context())

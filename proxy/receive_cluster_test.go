@@ -51,7 +51,8 @@ func receiveOf(topic string, lease time.Duration) *pb.ReceiveMessageRequest {
 		MessageQueue: &pb.MessageQueue{Topic: topicNamed(topic), Broker: &pb.Broker{Name: "a name that was"}}}
 }
 
-// A message is taken at a follower, changed, and done, while the leader dies in between: who has it is known to its successor.
+// A message is taken at a follower, changed, and done, while the leader dies in between: who has it is known to its
+// successor.
 func TestMessagesOutliveTheLeader(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
@@ -79,7 +80,8 @@ func TestMessagesOutliveTheLeader(t *testing.T) {
 			handle string
 			want   pb.Code
 		}{{changed.ReceiptHandle, pb.Code_INVALID_RECEIPT_HANDLE}, {again[0].SystemProperties.GetReceiptHandle(), pb.Code_OK}} {
-			acked, err := app.AckMessage(ctx, &pb.AckMessageRequest{Group: groupG, Topic: topicNamed("T"), Entries: []*pb.AckMessageEntry{{MessageId: "id", ReceiptHandle: one.handle}}})
+			acked, err := app.AckMessage(ctx, &pb.AckMessageRequest{Group: groupG, Topic: topicNamed("T"),
+				Entries: []*pb.AckMessageEntry{{MessageId: "id", ReceiptHandle: one.handle}}})
 			if err != nil || acked.Status.Code != one.want {
 				t.Errorf("%v, %v, want %v", acked, err, one.want)
 			}
@@ -145,7 +147,8 @@ func TestOffsets(t *testing.T) {
 			}
 		}
 		pulls(t, app, q)
-		if got, err := app.GetOffset(ctx, &pb.GetOffsetRequest{Group: topicNamed("new"), MessageQueue: q}); err != nil || got.Status.Code != pb.Code_OFFSET_NOT_FOUND {
+		if got, err := app.GetOffset(ctx, &pb.GetOffsetRequest{Group: topicNamed("new"), MessageQueue: q}); err != nil ||
+			got.Status.Code != pb.Code_OFFSET_NOT_FOUND {
 			t.Errorf("offset of a new group: %v, %v", got, err)
 		}
 		for at, want := range map[int64]pb.Code{-1: pb.Code_ILLEGAL_OFFSET, 4: pb.Code_ILLEGAL_OFFSET, 2: pb.Code_OK} {

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// leaseKeeper acknowledges, changes, renews and releases the leases (invisibility timeouts) of the messages that a session's client has received.
+// leaseKeeper acknowledges, changes, renews and releases the leases (invisibility timeouts) of the messages that a
+// session's client has received.
 type leaseKeeper struct {
 	session  *session
 	renewals renewals
@@ -27,7 +28,8 @@ type lease struct {
 	receipt      protocol.Receipt
 }
 
-// liteHandleMark separates the receipt from the lite topic in a handle. Not every client repeats the lite topic in all its requests.
+// liteHandleMark separates the receipt from the lite topic in a handle. Not every client repeats the lite topic in all
+// its requests.
 const liteHandleMark = " lite="
 
 // handle returns the text that the client quotes.
@@ -38,7 +40,8 @@ func (l lease) handle() string {
 	return l.receipt.String() + liteHandleMark + l.liteTopic
 }
 
-// leaseOf reads a handle, beside which the request may name a lite topic. A handle that is not ours will never be: clients try again after any other code.
+// leaseOf reads a handle, beside which the request may name a lite topic. A handle that is not ours will never be:
+// clients try again after any other code.
 func leaseOf(group, topic *pb.Resource, handle, named string) (lease, error) {
 	handle, liteTopic, _ := strings.Cut(handle, liteHandleMark)
 	if named != "" && named != liteTopic {
@@ -83,15 +86,17 @@ func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (
 	return r, nil
 }
 
-// nextPopTime names the receipt that follows l. It depends only on the client and on l, so a broker recognizes a change that is repeated after its answer was
-// lost, by this proxy or by the client through another one. Another consumer's receipt has the time at which it took the message, which is past the lease,
-// or else the old time plus one; the hash makes a match unlikely also after very short leases and when a clock is set back.
+// nextPopTime names the receipt that follows l. It depends only on the client and on l, so a broker recognizes a change
+// that is repeated after its answer was lost, by this proxy or by the client through another one. Another consumer's
+// receipt has the time at which it took the message, which is past the lease, or else the old time plus one; the hash
+// makes a match unlikely also after very short leases and when a clock is set back.
 func (k *leaseKeeper) nextPopTime(l lease) int64 {
 	const spread = 1000 // ms
 	return l.receipt.PopTime + 2 + int64(xxhash.Sum64String(k.session.id+l.receipt.String())%spread)
 }
 
-// leaseError has clients forget the handle of a message that is not theirs, or of a queue that is not there: they try again after any other code.
+// leaseError has clients forget the handle of a message that is not theirs, or of a queue that is not there: they try
+// again after any other code.
 func leaseError(err error) error {
 	if client.IsCode(err, protocol.NoMessage, protocol.MessageIllegal) {
 		return convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
@@ -102,11 +107,13 @@ func leaseError(err error) error {
 const (
 	// giveBackMax bounds how long messages are given back. Those that are left come back when their leases end.
 	giveBackMax = 3 * time.Second
-	// leasesAtOnce is how many leases are changed side by side; brokers make one entry of their log from many. The others wait their turn.
+	// leasesAtOnce is how many leases are changed side by side; brokers make one entry of their log from many. The others
+	// wait their turn.
 	leasesAtOnce = 64
 )
 
-// giveBack makes messages visible at once without counting the delivery. Receipts stay valid until another consumer receives the message.
+// giveBack makes messages visible at once without counting the delivery. Receipts stay valid until another consumer
+// receives the message.
 func (k *leaseKeeper) giveBack(leases []lease) {
 	k.endLeases(leases, leaseChange{keeps: true, suspend: true})
 }

@@ -67,8 +67,8 @@ func TestTagsWithEqualHashesAreToldApart(t *testing.T) {
 	})
 }
 
-// The client here reads elements of 4 MiB at most, as those for C#, Node and Rust. The messages around a larger one arrive at their first attempt, and the large
-// one becomes a dead letter.
+// The client here reads elements of 4 MiB at most, as those for C#, Node and Rust. The messages around a larger one
+// arrive at their first attempt, and the large one becomes a dead letter.
 func TestAMessageThatAClientCannotReadBlocksNoOther(t *testing.T) {
 	var zipped bytes.Buffer // small in the log, so that the broker returns it together with its neighbours
 	w := gzip.NewWriter(&zipped)
@@ -104,7 +104,8 @@ func TestAMessageThatAClientCannotReadBlocksNoOther(t *testing.T) {
 						if consumed = append(consumed, system.MessageId); system.GetDeliveryAttempt() != 1 {
 							t.Errorf("%s arrives at attempt %d", system.MessageId, system.GetDeliveryAttempt())
 						}
-						if _, err := app.AckMessage(as(t.Context(), "consumer"), &pb.AckMessageRequest{Group: groupG, Topic: topicT, Entries: []*pb.AckMessageEntry{{ReceiptHandle: system.GetReceiptHandle()}}}); err != nil {
+						if _, err := app.AckMessage(as(t.Context(), "consumer"),
+							&pb.AckMessageRequest{Group: groupG, Topic: topicT, Entries: []*pb.AckMessageEntry{{ReceiptHandle: system.GetReceiptHandle()}}}); err != nil {
 							t.Fatal(err)
 						}
 					}

@@ -13,9 +13,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A broker group orders only its own queues. So before a simple consumer receives from a priority topic, the proxy asks all broker groups for the priority of
-// their next message. It takes from the one with the highest, down to the priority of the runner-up. A push consumer needs none of this: it has a receive of
-// its own for each broker group.
+// A broker group orders only its own queues. So before a simple consumer receives from a priority topic, the proxy asks
+// all broker groups for the priority of their next message. It takes from the one with the highest, down to the
+// priority of the runner-up. A push consumer needs none of this: it has a receive of its own for each broker group.
 
 // noMessage is the next priority of a broker group that has no message, or has failed to say.
 const noMessage int32 = -1
@@ -26,12 +26,13 @@ type nextPriority struct {
 	level  int32
 }
 
-// silentGroups holds the names of the broker groups that did not tell their next priority within turnMax. Receives do not wait for them until they have
-// answered again, so a broker group that is down does not slow every receive.
+// silentGroups holds the names of the broker groups that did not tell their next priority within turnMax. Receives do
+// not wait for them until they have answered again, so a broker group that is down does not slow every receive.
 type silentGroups struct{ names sync.Map }
 
-// takeMostUrgent returns the most urgent messages of all broker groups, without waiting for new ones. If it returns none, the caller searches the broker
-// groups as for any topic. That includes a receive that names a silent broker group, which therefore does not starve.
+// takeMostUrgent returns the most urgent messages of all broker groups, without waiting for new ones. If it returns
+// none, the caller searches the broker groups as for any topic. That includes a receive that names a silent broker
+// group, which therefore does not starve.
 func (r *receive) takeMostUrgent(ctx context.Context) []received {
 	p := r.session.proxy
 	if !slices.Contains(p.types.cached(ctx, r.topic.Name), pb.MessageType_PRIORITY) {
@@ -71,7 +72,8 @@ func floorField(floor int32) protocol.Fields {
 func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 	p := r.session.proxy
 	h := protocol.NotificationHeader{
-		ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, ExpressionType: r.header.ExpressionType, Expression: r.header.Expression,
+		ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, ExpressionType: r.header.ExpressionType,
+		Expression: r.header.Expression,
 	}
 	answers, awaited := make(chan nextPriority, 1+len(r.others)), 0
 	for _, broker := range append([]string{r.broker}, r.others...) {

@@ -120,7 +120,8 @@ func TestTheFactorAppliesAcrossBrokerGroups(t *testing.T) {
 
 func TestWhatAPriorityTopicAccepts(t *testing.T) {
 	withPriorityGroups(t, "100", func(t *testing.T, g *priorityGroups) {
-		route, err := g.app.QueryRoute(as(t.Context(), "producer"), &pb.QueryRouteRequest{Topic: topicNamed("T"), Endpoints: &pb.Endpoints{Addresses: []*pb.Address{{Host: "h", Port: 1}}}})
+		route, err := g.app.QueryRoute(as(t.Context(), "producer"),
+			&pb.QueryRouteRequest{Topic: topicNamed("T"), Endpoints: &pb.Endpoints{Addresses: []*pb.Address{{Host: "h", Port: 1}}}})
 		if err != nil || !slices.Equal(route.MessageQueues[0].AcceptMessageTypes, []pb.MessageType{pb.MessageType_PRIORITY, pb.MessageType_NORMAL}) {
 			t.Fatal(route, err)
 		}

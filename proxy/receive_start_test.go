@@ -8,8 +8,9 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 )
 
-// TestAConsumerGetsWhatCameAfterItSubscribed: a new group subscribes to a topic that has been in use for a while. What is sent from then on is the group's,
-// also if its consumer asks a moment later: a simple consumer asks one queue after the other, and may come to a broker group only after minutes.
+// TestAConsumerGetsWhatCameAfterItSubscribed: a new group subscribes to a topic that has been in use for a while. What
+// is sent from then on is the group's, also if its consumer asks a moment later: a simple consumer asks one queue after
+// the other, and may come to a broker group only after minutes.
 func TestAConsumerGetsWhatCameAfterItSubscribed(t *testing.T) {
 	for _, kind := range []pb.ClientType{pb.ClientType_PUSH_CONSUMER, pb.ClientType_SIMPLE_CONSUMER} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -28,7 +29,8 @@ func TestAConsumerGetsWhatCameAfterItSubscribed(t *testing.T) {
 
 				telemetry(t, app, "consumer", &pb.Settings{ClientType: kind.Enum(), PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{
 					Group: groupG, Subscriptions: []*pb.SubscriptionEntry{{Topic: topicNamed("T")}}}}})
-				if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: kind}); err != nil || resp.Status.Code != pb.Code_OK {
+				if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: kind}); err != nil ||
+					resp.Status.Code != pb.Code_OK {
 					t.Fatalf("%v, %v", resp, err)
 				}
 				for i := range 10 {

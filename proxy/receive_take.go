@@ -27,7 +27,8 @@ func leasesOf(messages []received) []lease {
 	return leases
 }
 
-// take asks the broker for messages and waits until ctx ends. A broker cannot be told that nobody waits any more: what it sends then is given back.
+// take asks the broker for messages and waits until ctx ends. A broker cannot be told that nobody waits any more: what
+// it sends then is given back.
 func (r *receive) take(ctx context.Context) ([]received, error) {
 	type answer struct {
 		messages []received
@@ -53,7 +54,8 @@ func (r *receive) take(ctx context.Context) ([]received, error) {
 	}
 }
 
-// pop waits for a broker's answer even after wanted has ended, so that no messages get lost, but makes no further attempt then.
+// pop waits for a broker's answer even after wanted has ended, so that no messages get lost, but makes no further
+// attempt then.
 func (r *receive) pop(wanted context.Context) ([]received, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(wanted), time.Until(r.answerBy)+requestTimeout)
 	defer cancel()

@@ -23,8 +23,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// script is the other end of a proxy's connections: a NameServer that knows topic T, and broker b, whose answers a test decides. What a real broker does with the
-// same requests is tested in package broker and with the stock clients.
+// script is the other end of a proxy's connections: a NameServer that knows topic T, and broker b, whose answers a test
+// decides. What a real broker does with the same requests is tested in package broker and with the stock clients.
 type script struct {
 	t      *testing.T
 	proxy  *Proxy
@@ -272,7 +272,8 @@ func TestWhatDoesNotArriveIsGivenBack(t *testing.T) {
 	})
 }
 
-// A broker that is asked after another one has died waits for the rest of the time only: later it would take messages for nobody.
+// A broker that is asked after another one has died waits for the rest of the time only: later it would take messages
+// for nobody.
 func TestNoBrokerWaitsLongerThanTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)

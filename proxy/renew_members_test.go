@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A push consumer loses the follower through which it got its messages and continues through the leader. Nobody else gets them while it keeps them.
+// A push consumer loses the follower through which it got its messages and continues through the leader. Nobody else
+// gets them while it keeps them.
 func TestAPushConsumerKeepsItsMessagesThroughAnotherMember(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -38,7 +39,8 @@ func TestAPushConsumerKeepsItsMessagesThroughAnotherMember(t *testing.T) {
 					send(t, next, newMessage("T", fmt.Sprint(i), func(s *pb.SystemProperties) { s.MessageType, s.MessageGroup = pb.MessageType_FIFO, &order }), pb.Code_OK)
 				}
 				beat := func(app pb.MessagingServiceClient) {
-					if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_PUSH_CONSUMER}); err != nil || resp.Status.Code != pb.Code_OK {
+					if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_PUSH_CONSUMER}); err != nil ||
+						resp.Status.Code != pb.Code_OK {
 						t.Fatalf("%v, %v", resp, err)
 					}
 				}
@@ -75,7 +77,8 @@ func TestMessagesOfADeadConsumerComeBackWithAuthentication(t *testing.T) {
 		c.withTenants()
 		c.enforce()
 		app := c.dial(0)
-		if resp, err := app.SendMessage(asUser(t.Context(), "producer", "pay", "pay-password"), &pb.SendMessageRequest{Messages: []*pb.Message{secretMessage("id")}}); err != nil || resp.Status.Code != pb.Code_OK {
+		if resp, err := app.SendMessage(asUser(t.Context(), "producer", "pay", "pay-password"),
+			&pb.SendMessageRequest{Messages: []*pb.Message{secretMessage("id")}}); err != nil || resp.Status.Code != pb.Code_OK {
 			t.Fatal(resp, err)
 		}
 		push := receiveOf("payroll", 0)
@@ -90,7 +93,8 @@ func TestMessagesOfADeadConsumerComeBackWithAuthentication(t *testing.T) {
 	})
 }
 
-// A consumer that has moved to another member loses that one too. The leader does not list it until its next heartbeat, which is no proof that it is dead.
+// A consumer that has moved to another member loses that one too. The leader does not list it until its next heartbeat,
+// which is no proof that it is dead.
 func TestAConsumerThatMovesTwiceKeepsItsMessages(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		leader := c.leader()
@@ -100,7 +104,8 @@ func TestAConsumerThatMovesTwiceKeepsItsMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		beat := func(app pb.MessagingServiceClient) {
-			if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_PUSH_CONSUMER}); err != nil || resp.Status.Code != pb.Code_OK {
+			if resp, err := app.Heartbeat(as(t.Context(), "consumer"), &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_PUSH_CONSUMER}); err != nil ||
+				resp.Status.Code != pb.Code_OK {
 				t.Fatalf("%v, %v", resp, err)
 			}
 		}

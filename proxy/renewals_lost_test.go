@@ -14,8 +14,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// TestAMessageWhoseAnswerWasLostComesSoon: the connection of a push consumer breaks while an answer is on its way. The consumer connects again and goes on. It
-// names another attempt: Java 5.2.1 and C# repeat one only after their own deadline, Go 5.1.4 never does, and Rust names none.
+// TestAMessageWhoseAnswerWasLostComesSoon: the connection of a push consumer breaks while an answer is on its way. The
+// consumer connects again and goes on. It names another attempt: Java 5.2.1 and C# repeat one only after their own
+// deadline, Go 5.1.4 never does, and Rust names none.
 func TestAMessageWhoseAnswerWasLostComesSoon(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		var loses atomic.Bool

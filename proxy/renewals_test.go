@@ -24,7 +24,8 @@ func (c *pushClient) context() context.Context {
 	return c.clientWith(peer.NewContext(c.t.Context(), &peer.Peer{AuthInfo: c.connection}), "x-mq-language", c.language)
 }
 
-// receive gets the messages at offsets from a queue, over a stream that breaks at an element, and returns their handles.
+// receive gets the messages at offsets from a queue, over a stream that breaks at an element, and returns their
+// handles.
 func (c *pushClient) receive(attempt string, queue int32, breaks int, offsets ...int64) (handles []string) {
 	ctx, cancel := context.WithTimeout(c.context(), 23*time.Second)
 	defer cancel()
@@ -46,7 +47,8 @@ func (c *pushClient) receive(attempt string, queue int32, breaks int, offsets ..
 }
 
 func (c *pushClient) ack(handle string) {
-	if _, err := c.proxy.AckMessage(c.context(), &pb.AckMessageRequest{Group: groupG, Topic: topicT, Entries: []*pb.AckMessageEntry{{ReceiptHandle: handle}}}); err != nil {
+	if _, err := c.proxy.AckMessage(c.context(),
+		&pb.AckMessageRequest{Group: groupG, Topic: topicT, Entries: []*pb.AckMessageEntry{{ReceiptHandle: handle}}}); err != nil {
 		c.t.Error(err)
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// Topic T lies in two broker groups. The answer to each message is lost in some way, and the client sends it again through any proxy.
+// Topic T lies in two broker groups. The answer to each message is lost in some way, and the client sends it again
+// through any proxy.
 func TestRetriesAreStoredOnceWithTwoBrokerGroups(t *testing.T) {
 	for name, lose := range map[string]func(c *cluster){
 		"the client's connection breaks": func(c *cluster) {

@@ -27,7 +27,8 @@ func TestMissingTopicsHaveRoutesOnlyWhileSendsCreateThem(t *testing.T) {
 		}
 		expect := func(topic string, want pb.Code) {
 			t.Helper()
-			if resp, err := app.QueryRoute(as(t.Context(), "c"), &pb.QueryRouteRequest{Topic: topicNamed(topic), Endpoints: dialled}); err != nil || resp.Status.Code != want {
+			if resp, err := app.QueryRoute(as(t.Context(), "c"), &pb.QueryRouteRequest{Topic: topicNamed(topic), Endpoints: dialled}); err != nil ||
+				resp.Status.Code != want {
 				t.Errorf("route of %s: %v, %v, want %v", topic, resp.GetStatus(), err, want)
 			}
 		}
@@ -47,7 +48,8 @@ func TestMissingTopicsHaveRoutesOnlyWhileSendsCreateThem(t *testing.T) {
 	})
 }
 
-// A NameServer that has lost touch with a broker group knows none of its topics. They still exist, and must not be created anew in another group.
+// A NameServer that has lost touch with a broker group knows none of its topics. They still exist, and must not be
+// created anew in another group.
 func TestARouteOutlastsANameServerThatLosesTheBrokerGroup(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		const other, host = "broker-b", "10.0.1.1"

@@ -15,7 +15,8 @@ var dialled = &pb.Endpoints{Scheme: pb.AddressScheme_DOMAIN_NAME, Addresses: []*
 func TestRoutesNameWhatTheClientHasDialled(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		ctx, app := as(t.Context(), "app"), c.dial(1)
-		if err := c.admin.Admin().CreateTopic(ctx, "c", client.TopicSpec{Name: "orders", ReadQueues: 3, WriteQueues: 2, Attributes: "+message.type=FIFO"}); err != nil {
+		if err := c.admin.Admin().CreateTopic(ctx,
+			"c", client.TopicSpec{Name: "orders", ReadQueues: 3, WriteQueues: 2, Attributes: "+message.type=FIFO"}); err != nil {
 			t.Fatal(err)
 		}
 		for _, tt := range []struct {
@@ -24,7 +25,8 @@ func TestRoutesNameWhatTheClientHasDialled(t *testing.T) {
 			types       []pb.MessageType
 		}{
 			{"orders", []pb.Permission{pb.Permission_READ_WRITE, pb.Permission_READ_WRITE, pb.Permission_READ}, []pb.MessageType{pb.MessageType_FIFO}},
-			{"made-by-its-first-message", []pb.Permission{pb.Permission_READ_WRITE, pb.Permission_READ_WRITE, pb.Permission_READ_WRITE, pb.Permission_READ_WRITE}, everyType},
+			{"made-by-its-first-message", []pb.Permission{pb.Permission_READ_WRITE, pb.Permission_READ_WRITE, pb.Permission_READ_WRITE,
+				pb.Permission_READ_WRITE}, everyType},
 		} {
 			resp, err := app.QueryRoute(ctx, &pb.QueryRouteRequest{Topic: topicNamed(tt.topic), Endpoints: dialled})
 			if err != nil || resp.Status.GetCode() != pb.Code_OK || len(resp.MessageQueues) != len(tt.permissions) {

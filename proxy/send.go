@@ -80,7 +80,8 @@ func (v *sendValidator) checkSend(ctx context.Context, messages []*pb.Message) e
 // storedCodes are the answers to a message that is stored.
 var storedCodes = []int32{protocol.FlushDiskTimeout, protocol.SlaveNotAvailable, protocol.FlushSlaveTimeout}
 
-// send stores one message. Every SDK makes a new message id for each call, and keeps it for its retries, so the send is idempotent.
+// send stores one message. Every SDK makes a new message id for each call, and keeps it for its retries, so the send is
+// idempotent.
 func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) (*pb.SendResultEntry, error) {
 	isHalf := convert.TypeOf(m.SystemProperties) == pb.MessageType_TRANSACTION
 	if isHalf {
@@ -120,7 +121,8 @@ func (s *session) send(ctx context.Context, route *client.Route, m *pb.Message) 
 func isOutdated(err error) bool { return hasRemark(err, topicattr.RemarkOutdated) }
 
 // store sends a message to the broker that it belongs to, or to one after the other until one can take it.
-func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message, h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
+func (s *session) store(ctx context.Context, route *client.Route, m *pb.Message,
+	h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
 	ctx, cancel := earlier(ctx)
 	defer cancel()
 	if m.SystemProperties.GetLiteTopic() != "" {

@@ -55,7 +55,8 @@ func TestSend(t *testing.T) {
 	})
 }
 
-// TestAGroupThatDoesNotAnswerComesLast: it has no quorum, say, and keeps messages waiting for longer than clients do. Their next attempts go elsewhere.
+// TestAGroupThatDoesNotAnswerComesLast: it has no quorum, say, and keeps messages waiting for longer than clients do.
+// Their next attempts go elsewhere.
 func TestAGroupThatDoesNotAnswerComesLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)
@@ -79,7 +80,8 @@ func TestAGroupThatDoesNotAnswerComesLast(t *testing.T) {
 	})
 }
 
-// Sends have a binary header, whose decoder leaves texts as they are, and gRPC cannot encode a status that is not UTF-8.
+// Sends have a binary header, whose decoder leaves texts as they are, and gRPC cannot encode a status that is not
+// UTF-8.
 func TestARefusalThatIsNotUTF8CanBeAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)

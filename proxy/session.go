@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// sessionExpiry is how long a client may be silent, as a broker's clients may. This frees room below Options.SessionsMax; a client that returns gets a new session.
+	// sessionExpiry is how long a client may be silent, as a broker's clients may. This frees room below
+	// Options.SessionsMax; a client that returns gets a new session.
 	sessionExpiry = 120 * time.Second
 	// sessionScan is how often silent clients are looked for.
 	sessionScan = 10 * time.Second
@@ -30,8 +31,9 @@ const (
 	clientIDMax = 1024
 )
 
-// sessionID names a session. Any client can claim any client id, so sessions belong to users: a request reaches the session of a user only with credentials that
-// are accepted. Requests with other credentials get a session of their own, and brokers decide about what it asks.
+// sessionID names a session. Any client can claim any client id, so sessions belong to users: a request reaches the
+// session of a user only with credentials that are accepted. Requests with other credentials get a session of their
+// own, and brokers decide about what it asks.
 type sessionID struct {
 	id       string     // as the client says it
 	user     string     // "" without credentials
@@ -71,12 +73,14 @@ func newSession(p *Proxy, id sessionID, language protocol.Language) *session {
 	s := &session{proxy: p, sessionID: id, came: time.Now(), language: language, left: make(chan struct{})}
 	s.brokers.session, s.registration.session, s.telemetry.session, s.leases.session, s.lite.session = s, s, s, s, s
 	s.registration.presence.publishes = map[string]bool{}
-	o := remoting.ClientOptions{Dial: s.brokers.dial, Handler: remoting.HandlerFunc(s.telemetry.serve), Language: language, Version: protocol.Version, Logger: p.logger}
+	o := remoting.ClientOptions{Dial: s.brokers.dial, Handler: remoting.HandlerFunc(s.telemetry.serve), Language: language,
+		Version: protocol.Version, Logger: p.logger}
 	s.brokers.general, s.brokers.sends = remoting.NewClient(o), remoting.NewClient(o)
 	return s
 }
 
-// clientType returns the type that the client has declared, which is unspecified until its settings or a heartbeat have arrived.
+// clientType returns the type that the client has declared, which is unspecified until its settings or a heartbeat have
+// arrived.
 func (s *session) clientType() pb.ClientType { return pb.ClientType(s.declaredType.Load()) }
 
 // heard notes a request.
@@ -85,14 +89,16 @@ func (s *session) heard() { s.seen.Store(int64(time.Since(s.came))) }
 // silence is how long ago the last request was.
 func (s *session) silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }
 
-// absence is how long nothing has been heard of the client, neither here nor, while it holds messages, through another member.
+// absence is how long nothing has been heard of the client, neither here nor, while it holds messages, through another
+// member.
 func (s *session) absence() time.Duration {
 	return min(s.silence(), time.Since(s.came)-time.Duration(s.seenElsewhere.Load()))
 }
 
 func (s *session) expired() bool { return s.absence() > sessionExpiry }
 
-// whenLeaving has do called when the client has said good-bye or is silent, while its brokers can still be asked. It is called at once if that has been.
+// whenLeaving has do called when the client has said good-bye or is silent, while its brokers can still be asked. It is
+// called at once if that has been.
 func (s *session) whenLeaving(do func(ctx context.Context)) {
 	s.mu.Lock()
 	left := s.hasLeft
@@ -136,7 +142,8 @@ func (s *session) leave(ctx context.Context) {
 	s.proxy.serving.Go(s.close)
 }
 
-// close closes the connections when no broker has a request for messages any more: what is sent for one has to be given back.
+// close closes the connections when no broker has a request for messages any more: what is sent for one has to be given
+// back.
 func (s *session) close() {
 	polled := make(chan struct{})
 	go func() {
@@ -277,7 +284,8 @@ func (t *sessions) expire(ctx context.Context) {
 	}
 }
 
-// endAll ends the sessions that are chosen, side by side, and waits for it. Their clients have not said good-bye, so they keep their messages.
+// endAll ends the sessions that are chosen, side by side, and waits for it. Their clients have not said good-bye, so
+// they keep their messages.
 func (t *sessions) endAll(ctx context.Context, chosen func(*session) bool) {
 	t.mu.RLock()
 	var gone []*session

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// settingsMax bounds how many topics and how many groups are remembered. The least recently used is dropped, and asked for again when it is needed.
+	// settingsMax bounds how many topics and how many groups are remembered. The least recently used is dropped, and asked
+	// for again when it is needed.
 	settingsMax = 8192
 	// settingsAge is the age at which they are asked for again.
 	settingsAge = 10 * time.Second
@@ -23,7 +24,8 @@ const (
 	startTime = 2500 * time.Millisecond
 )
 
-// settings remembers what brokers say of topics, or of groups. It never fails: while nobody answers, the last answer counts, or the default.
+// settings remembers what brokers say of topics, or of groups. It never fails: while nobody answers, the last answer
+// counts, or the default.
 type settings[V any] struct {
 	ask     func(ctx context.Context, name string) (V, error)
 	unknown V
@@ -56,7 +58,8 @@ func (s *settings[V]) of(ctx context.Context, name string) V {
 	return value
 }
 
-// cached is of for a caller that must not wait: it returns the last answer, and refreshes an old one in the background. It waits only for the first answer.
+// cached is of for a caller that must not wait: it returns the last answer, and refreshes an old one in the background.
+// It waits only for the first answer.
 func (s *settings[V]) cached(ctx context.Context, name string) V {
 	last, ok := s.last(name)
 	if !ok {
@@ -70,8 +73,9 @@ func (s *settings[V]) cached(ctx context.Context, name string) V {
 	return last.value
 }
 
-// sure returns the settings of name for a client that starts. The client keeps them until it ends, so they come from a broker that was asked after the call
-// began. It waits for an election; only if no broker answers within startTime does the last answer count.
+// sure returns the settings of name for a client that starts. The client keeps them until it ends, so they come from a
+// broker that was asked after the call began. It waits for an election; only if no broker answers within startTime does
+// the last answer count.
 func (s *settings[V]) sure(ctx context.Context, name string) V {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()

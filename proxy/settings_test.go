@@ -44,7 +44,8 @@ func TestWhoStartsDuringAnElectionIsToldTheTruth(t *testing.T) {
 	}
 }
 
-// A consumer that starts just after its group was changed is told the new settings, even while an older question is under way.
+// A consumer that starts just after its group was changed is told the new settings, even while an older question is
+// under way.
 func TestAStartingConsumerIsNotToldCachedSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ordered atomic.Bool

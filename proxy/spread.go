@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// avoidTime is how long a broker group that took no message comes last. It is still tried when the others fail, and first again afterwards.
+// avoidTime is how long a broker group that took no message comes last. It is still tried when the others fail, and
+// first again afterwards.
 const avoidTime = time.Second
 
 // target is where a message may go: a queue of a broker group, or any for anyQueue.
@@ -23,8 +24,8 @@ type target struct {
 	queue  int32
 }
 
-// spread chooses where messages go: those of a message group to one queue, all others to a broker group by their id, so that every proxy sends
-// all attempts of a message to the same one.
+// spread chooses where messages go: those of a message group to one queue, all others to a broker group by their id, so
+// that every proxy sends all attempts of a message to the same one.
 type spread struct {
 	mu      sync.Mutex
 	avoided map[string]time.Time // until when, by broker group

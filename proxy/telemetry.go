@@ -44,8 +44,9 @@ func (c *outgoing) end(written bool) {
 	}
 }
 
-// streamQueueMax is how many commands may wait for a client that does not read. Beyond that a transaction check is refused, and the broker repeats it without
-// counting it; an operator's request is answered with a failure; and the reply to the client's settings waits for room.
+// streamQueueMax is how many commands may wait for a client that does not read. Beyond that a transaction check is
+// refused, and the broker repeats it without counting it; an operator's request is answered with a failure; and the
+// reply to the client's settings waits for room.
 const streamQueueMax = 64
 
 // send queues a command, and reports false if there is no room.
@@ -66,8 +67,8 @@ func (l *telemetryStream) abandon() {
 	}
 }
 
-// Telemetry tells client and brokers of each other for as long as the client lives: it sends its settings and gets them completed, and is asked what brokers
-// want to know.
+// Telemetry tells client and brokers of each other for as long as the client lives: it sends its settings and gets them
+// completed, and is asked what brokers want to know.
 //
 // Source: ClientActivity#telemetry.
 func (p *Proxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
@@ -102,8 +103,8 @@ func (p *Proxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
 	}
 }
 
-// write sends a command to the client. A message goes out only if its broker group accepts the credentials of this very stream; a group that cannot be asked now
-// asks again later.
+// write sends a command to the client. A message goes out only if its broker group accepts the credentials of this very
+// stream; a group that cannot be asked now asks again later.
 func (t *telemetryRelay) write(stream pb.MessagingService_TelemetryServer, c *outgoing) error {
 	written := false
 	defer func() { c.end(written) }()
@@ -122,8 +123,8 @@ func (t *telemetryRelay) write(stream pb.MessagingService_TelemetryServer, c *ou
 	return err
 }
 
-// signedContext returns the context for broker requests on behalf of a stream. A stream's signature is as old as the stream, so the session's latest
-// credentials are used, provided that the stream's are still valid.
+// signedContext returns the context for broker requests on behalf of a stream. A stream's signature is as old as the
+// stream, so the session's latest credentials are used, provided that the stream's are still valid.
 func (t *telemetryRelay) signedContext(stream context.Context) (context.Context, error) {
 	last := t.session.brokers.admitted.Load()
 	if last == nil {
@@ -189,7 +190,8 @@ func (t *telemetryRelay) handleSettings(ctx context.Context, settings *pb.Settin
 	}
 	t.session.registration.applySettings(settings)
 	t.session.registration.register(ctx)
-	return &pb.TelemetryCommand{Status: convert.StatusOf(nil), Command: &pb.TelemetryCommand_Settings{Settings: t.session.proxy.complete(ctx, t.session, settings)}}, nil
+	return &pb.TelemetryCommand{Status: convert.StatusOf(nil),
+		Command: &pb.TelemetryCommand_Settings{Settings: t.session.proxy.complete(ctx, t.session, settings)}}, nil
 }
 
 // checkSettings refuses settings that say nothing, or name what cannot be.
@@ -238,7 +240,8 @@ func (t *telemetryRelay) remove(l *telemetryStream) (last bool) {
 	return len(t.streams) == 0
 }
 
-// send queues a command on the newest stream that has room, and reports false if none has. broker is the broker group whose message it contains, or "".
+// send queues a command on the newest stream that has room, and reports false if none has. broker is the broker group
+// whose message it contains, or "".
 func (t *telemetryRelay) send(broker string, c *pb.TelemetryCommand) bool {
 	return t.queue(outgoing{command: c, broker: broker})
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// otherGroup runs a broker group of one member on a host until ctx ends, and returns its address. It follows no catalog.
+// otherGroup runs a broker group of one member on a host until ctx ends, and returns its address. It follows no
+// catalog.
 func (c *cluster) otherGroup(ctx context.Context, name, ip string) string {
 	m := c.sim.AddGroup(name, c.sim.AddNode("n0", ip)).Members[0]
 	context.AfterFunc(ctx, c.bootOther(m.Node, func(o *broker.Options) { o.Catalog = broker.CatalogOptions{} }))
@@ -56,7 +57,8 @@ func (c *cluster) ownProxy(ctx context.Context) pb.MessagingServiceClient {
 	return c.dialFrom(appHost, "10.0.2.1:8081")
 }
 
-// Authentication is off, and the client has credentials all the same. Its topic is on a group that is well; the proxy cannot reach others.
+// Authentication is off, and the client has credentials all the same. Its topic is on a group that is well; the proxy
+// cannot reach others.
 func TestSilentGroupsDoNotHoldUpOthers(t *testing.T) {
 	for _, silent := range []int{1, 2} {
 		t.Run(fmt.Sprint(silent, " silent"), func(t *testing.T) {
@@ -102,7 +104,8 @@ func TestUserOfAnotherGroupGetsNoSession(t *testing.T) {
 		c.withTenants()
 		c.enforce()
 		other := c.otherGroup(ctx, "broker-b", "10.0.1.1")
-		if _, err := anonymous.Invoke(ctx, other, protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: "pay"}, protocol.UserInfo{Password: "other"}.Encode()); err != nil {
+		if _, err := anonymous.Invoke(ctx, other, protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: "pay"},
+			protocol.UserInfo{Password: "other"}.Encode()); err != nil {
 			t.Fatal(err)
 		}
 		to := c.ownProxy(ctx)
@@ -127,9 +130,10 @@ func TestUserOfAnotherGroupGetsNoSession(t *testing.T) {
 func TestSessionDoesNotLendItsAddress(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		c.withTenants()
-		c.tell(protocol.CodeAuthUpdateACL, &protocol.ACLHeader{Subject: "User:pay"}, protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
-			{Resource: "Topic:payroll", Actions: []string{"All"}, Decision: "Allow", SourceIPs: []string{appHost}},
-		}}}}.Encode())
+		c.tell(protocol.CodeAuthUpdateACL, &protocol.ACLHeader{Subject: "User:pay"},
+			protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
+				{Resource: "Topic:payroll", Actions: []string{"All"}, Decision: "Allow", SourceIPs: []string{appHost}},
+			}}}}.Encode())
 		c.enforce()
 		(&payClient{t: t, to: c.dial(0)}).send(secretMessage("allowed"))
 		outside := c.dialFrom("10.9.9.9", hostOf(0)+":8081")
@@ -142,7 +146,8 @@ func TestSessionDoesNotLendItsAddress(t *testing.T) {
 	})
 }
 
-// A stranger that only names the user asks for the settings of its group again and again, while a consumer of that user starts.
+// A stranger that only names the user asks for the settings of its group again and again, while a consumer of that user
+// starts.
 func TestStrangerDoesNotAnswerForAUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signed := func(signature string) context.Context {

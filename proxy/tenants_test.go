@@ -22,8 +22,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The tests of tenants have the user shop with topic orders and consumer group billing, and pay with topic payroll and consumer group hr. The body of each message
-// of pay contains secretText.
+// The tests of tenants have the user shop with topic orders and consumer group billing, and pay with topic payroll and
+// consumer group hr. The body of each message of pay contains secretText.
 const secretText = "salary"
 
 func secretMessage(id string, change ...func(*pb.SystemProperties)) *pb.Message {
@@ -65,9 +65,10 @@ func (c *cluster) withTenants() {
 		c.tell(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{Topic: own[0], ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6}, nil)
 		c.tell(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, protocol.DefaultSubscriptionGroupConfig(own[1]).Encode())
 		c.tell(protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: user}, protocol.UserInfo{Password: user + "-password"}.Encode())
-		c.tell(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: "User:" + user}, protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
-			{Resource: "Topic:" + own[0], Actions: []string{"All"}, Decision: "Allow"}, {Resource: "Group:" + own[1], Actions: []string{"All"}, Decision: "Allow"},
-		}}}}.Encode())
+		c.tell(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: "User:" + user},
+			protocol.ACLInfo{Policies: []protocol.PolicyInfo{{Entries: []protocol.PolicyEntryInfo{
+				{Resource: "Topic:" + own[0], Actions: []string{"All"}, Decision: "Allow"}, {Resource: "Group:" + own[1], Actions: []string{"All"}, Decision: "Allow"},
+			}}}}.Encode())
 	}
 	c.tell(protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: "root"}, protocol.UserInfo{Password: "r", UserType: "Super"}.Encode())
 	root, err := client.New(client.Options{NameServers: []string{"ns:9876"}, Dial: c.net.Host("10.0.0.102").Dial, AccessKey: "root", SecretKey: "r"})
@@ -146,7 +147,8 @@ var (
 )
 
 func receiveFor(n subject, invisible time.Duration) *pb.ReceiveMessageRequest {
-	return &pb.ReceiveMessageRequest{Group: n.group, MessageQueue: n.queue(), FilterExpression: everything, BatchSize: 32, InvisibleDuration: durationpb.New(invisible),
+	return &pb.ReceiveMessageRequest{Group: n.group, MessageQueue: n.queue(), FilterExpression: everything, BatchSize: 32,
+		InvisibleDuration:  durationpb.New(invisible),
 		LongPollingTimeout: durationpb.New(time.Second)}
 }
 
@@ -173,13 +175,16 @@ var probes = map[string]func(ctx context.Context, to pb.MessagingServiceClient, 
 		return to.AckMessage(ctx, &pb.AckMessageRequest{Group: n.group, Topic: n.topic, Entries: []*pb.AckMessageEntry{{MessageId: n.id, ReceiptHandle: n.receipt}}})
 	},
 	"ChangeInvisibleDuration": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
-		return to.ChangeInvisibleDuration(ctx, &pb.ChangeInvisibleDurationRequest{Group: n.group, Topic: n.topic, MessageId: n.id, ReceiptHandle: n.receipt, InvisibleDuration: durationpb.New(10 * time.Millisecond)})
+		return to.ChangeInvisibleDuration(ctx, &pb.ChangeInvisibleDurationRequest{Group: n.group, Topic: n.topic, MessageId: n.id,
+			ReceiptHandle: n.receipt, InvisibleDuration: durationpb.New(10 * time.Millisecond)})
 	},
 	"ForwardMessageToDeadLetterQueue": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
-		return to.ForwardMessageToDeadLetterQueue(ctx, &pb.ForwardMessageToDeadLetterQueueRequest{Group: n.group, Topic: n.topic, MessageId: n.id, ReceiptHandle: n.receipt})
+		return to.ForwardMessageToDeadLetterQueue(ctx,
+			&pb.ForwardMessageToDeadLetterQueueRequest{Group: n.group, Topic: n.topic, MessageId: n.id, ReceiptHandle: n.receipt})
 	},
 	"PullMessage": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
-		return drain(to.PullMessage(ctx, &pb.PullMessageRequest{Group: n.group, MessageQueue: n.queue(), BatchSize: 32, FilterExpression: everything, LongPollingTimeout: durationpb.New(time.Second)}))
+		return drain(to.PullMessage(ctx, &pb.PullMessageRequest{Group: n.group, MessageQueue: n.queue(), BatchSize: 32,
+			FilterExpression: everything, LongPollingTimeout: durationpb.New(time.Second)}))
 	},
 	"UpdateOffset": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
 		return to.UpdateOffset(ctx, &pb.UpdateOffsetRequest{Group: n.group, MessageQueue: n.queue(), Offset: 2})
@@ -191,7 +196,8 @@ var probes = map[string]func(ctx context.Context, to pb.MessagingServiceClient, 
 		return to.QueryOffset(ctx, &pb.QueryOffsetRequest{MessageQueue: n.queue(), QueryOffsetPolicy: pb.QueryOffsetPolicy_END})
 	},
 	"EndTransaction": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
-		return to.EndTransaction(ctx, &pb.EndTransactionRequest{Topic: n.topic, MessageId: n.halfID, TransactionId: n.transaction, Resolution: pb.TransactionResolution_ROLLBACK})
+		return to.EndTransaction(ctx, &pb.EndTransactionRequest{Topic: n.topic, MessageId: n.halfID, TransactionId: n.transaction,
+			Resolution: pb.TransactionResolution_ROLLBACK})
 	},
 	"RecallMessage": func(ctx context.Context, to pb.MessagingServiceClient, n subject) (any, error) {
 		return to.RecallMessage(ctx, &pb.RecallMessageRequest{Topic: n.topic, RecallHandle: n.recall})
@@ -213,7 +219,8 @@ var probes = map[string]func(ctx context.Context, to pb.MessagingServiceClient, 
 	},
 }
 
-// payClient is the client of pay at one member. It holds a message, and has an open transaction and a scheduled message.
+// payClient is the client of pay at one member. It holds a message, and has an open transaction and a scheduled
+// message.
 type payClient struct {
 	t      *testing.T
 	to     pb.MessagingServiceClient
@@ -261,8 +268,8 @@ func newPayClient(t *testing.T, to pb.MessagingServiceClient) *payClient {
 	return p
 }
 
-// Three strangers call every method with the client id of pay and with each combination of its names: another user, one that knows the name of the user but not
-// the password, and one without credentials.
+// Three strangers call every method with the client id of pay and with each combination of its names: another user, one
+// that knows the name of the user but not the password, and one without credentials.
 func TestTwoTenants(t *testing.T) {
 	service := pb.File_apache_rocketmq_v2_service_proto.Services().ByName("MessagingService").Methods()
 	for i := range service.Len() {
@@ -334,7 +341,8 @@ func TestStreamsAreCheckedWhenTheyAreWrittenTo(t *testing.T) {
 			t.Helper()
 			for range 5 {
 				ctx := asUser(t.Context(), payID, "pay", password)
-				if resp, err := to.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{secretMessage("half", transactional)}}); err != nil || resp.Status.GetCode() != pb.Code_OK {
+				if resp, err := to.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{secretMessage("half", transactional)}}); err != nil ||
+					resp.Status.GetCode() != pb.Code_OK {
 					t.Fatal(resp, err)
 				}
 				_, _ = to.Heartbeat(ctx, &pb.HeartbeatRequest{ClientType: pb.ClientType_PRODUCER})

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// everyType lists the message types that a topic without a declared type accepts: topics of RocketMQ 4 have messages of all kinds.
+// everyType lists the message types that a topic without a declared type accepts: topics of RocketMQ 4 have messages of
+// all kinds.
 var everyType = []pb.MessageType{pb.MessageType_NORMAL, pb.MessageType_FIFO, pb.MessageType_DELAY, pb.MessageType_TRANSACTION}
 
 // askTypes asks a broker which messages a topic takes.
@@ -53,7 +54,8 @@ func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.Messa
 	if slices.Contains(takes, is) || is == pb.MessageType_PRIORITY && len(takes) == len(everyType) {
 		return nil
 	}
-	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)", is, topic, takes, topicattr.AttributeType)
+	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)",
+		is, topic, takes, topicattr.AttributeType)
 }
 
 // command is a request to a broker.

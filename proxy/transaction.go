@@ -68,8 +68,8 @@ func (p *Proxy) EndTransaction(ctx context.Context, req *pb.EndTransactionReques
 	return &pb.EndTransactionResponse{}, err
 }
 
-// checkTransaction passes on a broker's question what became of a transaction, and tells the broker whether it was written to a stream of the client: only then
-// does the check count. The client answers with EndTransaction.
+// checkTransaction passes on a broker's question what became of a transaction, and tells the broker whether it was
+// written to a stream of the client: only then does the check count. The client answers with EndTransaction.
 func (t *telemetryRelay) checkTransaction(r *remoting.Request) {
 	var h protocol.CheckTransactionHeader
 	m, _, err := message.DecodeStored(r.Body)

@@ -11,8 +11,8 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 )
 
-// TestAProducerHearsEveryCheckThatCounts: a producer, connected over 100 Mbit/s, has 250 open transactions. It cannot decide the first 200 yet, and commits the
-// others as soon as it is asked. It reads all questions at once.
+// TestAProducerHearsEveryCheckThatCounts: a producer, connected over 100 Mbit/s, has 250 open transactions. It cannot
+// decide the first 200 yet, and commits the others as soon as it is asked. It reads all questions at once.
 func TestAProducerHearsEveryCheckThatCounts(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		const undecided, decided = 200, 50

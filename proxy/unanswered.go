@@ -15,7 +15,8 @@ type unanswered struct {
 	bytes atomic.Int64
 }
 
-// enter counts a send until leave is called, or refuses it with the code after which clients pause. One alone may have any size.
+// enter counts a send until leave is called, or refuses it with the code after which clients pause. One alone may have
+// any size.
 func (u *unanswered) enter(req *pb.SendMessageRequest) (leave func(), err error) {
 	size := int64(proto.Size(req))
 	leave = func() { u.bytes.Add(-size) }

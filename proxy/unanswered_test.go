@@ -36,7 +36,8 @@ func TestRN7_SendsThatWaitAreBounded(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		running.Go(func() { _ = p.Run(ctx) })
-		conn, err := grpc.NewClient("passthrough:///proxy:8081", grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(network.Host("app").Dial))
+		conn, err := grpc.NewClient("passthrough:///proxy:8081", grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithContextDialer(network.Host("app").Dial))
 		if err != nil {
 			t.Fatal(err)
 		}

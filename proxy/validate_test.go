@@ -54,7 +54,8 @@ func TestWhatIsWrongWithAMessage(t *testing.T) {
 		{"a longer one", func(m *pb.Message) { m.SystemProperties.MessageGroup = proto.String(long(64)) }, pb.Code_ILLEGAL_MESSAGE_GROUP},
 		{"no id", func(m *pb.Message) { m.SystemProperties.MessageId = " " }, pb.Code_ILLEGAL_MESSAGE_ID},
 		{"a time that was", func(m *pb.Message) { m.SystemProperties.DeliveryTimestamp = timestamppb.New(time.Unix(0, 0)) }, pb.Code_OK},
-		{"a time that never comes", func(m *pb.Message) { m.SystemProperties.DeliveryTimestamp = &timestamppb.Timestamp{Seconds: 1 << 60} }, pb.Code_ILLEGAL_DELIVERY_TIME},
+		{"a time that never comes", func(m *pb.Message) { m.SystemProperties.DeliveryTimestamp = &timestamppb.Timestamp{Seconds: 1 << 60} },
+			pb.Code_ILLEGAL_DELIVERY_TIME},
 		{"a transaction to be asked about late", func(m *pb.Message) {
 			m.SystemProperties.OrphanedTransactionRecoveryDuration = durationpb.New(time.Hour + time.Second)
 		}, pb.Code_BAD_REQUEST},

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/internal/archive"
 )
 
-// A backup is an archive of these parts, in this order (docs/format/backup.md). The image is there unless the log goes back to its first entry.
+// A backup is an archive of these parts, in this order (docs/format/backup.md). The image is there unless the log goes
+// back to its first entry.
 const (
 	backupFormat    = 1
 	manifestPart    = "manifest.json"
@@ -34,14 +35,16 @@ type BackupManifest struct {
 	Created time.Time `json:"created"`
 	// Level is the feature level that a program must know to read it.
 	Level uint32 `json:"level"`
-	// The log from FirstIndex to LastIndex, both inclusive, is there. FirstPosition is that of the first record, EndPosition is behind the last one.
+	// The log from FirstIndex to LastIndex, both inclusive, is there. FirstPosition is that of the first record,
+	// EndPosition is behind the last one.
 	FirstIndex    offset.Index    `json:"first_index"`
 	LastIndex     offset.Index    `json:"last_index"`
 	LastTerm      offset.Term     `json:"last_term"`
 	LastAppended  time.Time       `json:"last_appended"`
 	FirstPosition offset.Physical `json:"first_position"`
 	EndPosition   offset.Physical `json:"end_position"`
-	// Archive names the archive in an object store that has the group's older messages, if there is one. The caller sets it before Write.
+	// Archive names the archive in an object store that has the group's older messages, if there is one. The caller sets
+	// it before Write.
 	Archive string `json:"archive,omitempty"`
 	// Lineage is the group's Node.Lineage. Backups of releases before 0.8 have none.
 	Lineage string `json:"lineage,omitempty"`
@@ -60,8 +63,8 @@ type Backup struct {
 	release  func()
 }
 
-// Backup begins a backup that holds everything up to an entry at least, and whatever this member has applied since. It waits for that. version is that of the
-// program. The caller must Close it.
+// Backup begins a backup that holds everything up to an entry at least, and whatever this member has applied since. It
+// waits for that. version is that of the program. The caller must Close it.
 func (n *Node) Backup(ctx context.Context, through offset.Index, version string) (*Backup, error) {
 	if err := n.WaitApplied(ctx, through); err != nil {
 		return nil, err

@@ -55,7 +55,8 @@ func restoreTo(c *testCluster, backup []byte) (ServerID, error) {
 	return r.Restore(Options{FS: c.nodes[name].fs, Dir: "data", RealDir: c.nodes[name].real, Group: "g", Name: name, Peers: c.peers, SegmentBytes: 64 << 10})
 }
 
-// TestABackupBecomesAnotherGroup: a copy of a follower that goes on receiving is founded anew under other names, and has all that was acknowledged before.
+// TestABackupBecomesAnotherGroup: a copy of a follower that goes on receiving is founded anew under other names, and
+// has all that was acknowledged before.
 func TestABackupBecomesAnotherGroup(t *testing.T) {
 	for name, cut := range map[string]bool{"from the first entry": false, "from an image": true} {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +102,8 @@ func TestABackupBecomesAnotherGroup(t *testing.T) {
 	}
 }
 
-// TestARestoreThatIsInterrupted: a crash before the first start is over, and a leader that dies while the others receive, lose nothing.
+// TestARestoreThatIsInterrupted: a crash before the first start is over, and a leader that dies while the others
+// receive, lose nothing.
 func TestARestoreThatIsInterrupted(t *testing.T) {
 	bubble(t, func(t *testing.T, old *testCluster) {
 		want := old.sendTexts("a", 20)
@@ -130,8 +132,8 @@ func TestARestoreThatIsInterrupted(t *testing.T) {
 	})
 }
 
-// TestAGroupGoesBackToABackup under its own name and addresses. As long as others run over their old directories the restored member says what is to be done,
-// and the old group is not disturbed.
+// TestAGroupGoesBackToABackup under its own name and addresses. As long as others run over their old directories the
+// restored member says what is to be done, and the old group is not disturbed.
 func TestAGroupGoesBackToABackup(t *testing.T) {
 	bubble(t, func(t *testing.T, c *testCluster) {
 		want := c.sendTexts("a", 20)
@@ -207,7 +209,8 @@ func TestRetentionWaitsForABackup(t *testing.T) {
 	})
 }
 
-// TestABackupThatIsNotWhole: cut anywhere, or with any byte changed, it is refused, and nothing is left that looks like a member.
+// TestABackupThatIsNotWhole: cut anywhere, or with any byte changed, it is refused, and nothing is left that looks like
+// a member.
 func TestABackupThatIsNotWhole(t *testing.T) {
 	bubble(t, func(t *testing.T, old *testCluster) {
 		old.sendTexts("a", 5)

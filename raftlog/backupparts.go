@@ -16,7 +16,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/internal/smallfile"
 )
 
-// A continuous backup consists of separate copies: one of a snapshot, and any number of the log after it (docs/format/bucket-backup.md).
+// A continuous backup consists of separate copies: one of a snapshot, and any number of the log after it
+// (docs/format/bucket-backup.md).
 //
 //	snapshot                               log
 //	 0  [16] lineage                        0  [16] lineage
@@ -30,7 +31,8 @@ const (
 	logCopyHeaderBytes      = 56
 )
 
-// CopySnapshot writes the snapshot at index in the form that [Restorer.Snapshot] reads. What was written is useless after an error.
+// CopySnapshot writes the snapshot at index in the form that [Restorer.Snapshot] reads. What was written is useless
+// after an error.
 func (n *Node) CopySnapshot(w io.Writer, index offset.Index) error {
 	image, err := n.store.images.open(index)
 	if err != nil {
@@ -45,9 +47,10 @@ func (n *Node) CopySnapshot(w io.Writer, index offset.Index) error {
 	return err
 }
 
-// CopyLog writes the entries from first to last, both inclusive, in the form that [Restorer.Log] reads. They must be committed. It stops early after the entry
-// with which it has written bytesMax, and returns the index of the last entry written and the position after that entry. The error wraps
-// commitlog.ErrNotFound if retention has removed an entry, or the one before first.
+// CopyLog writes the entries from first to last, both inclusive, in the form that [Restorer.Log] reads. They must be
+// committed. It stops early after the entry with which it has written bytesMax, and returns the index of the last entry
+// written and the position after that entry. The error wraps commitlog.ErrNotFound if retention has removed an entry,
+// or the one before first.
 func (n *Node) CopyLog(w io.Writer, first, last offset.Index, bytesMax int64) (copied offset.Index, end offset.Physical, err error) {
 	data, err := n.store.log.DataPosition(first)
 	if err != nil {
@@ -88,9 +91,9 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Restorer does what [BackupReader.Restore] does, from the copies that [Node.CopySnapshot] and [Node.CopyLog] have made. Call Snapshot, unless the log goes
-// back to its first entry, then Log for each copy in order, then Finish. After an error only Close may be called. Errors that are the fault of a copy wrap
-// ErrBackup.
+// Restorer does what [BackupReader.Restore] does, from the copies that [Node.CopySnapshot] and [Node.CopyLog] have
+// made. Call Snapshot, unless the log goes back to its first entry, then Log for each copy in order, then Finish. After
+// an error only Close may be called. Errors that are the fault of a copy wrap ErrBackup.
 type Restorer struct {
 	Copy bool // as in BackupReader; set it before Snapshot and Log
 
@@ -102,7 +105,8 @@ type Restorer struct {
 	finished  bool
 }
 
-// NewRestorer begins a restore. It needs the same options as [BackupReader.Restore]. The snapshot and every entry are shown to v, whose errors end the restore.
+// NewRestorer begins a restore. It needs the same options as [BackupReader.Restore]. The snapshot and every entry are
+// shown to v, whose errors end the restore.
 func NewRestorer(o Options, v BackupVisitor) (*Restorer, error) {
 	o.EnsureDefaults()
 	r, err := newRestoring(o)
@@ -153,10 +157,11 @@ func (r *Restorer) Snapshot(src io.Reader) error {
 	return r.add(m.boundary)
 }
 
-// Log continues the log with the entries in src. It skips those that the log has already, so copies may overlap. They must not leave a gap.
+// Log continues the log with the entries in src. It skips those that the log has already, so copies may overlap. They
+// must not leave a gap.
 //
-// As in AppendEntries, a new entry must follow one of the same index and term as the log's last. So the result is a log that a member really had, even if
-// the group has lost committed entries in the meantime, as it can with FlushAsync.
+// As in AppendEntries, a new entry must follow one of the same index and term as the log's last. So the result is a log
+// that a member really had, even if the group has lost committed entries in the meantime, as it can with FlushAsync.
 func (r *Restorer) Log(src io.Reader) error {
 	header, err := r.readHeader(src, logCopyHeaderBytes)
 	if err != nil {
@@ -199,7 +204,8 @@ func (r *Restorer) readHeader(src io.Reader, size int) ([]byte, error) {
 	return header, nil
 }
 
-// Append ends the log with an entry of count commands, which are encoded in subs. The entry does not move the clocks of the state.
+// Append ends the log with an entry of count commands, which are encoded in subs. The entry does not move the clocks of
+// the state.
 func (r *Restorer) Append(subs []byte, count int) error {
 	data := append(commitlog.AppendBatchHeader(nil, uint32(count), 0, 0), subs...)
 	return r.add(commitlog.Entry{Index: r.last.Index + 1, Term: r.last.Term, Type: uint8(raft.LogCommand), AppendedAt: time.Now(), Data: data})
@@ -214,8 +220,8 @@ func (r *Restorer) add(e commitlog.Entry) error {
 	return r.restoring.entry(at, e)
 }
 
-// Finish makes the log durable, calls commit, and gives the directory its name unless commit fails. keepOffsets is as in [BackupReader]. [RestoreNote] returns
-// the note from commit until the group has started.
+// Finish makes the log durable, calls commit, and gives the directory its name unless commit fails. keepOffsets is as
+// in [BackupReader]. [RestoreNote] returns the note from commit until the group has started.
 func (r *Restorer) Finish(keepOffsets bool, commit func() (note string, err error)) error {
 	if err := errors.Join(r.restoring.log.Sync(), r.closeLog()); err != nil {
 		return err
@@ -250,7 +256,8 @@ func (r *Restorer) Close() error {
 	return err
 }
 
-// RestoreNote returns the note that [Restorer.Finish] has left in o.Dir, or "" if the directory has none or its group has started since.
+// RestoreNote returns the note that [Restorer.Finish] has left in o.Dir, or "" if the directory has none or its group
+// has started since.
 func RestoreNote(o Options) string {
 	o.EnsureDefaults()
 	var id identity

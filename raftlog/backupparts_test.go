@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// copyParts returns a copy of the leader's snapshot, and overlapping copies of its log from before that snapshot to the end.
+// copyParts returns a copy of the leader's snapshot, and overlapping copies of its log from before that snapshot to the
+// end.
 func copyParts(t *testing.T, c *testCluster, snapshot offset.Index) (parts [][]byte) {
 	t.Helper()
 	node := c.leader().node
@@ -115,7 +116,8 @@ func TestRestoreFromParts(t *testing.T) {
 	})
 }
 
-// FuzzRestorer passes the same bytes as a snapshot and as a copy of the log. Whatever is wrong with them must be blamed on them.
+// FuzzRestorer passes the same bytes as a snapshot and as a copy of the log. Whatever is wrong with them must be blamed
+// on them.
 func FuzzRestorer(f *testing.F) {
 	meta := (&imageMeta{}).encode()
 	f.Add(append(append(make([]byte, snapshotCopyHeaderBytes-1), byte(len(meta))), meta...))

@@ -68,7 +68,8 @@ func (b *BackupReader) understand(content []byte) error {
 		return fmt.Errorf("%s: %w", manifestPart, err)
 	}
 	uuid, err := hex.DecodeString(m.UUID)
-	if err != nil || copy(b.group[:], uuid) != len(b.group) || m.Format < 1 || m.FirstIndex < 1 || m.LastIndex < m.FirstIndex || m.FirstPosition < 0 || m.EndPosition <= m.FirstPosition {
+	if err != nil || copy(b.group[:], uuid) != len(b.group) || m.Format < 1 || m.FirstIndex < 1 || m.LastIndex < m.FirstIndex ||
+		m.FirstPosition < 0 || m.EndPosition <= m.FirstPosition {
 		return fmt.Errorf("%s: group %q, format %d, entries %d to %d", manifestPart, m.UUID, m.Format, m.FirstIndex, m.LastIndex)
 	}
 	return nil
@@ -76,7 +77,8 @@ func (b *BackupReader) understand(content []byte) error {
 
 // broken is an error of reading a part: of the archive, or of the source.
 func broken(err error) error {
-	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, errImage) || errors.Is(err, commitlog.ErrCorrupt) || errors.Is(err, commitlog.ErrLength) || errors.Is(err, commitlog.ErrMagic) {
+	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, errImage) || errors.Is(err, commitlog.ErrCorrupt) ||
+		errors.Is(err, commitlog.ErrLength) || errors.Is(err, commitlog.ErrMagic) {
 		return fmt.Errorf("%w: %w", ErrBackup, err)
 	}
 	return err
@@ -84,7 +86,8 @@ func broken(err error) error {
 
 // BackupVisitor is shown what a backup holds, in the order of the methods. An error ends the reading.
 type BackupVisitor interface {
-	// Image is the state after the entry at index, with which the log begins. It is not called if the log goes back to its first entry.
+	// Image is the state after the entry at index, with which the log begins. It is not called if the log goes back to its
+	// first entry.
 	Image(index offset.Index, state io.Reader) error
 	// Entry is the next entry of the log; at is the position of its data.
 	Entry(at offset.Physical, e commitlog.Entry) error

@@ -25,8 +25,8 @@ const (
 	settleMax = 5 * time.Second
 )
 
-// engine is raft between the files of a member and the other members. It has one raft instance at a time, and replaces it when an image is
-// installed.
+// engine is raft between the files of a member and the other members. It has one raft instance at a time, and replaces
+// it when an image is installed.
 type engine struct {
 	opts  *Options
 	self  ServerID
@@ -168,8 +168,8 @@ func (e *engine) newInstance() (*instance, error) {
 	if e.opts.Flush == commitlog.FlushAsync {
 		logs.overruled = e.lostByOthers
 	}
-	// While raft is constructed the log shows configurations only, and the snapshots show where the state stands. Raft sets
-	// its heartbeat handler when it is done with that and before it starts a goroutine.
+	// While raft is constructed the log shows configurations only, and the snapshots show where the state stands. Raft
+	// sets its heartbeat handler when it is done with that and before it starts a goroutine.
 	logs.scanning.Store(true)
 	s.images.setBase(s.base())
 	t := e.net.Transport(e, func() {
@@ -201,7 +201,8 @@ func (e *engine) stuck(err error) {
 	e.quarantine(fmt.Errorf("an entry that is to be applied cannot be read: %w", err))
 }
 
-// lostByOthers is called in FlushAsync when the group goes on without committed entries that this member has: a power cut took them away from a majority.
+// lostByOthers is called in FlushAsync when the group goes on without committed entries that this member has: a power
+// cut took them away from a majority.
 func (e *engine) lostByOthers(err error) {
 	e.quarantine(fmt.Errorf("the other members have lost entries that this one has applied: %w", err))
 }

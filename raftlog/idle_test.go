@@ -20,7 +20,8 @@ func (c countingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestAnIdleLeaderRepeatsItselfRarely: with nothing new, ten heartbeats a second go to each follower, and next to nothing else.
+// TestAnIdleLeaderRepeatsItselfRarely: with nothing new, ten heartbeats a second go to each follower, and next to
+// nothing else.
 func TestAnIdleLeaderRepeatsItselfRarely(t *testing.T) {
 	var requests atomic.Int64
 	tune := func(o *Options) {
@@ -56,7 +57,8 @@ func TestAFollowerThatRestartsInAnIdleGroupAppliesAll(t *testing.T) {
 	})
 }
 
-// TestAHandOverWaitsForTheNextLeader: raft asks again and again until the next leader has everything, and no time passes in a bubble while somebody spins.
+// TestAHandOverWaitsForTheNextLeader: raft asks again and again until the next leader has everything, and no time
+// passes in a bubble while somebody spins.
 func TestAHandOverWaitsForTheNextLeader(t *testing.T) {
 	bubble(t, func(t *testing.T, c *testCluster) {
 		old, next := c.leader(), c.followers()[0]
@@ -90,7 +92,8 @@ func (c heldConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestALeaderThatStepsDownFallsSilent: its heartbeats would keep the others from electing, although its pipelines rest when it steps down.
+// TestALeaderThatStepsDownFallsSilent: its heartbeats would keep the others from electing, although its pipelines rest
+// when it steps down.
 func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
 	var requests atomic.Int64
 	var stuck atomic.Pointer[testNode] // the member that gets nothing out, as if its process stood still
@@ -123,7 +126,8 @@ func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
 	})
 }
 
-// TestHeartbeatsLeaveTogether: each wakes two processes. None comes so late that the group would take its leader for gone.
+// TestHeartbeatsLeaveTogether: each wakes two processes. None comes so late that the group would take its leader for
+// gone.
 func TestHeartbeatsLeaveTogether(t *testing.T) {
 	var mu sync.Mutex
 	var moments []time.Time

@@ -29,7 +29,8 @@ func TestAnInstallOnADiskThatTheOldLogFills(t *testing.T) {
 	})
 }
 
-// TestAnInstallThatIsInterruptedOnAFullDisk: the process dies at one step of the reset of its log after the other, and the disk is full when it starts again.
+// TestAnInstallThatIsInterruptedOnAFullDisk: the process dies at one step of the reset of its log after the other, and
+// the disk is full when it starts again.
 func TestAnInstallThatIsInterruptedOnAFullDisk(t *testing.T) {
 	steps := int64(0)
 	for met := true; met; steps++ {
@@ -77,8 +78,8 @@ func TestAnInstallThatIsInterruptedOnAFullDisk(t *testing.T) {
 	}
 }
 
-// TestAnInstallWithoutRoom: while a member takes an image in, its disk begins to refuse room for files and names, each time at a later step. The member waits until
-// there is room.
+// TestAnInstallWithoutRoom: while a member takes an image in, its disk begins to refuse room for files and names, each
+// time at a later step. The member waits until there is room.
 func TestAnInstallWithoutRoom(t *testing.T) {
 	steps := int64(0)
 	for met := true; met; steps++ {
@@ -121,7 +122,8 @@ func TestAnInstallWithoutRoom(t *testing.T) {
 	}
 }
 
-// TestAnInstallWhoseFirstEntryIsLarge: the entry that asked for the image came with many others, and the old log leaves little room for it.
+// TestAnInstallWhoseFirstEntryIsLarge: the entry that asked for the image came with many others, and the old log leaves
+// little room for it.
 func TestAnInstallWhoseFirstEntryIsLarge(t *testing.T) {
 	for room := int64(48 << 10); room <= 60<<10; room += 2 << 10 {
 		bubble(t, func(t *testing.T, c *testCluster) {
@@ -158,7 +160,8 @@ func TestAnInstallWhoseFirstEntryIsLarge(t *testing.T) {
 	}
 }
 
-// TestAnInstallWhoseFsyncFindsNoRoom: some file systems say only then that a disk is full. The member ends or refuses the image, and takes it in once there is room.
+// TestAnInstallWhoseFsyncFindsNoRoom: some file systems say only then that a disk is full. The member ends or refuses
+// the image, and takes it in once there is room.
 func TestAnInstallWhoseFsyncFindsNoRoom(t *testing.T) {
 	steps := int64(0)
 	for met := true; met; steps++ {

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestALeaseNeedsAMajorityOfTheVoters: the leader counts as one of them only while it has a vote itself, which it has not while its own demotion or removal is
-// on its way.
+// TestALeaseNeedsAMajorityOfTheVoters: the leader counts as one of them only while it has a vote itself, which it has
+// not while its own demotion or removal is on its way.
 func TestALeaseNeedsAMajorityOfTheVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for voters := 1; voters <= 5; voters++ {

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// sufficeWithout is Node.ConfirmWithout. The lease says less: it lasts on after the voter that made the majority has died.
+// sufficeWithout is Node.ConfirmWithout. The lease says less: it lasts on after the voter that made the majority has
+// died.
 func (m *members) sufficeWithout(ctx context.Context, member string) error {
 	in, err := m.leading()
 	if err != nil {
@@ -26,9 +27,10 @@ func (m *members) sufficeWithout(ctx context.Context, member string) error {
 	return m.awaitMajority(ctx, in, in.voters(), member)
 }
 
-// awaitMajority waits until a majority of voters, without the one named, has accepted what this leader sent after the call, and holds what was committed
-// then: an entry needs both to be committed. Voters that say after the call that they are about to stop do not count. It gives up when those alone leave
-// too few, or after four election timeouts, and names the voters that it could not count.
+// awaitMajority waits until a majority of voters, without the one named, has accepted what this leader sent after the
+// call, and holds what was committed then: an entry needs both to be committed. Voters that say after the call that
+// they are about to stop do not count. It gives up when those alone leave too few, or after four election timeouts, and
+// names the voters that it could not count.
 func (m *members) awaitMajority(ctx context.Context, in *instance, voters []ServerID, without string) error {
 	since, committed := time.Now(), offset.Index(in.raft.CommitIndex())
 	m.lease.wantAnswers()

@@ -25,8 +25,9 @@ func started(t *testing.T, names []string, f func(t *testing.T, c *testCluster))
 	})
 }
 
-// TestAChangeLeavesAMajorityThatAnswers makes every change that takes a vote, of every member, in groups of which as many are dead as may be. What
-// would stop the group is refused, names the dead, and leaves the group as it was; everything else is done.
+// TestAChangeLeavesAMajorityThatAnswers makes every change that takes a vote, of every member, in groups of which as
+// many are dead as may be. What would stop the group is refused, names the dead, and leaves the group as it was;
+// everything else is done.
 func TestAChangeLeavesAMajorityThatAnswers(t *testing.T) {
 	changes := map[string]func(*Node, context.Context, string) error{"remove": (*Node).RemoveMember, "demote": (*Node).DemoteMember}
 	groups := [][]string{{"n0"}, {"n0", "n1"}, {"n0", "n1", "n2"}, {"n0", "n1", "n2", "n3"}, {"n0", "n1", "n2", "n3", "n4"}}
@@ -72,7 +73,8 @@ func TestAChangeLeavesAMajorityThatAnswers(t *testing.T) {
 	}
 }
 
-// TestAGroupThatCanDoWithoutAMember asks for each member, at once after others have died: what the leader was told before does not count.
+// TestAGroupThatCanDoWithoutAMember asks for each member, at once after others have died: what the leader was told
+// before does not count.
 func TestAGroupThatCanDoWithoutAMember(t *testing.T) {
 	for _, names := range [][]string{{"n0"}, {"n0", "n1", "n2"}, {"n0", "n1", "n2", "n3"}, {"n0", "n1", "n2", "n3", "n4"}} {
 		for dead := range names {
@@ -92,7 +94,8 @@ func TestAGroupThatCanDoWithoutAMember(t *testing.T) {
 					if living > len(names)/2 != (err == nil) {
 						t.Errorf("%d of %d members live without %s: %v", living, len(names), member, err)
 					}
-					if err != nil && !errors.Is(err, ErrNotAppended) || errors.Is(err, ErrNoMajority) && dead > 1 && !strings.Contains(err.Error(), gone+"@") && gone != member {
+					if err != nil && !errors.Is(err, ErrNotAppended) || errors.Is(err, ErrNoMajority) && dead > 1 &&
+						!strings.Contains(err.Error(), gone+"@") && gone != member {
 						t.Errorf("%s is dead, and the answer is: %v", gone, err)
 					}
 				}

@@ -46,7 +46,8 @@ func TestWhenABatchIsReady(t *testing.T) {
 	}
 }
 
-// In any order of proposals and outcomes, a batch that is ready reaches raft at once, and no proposal needs a later one to get there.
+// In any order of proposals and outcomes, a batch that is ready reaches raft at once, and no proposal needs a later one
+// to get there.
 func TestNoBatchIsLeftWaiting(t *testing.T) {
 	const proposals = 200
 	for seed := range uint64(40) {

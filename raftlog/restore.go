@@ -18,9 +18,11 @@ import (
 
 const restoringSuffix = ".restoring"
 
-// Restore makes the directory of the member that founds a new group with what the backup holds. That is the first of o.Peers; the others start over empty
-// directories and get everything from it. The group has a UUID of its own, so members of the old one are strangers to it. Of o it needs what names the member and its
-// files, SegmentBytes and Level. o.Dir must not exist: fs.ErrExist. An interrupted restore leaves o.Dir absent, and is repeated from the beginning.
+// Restore makes the directory of the member that founds a new group with what the backup holds. That is the first of
+// o.Peers; the others start over empty directories and get everything from it. The group has a UUID of its own, so
+// members of the old one are strangers to it. Of o it needs what names the member and its files, SegmentBytes and
+// Level. o.Dir must not exist: fs.ErrExist. An interrupted restore leaves o.Dir absent, and is repeated from the
+// beginning.
 func (b *BackupReader) Restore(o Options) (ServerID, error) {
 	o.EnsureDefaults()
 	if m := &b.Manifest; m.Level > o.Level {

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// TestAMemberWithASlowerDiskIsPromotedUnderLoad: it keeps pace, and is always behind by what is committed during one of its fsyncs. The slowest
-// keeps pace only because one fsync covers what several requests bring.
+// TestAMemberWithASlowerDiskIsPromotedUnderLoad: it keeps pace, and is always behind by what is committed during one of
+// its fsyncs. The slowest keeps pace only because one fsync covers what several requests bring.
 func TestAMemberWithASlowerDiskIsPromotedUnderLoad(t *testing.T) {
 	for _, slower := range []time.Duration{1, 6, 16} {
 		bubble(t, func(t *testing.T, c *testCluster) {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/internal/stable"
 )
 
-// TestAFailedTermWriteStopsOnlyTheMember covers each way in which raft comes to write a term. Raft panics if that fails, which would also end the
-// other broker groups of the process.
+// TestAFailedTermWriteStopsOnlyTheMember covers each way in which raft comes to write a term. Raft panics if that
+// fails, which would also end the other broker groups of the process.
 func TestAFailedTermWriteStopsOnlyTheMember(t *testing.T) {
 	// Each case breaks the stable store of a member, causes a new term, and returns that member.
 	for name, newTerm := range map[string]func(c *testCluster) *testNode{
@@ -71,7 +71,8 @@ func TestAFailedTermWriteStopsOnlyTheMember(t *testing.T) {
 	}
 }
 
-// TestAFailedFirstTermWriteIsAnError covers the term that raft writes while it is constructed, on the goroutine of its caller.
+// TestAFailedFirstTermWriteIsAnError covers the term that raft writes while it is constructed, on the goroutine of its
+// caller.
 func TestAFailedFirstTermWriteIsAnError(t *testing.T) {
 	store, err := stable.Open(vfs.MemDir(t), func(error) {})
 	if err != nil {

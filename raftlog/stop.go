@@ -14,7 +14,8 @@ import (
 const (
 	handOverMax = 3 * time.Second // a planned stop waits no longer for another leader
 	abandonMax  = time.Second     // after a fatal error storage calls may hang for ever
-	// stopMax bounds a planned stop. What hangs then, a disk that does not answer above all, is no longer watched by the watchdog.
+	// stopMax bounds a planned stop. What hangs then, a disk that does not answer above all, is no longer watched by the
+	// watchdog.
 	stopMax = 25 * time.Second
 )
 
@@ -62,7 +63,8 @@ func (f *fate) enters(step string) { f.step.Store(&step) }
 //  4. Connections close.
 //  5. The state checkpoints, log and stable store close, the directory is unlocked.
 //
-// After a fatal error it skips the first two, and gives up what hangs. A planned stop that takes longer than stopMax has become one.
+// After a fatal error it skips the first two, and gives up what hangs. A planned stop that takes longer than stopMax
+// has become one.
 func (n *Node) shutDown(clean bool, cancel context.CancelFunc) error {
 	ended := make(chan error, 1)
 	go func() { ended <- n.end(clean, cancel) }()
@@ -121,9 +123,9 @@ func (n *Node) handOver() {
 	}
 }
 
-// settle waits until every proposal is answered. It must not be skipped: raft leaves proposals that are committed and not yet
-// applied without an answer when it is shut down. A leader that has no quorum steps down after its lease, so it ends; only
-// after a fatal error, with storage that hangs, it is given up.
+// settle waits until every proposal is answered. It must not be skipped: raft leaves proposals that are committed and
+// not yet applied without an answer when it is shut down. A leader that has no quorum steps down after its lease, so it
+// ends; only after a fatal error, with storage that hangs, it is given up.
 func (n *Node) settle() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

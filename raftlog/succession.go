@@ -94,7 +94,8 @@ func (s *successions) offered() {
 	s.handed = s.known
 }
 
-// Succession returns how this member became leader last; the zero value if it never did. Leaders ask when their reign has begun.
+// Succession returns how this member became leader last; the zero value if it never did. Leaders ask when their reign
+// has begun.
 func (n *Node) Succession() Succession { return n.successions.tell() }
 
 func (s *successions) tell() Succession {

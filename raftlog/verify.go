@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// verifyEntries refuses entries that raft must not see: with a gap, damaged on the way or at the sender, or configurations
-// that raft would panic on.
+// verifyEntries refuses entries that raft must not see: with a gap, damaged on the way or at the sender, or
+// configurations that raft would panic on.
 func verifyEntries(a *raft.AppendEntriesRequest) error {
 	for i, e := range a.Entries {
 		if e.Index != a.PrevLogEntry+1+uint64(i) {

@@ -10,13 +10,15 @@ import (
 	"github.com/raftmq/raftmq/raftlog/internal/wire"
 )
 
-// Candidate implements wire.Raft. A group whose leader dies while its members change needs three things of its voters that hashicorp/raft does not do
-// by itself:
+// Candidate implements wire.Raft. A group whose leader dies while its members change needs three things of its voters
+// that hashicorp/raft does not do by itself:
 //
-//  1. Raft asks whether the log of the candidate is as new as the voter's, and not whether the voter has heard of it: the voter's configuration may be the older
-//     one. raft is shown a voter that it knows in the place of the candidate.
+//  1. Raft asks whether the log of the candidate is as new as the voter's, and not whether the voter has heard of it:
+//     the voter's configuration may be the older one. raft is shown a voter that it knows in the place of the
+//     candidate.
 //  2. What a voter holds against a candidate must be an entry that its copy may have helped to commit (see uncounted).
-//  3. A vote that goes past a leader that lives is for a voter who is known here. Others could depose it: a member that was removed, and was not there to learn of it.
+//  3. A vote that goes past a leader that lives is for a voter who is known here. Others could depose it: a member that
+//     was removed, and was not there to learn of it.
 func (e *engine) Candidate(from raft.ServerID, v wire.Vote) (raft.ServerID, wire.Vote) {
 	in := e.running()
 	if in == nil {
@@ -33,8 +35,9 @@ func (e *engine) Candidate(from raft.ServerID, v wire.Vote) (raft.ServerID, wire
 	return raft.ServerID(voters[0]), v
 }
 
-// uncounted is for a member whose newest configuration takes its vote away, and is not known to be committed. From that entry on its copy was counted by
-// nobody, so it is not held against a candidate: who still has the configuration before may need the vote, and this member cannot stand for election itself.
+// uncounted is for a member whose newest configuration takes its vote away, and is not known to be committed. From that
+// entry on its copy was counted by nobody, so it is not held against a candidate: who still has the configuration
+// before may need the vote, and this member cannot stand for election itself.
 func (in *instance) uncounted(v wire.Vote) wire.Vote {
 	log := in.log
 	last, err := log.Header(log.LastIndex())

@@ -51,8 +51,9 @@ var memberChanges = []memberChange{
 
 var everyChange = flag.Bool("every-change", false, "try all changes of the members with all groups instead of each ninth")
 
-// TestAGroupSurvivesItsLeaderDuringAChange: the leader dies, or everybody loses power and comes back, when any number of the others has the change in its log,
-// the member that it is about among them or not. Whoever lives is a majority of the members before the change, and elects a leader if it is one after it, too.
+// TestAGroupSurvivesItsLeaderDuringAChange: the leader dies, or everybody loses power and comes back, when any number
+// of the others has the change in its log, the member that it is about among them or not. Whoever lives is a majority
+// of the members before the change, and elects a leader if it is one after it, too.
 func TestAGroupSurvivesItsLeaderDuringAChange(t *testing.T) {
 	tried := 0
 	for members := 2; members <= 5; members++ {
@@ -164,8 +165,8 @@ func survivesAChange(t *testing.T, members int, change memberChange, holders int
 	contains(t, c.leader().state.all(), want)
 }
 
-// TestARemovedMemberDisturbsNobody: it was away when it was removed, and comes back as if it had a vote. It neither wins nor deposes, whether it waits for its
-// timer or stands for election at once, again and again.
+// TestARemovedMemberDisturbsNobody: it was away when it was removed, and comes back as if it had a vote. It neither
+// wins nor deposes, whether it waits for its timer or stands for election at once, again and again.
 func TestARemovedMemberDisturbsNobody(t *testing.T) {
 	for _, change := range []memberChange{memberChanges[1], memberChanges[2]} {
 		t.Run(change.name, func(t *testing.T) {

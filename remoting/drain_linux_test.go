@@ -65,7 +65,8 @@ func TestADrainServesWhatABrokenPeerHadSent(t *testing.T) {
 	}
 }
 
-// TestADrainEndsWhenAllIsDone: also what came after the server had said that it answers nothing more, and what takes its time.
+// TestADrainEndsWhenAllIsDone: also what came after the server had said that it answers nothing more, and what takes
+// its time.
 func TestADrainEndsWhenAllIsDone(t *testing.T) {
 	var done atomic.Int64
 	parked := make(chan *Request)

@@ -6,8 +6,9 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// flowControl counts the unanswered requests of one connection and applies back-pressure: the reader pauses between frames while too many requests
-// are unanswered or too many response bytes are unsent. Any goroutine may update the counts; only the reader waits.
+// flowControl counts the unanswered requests of one connection and applies back-pressure: the reader pauses between
+// frames while too many requests are unanswered or too many response bytes are unsent. Any goroutine may update the
+// counts; only the reader waits.
 type flowControl struct {
 	conn *Conn
 
@@ -43,7 +44,8 @@ func (f *flowControl) release(size int64, parked bool) {
 	}
 }
 
-// reserveParked counts one more parked request, or reports false if too many are parked already. On success the caller must call leave.
+// reserveParked counts one more parked request, or reports false if too many are parked already. On success the caller
+// must call leave.
 func (f *flowControl) reserveParked() bool {
 	if f.parked.Add(1) > parkedMax*int64(f.conn.o.limits.InFlight) {
 		f.parked.Add(-1)
@@ -62,14 +64,15 @@ func (f *flowControl) leave() {
 // busy reports whether any received request is unanswered.
 func (f *flowControl) busy() bool { return f.inFlight.Load() > 0 || f.parked.Load() > 0 }
 
-// crowded reports whether this connection has too many unanswered requests or unsent responses. A client ignores its unsent bytes and keeps reading,
-// because most of what it reads are the responses to those requests.
+// crowded reports whether this connection has too many unanswered requests or unsent responses. A client ignores its
+// unsent bytes and keeps reading, because most of what it reads are the responses to those requests.
 func (f *flowControl) crowded() bool {
 	return f.inFlight.Load() >= int64(f.conn.o.limits.InFlight) || f.inFlightSize.Load() >= f.conn.o.limits.ConnInFlightSize || f.conn.o.serves && f.backlogged()
 }
 
-// backlogged reports whether the unsent bytes exceed a quarter of ReplyQueue, or a quarter of what all connections together leave free of InFlightSize.
-// A slow peer therefore leaves room for the others, and a connection with nothing unsent is always read.
+// backlogged reports whether the unsent bytes exceed a quarter of ReplyQueue, or a quarter of what all connections
+// together leave free of InFlightSize. A slow peer therefore leaves room for the others, and a connection with nothing
+// unsent is always read.
 func (f *flowControl) backlogged() bool {
 	size := f.conn.writer.queue.size.Load()
 	return size > 0 && (size > f.conn.o.limits.ReplyQueue/4 || size > (f.conn.o.limits.InFlightSize-f.conn.o.unread.Load())/4)
@@ -107,7 +110,8 @@ func (f *flowControl) awaitRoom() bool {
 	}
 }
 
-// roomMade is called by the writer after each write. It wakes a paused reader and resumes the large responses that wait for their turn.
+// roomMade is called by the writer after each write. It wakes a paused reader and resumes the large responses that wait
+// for their turn.
 func (f *flowControl) roomMade() {
 	if f.paused.Load() {
 		f.room.Ring()

@@ -5,13 +5,15 @@ import (
 	"sync"
 )
 
-// classBits gives eight size classes for each power of two, so a large buffer is at most an eighth larger than its frame.
+// classBits gives eight size classes for each power of two, so a large buffer is at most an eighth larger than its
+// frame.
 const classBits = 3
 
 // largeBuffers holds, by size class, unused buffers for frames above readBufferMax.
 //
-// A buffer belongs to the reader until its frame is complete, and then to the Request, whose Body lies in it. It comes back here only if the reader
-// outgrows it or the request is recycled. The body of a response belongs to the caller and never comes back.
+// A buffer belongs to the reader until its frame is complete, and then to the Request, whose Body lies in it. It comes
+// back here only if the reader outgrows it or the request is recycled. The body of a response belongs to the caller and
+// never comes back.
 var largeBuffers [bits.UintSize << classBits]sync.Pool
 
 // sizeClass returns the index in largeBuffers for a buffer of size bytes, and the capacity of the buffers there.
@@ -30,7 +32,8 @@ func getLarge(size int) []byte {
 	return make([]byte, size, capacity)
 }
 
-// putLarge offers a buffer that nobody uses any more to getLarge. It ignores one whose capacity is not that of a size class.
+// putLarge offers a buffer that nobody uses any more to getLarge. It ignores one whose capacity is not that of a size
+// class.
 func putLarge(buf []byte) {
 	if cap(buf) <= readBufferMax {
 		return

@@ -58,7 +58,8 @@ func TestBufferGrowsToTwiceTheLastLargeFrame(t *testing.T) {
 	}
 }
 
-// The bodies of responses, and of requests that a handler keeps, do not change while the buffers of recycled requests are used again.
+// The bodies of responses, and of requests that a handler keeps, do not change while the buffers of recycled requests
+// are used again.
 func TestLargeBodiesStayIntactUntilRecycled(t *testing.T) {
 	const calls = 24
 	body := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, []int{70, 70, 200, 130}[i%4]<<10+i) }

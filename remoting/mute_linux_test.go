@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// tryToWrite is the write timeout of a server whose client takes nothing. It reads for as long afterwards what had come: enough for a busy machine.
+// tryToWrite is the write timeout of a server whose client takes nothing. It reads for as long afterwards what had
+// come: enough for a busy machine.
 const tryToWrite = time.Second
 
 // What a client had written whole is done, whatever becomes of its answers.

@@ -10,9 +10,11 @@ import (
 const (
 	// writeBufferSize is a pooled write buffer; a connection holds none while it has nothing to send.
 	writeBufferSize = 16 << 10
-	// littleSize is a pooled buffer of a connection that sends little at once, as the answer to one message. Thousands may do so at the same time.
+	// littleSize is a pooled buffer of a connection that sends little at once, as the answer to one message. Thousands may
+	// do so at the same time.
 	littleSize = 1 << 10
-	// bodyCopyMax is the largest body that is copied behind its header; a larger one stays where it lies until it is written.
+	// bodyCopyMax is the largest body that is copied behind its header; a larger one stays where it lies until it is
+	// written.
 	bodyCopyMax = 4 << 10
 	// writeMax is how much is given to the socket at once.
 	writeMax = 1 << 20
@@ -21,15 +23,15 @@ const (
 )
 
 // outQueue holds what is to be written on one connection: encoded frames in pooled buffers, and large bodies by
-// reference. Any goroutine adds; the connection's writer takes it piece by piece. A response's body belongs to the queue. A call's
-// body belongs to the caller again when the call ends, so the writer gets copies of it, piece by piece.
+// reference. Any goroutine adds; the connection's writer takes it piece by piece. A response's body belongs to the
+// queue. A call's body belongs to the caller again when the call ends, so the writer gets copies of it, piece by piece.
 type outQueue struct {
 	pool  *sync.Pool
 	total *atomic.Int64 // what waits on all connections, without less than writeBufferSize on each
 	start func()        // a writer: there is something to write, and none runs
 
-	// written counts the bytes handed to the socket, and those of frames that left the queue instead. A frame whose end lies beyond it was
-	// not sent (invariant 5).
+	// written counts the bytes handed to the socket, and those of frames that left the queue instead. A frame whose end
+	// lies beyond it was not sent (invariant 5).
 	written atomic.Int64
 	// size counts the bytes queued and not yet written. It changes under mu.
 	size atomic.Int64
@@ -272,8 +274,8 @@ func (q *outQueue) wrote(n int64) {
 	q.mu.Unlock()
 }
 
-// withdraw gives the body of a call back to its caller. A large frame of which nothing was sent leaves the queue, and withdraw reports true. For any
-// other the queue goes on with a copy.
+// withdraw gives the body of a call back to its caller. A large frame of which nothing was sent leaves the queue, and
+// withdraw reports true. For any other the queue goes on with a copy.
 func (q *outQueue) withdraw(c *call) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

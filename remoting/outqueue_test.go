@@ -16,8 +16,8 @@ import (
 	"github.com/raftmq/raftmq/internal/netsim"
 )
 
-// TestTheStreamIsWhole adds frames of all sizes to a queue, ends calls at any moment, and changes their bodies then, as callers do. What the writer
-// gets is a stream of whole frames with the bodies as they were, and nothing stays counted.
+// TestTheStreamIsWhole adds frames of all sizes to a queue, ends calls at any moment, and changes their bodies then, as
+// callers do. What the writer gets is a stream of whole frames with the bodies as they were, and nothing stays counted.
 func TestTheStreamIsWhole(t *testing.T) {
 	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -92,7 +92,8 @@ func TestTheStreamIsWhole(t *testing.T) {
 			t.Errorf("seed %d: %d bodies were not given back, or twice", seed, lent)
 		}
 		if len(bodies) > 0 || !q.empty() || total.Load() != 0 || q.written.Load() != q.queued {
-			t.Errorf("seed %d: %d frames did not come; %d bytes are counted here, %d in all; written %d of %d", seed, len(bodies), q.size.Load(), total.Load(), q.written.Load(), q.queued)
+			t.Errorf("seed %d: %d frames did not come; %d bytes are counted here, %d in all; written %d of %d",
+				seed, len(bodies), q.size.Load(), total.Load(), q.written.Load(), q.queued)
 		}
 	}
 }
@@ -166,7 +167,8 @@ func TestSlowLinksAreJudgedByProgress(t *testing.T) {
 	}
 }
 
-// TestABodyIsTheCallersWhenItsCallHasEnded: whichever way a request ends, what the caller writes into its memory afterwards goes to nobody.
+// TestABodyIsTheCallersWhenItsCallHasEnded: whichever way a request ends, what the caller writes into its memory
+// afterwards goes to nobody.
 func TestABodyIsTheCallersWhenItsCallHasEnded(t *testing.T) {
 	const rate = 1 << 20
 	ends := map[string]func(c *Conn, req *Command) error{

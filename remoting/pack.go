@@ -14,7 +14,8 @@ type fieldRoom [16]protocol.Field
 // fieldRooms are those of requests that are packed.
 var fieldRooms = sync.Pool{New: func() any { return &fieldRoom{} }}
 
-// Pack makes a request small that waits for long, and lets go of the header that its strings share: thousands may wait. Ext is empty until Unpack.
+// Pack makes a request small that waits for long, and lets go of the header that its strings share: thousands may wait.
+// Ext is empty until Unpack.
 func (r *Request) Pack() {
 	var room [512]byte
 	text := room[:0]

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// halting is a socket of a process that stands still when a read has timed out, once: the reader learns of it late, and what came meanwhile lies there.
+// halting is a socket of a process that stands still when a read has timed out, once: the reader learns of it late, and
+// what came meanwhile lies there.
 type halting struct {
 	pipeEnd
 	pause time.Duration

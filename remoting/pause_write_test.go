@@ -23,7 +23,8 @@ func (s *standstill) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// A client that was about to take an answer when this process stood still still gets it. One that takes nothing has no more time than before.
+// A client that was about to take an answer when this process stood still still gets it. One that takes nothing has no
+// more time than before.
 func TestAPauseMakesNoAnswerLate(t *testing.T) {
 	for name, tt := range map[string]struct {
 		reads bool

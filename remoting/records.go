@@ -12,8 +12,8 @@ import (
 // recordSize is how much TLS encrypts at once.
 const recordSize = 16 << 10
 
-// records writes to a TLS connection, each record in a time of its own. No write has a deadline: one that times out is the last of its connection, also if this
-// process had only stood still.
+// records writes to a TLS connection, each record in a time of its own. No write has a deadline: one that times out is
+// the last of its connection, also if this process had only stood still.
 type records struct {
 	nc    net.Conn
 	limit time.Duration // for the peer to take a record
@@ -34,7 +34,8 @@ func usesTLS(nc net.Conn) bool {
 	return ok
 }
 
-// write writes the first record of b. It ends with errNotRead when the peer takes nothing of it for the time of a write.
+// write writes the first record of b. It ends with errNotRead when the peer takes nothing of it for the time of a
+// write.
 func (r *records) write(b []byte) (int, error) {
 	r.begin(time.Now())
 	defer r.begin(time.Time{})
@@ -45,7 +46,8 @@ func (r *records) write(b []byte) (int, error) {
 	return n, err
 }
 
-// begin notes that a record is written from now on; zero: that it is written. The timer runs on, so that few records pay for it.
+// begin notes that a record is written from now on; zero: that it is written. The timer runs on, so that few records
+// pay for it.
 func (r *records) begin(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

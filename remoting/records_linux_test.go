@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// By TLS, too, a client may take an answer in the last part of its time, and after a pause of this process it has that part.
+// By TLS, too, a client may take an answer in the last part of its time, and after a pause of this process it has that
+// part.
 func TestAPauseMakesNoAnswerBelowTLSLate(t *testing.T) {
 	config := selfSigned(t)
 	const limit = 10 * time.Second

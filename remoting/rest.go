@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// idleState lets an idle connection rest: it gives up its reader goroutine, read buffer and timer until the watch sees its socket become readable.
-// It also keeps what one reader passes on to the next. Only the reader changes the fields that are not atomic.
+// idleState lets an idle connection rest: it gives up its reader goroutine, read buffer and timer until the watch sees
+// its socket become readable. It also keeps what one reader passes on to the next. Only the reader changes the fields
+// that are not atomic.
 type idleState struct {
 	conn     *Conn
 	at       *listening // the Serve call that accepted the connection; nil if it never rests
@@ -26,7 +27,8 @@ type idleState struct {
 // mayRest reports whether the connection can rest at all.
 func (s *idleState) mayRest() bool { return s.at != nil && !s.restless }
 
-// rest hands the connection to the watch and reports whether that succeeded. If so, the calling reader must exit: another one may have started already.
+// rest hands the connection to the watch and reports whether that succeeded. If so, the calling reader must exit:
+// another one may have started already.
 func (s *idleState) rest(now time.Time) bool {
 	if !s.mayRest() {
 		return false
@@ -39,7 +41,8 @@ func (s *idleState) rest(now time.Time) bool {
 	return s.at.watch.add(s.conn, socket)
 }
 
-// rouse ends the rest. It reports true to exactly one caller, which must then start a reader or end the connection (invariant 8).
+// rouse ends the rest. It reports true to exactly one caller, which must then start a reader or end the connection
+// (invariant 8).
 func (s *idleState) rouse() bool {
 	if !s.resting.CompareAndSwap(true, false) {
 		return false
@@ -82,7 +85,8 @@ func (l *listening) close() {
 	}
 }
 
-// socketOf is the socket of a TCP connection, also below TLS; nil if there is none. What a reader could not take comes through it.
+// socketOf is the socket of a TCP connection, also below TLS; nil if there is none. What a reader could not take comes
+// through it.
 func socketOf(nc net.Conn) syscall.RawConn {
 	if t := tcpOf(nc); t != nil {
 		if raw, err := t.SyscallConn(); err == nil {

@@ -133,7 +133,8 @@ func TestSlowFarewellsHoldUpNobody(t *testing.T) {
 	ask(t, nc, 10)
 	eventually(t, "it rests", c.idle.resting.Load)
 
-	// The test calls the watch with a time at which the connection is idle. With a short idle timeout, a pause could close a connection before its request.
+	// The test calls the watch with a time at which the connection is idle. With a short idle timeout, a pause could close
+	// a connection before its request.
 	var returned atomic.Bool
 	go func() {
 		c.idle.at.watch.closeIdle(time.Now().Add(24 * time.Hour))
@@ -151,7 +152,8 @@ func TestSlowFarewellsHoldUpNobody(t *testing.T) {
 	}
 }
 
-// Each look is at all connections: those of a thousand clients that vanish one after the other must not cost a thousand.
+// Each look is at all connections: those of a thousand clients that vanish one after the other must not cost a
+// thousand.
 func TestIdleConnectionsAreClosedTogether(t *testing.T) {
 	now := time.Now()
 	c := &Conn{opened: now}

@@ -34,7 +34,8 @@ func (s *requestSender) start(req *Command, call *call) {
 	}
 }
 
-// queue does the work of start. It returns nil if the call is in the table, or if another goroutine has removed it and will end it.
+// queue does the work of start. It returns nil if the call is in the table, or if another goroutine has removed it and
+// will end it.
 func (s *requestSender) queue(req *Command, call *call) error {
 	call.queueing.Lock()
 	defer call.queueing.Unlock()
@@ -49,8 +50,8 @@ func (s *requestSender) queue(req *Command, call *call) error {
 	return nil
 }
 
-// outgoing returns a copy of req that is ready to encode: flagged and, if configured, signed. A request without a Version gets our Version and Language;
-// a forwarded request keeps its own.
+// outgoing returns a copy of req that is ready to encode: flagged and, if configured, signed. A request without a
+// Version gets our Version and Language; a forwarded request keeps its own.
 func (o *shared) outgoing(req *Command, flag int32) Command {
 	cmd := *req
 	cmd.Flag = cmd.Flag&^(FlagResponse|FlagOneway) | flag

@@ -8,12 +8,13 @@ import (
 const (
 	// turnMax is how much may wait for the peer when a large answer is made.
 	turnMax = 1 << 20
-	// turnsAtOnce is how many of the answers that waited are made at once: one that waits for a disk does not hold up the others.
+	// turnsAtOnce is how many of the answers that waited are made at once: one that waits for a disk does not hold up the
+	// others.
 	turnsAtOnce = 4
 )
 
-// turns keeps the requests of a connection whose large answers are not made before the peer has taken the earlier ones. Those that came first
-// are answered first.
+// turns keeps the requests of a connection whose large answers are not made before the peer has taken the earlier ones.
+// Those that came first are answered first.
 type turns struct {
 	count atomic.Int64 // of waiting
 
@@ -29,9 +30,9 @@ type turn struct {
 	answer func()
 }
 
-// AwaitTurn is for who is about to answer r with much. If the peer has yet to take what was answered before, answer runs when it has, on
-// a goroutine of the connection, and AwaitTurn reports true. Otherwise it reports false, and the caller answers. If the connection closes
-// first, r is discarded.
+// AwaitTurn is for who is about to answer r with much. If the peer has yet to take what was answered before, answer
+// runs when it has, on a goroutine of the connection, and AwaitTurn reports true. Otherwise it reports false, and the
+// caller answers. If the connection closes first, r is discarded.
 func (r *Request) AwaitTurn(answer func()) bool {
 	c := r.Conn
 	if c.Closed() {

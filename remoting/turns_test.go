@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestParkedRequestsHoldUpNoOther: however many requests of a connection wait for something to happen, the next is read, until so many are being answered.
+// TestParkedRequestsHoldUpNoOther: however many requests of a connection wait for something to happen, the next is
+// read, until so many are being answered.
 func TestParkedRequestsHoldUpNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var parked, served []*Request
@@ -104,8 +105,8 @@ func (a *answersInTurn) countLarge() int {
 	return a.large
 }
 
-// TestLargeAnswersAreMadeInTurn: a client asks for 100 large answers at once and takes them slowly. Few are made before it takes them, each comes, about
-// in the order in which they were asked for, and one that fails holds up none.
+// TestLargeAnswersAreMadeInTurn: a client asks for 100 large answers at once and takes them slowly. Few are made before
+// it takes them, each comes, about in the order in which they were asked for, and one that fails holds up none.
 func TestLargeAnswersAreMadeInTurn(t *testing.T) {
 	const rate, size, asked = 1 << 20, 1 << 20, 100
 	const most = turnsAtOnce + 1 // as many are made at once, and one is on its way
@@ -145,8 +146,8 @@ func TestLargeAnswersAreMadeInTurn(t *testing.T) {
 	})
 }
 
-// TestASlowAnswerHoldsUpNoOther: a client that has once taken its answers slowly asks for what lies on a slow disk, and always has as many requests under way.
-// Requests that had to wait are answered beside each other from then on, too.
+// TestASlowAnswerHoldsUpNoOther: a client that has once taken its answers slowly asks for what lies on a slow disk, and
+// always has as many requests under way. Requests that had to wait are answered beside each other from then on, too.
 func TestASlowAnswerHoldsUpNoOther(t *testing.T) {
 	const underWay, asked, disk = 16, 400, 100 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
@@ -203,8 +204,8 @@ func TestAWaitingRequestEndsWithItsConnection(t *testing.T) {
 	})
 }
 
-// TestAnswersOfAllConnectionsHaveOneBudget: many clients ask for much and take nothing for a while. What waits for them stays near the bound, one that
-// takes its answers gets them meanwhile, and the others get theirs when they read.
+// TestAnswersOfAllConnectionsHaveOneBudget: many clients ask for much and take nothing for a while. What waits for them
+// stays near the bound, one that takes its answers gets them meanwhile, and the others get theirs when they read.
 func TestAnswersOfAllConnectionsHaveOneBudget(t *testing.T) {
 	const clients, asked, size, budget = 40, 30, 10_000, 1_000_000
 	synctest.Test(t, func(t *testing.T) {

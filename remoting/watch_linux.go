@@ -13,7 +13,8 @@ import (
 const (
 	// wakesAtOnce is how many connections one system call tells of.
 	wakesAtOnce = 128
-	// idleLooks is how often within the idle timeout it is looked for idle connections, at most: each time at all that rest.
+	// idleLooks is how often within the idle timeout it is looked for idle connections, at most: each time at all that
+	// rest.
 	idleLooks = 100
 )
 
@@ -45,7 +46,8 @@ func openWatch(idleTimeout time.Duration) *watch {
 		return nil
 	}
 	_ = unix.SetNonblock(fd, true) // else NewFile leaves it out of the poller
-	w := &watch{idleTimeout: idleTimeout, fd: fd, epoll: os.NewFile(uintptr(fd), "epoll"), events: make([]unix.EpollEvent, wakesAtOnce), ended: make(chan struct{}),
+	w := &watch{idleTimeout: idleTimeout, fd: fd, epoll: os.NewFile(uintptr(fd), "epoll"), events: make([]unix.EpollEvent, wakesAtOnce),
+		ended:   make(chan struct{}),
 		resting: map[int32]*Conn{}}
 	if w.socket, err = w.epoll.SyscallConn(); err != nil || w.epoll.SetReadDeadline(time.Time{}) != nil {
 		w.epoll.Close()
@@ -102,7 +104,8 @@ func (w *watch) run() {
 	}
 }
 
-// turn wakes for whom something came, closes who is idle, and returns when to look again. Who spoke while this process stood still is not idle.
+// turn wakes for whom something came, closes who is idle, and returns when to look again. Who spoke while this process
+// stood still is not idle.
 func (w *watch) turn(now time.Time) time.Time {
 	_ = w.socket.Control(w.look)
 	return w.closeIdle(now)

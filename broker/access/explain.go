@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Deciding returns the rules that decide whether an action on a resource is allowed: the first whose sources have the client's address does. Without one it is denied.
-// After a rule for any address nothing follows.
+// Deciding returns the rules that decide whether an action on a resource is allowed: the first whose sources have the
+// client's address does. Without one it is denied. After a rule for any address nothing follows.
 func (r *Rules) Deciding(on Resource, action Action) []Rule {
 	var all []Rule
 	for _, rules := range [][]Rule{r.Custom, r.Default} {

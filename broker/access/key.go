@@ -13,8 +13,9 @@ import (
 // KeySize is the size of a Key.
 const KeySize = 2 * sha1.Size
 
-// Key checks the signatures of a user. HMAC hashes a block that is made of the password before anything else, once for the inner and once for the outer hash:
-// what the hashes are after it is all that signing needs, and does not give the password.
+// Key checks the signatures of a user. HMAC hashes a block that is made of the password before anything else, once for
+// the inner and once for the outer hash: what the hashes are after it is all that signing needs, and does not give the
+// password.
 type Key [KeySize]byte
 
 const (

@@ -8,8 +8,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// This file translates between rules and the permissions of RocketMQ 4. There, a topic or consumer group has PUB, SUB, both, or DENY, and a name without an entry
-// has the default of its kind. Source: PlainPermissionManager#checkPerm, Permission#parseResourcePerms (RocketMQ 4.9.8).
+// This file translates between rules and the permissions of RocketMQ 4. There, a topic or consumer group has PUB, SUB,
+// both, or DENY, and a name without an entry has the default of its kind. Source: PlainPermissionManager#checkPerm,
+// Permission#parseResourcePerms (RocketMQ 4.9.8).
 
 var plainPerms = map[string]Action{"DENY": 0, "PUB": Pub, "SUB": Sub, "PUB|SUB": Pub | Sub, "SUB|PUB": Pub | Sub}
 
@@ -27,15 +28,17 @@ func IsPlainPerm(text string) bool {
 	return ok
 }
 
-// PlainPerms are the permissions of a RocketMQ 4 account. An empty default or a nil list leaves that part of an account unchanged.
+// PlainPerms are the permissions of a RocketMQ 4 account. An empty default or a nil list leaves that part of an account
+// unchanged.
 type PlainPerms struct {
 	DefaultTopic, DefaultGroup string
 	Topics, Groups             []string // entries such as orders=PUB|SUB
 }
 
-// WithPlain returns r with the permissions of a RocketMQ 4 account in place of its rules for topics and consumer groups. A topic entry for %RETRY%name is an
-// entry for that consumer group, and overrides one in Groups. If p has a default for topics, the result also has the implicit rules of every RocketMQ 4 account
-// in the cluster with the given name.
+// WithPlain returns r with the permissions of a RocketMQ 4 account in place of its rules for topics and consumer
+// groups. A topic entry for %RETRY%name is an entry for that consumer group, and overrides one in Groups. If p has a
+// default for topics, the result also has the implicit rules of every RocketMQ 4 account in the cluster with the given
+// name.
 func (r *Rules) WithPlain(p PlainPerms, cluster string) (Rules, error) {
 	isRetry := func(entry string) bool { return message.IsRetryTopic(strings.TrimSpace(entry)) }
 	custom, err := SetPlain(r.Custom, Topic, p.DefaultTopic, slices.DeleteFunc(slices.Clone(p.Topics), isRetry))
@@ -62,10 +65,12 @@ func (r *Rules) WithPlain(p PlainPerms, cluster string) (Rules, error) {
 	return result, nil
 }
 
-// implicitRules hold for every RocketMQ 4 account. They are default rules, so the account's own permissions take precedence and Plain does not show them.
+// implicitRules hold for every RocketMQ 4 account. They are default rules, so the account's own permissions take
+// precedence and Plain does not show them.
 func implicitRules(cluster string) []Rule {
 	rules := []Rule{
-		// Naming the dead-letter topics makes them ordinary topics (see Resolve). Topic:* and entries for single topics then decide before this rule does.
+		// Naming the dead-letter topics makes them ordinary topics (see Resolve). Topic:* and entries for single topics then
+		// decide before this rule does.
 		{Pattern: Pattern{Kind: Topic, Name: message.DLQPrefix, Prefix: true}, Actions: All, Deny: true},
 		{Pattern: traceTopic, Actions: Pub},
 	}
@@ -75,8 +80,9 @@ func implicitRules(cluster string) []Rule {
 	return rules
 }
 
-// SetPlain replaces the rules for a kind with permissions of RocketMQ 4: the default, and entries such as orders=PUB|SUB. An empty default or nil entries leave
-// that part unchanged. An entry replaces the default for its name rather than adding to it, and the last entry for a name counts.
+// SetPlain replaces the rules for a kind with permissions of RocketMQ 4: the default, and entries such as
+// orders=PUB|SUB. An empty default or nil entries leave that part unchanged. An entry replaces the default for its name
+// rather than adding to it, and the last entry for a name counts.
 func SetPlain(rules []Rule, kind Kind, byDefault string, perms []string) (_ []Rule, err error) {
 	if byDefault == "" && perms == nil {
 		return rules, nil
@@ -126,7 +132,8 @@ func setPerm(rules []Rule, on Pattern, perm string) ([]Rule, error) {
 	return append(rules, Rule{Pattern: on, Actions: All &^ unchecked(on), Deny: true}), nil
 }
 
-// unchecked returns the actions that RocketMQ 4 allows whatever an account's permissions say: everyone may publish message traces.
+// unchecked returns the actions that RocketMQ 4 allows whatever an account's permissions say: everyone may publish
+// message traces.
 func unchecked(on Pattern) Action {
 	if on == traceTopic {
 		return Pub
@@ -134,8 +141,9 @@ func unchecked(on Pattern) Action {
 	return 0
 }
 
-// denyInherited adds a rule that denies the other action to each name that has only PUB or only SUB, if a more general rule would allow that action. Rules decide
-// each action separately, so without it orders=PUB would inherit Sub from a default of SUB.
+// denyInherited adds a rule that denies the other action to each name that has only PUB or only SUB, if a more general
+// rule would allow that action. Rules decide each action separately, so without it orders=PUB would inherit Sub from a
+// default of SUB.
 func denyInherited(rules []Rule, kind Kind) []Rule {
 	byPattern := actionsByPattern(rules)
 	byDefault := byPattern[Pattern{Kind: kind, Prefix: true}].granted(0)
@@ -189,8 +197,9 @@ func without(rules []Rule, gone func(Pattern) bool) []Rule {
 	return slices.DeleteFunc(slices.Clone(rules), func(r Rule) bool { return gone(r.Pattern) })
 }
 
-// Plain shows the rules for a kind as permissions of RocketMQ 4. The entry of a name includes what the name inherits from the default. Rules for prefixes and
-// for some addresses only are left out, because RocketMQ 4 cannot express them.
+// Plain shows the rules for a kind as permissions of RocketMQ 4. The entry of a name includes what the name inherits
+// from the default. Rules for prefixes and for some addresses only are left out, because RocketMQ 4 cannot express
+// them.
 func Plain(rules []Rule, kind Kind) (byDefault string, perms []string) {
 	byPattern := actionsByPattern(rules)
 	inherited := byPattern[Pattern{Kind: kind, Prefix: true}].granted(0)

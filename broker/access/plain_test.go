@@ -16,7 +16,8 @@ func allows(r *Rules, on Resource, action Action) bool {
 	return allowed
 }
 
-// After any sequence of partial updates, the rules decide as RocketMQ 4 does with the latest value of each part, and Plain shows those values.
+// After any sequence of partial updates, the rules decide as RocketMQ 4 does with the latest value of each part, and
+// Plain shows those values.
 func TestPlainUpdatesDecideLikeRocketMQ4(t *testing.T) {
 	names := map[Kind][]string{Topic: {"orders", "news", "%DLQ%billing", "RMQ_SYS_TRACE_TOPIC", "main_REPLY_TOPIC"}, Group: {"billing", "audit"}}
 	perm := rapid.SampledFrom([]string{"DENY", "PUB", "SUB", "PUB|SUB"})
@@ -82,7 +83,8 @@ func TestRetryTopicEntryOverridesTheConsumerGroup(t *testing.T) {
 	}
 }
 
-// An update that names no permissions, such as a new password, must not change the rules of a user that was not imported.
+// An update that names no permissions, such as a new password, must not change the rules of a user that was not
+// imported.
 func TestUpdateWithoutPermissionsKeepsTheRules(t *testing.T) {
 	before := Rules{Custom: []Rule{rule(t, "allow Topic:* Sub"), rule(t, "allow Topic:orders Pub"), rule(t, "allow Group:b* Sub")}}
 	if after, err := before.WithPlain(PlainPerms{}, "main"); err != nil || !reflect.DeepEqual(after, before) {

@@ -132,7 +132,8 @@ func (p Pattern) matches(r Resource) bool {
 	}
 }
 
-// exactness orders patterns that match the same resource: a kind before any, a whole name before a beginning, a longer beginning before a shorter one.
+// exactness orders patterns that match the same resource: a kind before any, a whole name before a beginning, a longer
+// beginning before a shorter one.
 func (p Pattern) exactness() int {
 	exact := len(p.Name)
 	if p.Kind != Any {

@@ -37,8 +37,8 @@ const (
 type Options struct {
 	// Members is the size of the broker group: 1 (the default) or 3. Three members elect a new leader after KillLeader.
 	Members int
-	// Topics are created with 8 queues each. Other topics are created when a 4.x producer first sends to them, but a consumer that is already running
-	// can take 30 s to notice that.
+	// Topics are created with 8 queues each. Other topics are created when a 4.x producer first sends to them, but a
+	// consumer that is already running can take 30 s to notice that.
 	Topics []string
 	// Groups are the consumer groups to create. Other consumer groups are created on first use.
 	Groups []string
@@ -50,16 +50,16 @@ type Options struct {
 type Cluster struct {
 	// NameServerAddr is the "host:port" for clients of the 4.x remoting protocol.
 	NameServerAddr string
-	// GRPCAddr is the "host:port" for RocketMQ 5 gRPC clients. It accepts plain text, and TLS with a self-signed certificate.
-	// The proxy does not belong to a member, and keeps running when one is killed.
+	// GRPCAddr is the "host:port" for RocketMQ 5 gRPC clients. It accepts plain text, and TLS with a self-signed
+	// certificate. The proxy does not belong to a member, and keeps running when one is killed.
 	GRPCAddr string
 
 	mu      sync.Mutex // held for the whole of each exported method
 	members []*member
 }
 
-// Start starts a cluster and returns when it accepts messages and has the topics and consumer groups of o. It fails the test if that is not possible.
-// The cluster stops and its data is removed when the test and its subtests have ended.
+// Start starts a cluster and returns when it accepts messages and has the topics and consumer groups of o. It fails the
+// test if that is not possible. The cluster stops and its data is removed when the test and its subtests have ended.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{}
@@ -73,8 +73,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// CreateTopic creates a topic with the given number of queues, or sets the number of queues of an existing topic. It returns when the NameServer has
-// the route. It waits for an election in progress, and fails the test if a majority of the members is not running.
+// CreateTopic creates a topic with the given number of queues, or sets the number of queues of an existing topic. It
+// returns when the NameServer has the route. It waits for an election in progress, and fails the test if a majority of
+// the members is not running.
 func (c *Cluster) CreateTopic(t testing.TB, name string, queues int) {
 	t.Helper()
 	what := fmt.Sprintf("create topic %q", name)
@@ -105,10 +106,12 @@ func (c *Cluster) CreateGroup(t testing.TB, name string) {
 	}))
 }
 
-// KillLeader stops the leader and returns its member number, counted from 0, for Restart. To clients and to the other members this looks like a crash:
-// all connections close at once and new ones are refused. The member's files are closed normally.
+// KillLeader stops the leader and returns its member number, counted from 0, for Restart. To clients and to the other
+// members this looks like a crash: all connections close at once and new ones are refused. The member's files are
+// closed normally.
 //
-// KillLeader waits for an election in progress, but not for the election that it causes. It fails the test if a majority of the members is not running.
+// KillLeader waits for an election in progress, but not for the election that it causes. It fails the test if a
+// majority of the members is not running.
 func (c *Cluster) KillLeader(t testing.TB) int {
 	t.Helper()
 	c.mu.Lock()
@@ -119,8 +122,8 @@ func (c *Cluster) KillLeader(t testing.TB) int {
 	return leader
 }
 
-// Restart starts a member that KillLeader has stopped, with the same data and addresses. It returns when all running members
-// serve clients. It fails the test if the member does not exist or is running.
+// Restart starts a member that KillLeader has stopped, with the same data and addresses. It returns when all running
+// members serve clients. It fails the test if the member does not exist or is running.
 func (c *Cluster) Restart(t testing.TB, member int) {
 	t.Helper()
 	c.mu.Lock()
@@ -135,7 +138,8 @@ func check(t testing.TB, what string, err error) {
 	}
 }
 
-// start registers a cleanup for each part. Cleanups run in reverse order, so the proxy stops first and the data is removed last.
+// start registers a cleanup for each part. Cleanups run in reverse order, so the proxy stops first and the data is
+// removed last.
 func (c *Cluster) start(t testing.TB, o Options) error {
 	size := cmp.Or(o.Members, 1)
 	if size != 1 && size != 3 {
@@ -238,7 +242,8 @@ func cleanUp(t testing.TB, what string, stop func() error) {
 	})
 }
 
-// killAll stops the members in parallel. Their data is about to be removed, so an orderly departure would only take time.
+// killAll stops the members in parallel. Their data is about to be removed, so an orderly departure would only take
+// time.
 func (c *Cluster) killAll() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -267,7 +272,8 @@ func (c *Cluster) restart(i int) error {
 
 var errNoQuorum = errors.New("there is no leader because a majority of the members is not running; call Restart first")
 
-// awaitLeader waits until every running member serves clients and the NameServer names the leader, and returns the leader's number.
+// awaitLeader waits until every running member serves clients and the NameServer names the leader, and returns the
+// leader's number.
 func (c *Cluster) awaitLeader() (int, error) {
 	running := slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return !m.isRunning() })
 	if len(running) <= len(c.members)/2 {
@@ -317,8 +323,8 @@ func findLeader(ctx context.Context, cl *client.Client, running []*member) (*mem
 	return leader, nil
 }
 
-// administer calls do with a new client and the leader's address. It repeats the call if leadership moved in the meantime or the leader was
-// temporarily unavailable, as it is during a slow fsync, so do must be idempotent.
+// administer calls do with a new client and the leader's address. It repeats the call if leadership moved in the
+// meantime or the leader was temporarily unavailable, as it is during a slow fsync, so do must be idempotent.
 func (c *Cluster) administer(do func(ctx context.Context, cl *client.Client, leader string) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -349,7 +355,8 @@ func (c *Cluster) newClient() (*client.Client, error) {
 	return client.New(client.Options{NameServers: []string{c.NameServerAddr}, Timeout: timeout})
 }
 
-// logWriter discards what is logged after the cluster has stopped, because t.Output() panics if it is used after the end of its test.
+// logWriter discards what is logged after the cluster has stopped, because t.Output() panics if it is used after the
+// end of its test.
 type logWriter struct {
 	mu  sync.Mutex
 	out io.Writer

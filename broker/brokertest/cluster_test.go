@@ -41,7 +41,8 @@ func connect(t *testing.T, mq *brokertest.Cluster) *client.Client {
 	return c
 }
 
-// send sends one message to a topic with one queue, and returns its offset. It retries, as an application must during an election.
+// send sends one message to a topic with one queue, and returns its offset. It retries, as an application must during
+// an election.
 func send(t *testing.T, mq *brokertest.Cluster, topic string) offset.Queue {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -10,8 +10,9 @@ const anyPort = "127.0.0.1:0"
 
 func listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 
-// port is a loopback port that stays reserved while nothing listens on it (invariant 2). An idle connection to the port keeps the system from assigning
-// it to another socket. Unlike an open listener, that connection lets the system refuse clients, as it does after a crash.
+// port is a loopback port that stays reserved while nothing listens on it (invariant 2). An idle connection to the port
+// keeps the system from assigning it to another socket. Unlike an open listener, that connection lets the system refuse
+// clients, as it does after a crash.
 type port struct {
 	addr    string
 	initial net.Listener // the listener that chose the port, until open takes it

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// selfSignedConfig returns a TLS configuration with a new certificate. RocketMQ's gRPC clients use TLS by default and do not verify the certificate.
+// selfSignedConfig returns a TLS configuration with a new certificate. RocketMQ's gRPC clients use TLS by default and
+// do not verify the certificate.
 func selfSignedConfig() (*tls.Config, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -43,8 +43,8 @@ func (v *value) asTruth() (truth, ok bool) {
 	return false, false
 }
 
-// equal compares two values for = and <>. The type of a literal decides how a property is read. A missing property makes it unknown on the left and false on
-// the right; two of them are equal.
+// equal compares two values for = and <>. The type of a literal decides how a property is read. A missing property
+// makes it unknown on the left and false on the right; two of them are equal.
 func equal(l, r value) value {
 	switch {
 	case l.kind == unknown && r.kind == unknown:

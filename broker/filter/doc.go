@@ -1,11 +1,12 @@
-// Package filter is the language in which consumers say which messages they want by their properties: RocketMQ's SQL92 expressions.
+// Package filter is the language in which consumers say which messages they want by their properties: RocketMQ's SQL92
+// expressions.
 //
 //	a > 5 AND (region IN ('eu', 'us') OR note CONTAINS 'urgent')
 //
 // # What it is not
 //
-// It knows nothing of brokers, subscriptions or the bytes of a message: whoever asks hands in names and values. It has no arithmetic, no functions and no LIKE,
-// as RocketMQ has none.
+// It knows nothing of brokers, subscriptions or the bytes of a message: whoever asks hands in names and values. It has
+// no arithmetic, no functions and no LIKE, as RocketMQ has none.
 //
 // # Flow
 //
@@ -18,9 +19,12 @@
 //
 // # Invariants
 //
-//  1. What RocketMQ can evaluate has the same value here. testdata/upstream.txt has what RocketMQ 5.3.2 makes of some hundred expressions, and the exceptions.
-//  2. Every mistake is found by Compile, with its place. Matches has no errors: what cannot be compared is unknown, and does not match.
-//  3. No text makes Compile or Matches recurse deeper than depthMax, and the time of both is bounded by the lengths of their input.
+//  1. What RocketMQ can evaluate has the same value here. testdata/upstream.txt has what RocketMQ 5.3.2 makes of some
+//     hundred expressions, and the exceptions.
+//  2. Every mistake is found by Compile, with its place. Matches has no errors: what cannot be compared is unknown, and
+//     does not match.
+//  3. No text makes Compile or Matches recurse deeper than depthMax, and the time of both is bounded by the lengths of
+//     their input.
 //
 // # Concurrency
 //

@@ -47,7 +47,8 @@ type property struct {
 	there bool
 }
 
-// Matches reports whether the expression is true for a message with these properties, by name and value. Of equal names the last counts.
+// Matches reports whether the expression is true for a message with these properties, by name and value. Of equal names
+// the last counts.
 func (e *Expression) Matches(properties iter.Seq2[string, string]) bool {
 	asked := make([]property, len(e.names))
 	for name, text := range properties {

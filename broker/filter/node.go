@@ -102,7 +102,8 @@ func (n *in) value(asked []property) value {
 	return truth(n.texts[v.text])
 }
 
-// find is CONTAINS, STARTSWITH or ENDSWITH, and with NOT its opposite. What has no text, or looks for none, is false either way.
+// find is CONTAINS, STARTSWITH or ENDSWITH, and with NOT its opposite. What has no text, or looks for none, is false
+// either way.
 type find struct {
 	of    node
 	text  string

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// number is a decimal number as it was written: 0.DIGITS × 10^scale. Nothing is rounded, so that long ids and prices compare as what they are.
+// number is a decimal number as it was written: 0.DIGITS × 10^scale. Nothing is rounded, so that long ids and prices
+// compare as what they are.
 type number struct {
 	negative    bool
 	whole, part string // the digits before and behind the point, the first is not 0; none: it is zero

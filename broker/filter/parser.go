@@ -2,7 +2,8 @@ package filter
 
 import "fmt"
 
-// depthMax is how deep parentheses and signs may lie in each other, and how many comparisons may follow each other without AND or OR.
+// depthMax is how deep parentheses and signs may lie in each other, and how many comparisons may follow each other
+// without AND or OR.
 const depthMax = 200
 
 // parser makes a tree of tokens. Each method reads one level of the grammar, from what binds least to what binds most:

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// valueOf compiles an expression and says what it is for some properties: true, false, null, or PARSEERR if it does not compile.
+// valueOf compiles an expression and says what it is for some properties: true, false, null, or PARSEERR if it does not
+// compile.
 func valueOf(t *testing.T, expression string, properties map[string]string) string {
 	t.Helper()
 	e, err := Compile(expression)

@@ -17,7 +17,8 @@ const LevelAccess = 5
 func init() {
 	registerCommands(
 		commandSpec{kind: KindPutAccess, name: "putAccess", level: LevelAccess, apply: (*machine).applyPutAccess,
-			payload: "u64 version, strings name and text, an empty text removes", onlyIf: "the version is the present one, and there are at most 100,000 texts then", otherwise: "3; 4"},
+			payload: "u64 version, strings name and text, an empty text removes",
+			onlyIf:  "the version is the present one, and there are at most 100,000 texts then", otherwise: "3; 4"},
 	)
 }
 
@@ -63,8 +64,9 @@ func (t *accessTable) records(add func(key string, value []byte)) {
 // accessMax bounds the texts of a group. It is part of the format.
 const accessMax = 100_000
 
-// AppendPutAccess changes who may do what; an empty text removes a name. All or nothing: Stale if another change came after version, so whoever looked at it looks
-// again; Invalid if there would be more than accessMax texts. From feature level 5.
+// AppendPutAccess changes who may do what; an empty text removes a name. All or nothing: Stale if another change came
+// after version, so whoever looked at it looks again; Invalid if there would be more than accessMax texts. From feature
+// level 5.
 func AppendPutAccess(dst []byte, version uint64, texts map[string]string) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(KindPutAccess), kindVersion, 0)
 	dst = binary.BigEndian.AppendUint64(dst, version)

@@ -57,8 +57,8 @@ func (m *machine) applyTakeMessages(_ entry, payload []byte, r *raftlog.Result) 
 	m.raiseOffsetLocked(consumer, l)
 }
 
-// canLeaseAll reports whether every message that p leases or skips lies in the range in and is not leased to another pop. The messages to lease must not be
-// settled either.
+// canLeaseAll reports whether every message that p leases or skips lies in the range in and is not leased to another
+// pop. The messages to lease must not be settled either.
 func (p *leasePayload) canLeaseAll(l *leases, in offset.Range, groupTime int64) bool {
 	for messages := p.messages; len(messages.src) > 0; {
 		at := p.first + offset.Queue(messages.uint32())
@@ -77,8 +77,8 @@ func (p *leasePayload) canLeaseAll(l *leases, in offset.Range, groupTime int64) 
 	return true
 }
 
-// mayReplace reports whether p may replace the lease one, which is nil if the message has none. p needs a higher fence, and the lease must have expired or
-// belong to the same attempt.
+// mayReplace reports whether p may replace the lease one, which is nil if the message has none. p needs a higher fence,
+// and the lease must have expired or belong to the same attempt.
 func (p *leasePayload) mayReplace(one *lease, groupTime int64) bool {
 	return one == nil || one.fence < p.fence && (one.until <= groupTime || p.attempt != 0 && one.attempt == p.attempt)
 }
@@ -147,8 +147,8 @@ func (m *machine) changeLeases(p *leasePayload, r *raftlog.Result, change func(t
 	m.raiseOffsetLocked(consumer, l)
 }
 
-// levelPopMarker is the feature level from which a queue keeps an empty block when all its leases are settled. After a restart, that block shows that the
-// consumer group pops from the queue (State.TakesOneByOne).
+// levelPopMarker is the feature level from which a queue keeps an empty block when all its leases are settled. After a
+// restart, that block shows that the consumer group pops from the queue (State.TakesOneByOne).
 const levelPopMarker = 7
 
 // raiseOffsetLocked moves the offset of a group over the messages that are done. It needs m.mu.
@@ -169,8 +169,9 @@ func (m *machine) skipSettledLocked(consumer *consumerOffset, l *leases) {
 	}
 }
 
-// offsetMovedLocked has the leases follow an offset that was committed. What was done behind it stays known: a consumer that pulls commits its way through it, and who
-// commits a lower offset gets the messages from there on again. It needs m.mu.
+// offsetMovedLocked has the leases follow an offset that was committed. What was done behind it stays known: a consumer
+// that pulls commits its way through it, and who commits a lower offset gets the messages from there on again. It needs
+// m.mu.
 func (m *machine) offsetMovedLocked(group, topic string, queue int32, consumer *consumerOffset) {
 	if l := leasesOf(m).get(group, topic, queue); l != nil {
 		committed := consumer.offset
@@ -189,8 +190,9 @@ const (
 // LevelLeases is the feature level from which on a group has leases.
 const LevelLeases = 4
 
-// TakenMax bounds the messages that one command leases. PassedMax bounds those that it skips, settles or changes. Both are part of the format. A pop leases
-// far fewer, and ends its command before it has skipped PassedMax; the next command continues from there.
+// TakenMax bounds the messages that one command leases. PassedMax bounds those that it skips, settles or changes. Both
+// are part of the format. A pop leases far fewer, and ends its command before it has skipped PassedMax; the next
+// command continues from there.
 const (
 	TakenMax  = 1 << 12
 	PassedMax = 1 << 16
@@ -202,7 +204,8 @@ func init() {
 			payload: "queue of a group, u32 generation, i64 fence, i64 lease in ms, u32 attempt, i64 first message; u32 count, for each message u32 distance from the first, u32 lane; u32 count, for each stretch that is passed u32 distance from the first, u32 length",
 			onlyIf:  "the group has an offset of this generation, and it is even; each message is in the queue, has not expired, is not done and not taken, or its lease is over, or that of this attempt; the fence is higher than its last one", otherwise: "3; 1"},
 		commandSpec{kind: KindSettleMessages, name: "settleMessages", level: LevelLeases, apply: (*machine).applySettleMessages,
-			payload: "queue of a group; u32 count, for each message i64 queue offset, i64 fence", onlyIf: "each: the message is taken, with this fence", otherwise: "3 if one is not, the others are done; 1"},
+			payload: "queue of a group; u32 count, for each message i64 queue offset, i64 fence",
+			onlyIf:  "each: the message is taken, with this fence", otherwise: "3 if one is not, the others are done; 1"},
 		commandSpec{kind: KindChangeLeases, name: "changeLeases", level: LevelLeases, apply: (*machine).applyChangeLeases,
 			payload: "queue of a group, i64 new fence or 0 to keep it, i64 lease in ms, u8 the last delivery does not count; u32 count, for each message i64 queue offset, i64 fence",
 			onlyIf:  "each: the message is taken, with this fence, which is below the new one", otherwise: "3 if one is not, the others change; 1"},
@@ -220,7 +223,8 @@ type Take struct {
 	Passed     []offset.Range // messages that are skipped: settled without delivery, for example because the filter rejects them
 }
 
-// TakenMessage is a message to lease. Message is its queue offset. Lane is the hash of its message group (in a retry topic, of its original topic), or 0.
+// TakenMessage is a message to lease. Message is its queue offset. Lane is the hash of its message group (in a retry
+// topic, of its original topic), or 0.
 type TakenMessage struct {
 	Message offset.Queue
 	Lane    uint32
@@ -244,9 +248,9 @@ func appendGroupQueue(dst []byte, q *GroupQueue) []byte {
 	return binary.BigEndian.AppendUint32(dst, uint32(q.Queue))
 }
 
-// AppendTakeMessages appends the command that leases t.Messages for t.Lease of group time and skips t.Passed. Offsets and ranges must be ascending and less
-// than 2^32 apart. The command is atomic: the result is Stale if any message is unavailable, or if the consumer offset has another generation. It needs
-// LevelLeases.
+// AppendTakeMessages appends the command that leases t.Messages for t.Lease of group time and skips t.Passed. Offsets
+// and ranges must be ascending and less than 2^32 apart. The command is atomic: the result is Stale if any message is
+// unavailable, or if the consumer offset has another generation. It needs LevelLeases.
 func AppendTakeMessages(dst []byte, t *Take) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(KindTakeMessages), kindVersion, 0)
 	dst = appendGroupQueue(dst, &t.GroupQueue)
@@ -285,9 +289,10 @@ func appendDeliveries(dst []byte, all []Delivery) []byte {
 	return dst
 }
 
-// AppendSettleMessages appends the command that settles messages, unless they have been popped again. It does not matter whether their leases have expired.
-// The result is Stale if any was not settled by this command; State.Standing tells whether it had been settled before. If followed is true, the next command,
-// which stores the dead letter of a single message, takes effect only if this one does.
+// AppendSettleMessages appends the command that settles messages, unless they have been popped again. It does not
+// matter whether their leases have expired. The result is Stale if any was not settled by this command; State.Standing
+// tells whether it had been settled before. If followed is true, the next command, which stores the dead letter of a
+// single message, takes effect only if this one does.
 func AppendSettleMessages(dst []byte, q GroupQueue, all []Delivery, followed bool) []byte {
 	span := uint16(0)
 	if followed {

@@ -19,7 +19,8 @@ import (
 //
 //	putArchiveStarts ─► putTier ─► archiveInterval ─► dropObjects ─► (the leader deletes the objects) ─► forgetObjects
 //
-// While there is an archive, a retain command beyond its end has no effect, so no message leaves the log before it is archived.
+// While there is an archive, a retain command beyond its end has no effect, so no message leaves the log before it is
+// archived.
 //
 // An archived interval that loses an object is repaired while the log still has its messages:
 //
@@ -56,9 +57,11 @@ func init() {
 		commandSpec{kind: kindForgetObjects, name: "forgetObjects", level: LevelArchive, apply: (*machine).applyForgetObjects,
 			payload: classes, onlyIf: "each: the class was dropped", otherwise: "0, that class skipped"},
 		commandSpec{kind: kindSkipObject, name: "skipObject", level: LevelArchive, apply: (*machine).applySkipObject,
-			payload: "u64 snapshot point of the interval, u8 class, u32 number", onlyIf: "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
+			payload: "u64 snapshot point of the interval, u8 class, u32 number",
+			onlyIf:  "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
 		commandSpec{kind: kindPutArchiveStarts, name: "putArchiveStarts", level: LevelArchive, apply: (*machine).applyPutArchiveStarts,
-			payload: "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal", onlyIf: "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
+			payload: "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal",
+			onlyIf:  "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
 		commandSpec{kind: kindMarkDamaged, name: "markDamaged", level: LevelSafeguards, apply: (*machine).applyMarkDamaged,
 			payload: "u32 owner, u64 term and u64 snapshot point of an interval",
 			onlyIf:  "that interval has a live class, and is still in the log", otherwise: "3"},
@@ -76,8 +79,8 @@ type Tier struct {
 	ReadOnly bool   // the broker group reads the archive, but neither claims it nor writes or deletes objects
 }
 
-// OwnedBy reports whether the log lets the broker group with the given lineage (raftlog.Node.Lineage) write and delete objects. A writer must also ask the
-// object store, with tier.CheckOwner.
+// OwnedBy reports whether the log lets the broker group with the given lineage (raftlog.Node.Lineage) write and delete
+// objects. A writer must also ask the object store, with tier.CheckOwner.
 func (t Tier) OwnedBy(lineage string) bool { return !t.ReadOnly && t.Lineage == lineage }
 
 // Archive is the state of the archive at one moment. Nothing in it may be changed; each command replaces it.
@@ -100,9 +103,9 @@ const IndexClass uint8 = math.MaxUint8
 
 // ArchivedInterval is the replicated record of an interval. Classes has only the live classes.
 //
-// A message at or above its queue's first offset is normally readable. The exceptions are a message in a skipped object, in a class that is not live, or in
-// none of [Archive.Intervals]: it was given up because its object is damaged or missing, and consumers pass over it. So they do
-// with one that was corrupt in the log of the only member.
+// A message at or above its queue's first offset is normally readable. The exceptions are a message in a skipped
+// object, in a class that is not live, or in none of [Archive.Intervals]: it was given up because its object is damaged
+// or missing, and consumers pass over it. So they do with one that was corrupt in the log of the only member.
 type ArchivedInterval struct {
 	tier.Interval
 	GroupTime  int64           // of its snapshot point, ms
@@ -125,7 +128,8 @@ type ClassRef struct {
 
 // Readable reports whether a data object belongs to a live class and was not skipped.
 func (iv *ArchivedInterval) Readable(class uint8, number uint32) bool {
-	return slices.ContainsFunc(iv.Classes, func(c tier.Class) bool { return c.ID == class && number < c.Objects }) && !slices.Contains(iv.Skipped, tier.DataObject{Class: class, Number: number})
+	return slices.ContainsFunc(iv.Classes, func(c tier.Class) bool { return c.ID == class && number < c.Objects }) &&
+		!slices.Contains(iv.Skipped, tier.DataObject{Class: class, Number: number})
 }
 
 func (iv *ArchivedInterval) liveBytes() (n int64) {
@@ -150,7 +154,8 @@ func findInterval(all []*ArchivedInterval, boundary offset.Index) (int, bool) {
 	return slices.BinarySearchFunc(all, boundary, func(iv *ArchivedInterval, b offset.Index) int { return cmp.Compare(iv.Upload.Boundary, b) })
 }
 
-// Archive returns the present state of the archive, or nil if the broker group has none. It takes no lock and does not allocate.
+// Archive returns the present state of the archive, or nil if the broker group has none. It takes no lock and does not
+// allocate.
 func (s *State) Archive() *Archive { return s.live.Load().archive() }
 
 // Archive returns the archive at the end of the copy, or nil if there is none.
@@ -158,8 +163,8 @@ func (r *Replay) Archive() *Archive { return r.machine.archive() }
 
 func (m *machine) archive() *Archive { return archiveOf(m).Load() }
 
-// FirstArchived returns the ordinal with which queue k begins in the archive, whether or not that message has expired since or is archived yet. It means
-// nothing while there is no archive.
+// FirstArchived returns the ordinal with which queue k begins in the archive, whether or not that message has expired
+// since or is archived yet. It means nothing while there is no archive.
 func (s *State) FirstArchived(k consumequeue.Key) offset.Queue {
 	m := s.live.Load()
 	m.mu.RLock()
@@ -234,7 +239,8 @@ func setInterval(all []*ArchivedInterval, iv *ArchivedInterval, keep bool) []*Ar
 	return all
 }
 
-// putInterval changes a, which is a clone, and the next checkpoint. It drops the index of an interval whose last class is gone.
+// putInterval changes a, which is a clone, and the next checkpoint. It drops the index of an interval whose last class
+// is gone.
 func (m *machine) putInterval(a *Archive, iv *ArchivedInterval) {
 	key := boundaryKey(iv.Upload.Boundary)
 	if old := a.Record(iv.Upload.Boundary); (old == nil || len(old.Classes) > 0) && len(iv.Classes) == 0 && iv.droppedAt(IndexClass) < 0 {
@@ -264,12 +270,14 @@ func (m *machine) isUnarchived(boundary offset.Index) bool {
 	return a != nil && boundary > a.Boundary
 }
 
-// archiveStartTable has the first ordinals of the queues that retention had shortened when the tier was turned on. Apply cannot work them out, because a
-// member that has started from a snapshot does not know where queues began before it. The table does not change while there is an archive.
+// archiveStartTable has the first ordinals of the queues that retention had shortened when the tier was turned on.
+// Apply cannot work them out, because a member that has started from a snapshot does not know where queues began before
+// it. The table does not change while there is an archive.
 type archiveStartTable map[consumequeue.Key]offset.Queue
 
 var archiveStartsOf = registerTable(
-	tableSpec{table: tableArchiveStarts, name: "archiveStarts", key: "u32 topic id, i32 queue id", value: "i64 ordinal with which the queue begins in the archive"},
+	tableSpec{table: tableArchiveStarts, name: "archiveStarts", key: "u32 topic id, i32 queue id",
+		value: "i64 ordinal with which the queue begins in the archive"},
 	func() archiveStartTable { return archiveStartTable{} })
 
 func (t archiveStartTable) restore(k, v reader) bool {
@@ -289,8 +297,8 @@ type QueueStart struct {
 	First offset.Queue
 }
 
-// AppendPutArchiveStarts notes where queues begin while the log begins at the snapshot point from. It must precede the AppendPutTier with the same from, and
-// is Stale under the same conditions.
+// AppendPutArchiveStarts notes where queues begin while the log begins at the snapshot point from. It must precede the
+// AppendPutTier with the same from, and is Stale under the same conditions.
 func AppendPutArchiveStarts(dst []byte, from offset.Index, starts []QueueStart) []byte {
 	payload := binary.BigEndian.AppendUint64(nil, uint64(from))
 	for _, s := range starts {
@@ -328,10 +336,12 @@ func resultOf(valid, holds bool) int32 {
 	return OK
 }
 
-// AppendPutTier turns the tier on, with an archive that begins at the snapshot point from; the result is Stale unless that is [State.Retained]. If the
-// archive exists, from is ignored, and the command gives it a higher owner, or makes it read-only with the same owner.
+// AppendPutTier turns the tier on, with an archive that begins at the snapshot point from; the result is Stale unless
+// that is [State.Retained]. If the archive exists, from is ignored, and the command gives it a higher owner, or makes
+// it read-only with the same owner.
 //
-// A restore needs it only for a read-only broker group. Otherwise the first leader notices the new lineage and claims the archive.
+// A restore needs it only for a read-only broker group. Otherwise the first leader notices the new lineage and claims
+// the archive.
 func AppendPutTier(dst []byte, t Tier, from offset.Index) []byte {
 	return commitlog.AppendSubRecord(dst, uint8(kindPutTier), kindVersion, 0, binary.BigEndian.AppendUint64(appendTier(nil, t), uint64(from)))
 }
@@ -376,8 +386,9 @@ func (m *machine) removeArchive(a *Archive) {
 	clear(archiveStartsOf(m))
 }
 
-// AppendArchiveInterval adds an uploaded interval to the end of the archive. The result is Stale unless the entry has the given term, because a later leader
-// may have deleted the objects as orphans. A restore repeats intervals that were committed before, and passes term 0, which fits any entry.
+// AppendArchiveInterval adds an uploaded interval to the end of the archive. The result is Stale unless the entry has
+// the given term, because a later leader may have deleted the objects as orphans. A restore repeats intervals that were
+// committed before, and passes term 0, which fits any entry.
 func AppendArchiveInterval(dst []byte, term offset.Term, iv *ArchivedInterval) []byte {
 	return commitlog.AppendSubRecord(dst, uint8(kindArchiveInterval), kindVersion, 0, appendArchivedInterval(binary.BigEndian.AppendUint64(nil, uint64(term)), iv))
 }
@@ -403,7 +414,8 @@ func AppendDropObjects(dst []byte, classes []ClassRef) []byte {
 	return appendClassCommand(dst, kindDropObjects, classes)
 }
 
-// AppendForgetObjects removes dropped classes whose objects have been deleted. The record of an interval goes with the last of them.
+// AppendForgetObjects removes dropped classes whose objects have been deleted. The record of an interval goes with the
+// last of them.
 func AppendForgetObjects(dst []byte, classes []ClassRef) []byte {
 	return appendClassCommand(dst, kindForgetObjects, classes)
 }
@@ -455,7 +467,8 @@ func (m *machine) changeClasses(payload []byte, r *raftlog.Result, change func(i
 	m.storeArchive(a)
 }
 
-// AppendSkipObject gives up the messages of a damaged or missing data object. To give up an interval whose index is lost, drop its classes.
+// AppendSkipObject gives up the messages of a damaged or missing data object. To give up an interval whose index is
+// lost, drop its classes.
 func AppendSkipObject(dst []byte, boundary offset.Index, o tier.DataObject) []byte {
 	return commitlog.AppendSubRecord(dst, uint8(kindSkipObject), kindVersion, 0, appendDataObject(binary.BigEndian.AppendUint64(nil, uint64(boundary)), o))
 }

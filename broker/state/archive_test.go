@@ -20,7 +20,8 @@ func (m *member) nextInterval(classes ...uint8) *ArchivedInterval {
 	m.must(AppendBoundary(nil))
 	a, all := m.state.Archive(), m.state.Boundaries()
 	b := all[len(all)-1]
-	iv := &ArchivedInterval{Interval: tier.Interval{Upload: tier.Upload{Owner: a.Owner, Term: 1, Boundary: b.Index}, After: a.Boundary, Start: a.End, End: b.End, IndexBytes: 1}}
+	iv := &ArchivedInterval{Interval: tier.Interval{Upload: tier.Upload{Owner: a.Owner, Term: 1, Boundary: b.Index},
+		After: a.Boundary, Start: a.End, End: b.End, IndexBytes: 1}}
 	for _, id := range classes {
 		iv.Classes = append(iv.Classes, tier.Class{ID: id, Objects: 2, Bytes: 100})
 	}
@@ -109,7 +110,8 @@ func TestArchiveOwnerOnlyRises(t *testing.T) {
 	m := newMember(t)
 	m.must(AppendPutTier(nil, Tier{Name: "g/1", Owner: 2}, 0))
 	put := func(t Tier) []byte { return AppendPutTier(nil, t, 0) }
-	wantCodes(t, m.append(put(Tier{Name: "g/1", Owner: 1}), put(Tier{Name: "g/1", Owner: 2}), put(Tier{Name: "g/2", Owner: 3}), put(Tier{Name: "g/1", Owner: 2, ReadOnly: true})),
+	wantCodes(t, m.append(put(Tier{Name: "g/1", Owner: 1}), put(Tier{Name: "g/1", Owner: 2}), put(Tier{Name: "g/2", Owner: 3}),
+		put(Tier{Name: "g/1", Owner: 2, ReadOnly: true})),
 		Stale, Stale, Stale, OK)
 	iv := m.nextInterval(0)
 	wantCodes(t, m.append(AppendArchiveInterval(nil, 1, iv), AppendArchiveInterval(nil, 0, iv), put(Tier{Name: "g/1", Owner: 3})), Stale, OK, OK)
@@ -131,7 +133,8 @@ func TestArchiveSurvivesCheckpointsAndSnapshots(t *testing.T) {
 	before := m.state.Archive()
 	m.must(AppendDropObjects(nil, []ClassRef{{at[0], 0}, {at[1], 0}, {at[2], 0}}))
 	m.must(AppendForgetObjects(nil, []ClassRef{{at[0], 1}, {at[1], 0}, {at[1], IndexClass}, {at[3], IndexClass}}))
-	wantCodes(t, m.append(AppendSkipObject(nil, at[0], tier.DataObject{Class: 1, Number: 1}), AppendSkipObject(nil, at[0], tier.DataObject{Class: 1, Number: 2}), AppendSkipObject(nil, at[0], tier.DataObject{Class: 0, Number: 0})), OK, Stale, Stale)
+	wantCodes(t, m.append(AppendSkipObject(nil, at[0], tier.DataObject{Class: 1, Number: 1}), AppendSkipObject(nil, at[0], tier.DataObject{Class: 1, Number: 2}),
+		AppendSkipObject(nil, at[0], tier.DataObject{Class: 0, Number: 0})), OK, Stale, Stale)
 	if len(before.Intervals) != 3 || before.Bytes != 403 || !before.Intervals[0].Readable(0, 0) || !before.Intervals[0].Readable(1, 1) {
 		t.Errorf("later commands changed an earlier view: %+v", before)
 	}

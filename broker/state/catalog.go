@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// The cluster catalog is a table of opaque records in the state of one broker group. Every broker group that follows the catalog, that one included, has a
-// second table with its copy of the records. Apply does not interpret a record: the commands in the span of syncCatalog put it into effect.
+// The cluster catalog is a table of opaque records in the state of one broker group. Every broker group that follows
+// the catalog, that one included, has a second table with its copy of the records. Apply does not interpret a record:
+// the commands in the span of syncCatalog put it into effect.
 
 const (
 	kindPutCatalog  Kind = 28
@@ -68,8 +69,8 @@ type recordTable struct {
 	byKind     map[string]map[CatalogKey]*CatalogRecord
 	count      int
 	tombstones int
-	// history has the catalog's records in the order of their revisions, including some that were replaced since. Its elements are never overwritten, so a
-	// reader may keep it without the lock. A copy has none.
+	// history has the catalog's records in the order of their revisions, including some that were replaced since. Its
+	// elements are never overwritten, so a reader may keep it without the lock. A copy has none.
 	history []*CatalogRecord
 }
 
@@ -80,7 +81,8 @@ var (
 
 func registerRecordTable(number uint8, name string) func(*machine) *recordTable {
 	return registerTable(
-		tableSpec{table: number, name: name, key: "nothing; or string kind, string scope, string name", value: "catalog position; of a record u64 revision, u64 created, u32 length, value"},
+		tableSpec{table: number, name: name, key: "nothing; or string kind, string scope, string name",
+			value: "catalog position; of a record u64 revision, u64 created, u32 length, value"},
 		func() *recordTable {
 			return &recordTable{number: number, byKind: map[string]map[CatalogKey]*CatalogRecord{}}
 		})
@@ -138,15 +140,16 @@ func decodeCatalogCommand(b []byte) (p CatalogPosition, records []*CatalogRecord
 	return p, records, r.ok()
 }
 
-// AppendPutCatalog writes records to the catalog as its next revision; an empty value deletes. Apply sets their Revision and Created. The result is Stale
-// unless p.Version is the catalog's. If p.Epoch is not the catalog's, the catalog is emptied first. From feature level 10.
+// AppendPutCatalog writes records to the catalog as its next revision; an empty value deletes. Apply sets their
+// Revision and Created. The result is Stale unless p.Version is the catalog's. If p.Epoch is not the catalog's, the
+// catalog is emptied first. From feature level 10.
 func AppendPutCatalog(dst []byte, p CatalogPosition, records []*CatalogRecord) []byte {
 	return appendCatalogCommand(dst, kindPutCatalog, 0, p, records)
 }
 
-// AppendSyncCatalog writes records to the broker group's copy of the catalog, removes those with an empty value, and moves the copy to p. Unless p.Version is
-// the copy's, the result is Stale and the next span commands are cancelled. If p.Epoch is not the copy's, or p.Revision is below the copy's, the copy is
-// emptied first. From feature level 10.
+// AppendSyncCatalog writes records to the broker group's copy of the catalog, removes those with an empty value, and
+// moves the copy to p. Unless p.Version is the copy's, the result is Stale and the next span commands are cancelled. If
+// p.Epoch is not the copy's, or p.Revision is below the copy's, the copy is emptied first. From feature level 10.
 func AppendSyncCatalog(dst []byte, p CatalogPosition, records []*CatalogRecord, span uint16) []byte {
 	return appendCatalogCommand(dst, kindSyncCatalog, span, p, records)
 }
@@ -354,8 +357,9 @@ func (c CatalogTable) Records(kind string) (records []*CatalogRecord) {
 	return slices.DeleteFunc(records, func(rec *CatalogRecord) bool { return rec.Value == "" })
 }
 
-// Changes returns the catalog's position, and its records and tombstones with a revision above after, oldest first. A key may occur several times; the
-// last one counts. Deletions are missing if after is below the horizon. The slice must not be changed. For a copy it is empty.
+// Changes returns the catalog's position, and its records and tombstones with a revision above after, oldest first. A
+// key may occur several times; the last one counts. Deletions are missing if after is below the horizon. The slice must
+// not be changed. For a copy it is empty.
 func (c CatalogTable) Changes(after uint64) (p CatalogPosition, changes []*CatalogRecord) {
 	c.read(func(t *recordTable) { p, changes = t.position, t.history })
 	first := sort.Search(len(changes), func(i int) bool { return changes[i].Revision > after })

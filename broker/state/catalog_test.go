@@ -35,7 +35,8 @@ func TestCatalogCommandsKeepTheirBytes(t *testing.T) {
 	p := CatalogPosition{"e", "l", 1, 2, 3}
 	const want = "000165" + "00016c" + "0000000000000001" + "0000000000000002" + "0000000000000003" + "00000001" +
 		"00016b" + "000173" + "00016e" + "0000000000000004" + "0000000000000005" + "0000000176"
-	for kind, command := range map[uint8][]byte{28: AppendPutCatalog(nil, p, records), 29: AppendSyncCatalog(nil, p, records, 0), 62: AppendSeedCatalog(nil, p, records)} {
+	for kind, command := range map[uint8][]byte{28: AppendPutCatalog(nil, p, records), 29: AppendSyncCatalog(nil, p, records, 0),
+		62: AppendSeedCatalog(nil, p, records)} {
 		sub, err := commitlog.DecodeSubRecord(command, true)
 		if err != nil || sub.Kind != kind || hex.EncodeToString(sub.Payload) != want {
 			t.Fatalf("kind %d: %x, %v", sub.Kind, sub.Payload, err)

@@ -20,8 +20,8 @@ import (
 //	Range.Min                    DenseFrom          horizon              Range.Max
 //	| survivors, and holes       | every message, as in any other queue  |
 //
-// Apply lets neither retain nor expireQueues move DenseFrom past the horizon, and no retain remove the copy of a survivor. Survivors at or above DenseFrom are
-// not read while their originals can be.
+// Apply lets neither retain nor expireQueues move DenseFrom past the horizon, and no retain remove the copy of a
+// survivor. Survivors at or above DenseFrom are not read while their originals can be.
 
 const (
 	kindCopySurvivor Kind = 51
@@ -61,10 +61,12 @@ func (t *survivorTable) gather(m *machine) {
 	})
 }
 
-// Compacted reports whether the last message of each key outlives retention. It is valid only for a topic that the State has returned.
+// Compacted reports whether the last message of each key outlives retention. It is valid only for a topic that the
+// State has returned.
 func (t *Topic) Compacted() bool { return t.Kind().Is(topicattr.Compacted) }
 
-// Survivors returns the table of compacted queues, which the caller must not change. A snapshot that is installed replaces it.
+// Survivors returns the table of compacted queues, which the caller must not change. A snapshot that is installed
+// replaces it.
 func (s *State) Survivors() *compacted.Table { return &survivorsOf(s.live.Load()).Table }
 
 // beginCompaction adds the queues of a compacted topic to the table. Only the Apply goroutine may call it.
@@ -83,7 +85,8 @@ func (m *machine) beginCompaction(t *Topic) {
 type SurvivorCopy struct {
 	Queue   consumequeue.Key
 	Ordinal offset.Queue
-	// Horizon is the queue's horizon, which the copy raises to just behind Ordinal, or -1 if the message is a survivor already and only moves.
+	// Horizon is the queue's horizon, which the copy raises to just behind Ordinal, or -1 if the message is a survivor
+	// already and only moves.
 	Horizon  offset.Queue
 	Replaces offset.Queue // the ordinal of the survivor with the same key, or -1
 	// AgesSince is the group time (ms) at which compaction first found a tombstone to be past retention, or 0.
@@ -96,7 +99,8 @@ type SurvivorCopy struct {
 	Stored      []byte
 }
 
-// AppendCopySurvivor appends the command that stores c. Its span is 1, so a failure cancels the command after it. It needs LevelTopicKinds.
+// AppendCopySurvivor appends the command that stores c. Its span is 1, so a failure cancels the command after it. It
+// needs LevelTopicKinds.
 func AppendCopySurvivor(dst []byte, c *SurvivorCopy) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(kindCopySurvivor), kindVersion, 1)
 	dst = binary.BigEndian.AppendUint32(appendInt64s(dst, int64(c.Ordinal), int64(c.Horizon), int64(c.Replaces), c.AgesSince), c.KeyHash)
@@ -113,7 +117,8 @@ func AppendCopySurvivor(dst []byte, c *SurvivorCopy) []byte {
 // decodeCopySurvivor leaves IndexHashes empty. Stored aliases the payload.
 func decodeCopySurvivor(b []byte) (c SurvivorCopy, p messagePayload, ok bool) {
 	r := reader{src: b}
-	c = SurvivorCopy{Ordinal: offset.Queue(r.int64()), Horizon: offset.Queue(r.int64()), Replaces: offset.Queue(r.int64()), AgesSince: r.int64(), KeyHash: r.uint32()}
+	c = SurvivorCopy{Ordinal: offset.Queue(r.int64()), Horizon: offset.Queue(r.int64()), Replaces: offset.Queue(r.int64()),
+		AgesSince: r.int64(), KeyHash: r.uint32()}
 	p, ok = decodeMessage(r.src)
 	c.Queue, c.TagsCode, c.StoreTime, c.Stored = p.key, p.tagsCode, p.storeTime, p.stored
 	p.copyHeader = b[:len(b)-len(r.src)]
@@ -122,7 +127,8 @@ func decodeCopySurvivor(b []byte) (c SurvivorCopy, p messagePayload, ok bool) {
 
 func (m *machine) applyCopySurvivor(_ entry, payload []byte, r *raftlog.Result) {
 	c, _, ok := decodeCopySurvivor(payload)
-	s := compacted.Survivor{Ordinal: c.Ordinal, Position: r.Position, TagsCode: c.TagsCode, Size: uint32(commitlog.SubRecordHeaderSize + len(payload)), KeyHash: c.KeyHash}
+	s := compacted.Survivor{Ordinal: c.Ordinal, Position: r.Position, TagsCode: c.TagsCode,
+		Size: uint32(commitlog.SubRecordHeaderSize + len(payload)), KeyHash: c.KeyHash}
 	if c.Horizon < 0 {
 		r.Code = resultOf(ok, ok && survivorsOf(m).Move(c.Queue, s))
 	} else {
@@ -130,8 +136,8 @@ func (m *machine) applyCopySurvivor(_ entry, payload []byte, r *raftlog.Result) 
 	}
 }
 
-// AppendDropMessages appends the command that gives up messages of a compacted queue: those from its horizon on, or one survivor. Its span is 1. It needs
-// LevelTopicKinds.
+// AppendDropMessages appends the command that gives up messages of a compacted queue: those from its horizon on, or one
+// survivor. Its span is 1. It needs LevelTopicKinds.
 func AppendDropMessages(dst []byte, k consumequeue.Key, ordinals offset.Range) []byte {
 	return commitlog.AppendSubRecord(dst, uint8(kindDropMessages), kindVersion, 1, appendInt64s([]byte(queueKey(k)), int64(ordinals.Min), int64(ordinals.Max)))
 }
@@ -150,7 +156,8 @@ func (s *State) ReadSurvivor(k consumequeue.Key, survivor compacted.Survivor) (S
 	}
 	c, p, ok := decodeCopySurvivor(sub.Payload)
 	if !ok || Kind(sub.Kind) != kindCopySurvivor || c.Queue != k || c.Ordinal != survivor.Ordinal {
-		return SurvivorCopy{}, fmt.Errorf("the command at %d is not a copy of message %d of queue %s: %w", survivor.Position, survivor.Ordinal, keyName(k), commitlog.ErrCorrupt)
+		return SurvivorCopy{}, fmt.Errorf("the command at %d is not a copy of message %d of queue %s: %w",
+			survivor.Position, survivor.Ordinal, keyName(k), commitlog.ErrCorrupt)
 	}
 	for b := p.keyHashes; len(b) > 0; b = b[4:] {
 		c.IndexHashes = append(c.IndexHashes, binary.BigEndian.Uint32(b))
@@ -158,10 +165,12 @@ func (s *State) ReadSurvivor(k consumequeue.Key, survivor compacted.Survivor) (S
 	return c, nil
 }
 
-// errCompactionBehind is possible on a member that has installed a snapshot: the survivors of the log before a snapshot point are copied by later entries.
+// errCompactionBehind is possible on a member that has installed a snapshot: the survivors of the log before a snapshot
+// point are copied by later entries.
 var errCompactionBehind = fmt.Errorf("%w: this member is catching up, and does not have the oldest messages of the compacted topic yet", tier.ErrUnavailable)
 
-// DenseFrom returns the queue offset from which queue k has every message. It is the start of [State.Range], unless the queue is compacted.
+// DenseFrom returns the queue offset from which queue k has every message. It is the start of [State.Range], unless the
+// queue is compacted.
 func (s *State) DenseFrom(k consumequeue.Key) offset.Queue {
 	if !s.ready.Load() {
 		return 0
@@ -178,7 +187,8 @@ func (s *State) sparse(k consumequeue.Key) offset.Range {
 	return offset.Range{Min: first, Max: max(first, s.DenseFrom(k)-s.Origin(k))}
 }
 
-// nextSurvivor returns the first survivor of queue k in the ordinals [from, end). If there is none, the result has the ordinal end and nothing else.
+// nextSurvivor returns the first survivor of queue k in the ordinals [from, end). If there is none, the result has the
+// ordinal end and nothing else.
 func (s *State) nextSurvivor(k consumequeue.Key, from, end offset.Queue) (compacted.Survivor, error) {
 	table := s.Survivors()
 	_, horizon, _ := table.Bounds(k) // first: once it has passed end, no survivor is added below end
@@ -205,7 +215,8 @@ func (s *State) SkipHole(k consumequeue.Key, from offset.Queue) offset.Queue {
 	return from
 }
 
-// HolesFrom returns how many queue offsets of queue k, from the given one on, belong to messages that compaction has removed.
+// HolesFrom returns how many queue offsets of queue k, from the given one on, belong to messages that compaction has
+// removed.
 func (s *State) HolesFrom(k consumequeue.Key, from offset.Queue) int64 {
 	sparse := s.sparse(k)
 	if sparse.Min == sparse.Max {
@@ -215,8 +226,8 @@ func (s *State) HolesFrom(k consumequeue.Key, from offset.Queue) int64 {
 	return int64(sparse.Max-sparse.Min) - s.Survivors().Count(k, sparse)
 }
 
-// survivorUnits appends the units of up to count consecutive survivors from an ordinal on, where the log and the archive have failed with gone. If it meets a
-// hole, it returns a GivenUpError.
+// survivorUnits appends the units of up to count consecutive survivors from an ordinal on, where the log and the
+// archive have failed with gone. If it meets a hole, it returns a GivenUpError.
 func (s *State) survivorUnits(dst []consumequeue.Unit, k consumequeue.Key, from offset.Queue, count int, gone error) ([]consumequeue.Unit, error) {
 	first, _, ok := s.Survivors().Bounds(k)
 	if !ok || from < first {
@@ -243,8 +254,8 @@ func (s *State) survivorUnits(dst []consumequeue.Unit, k consumequeue.Key, from 
 	return dst, nil
 }
 
-// relocated returns the present unit of the message at a queue offset whose unit stale could not be read, because retention has removed that part of the log. It
-// returns gone, the error of that read, unless the message has survived.
+// relocated returns the present unit of the message at a queue offset whose unit stale could not be read, because
+// retention has removed that part of the log. It returns gone, the error of that read, unless the message has survived.
 func (s *State) relocated(k consumequeue.Key, at offset.Queue, stale consumequeue.Unit, gone error) (consumequeue.Unit, error) {
 	table, ordinal := s.Survivors(), at-s.Origin(k)
 	_, horizon, ok := table.Bounds(k)
@@ -263,7 +274,8 @@ func (s *State) relocated(k consumequeue.Key, at offset.Queue, stale consumequeu
 	}
 }
 
-// survivorAt is localMessageAt for the copy m at position p. A copy is found only while it is the one that readers of its queue get.
+// survivorAt is localMessageAt for the copy m at position p. A copy is found only while it is the one that readers of
+// its queue get.
 func (s *State) survivorAt(p offset.Physical, m *messagePayload) ([]byte, error) {
 	ordinal := offset.Queue(binary.BigEndian.Uint64(m.copyHeader))
 	if survivor, ok := s.Survivors().Next(m.key, ordinal); !ok || survivor.Position != p || ordinal >= s.sparse(m.key).Max {
@@ -272,7 +284,8 @@ func (s *State) survivorAt(p offset.Physical, m *messagePayload) ([]byte, error)
 	return appendStamped(make([]byte, 0, len(m.stored)), m.stored, ordinal+s.Origin(m.key), p), nil
 }
 
-// survivorSince returns the queue offset of the first survivor in the sparse part of queue k that was stored at or after a time (ms), or the end of that part.
+// survivorSince returns the queue offset of the first survivor in the sparse part of queue k that was stored at or
+// after a time (ms), or the end of that part.
 func (s *State) survivorSince(k consumequeue.Key, timestamp int64) (offset.Queue, error) {
 	var failed error
 	sparse, shift := s.sparse(k), s.Origin(k)
@@ -292,7 +305,8 @@ func (s *State) survivorSince(k consumequeue.Key, timestamp int64) (offset.Queue
 	return s.SkipHole(k, sparse.Min+offset.Queue(n)+shift), failed
 }
 
-// lastBefore returns the queue offset of the last message of queue k below the offset end. If there is none, the result is below the queue's range.
+// lastBefore returns the queue offset of the last message of queue k below the offset end. If there is none, the result
+// is below the queue's range.
 func (s *State) lastBefore(k consumequeue.Key, end offset.Queue) offset.Queue {
 	sparse, shift := s.sparse(k), s.Origin(k)
 	if sparse.Min == sparse.Max || end-shift > sparse.Max {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// A snapshot is older than the copies of the survivors before it. Until a member has applied those, it cannot tell a survivor from a hole.
+// A snapshot is older than the copies of the survivors before it. Until a member has applied those, it cannot tell a
+// survivor from a hole.
 func TestMemberWithASnapshotShowsNoHoleBeforeItKnowsTheSurvivors(t *testing.T) {
 	m := newMember(t)
 	m.must(AppendFeatureLevel(nil, LevelTopicKinds))

@@ -14,8 +14,8 @@ import (
 // LevelDedup is the feature level from which on a message may have a SendKey.
 const LevelDedup = 9
 
-// SendKey identifies an idempotent send. It is stored with the message, so every member can find that message by it until the window has passed. The zero SendKey is
-// that of a send that is not idempotent.
+// SendKey identifies an idempotent send. It is stored with the message, so every member can find that message by it
+// until the window has passed. The zero SendKey is that of a send that is not idempotent.
 type SendKey struct {
 	Topic       uint32 // the id of the topic to which it was sent, also if the message waits in another
 	Fingerprint uint64 // a hash of the message id and the content
@@ -30,11 +30,13 @@ const DedupEntriesMax = 10_000_000
 
 const tableDedup uint8 = 16
 
-// dedupIndex finds the messages of idempotent sends. It is a function of the log, but no part of the replicated state: checkpoints have it, and snapshots and digests
-// do not. That is enough, because a member that starts from a snapshot applies all of the retained log afterwards.
+// dedupIndex finds the messages of idempotent sends. It is a function of the log, but no part of the replicated state:
+// checkpoints have it, and snapshots and digests do not. That is enough, because a member that starts from a snapshot
+// applies all of the retained log afterwards.
 //
-// The entries of a topic are in generations, which expire whole. A generation takes entries for half a window, so a look-up asks three tables, and an entry stays for
-// one and a half windows at most. Beyond entriesMax, the topic with the most entries loses its oldest generation early: a retry of those sends is stored again.
+// The entries of a topic are in generations, which expire whole. A generation takes entries for half a window, so a
+// look-up asks three tables, and an entry stays for one and a half windows at most. Beyond entriesMax, the topic with
+// the most entries loses its oldest generation early: a retry of those sends is stored again.
 type dedupIndex struct {
 	entriesMax int
 
@@ -90,10 +92,11 @@ func (x *dedupIndex) add(m *machine, key SendKey, at offset.Physical, storeTime 
 	}
 }
 
-// beginGenerationLocked adds a generation to a topic, drops those that have expired, and returns the topic's generations.
+// beginGenerationLocked adds a generation to a topic, drops those that have expired, and returns the topic's
+// generations.
 //
-// At a steady rate one generation expires whenever one begins, and the new one takes over its table. Growing a new table instead would pause Apply for
-// each rehash and fault in every page.
+// At a steady rate one generation expires whenever one begins, and the new one takes over its table. Growing a new
+// table instead would pause Apply for each rehash and fault in every page.
 func (x *dedupIndex) beginGenerationLocked(m *machine, topic uint32, at offset.Physical, storeTime int64) []*generation {
 	g := &generation{topic: topic, first: at, began: storeTime}
 	if all := x.topics[topic]; len(all) > 0 {
@@ -118,7 +121,8 @@ func (x *dedupIndex) expireLocked(m *machine, topic uint32, now int64) {
 	}
 }
 
-// evictLocked drops the oldest generation of the topic with the most entries, so that a busy topic does not shorten the window of a quiet one.
+// evictLocked drops the oldest generation of the topic with the most entries, so that a busy topic does not shorten the
+// window of a quiet one.
 func (x *dedupIndex) evictLocked(m *machine) {
 	var oldest *generation
 	most := 0
@@ -205,8 +209,9 @@ func (x *dedupIndex) unsavedBytes() int64 {
 	return int64(x.pending)
 }
 
-// FindSend returns the position of the newest message that was stored with the topic and the fingerprint of key. It finds every such message within its window,
-// unless the index has overflowed, and may find older ones: the caller reads the message, and compares.
+// FindSend returns the position of the newest message that was stored with the topic and the fingerprint of key. It
+// finds every such message within its window, unless the index has overflowed, and may find older ones: the caller
+// reads the message, and compares.
 func (s *State) FindSend(key SendKey) (at offset.Physical, found bool) {
 	x := dedupOf(s.live.Load())
 	x.mu.Lock()
@@ -223,7 +228,8 @@ func (s *State) FindSend(key SendKey) (at offset.Physical, found bool) {
 	return at, found
 }
 
-// DedupEntries returns how many idempotent sends the index has, and how many it has dropped early since the start because it was full.
+// DedupEntries returns how many idempotent sends the index has, and how many it has dropped early since the start
+// because it was full.
 func (s *State) DedupEntries() (entries int, evicted uint64) {
 	x := dedupOf(s.live.Load())
 	x.mu.Lock()
@@ -233,9 +239,10 @@ func (s *State) DedupEntries() (entries int, evicted uint64) {
 
 // fingerprintTable maps fingerprints to the position of their newest message. The zero table is empty.
 //
-// It is a hash table with linear probing. The slots of a large table are in neither the processor's cache nor its TLB, so probing reads a separate array with
-// one byte of hash for each slot, and a look-up of a new fingerprint rarely touches a slot. Insertions are made in batches, whose cache misses overlap.
-// With a Go map they took 4 % of the processor time of a broker group at full load.
+// It is a hash table with linear probing. The slots of a large table are in neither the processor's cache nor its TLB,
+// so probing reads a separate array with one byte of hash for each slot, and a look-up of a new fingerprint rarely
+// touches a slot. Insertions are made in batches, whose cache misses overlap. With a Go map they took 4 % of the
+// processor time of a broker group at full load.
 type fingerprintTable struct {
 	slots      []fingerprinted // a power of two of them, at most three quarters used
 	tags       []uint8         // for each slot: 0 if it is empty, whatever it contains; otherwise the tag of its fingerprint
@@ -275,7 +282,8 @@ func (t *fingerprintTable) get(fingerprint uint64) (at offset.Physical, found bo
 	return 0, false
 }
 
-// prefetch loads the first tag that probe will read into the cache. Nothing waits for the result, so the misses of consecutive calls overlap.
+// prefetch loads the first tag that probe will read into the cache. Nothing waits for the result, so the misses of
+// consecutive calls overlap.
 func (t *fingerprintTable) prefetch(fingerprint uint64) {
 	if len(t.tags) > 0 {
 		home, _ := t.hash(fingerprint)
@@ -283,7 +291,8 @@ func (t *fingerprintTable) prefetch(fingerprint uint64) {
 	}
 }
 
-// recycle returns an empty table for about so many entries. It has the memory of t, which must not be used again, unless that is too large for them.
+// recycle returns an empty table for about so many entries. It has the memory of t, which must not be used again,
+// unless that is too large for them.
 func (t *fingerprintTable) recycle(entries int) fingerprintTable {
 	if len(t.slots) > 4*entries {
 		return fingerprintTable{}
@@ -328,7 +337,8 @@ func (t *fingerprintTable) insert(e fingerprinted) {
 	t.slots[i], t.tags[i] = e, tag
 }
 
-// hash returns the first slot that a fingerprint may have, and its tag, which is never 0. They come from different bits of the product.
+// hash returns the first slot that a fingerprint may have, and its tag, which is never 0. They come from different bits
+// of the product.
 func (t *fingerprintTable) hash(fingerprint uint64) (home int, tag uint8) {
 	high, low := bits.Mul64(fingerprint*t.multiplier, uint64(len(t.tags)))
 	return int(high), max(uint8(low>>56), 1)

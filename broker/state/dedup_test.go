@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// Every send is found for as long as its window lasts, and is forgotten soon after, whatever checkpoints, snapshots, crashes and rebuilds come in between.
+// Every send is found for as long as its window lasts, and is forgotten soon after, whatever checkpoints, snapshots,
+// crashes and rebuilds come in between.
 func TestDedupIndexAgainstModel(t *testing.T) {
 	race.SkipSlow(t)
 	dir := vfs.MemDir(t)
@@ -73,7 +74,8 @@ func TestDedupIndexAgainstModel(t *testing.T) {
 	})
 }
 
-// A generation that takes over the table of an expired one inherits none of its entries, and the table shrinks when the rate falls.
+// A generation that takes over the table of an expired one inherits none of its entries, and the table shrinks when the
+// rate falls.
 func TestDedupIndexRecyclesTables(t *testing.T) {
 	const window = 2 * time.Second
 	s := New(Options{})
@@ -108,8 +110,9 @@ func TestDedupIndexRecyclesTables(t *testing.T) {
 	}
 }
 
-// BenchmarkDedupIndex is the steady state of a window of two minutes at 50,000 sends a second: what each member does for a send, and what the leader does before.
-// It also reports the peak of the live heap, sampled once for each simulated second.
+// BenchmarkDedupIndex is the steady state of a window of two minutes at 50,000 sends a second: what each member does
+// for a send, and what the leader does before. It also reports the peak of the live heap, sampled once for each
+// simulated second.
 func BenchmarkDedupIndex(b *testing.B) {
 	const perSecond, filled = 50_000, 240 * 50_000 // several generations have expired by then
 	s := New(Options{})

@@ -23,7 +23,8 @@ func init() {
 
 const tableEvents uint8 = 14
 
-// Bounds on the events that a group keeps. They are part of the format. Each kind has its own, so that what happens often displaces nothing else.
+// Bounds on the events that a group keeps. They are part of the format. Each kind has its own, so that what happens
+// often displaces nothing else.
 const (
 	eventsOfKindMax = 1 << 10
 	eventsBytesMax  = 2 << 20

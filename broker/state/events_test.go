@@ -29,7 +29,8 @@ func TestEventsAreKeptOnceAndInOrder(t *testing.T) {
 	first.ID, second.ID = "n0.1", "n0.2"
 	nowhere := Event{ID: "n0.3", Kind: "started"}
 	long := Event{ID: "n0.4", Node: "n0", Kind: "x", Fields: map[string]string{"long": strings.Repeat("x", EventBytesMax)}}
-	results := m.append(AppendNoteEvent(nil, &first), AppendNoteEvent(nil, &second), AppendNoteEvent(nil, &first), AppendNoteEvent(nil, &nowhere), AppendNoteEvent(nil, &long))
+	results := m.append(AppendNoteEvent(nil, &first), AppendNoteEvent(nil, &second), AppendNoteEvent(nil, &first),
+		AppendNoteEvent(nil, &nowhere), AppendNoteEvent(nil, &long))
 	if want := []int32{OK, OK, Stale, Invalid, Invalid}; !slices.Equal(codes(results), want) {
 		t.Errorf("results %v, want %v", codes(results), want)
 	}
@@ -51,7 +52,8 @@ func TestEventsAreKeptOnceAndInOrder(t *testing.T) {
 	check("from a checkpoint")
 }
 
-// TestAFloodOfOneKindDisplacesNoOther: a process that dies again and again leaves the elections of last week where they are.
+// TestAFloodOfOneKindDisplacesNoOther: a process that dies again and again leaves the elections of last week where they
+// are.
 func TestAFloodOfOneKindDisplacesNoOther(t *testing.T) {
 	m := newMachine(noQueues{})
 	noteEvent(m, Event{ID: "e", Node: "n1", Kind: "election"})

@@ -19,9 +19,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Retention per topic. Each queue has a first ordinal (numbering.go), which only rises. Messages below it have expired: no query returns them, even if the
-// log or the archive still has their bytes. Apply itself keeps a first ordinal from passing a leased or pending message, and refuses new leases below it, so
-// the leader needs no coordination with pops or timers.
+// Retention per topic. Each queue has a first ordinal (numbering.go), which only rises. Messages below it have expired:
+// no query returns them, even if the log or the archive still has their bytes. Apply itself keeps a first ordinal from
+// passing a leased or pending message, and refuses new leases below it, so the leader needs no coordination with pops
+// or timers.
 
 // KindExpireQueues raises the first ordinals of queues.
 const KindExpireQueues Kind = 30
@@ -38,7 +39,8 @@ func init() {
 
 const tableFirstOrdinals uint8 = 20
 
-// firstOrdinalTable has its own lock, a leaf, so that pulls do not wait for machine.mu. Readers skip it while no message has ever expired.
+// firstOrdinalTable has its own lock, a leaf, so that pulls do not wait for machine.mu. Readers skip it while no
+// message has ever expired.
 type firstOrdinalTable struct {
 	used   atomic.Bool
 	mu     sync.RWMutex
@@ -69,7 +71,8 @@ func (t *firstOrdinalTable) set(k consumequeue.Key, first offset.Queue) {
 	t.used.Store(true)
 }
 
-// firstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. It does not need m.mu.
+// firstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. It does not need
+// m.mu.
 func (m *machine) firstOrdinal(k consumequeue.Key) offset.Queue { return firstOrdinalsOf(m).get(k) }
 
 func (t *firstOrdinalTable) get(k consumequeue.Key) offset.Queue {
@@ -97,8 +100,8 @@ func (m *machine) removeFirstOrdinal(k consumequeue.Key) {
 	}
 }
 
-// FirstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. The queue may begin later, because old log was
-// removed; [State.Range] accounts for both.
+// FirstOrdinal returns the ordinal below which the messages of queue k have expired, or 0 if none has. The queue may
+// begin later, because old log was removed; [State.Range] accounts for both.
 func (s *State) FirstOrdinal(k consumequeue.Key) offset.Queue { return s.live.Load().firstOrdinal(k) }
 
 // Expiry asks to expire the messages of a queue below an ordinal, which is a queue offset minus [State.Origin].
@@ -107,8 +110,9 @@ type Expiry struct {
 	First offset.Queue
 }
 
-// AppendExpireQueues appends the command that expires messages. decidedAt is [State.TopicsVersion] from before the caller read the retentions. The result is
-// Stale if a topic or a setting has changed since, so no message expires by a retention that has been raised meanwhile.
+// AppendExpireQueues appends the command that expires messages. decidedAt is [State.TopicsVersion] from before the
+// caller read the retentions. The result is Stale if a topic or a setting has changed since, so no message expires by a
+// retention that has been raised meanwhile.
 func AppendExpireQueues(dst []byte, decidedAt DataVersion, all []Expiry) []byte {
 	return appendExpiries(dst, KindExpireQueues, decidedAt, all)
 }
@@ -169,7 +173,8 @@ func (m *machine) applyExpireQueues(_ entry, payload []byte, r *raftlog.Result) 
 	}
 }
 
-// firstLeasedOrdinals returns, for each queue with leases, the lowest ordinal that any consumer group has leased. Only the Apply goroutine may call it.
+// firstLeasedOrdinals returns, for each queue with leases, the lowest ordinal that any consumer group has leased. Only
+// the Apply goroutine may call it.
 func (m *machine) firstLeasedOrdinals() map[consumequeue.Key]offset.Queue {
 	lowest := map[consumequeue.Key]offset.Queue{}
 	for _, of := range leasesOf(m).groups {
@@ -189,8 +194,8 @@ func (m *machine) firstLeasedOrdinals() map[consumequeue.Key]offset.Queue {
 	return lowest
 }
 
-// stopAtPending returns the ordinal of the first delayed, scheduled or half message in [from, to) that is still pending, or to if there is none. The result
-// may be below from. Only the Apply goroutine may call it.
+// stopAtPending returns the ordinal of the first delayed, scheduled or half message in [from, to) that is still
+// pending, or to if there is none. The result may be below from. Only the Apply goroutine may call it.
 func (m *machine) stopAtPending(t *Topic, queue int32, from, to offset.Queue) offset.Queue {
 	var open []offset.Queue
 	switch t.Name {
@@ -225,9 +230,9 @@ func (m *machine) leasesExpired(k consumequeue.Key, p *leasePayload) bool {
 	return false
 }
 
-// FirstYoung finds how far queue k can expire, judged by the messages in this member's log. isOld must be true for all positions up to some point in the log
-// and false after it. first is the ordinal after the last old message. found is false if the log has no old message of the queue that has not expired yet;
-// that takes at most one read of a unit.
+// FirstYoung finds how far queue k can expire, judged by the messages in this member's log. isOld must be true for all
+// positions up to some point in the log and false after it. first is the ordinal after the last old message. found is
+// false if the log has no old message of the queue that has not expired yet; that takes at most one read of a unit.
 func (s *State) FirstYoung(k consumequeue.Key, isOld func(offset.Physical) (bool, error)) (first offset.Queue, found bool, err error) {
 	if !s.ready.Load() {
 		return 0, false, nil
@@ -249,7 +254,8 @@ func (s *State) FirstYoung(k consumequeue.Key, isOld func(offset.Physical) (bool
 	return first, found && err == nil, s.markDamage(err)
 }
 
-// FirstAfterInterval returns the ordinal with which queue k continues after an archived interval, from the interval's index.
+// FirstAfterInterval returns the ordinal with which queue k continues after an archived interval, from the interval's
+// index.
 func (rd MessageReader) FirstAfterInterval(k consumequeue.Key, iv *ArchivedInterval) (offset.Queue, error) {
 	c := rd.state.cold()
 	if c == nil {

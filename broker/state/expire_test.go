@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// newExpiryMember returns a member with five messages in queue 0 of a topic, stored at the times 1 to 5, and their positions.
+// newExpiryMember returns a member with five messages in queue 0 of a topic, stored at the times 1 to 5, and their
+// positions.
 func newExpiryMember(t *testing.T, topic string) (m *member, k consumequeue.Key, positions []offset.Physical) {
 	m = newMember(t)
 	m.must(AppendFeatureLevel(nil, LevelExpire))
@@ -174,8 +175,8 @@ func TestTruncatedExpireQueuesIsInvalid(t *testing.T) {
 	}
 }
 
-// BenchmarkExpiry measures what one round of the leader's task costs with 100,000 queues of one message each: while no message is old enough, to expire all, and
-// afterwards.
+// BenchmarkExpiry measures what one round of the leader's task costs with 100,000 queues of one message each: while no
+// message is old enough, to expire all, and afterwards.
 func BenchmarkExpiry(b *testing.B) {
 	m := newMember(b)
 	m.must(AppendFeatureLevel(nil, LevelExpire))

@@ -6,10 +6,12 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// What a feature replicates is declared in files of its own, which nothing else names: its commands with registerCommands, and the table that they
-// change with registerTable. The lists in docs/format/state.md are generated from both.
+// What a feature replicates is declared in files of its own, which nothing else names: its commands with
+// registerCommands, and the table that they change with registerTable. The lists in docs/format/state.md are generated
+// from both.
 
-// commandSpec declares one kind of command and the function that applies it. That function must be deterministic (design D16).
+// commandSpec declares one kind of command and the function that applies it. That function must be deterministic
+// (design D16).
 type commandSpec struct {
 	kind  Kind
 	name  string
@@ -75,7 +77,8 @@ func registerTable[P stateTable](c tableSpec, empty func() P) (of func(m *machin
 	return func(m *machine) P { return m.tables[c.table].(P) }
 }
 
-// gatherer is a table whose records change too often to be encoded each time. gather encodes the changed records when a checkpoint is frozen.
+// gatherer is a table whose records change too often to be encoded each time. gather encodes the changed records when a
+// checkpoint is frozen.
 type gatherer interface{ gather(m *machine) }
 
 func (m *machine) gather() {

@@ -8,8 +8,9 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// floor is what stays of a deleted topic under its name. The queues of a topic that is made again under the name begin at next, so that a queue
-// offset, once shown, never names another message: clients, and groups that were away, may still hold the old ones.
+// floor is what stays of a deleted topic under its name. The queues of a topic that is made again under the name begin
+// at next, so that a queue offset, once shown, never names another message: clients, and groups that were away, may
+// still hold the old ones.
 type floor struct {
 	next    offset.Queue // above every ordinal (numbering.go) that a queue of the name ever had
 	deleted int64        // ms, wall time of the last deletion
@@ -17,8 +18,8 @@ type floor struct {
 
 const tableFloors uint8 = 10
 
-// levelFloors is the feature level from which on a topic that is made again goes on behind its old queue offsets, groups stay subscribed to a topic that
-// is deleted, and no offset lies behind the end of its queue.
+// levelFloors is the feature level from which on a topic that is made again goes on behind its old queue offsets,
+// groups stay subscribed to a topic that is deleted, and no offset lies behind the end of its queue.
 const levelFloors = 2
 
 // floorTable has the floors by the name of the topic.
@@ -46,7 +47,8 @@ func (f floor) value() []byte {
 	return binary.BigEndian.AppendUint64(offsetBytes(f.next), uint64(f.deleted))
 }
 
-// beginAtFloor begins the queues that t has and that never had a message behind the old ones of its name. It needs m.mu.
+// beginAtFloor begins the queues that t has and that never had a message behind the old ones of its name. It needs
+// m.mu.
 func (m *machine) beginAtFloor(t *Topic) {
 	f, ok := floorsOf(m)[t.Name]
 	if !ok || f.next == 0 {
@@ -59,8 +61,9 @@ func (m *machine) beginAtFloor(t *Topic) {
 	}
 }
 
-// leaveFloorLocked notes what stays of a topic that is being deleted and whose queues ended below next: its floor, and for each group that has
-// offsets one, at the floor: the group stays subscribed, and gets all of a topic that is made again. It needs m.mu.
+// leaveFloorLocked notes what stays of a topic that is being deleted and whose queues ended below next: its floor, and
+// for each group that has offsets one, at the floor: the group stays subscribed, and gets all of a topic that is made
+// again. It needs m.mu.
 func (m *machine) leaveFloorLocked(name string, next offset.Queue, wallTime int64) {
 	f := floor{next: max(next, floorsOf(m)[name].next), deleted: wallTime}
 	floorsOf(m)[name] = f
@@ -84,7 +87,8 @@ func (m *machine) leaveFloorLocked(name string, next offset.Queue, wallTime int6
 	}
 }
 
-// removeOldFloorsLocked forgets topics that were deleted long ago and not made again, with their subscriptions. It needs m.mu.
+// removeOldFloorsLocked forgets topics that were deleted long ago and not made again, with their subscriptions. It
+// needs m.mu.
 func (m *machine) removeOldFloorsLocked(wallTime int64) {
 	old := map[string]bool{}
 	for name, f := range floorsOf(m) {

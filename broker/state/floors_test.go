@@ -55,8 +55,9 @@ func TestDeletedTopicsAreForgotten(t *testing.T) {
 	}
 }
 
-// TestQueuesThatBeginAboveZero: what is derived from a log in which topics are made again is the same however it comes about: by Apply, an installed image, a
-// restart, a rebuild, and the offline proof, also when retention has removed all that some queues had.
+// TestQueuesThatBeginAboveZero: what is derived from a log in which topics are made again is the same however it comes
+// about: by Apply, an installed image, a restart, a rebuild, and the offline proof, also when retention has removed all
+// that some queues had.
 func TestQueuesThatBeginAboveZero(t *testing.T) {
 	m := newMember(t)
 	topic := func(queues int32) []byte {

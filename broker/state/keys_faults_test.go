@@ -18,8 +18,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// TestNewKeysAreFoundAfterAnyFailure: each operation that changes files of the key index fails in turn, once or with all from then on. Who looks whether a message was
-// stored before finds it all the same, and once.
+// TestNewKeysAreFoundAfterAnyFailure: each operation that changes files of the key index fails in turn, once or with
+// all from then on. Who looks whether a message was stored before finds it all the same, and once.
 func TestNewKeysAreFoundAfterAnyFailure(t *testing.T) {
 	race.SkipSlow(t)
 	for name, lasts := range map[string]bool{"once": false, "from then on": true} {
@@ -32,7 +32,8 @@ func TestNewKeysAreFoundAfterAnyFailure(t *testing.T) {
 	}
 }
 
-// keysWithAFailure looks for each new message while runs are written, trimmed and made again, and after a start. It reports whether there was an n-th operation.
+// keysWithAFailure looks for each new message while runs are written, trimmed and made again, and after a start. It
+// reports whether there was an n-th operation.
 func keysWithAFailure(t *testing.T, dir string, failing int, lasts bool) (fired bool) {
 	m := emptyMember(t, dir)
 	m.near, m.run = 6, 4
@@ -101,7 +102,8 @@ func keysWithAFailure(t *testing.T, dir string, failing int, lasts bool) (fired 
 	return seen > failing
 }
 
-// TestKeysDoNotGatherInMemory: while only the files of the key index cannot be written, a member that runs on for long keeps its newest keys, and finds all once there is room.
+// TestKeysDoNotGatherInMemory: while only the files of the key index cannot be written, a member that runs on for long
+// keeps its newest keys, and finds all once there is room.
 func TestKeysDoNotGatherInMemory(t *testing.T) {
 	const run, messages, common = 5, 500, 1 << 30
 	dir := vfs.MemDir(t)
@@ -138,7 +140,8 @@ func TestKeysDoNotGatherInMemory(t *testing.T) {
 	})
 }
 
-// TestDamagedEntriesArePassedOver: the only member of a group, or one without which it cannot go on, finds all other messages.
+// TestDamagedEntriesArePassedOver: the only member of a group, or one without which it cannot go on, finds all other
+// messages.
 func TestDamagedEntriesArePassedOver(t *testing.T) {
 	const messages = 3 * keysPart
 	for name, near := range map[string]int64{"all are near": messages, "most are made again in the background": 20} {

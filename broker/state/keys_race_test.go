@@ -55,7 +55,8 @@ func TestTheNewestKeysAreFoundWhenTheirOwnIndexEnds(t *testing.T) {
 	})
 }
 
-// TestKeysAreFoundWhileAnotherLookUpForgetsTheIndex: one meets damage and has all indexed again, while another one reads an undamaged run.
+// TestKeysAreFoundWhileAnotherLookUpForgetsTheIndex: one meets damage and has all indexed again, while another one
+// reads an undamaged run.
 func TestKeysAreFoundWhileAnotherLookUpForgetsTheIndex(t *testing.T) {
 	m := newMember(t)
 	topic := m.createTopic("T", 1)
@@ -83,7 +84,8 @@ func TestKeysAreFoundWhileAnotherLookUpForgetsTheIndex(t *testing.T) {
 	}
 }
 
-// TestKeysOfALongLogDoNotGatherInMemory: while the disk refuses them, those of the newest messages are indexed, and the others wait.
+// TestKeysOfALongLogDoNotGatherInMemory: while the disk refuses them, those of the newest messages are indexed, and the
+// others wait.
 func TestKeysOfALongLogDoNotGatherInMemory(t *testing.T) {
 	const messages = 5 * keysPart
 	dir := vfs.MemDir(t)
@@ -124,7 +126,8 @@ func TestKeysOfALongLogDoNotGatherInMemory(t *testing.T) {
 	})
 }
 
-// TestTheNewestKeysAreFoundWhileRetentionCutsTheLog: a look-up indexes the log from its beginning, and that goes meanwhile.
+// TestTheNewestKeysAreFoundWhileRetentionCutsTheLog: a look-up indexes the log from its beginning, and that goes
+// meanwhile.
 func TestTheNewestKeysAreFoundWhileRetentionCutsTheLog(t *testing.T) {
 	const messages = 20
 	m := newMember(t)

@@ -9,9 +9,10 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Pop leases. The consumer offset of a queue is the floor: every message below it is settled ("done"). Above it, blocks record for each message whether it is
-// settled or leased ("taken"), and until when. A message that is in no block is fresh: it was never delivered. So the state grows with the number of leases and
-// not with the backlog, and a consumer group keeps its position when it switches between pop and pull.
+// Pop leases. The consumer offset of a queue is the floor: every message below it is settled ("done"). Above it, blocks
+// record for each message whether it is settled or leased ("taken"), and until when. A message that is in no block is
+// fresh: it was never delivered. So the state grows with the number of leases and not with the backlog, and a consumer
+// group keeps its position when it switches between pop and pull.
 
 // GroupQueue is a queue of a topic as a consumer group reads it.
 type GroupQueue struct {

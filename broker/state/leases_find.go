@@ -33,8 +33,8 @@ func (s *State) leases(q GroupQueue, do func(l *leases)) {
 	}
 }
 
-// EndedLeases appends to dst the leases of q that have expired at groupTime (ms), sorted by offset. It appends no more than most, preferring roughly those
-// that expired first. skip, if not nil, excludes leases.
+// EndedLeases appends to dst the leases of q that have expired at groupTime (ms), sorted by offset. It appends no more
+// than most, preferring roughly those that expired first. skip, if not nil, excludes leases.
 func (s *State) EndedLeases(dst []Lease, q GroupQueue, groupTime int64, most int, skip func(one *Lease) bool) []Lease {
 	first := len(dst)
 	s.leases(q, func(l *leases) {
@@ -49,7 +49,8 @@ func (s *State) EndedLeases(dst []Lease, q GroupQueue, groupTime int64, most int
 	return slices.Compact(dst) // a lease that was changed there and back has two ends
 }
 
-// NextLeaseEnd returns when the next lease of q ends (ms of group time), which may be over; ok is false if there is none.
+// NextLeaseEnd returns when the next lease of q ends (ms of group time), which may be over; ok is false if there is
+// none.
 func (s *State) NextLeaseEnd(q GroupQueue) (until int64, ok bool) {
 	s.leases(q, func(l *leases) {
 		if len(l.expiries) > 0 {
@@ -95,11 +96,13 @@ func (l *leases) firstTaken(from offset.Queue) (first offset.Queue, ok bool) {
 	return first, ok
 }
 
-// exhaustedScanBlocks is how many blocks one call of WornLeases looks through, since nothing is applied meanwhile. The caller goes on from where the call stopped.
+// exhaustedScanBlocks is how many blocks one call of WornLeases looks through, since nothing is applied meanwhile. The
+// caller goes on from where the call stopped.
 const exhaustedScanBlocks = 1024
 
-// WornLeases returns the leases of exhausted messages: those in q that were delivered more often than times and whose lease has expired at groupTime (ms). It
-// scans a bounded number of blocks, starting with the one that contains from. next is the offset at which to continue, or -1 at the end.
+// WornLeases returns the leases of exhausted messages: those in q that were delivered more often than times and whose
+// lease has expired at groupTime (ms). It scans a bounded number of blocks, starting with the one that contains from.
+// next is the offset at which to continue, or -1 at the end.
 func (s *State) WornLeases(q GroupQueue, groupTime int64, times int, from offset.Queue) (worn []Lease, next offset.Queue) {
 	next = -1
 	s.leases(q, func(l *leases) {
@@ -123,8 +126,9 @@ func (s *State) WornLeases(q GroupQueue, groupTime int64, times int, from offset
 	return worn, next
 }
 
-// FreshMessages returns the first range of never-delivered messages of q at or after from, which must not be below the consumer offset. The range may end
-// before the next delivered message, and may begin or end beyond the end of the queue.
+// FreshMessages returns the first range of never-delivered messages of q at or after from, which must not be below the
+// consumer offset. The range may end before the next delivered message, and may begin or end beyond the end of the
+// queue.
 func (s *State) FreshMessages(q GroupQueue, from offset.Queue) offset.Range {
 	fresh := offset.Range{Min: from, Max: math.MaxInt64}
 	s.leases(q, func(l *leases) { fresh.Min, fresh.Max = l.freshFrom(from) })
@@ -158,14 +162,15 @@ func (s *State) Standing(q GroupQueue, message offset.Queue) (is Standing, one L
 	return is, one
 }
 
-// TakesOneByOne reports whether the consumer group consumes q by pop: it has popped messages, and has not committed an offset beyond them since.
+// TakesOneByOne reports whether the consumer group consumes q by pop: it has popped messages, and has not committed an
+// offset beyond them since.
 func (s *State) TakesOneByOne(q GroupQueue) (is bool) {
 	s.leases(q, func(l *leases) { is = !l.pulled })
 	return is
 }
 
-// Returned returns a counter that changes whenever delivered messages of q become fresh again: a lower offset was committed, or the consumer group was reset
-// or deleted. Callers compare it with an earlier value from the same member.
+// Returned returns a counter that changes whenever delivered messages of q become fresh again: a lower offset was
+// committed, or the consumer group was reset or deleted. Callers compare it with an earlier value from the same member.
 func (s *State) Returned(q GroupQueue) uint64 {
 	m := s.live.Load()
 	m.mu.RLock()
@@ -197,7 +202,8 @@ func (s *State) LeaseCount(q GroupQueue) (taken, done int) {
 	return taken, done
 }
 
-// leaseExpiry is the time at which a lease expires. It goes stale when the message is settled or its lease changes; see isCurrent.
+// leaseExpiry is the time at which a lease expires. It goes stale when the message is settled or its lease changes; see
+// isCurrent.
 type leaseExpiry struct {
 	until   int64
 	message offset.Queue
@@ -232,7 +238,8 @@ func (l *leases) isCurrent(e leaseExpiry) bool {
 	return one != nil && one.until == e.until
 }
 
-// staleExpiriesMax is how many stale expiries a heap may have, beyond one for each lease, before pruneExpiries removes them. It does not limit the leases.
+// staleExpiriesMax is how many stale expiries a heap may have, beyond one for each lease, before pruneExpiries removes
+// them. It does not limit the leases.
 const staleExpiriesMax = 1024
 
 // pruneExpiries removes stale expiries from the root of the heap, and from the whole heap if there are too many.
@@ -253,7 +260,8 @@ func (l *leases) pruneExpiries() {
 	l.expiries = kept
 }
 
-// forEachExpired calls do with the messages whose lease is over at a time, the first to end roughly first, until it returns false.
+// forEachExpired calls do with the messages whose lease is over at a time, the first to end roughly first, until it
+// returns false.
 func (l *leases) forEachExpired(now int64, do func(message offset.Queue, one *lease) (more bool)) {
 	var visit func(i int) bool
 	visit = func(i int) bool {

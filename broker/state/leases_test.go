@@ -53,7 +53,8 @@ func (l *leasesModel) takeable(at offset.Queue, attempt uint32, now int64) bool 
 
 func (l *leasesModel) take(t *rapid.T) {
 	l.fence++
-	take := &Take{GroupQueue: l.queue, Generation: l.generation, Fence: l.fence, Lease: time.Duration(rapid.IntRange(0, 60).Draw(t, "lease")) * time.Millisecond, Attempt: uint32(rapid.IntRange(0, 2).Draw(t, "attempt"))}
+	take := &Take{GroupQueue: l.queue, Generation: l.generation, Fence: l.fence,
+		Lease: time.Duration(rapid.IntRange(0, 60).Draw(t, "lease")) * time.Millisecond, Attempt: uint32(rapid.IntRange(0, 2).Draw(t, "attempt"))}
 	at := l.floor + offset.Queue(rapid.IntRange(-1, 400).Draw(t, "from"))
 	for range rapid.IntRange(1, 20).Draw(t, "count") {
 		if at >= 0 {
@@ -162,7 +163,8 @@ func (l *leasesModel) wantCode(t *rapid.T, got, want int32) {
 }
 
 func (l *leasesModel) change(t *rapid.T) {
-	c := &LeaseChange{GroupQueue: l.queue, Lease: time.Duration(rapid.IntRange(0, 60).Draw(t, "lease")) * time.Millisecond, Uncounted: rapid.Bool().Draw(t, "uncounted"), Messages: l.deliveries(t)}
+	c := &LeaseChange{GroupQueue: l.queue, Lease: time.Duration(rapid.IntRange(0, 60).Draw(t, "lease")) * time.Millisecond,
+		Uncounted: rapid.Bool().Draw(t, "uncounted"), Messages: l.deliveries(t)}
 	if rapid.Bool().Draw(t, "new fence") {
 		l.fence++
 		c.Fence = l.fence
@@ -286,7 +288,8 @@ func TestLeasesAgainstModel(t *testing.T) {
 			m.append(AppendFeatureLevel(nil, Level()))
 		}
 		t.Repeat(map[string]func(*rapid.T){
-			"take": l.take, "take more": l.take, "settle": l.settle, "settle more": l.settle, "change": l.change, "commit": l.commit, "reset": l.reset, "restart": l.restart, "": l.check,
+			"take": l.take, "take more": l.take, "settle": l.settle, "settle more": l.settle, "change": l.change, "commit": l.commit,
+			"reset": l.reset, "restart": l.restart, "": l.check,
 		})
 		r := &run{m: m}
 		r.sameElsewhere(t)

@@ -16,7 +16,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Light queues. Package light has their data, commands and queries. This file registers them, and reads the messages that they refer to.
+// Light queues. Package light has their data, commands and queries. This file registers them, and reads the messages
+// that they refer to.
 
 const tableLight uint8 = 23
 
@@ -33,10 +34,12 @@ func init() {
 			"each: the consumer exists, or there is room for it and its queue", "20, 22 or 1, that offset skipped"),
 		command(light.KindTake, "takeLight", "text queue, text group, varints ordered, attempt, fence, lease in ms, first new message, count of new messages; offsets to lease; offsets to drop",
 			"the new messages begin at the consumer's next one; the others have a lease with a lower fence that is over or of this attempt; if ordered, all leases are such, and none is passed", "3; 22 or 23"),
-		command(light.KindSettle, "settleLight", "text queue, text group; "+deliveries, "each: the message is leased with this fence", "3 if one is not, the others are done"),
+		command(light.KindSettle, "settleLight", "text queue, text group; "+deliveries, "each: the message is leased with this fence",
+			"3 if one is not, the others are done"),
 		command(light.KindRenew, "renewLight", "text queue, text group, varints new fence or 0, lease in ms, suspend; "+deliveries,
 			"each: the message is leased with this fence, which is below the new one", "3 if one is not, the others change"),
-		command(light.KindRemove, "removeLight", "for each queue text name, varints mode, offset, time of the last use", "each: the condition of its mode", "0, that queue skipped"),
+		command(light.KindRemove, "removeLight", "for each queue text name, varints mode, offset, time of the last use",
+			"each: the condition of its mode", "0, that queue skipped"),
 	)
 }
 
@@ -81,8 +84,8 @@ func (m *machine) admitLight(p *messagePayload, r *raftlog.Result) bool {
 // Light returns the queries of light queues.
 func (s *State) Light() light.View { return lightOf(s.live.Load()).View() }
 
-// LightRange returns the offsets of a light queue from its first message that retention has not removed, or from an earlier one; see [light.View.Range]. Any
-// name has a range.
+// LightRange returns the offsets of a light queue from its first message that retention has not removed, or from an
+// earlier one; see [light.View.Range]. Any name has a range.
 func (s *State) LightRange(name string) offset.Range {
 	known := parentFirsts{}
 	return s.Light().Range(name, func(topic uint32, queue int32) offset.Queue { return known.get(s, topic, queue) })
@@ -116,16 +119,16 @@ type LightRead struct {
 	Wants    func(stored []byte) bool  // nil accepts all
 }
 
-// LightMessage is a message as the readers of a light queue get it. Stored has the parent's topic, queue id and queue offset. Its properties
-// INNER_MULTI_DISPATCH and INNER_MULTI_QUEUE_OFFSET have the queue that was read and Offset, and -1 for each other queue that the sender named.
-// A send must leave room for them: see [LightStampSize].
+// LightMessage is a message as the readers of a light queue get it. Stored has the parent's topic, queue id and queue
+// offset. Its properties INNER_MULTI_DISPATCH and INNER_MULTI_QUEUE_OFFSET have the queue that was read and Offset, and
+// -1 for each other queue that the sender named. A send must leave room for them: see [LightStampSize].
 type LightMessage struct {
 	Offset offset.Queue
 	Stored []byte
 }
 
-// LightStampSize is the most bytes by which reading from the named light queue lengthens the properties of a message, besides three for each
-// other queue that they name.
+// LightStampSize is the most bytes by which reading from the named light queue lengthens the properties of a message,
+// besides three for each other queue that they name.
 func LightStampSize(name string) int {
 	return 1 + len(message.PropertyMultiDispatch) + 2 + len(name) + len(PropertyLightOffset) + 2 + len("9223372036854775807")
 }
@@ -144,8 +147,9 @@ type LightBatch struct {
 // lightExaminedMax bounds the references that one read examines, unless it asks for more messages.
 const lightExaminedMax = 1024
 
-// ReadLight reads a light queue from an offset on, or from its first message if that is later. It may return no message although Next is not the end of the
-// queue. With an error, which is one of [State.AppendWanted], the batch has what was read before it.
+// ReadLight reads a light queue from an offset on, or from its first message if that is later. It may return no message
+// although Next is not the end of the queue. With an error, which is one of [State.AppendWanted], the batch has what
+// was read before it.
 func (rd MessageReader) ReadLight(read LightRead, from offset.Queue) (b LightBatch, err error) {
 	err = rd.readLight(&b, &read, from, max(read.Count, lightExaminedMax))
 	return b, err
@@ -204,7 +208,8 @@ func (rd MessageReader) referenced(parent uint32, ref light.Reference, read *Lig
 	return nil, err
 }
 
-// isReferenceGone tells a message that retention has removed from one that this member cannot read now, for example because it is stopping.
+// isReferenceGone tells a message that retention has removed from one that this member cannot read now, for example
+// because it is stopping.
 func (s *State) isReferenceGone(k consumequeue.Key, at offset.Queue, err error) bool {
 	return isGone(err) && (s.TopicByID(k.Topic) == nil || at < s.NextReadable(k, at, err))
 }
@@ -219,7 +224,8 @@ func stampLight(stored []byte, name string, at offset.Queue) []byte {
 		list, names, place = name, names[:1], 0
 	}
 	offsets := strings.Repeat("-1,", place) + strconv.FormatInt(int64(at), 10) + strings.Repeat(",-1", len(names)-place-1)
-	properties := message.SetProperties(old, message.KeyValue{Name: message.PropertyMultiDispatch, Value: list}, message.KeyValue{Name: PropertyLightOffset, Value: offsets})
+	properties := message.SetProperties(old, message.KeyValue{Name: message.PropertyMultiDispatch, Value: list},
+		message.KeyValue{Name: PropertyLightOffset, Value: offsets})
 	stored = append(binary.BigEndian.AppendUint16(stored[:len(stored)-len(old)-2], uint16(len(properties))), properties...)
 	binary.BigEndian.PutUint32(stored, uint32(len(stored)))
 	return stored
@@ -234,9 +240,10 @@ type LightPop struct {
 	GroupTime int64  // the present one, ms
 }
 
-// PlanLightPop reads the messages for a pop: those whose lease has expired, then new ones. Unless take is empty, the caller sets take.Lease, raises take.Fence
-// to its pop time, proposes it, and delivers b.Messages if the result is OK. After Stale it plans again. A take may hold no message, and only pass over some.
-// With an error, take and b cover what was read before it.
+// PlanLightPop reads the messages for a pop: those whose lease has expired, then new ones. Unless take is empty, the
+// caller sets take.Lease, raises take.Fence to its pop time, proposes it, and delivers b.Messages if the result is OK.
+// After Stale it plans again. A take may hold no message, and only pass over some. With an error, take and b cover what
+// was read before it.
 func (rd MessageReader) PlanLightPop(pop LightPop) (take light.Take, b LightBatch, err error) {
 	q, c, _ := rd.state.Light().Consumer(pop.Queue, pop.Group)
 	again, room := c.Deliverable(pop.GroupTime, pop.Ordered, pop.Attempt)
@@ -264,7 +271,8 @@ func (rd MessageReader) PlanLightPop(pop LightPop) (take light.Take, b LightBatc
 	return take, b, err
 }
 
-// LightStoreTime returns the store timestamp (ms) of a message of a light queue. The error wraps commitlog.ErrNotFound if there is no such message any more.
+// LightStoreTime returns the store timestamp (ms) of a message of a light queue. The error wraps commitlog.ErrNotFound
+// if there is no such message any more.
 func (rd MessageReader) LightStoreTime(name string, at offset.Queue) (int64, error) {
 	storeTime, gone, err := rd.lightStoreTime(name, at)
 	if gone {
@@ -286,8 +294,9 @@ func (rd MessageReader) lightStoreTime(name string, at offset.Queue) (storeTime 
 	return storeTime, false, err
 }
 
-// LightOffsetByTime returns an offset of a light queue before which all messages were stored before a time (ms): that of the first message stored at or after
-// it, or the end of the queue. It is lower if messages in the middle of the queue are gone.
+// LightOffsetByTime returns an offset of a light queue before which all messages were stored before a time (ms): that
+// of the first message stored at or after it, or the end of the queue. It is lower if messages in the middle of the
+// queue are gone.
 func (rd MessageReader) LightOffsetByTime(name string, timestamp int64) (offset.Queue, error) {
 	r := rd.state.LightRange(name)
 	for r.Min < r.Max {

@@ -17,10 +17,11 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// BenchmarkMillionLightQueues runs Apply and state.db, without a log and consume queues, with a checkpoint after every 250,000 commands. It creates a million
-// queues with random names of 50 bytes, sends a million messages to them at random, and has 10,000 of them read. Then it commits an offset in every
-// queue and reads again. Times are CPU times of the process,
-// including the encoding of commands, checkpoints and garbage collection. Run it alone, with -benchtime 1x: it reports the peak RSS.
+// BenchmarkMillionLightQueues runs Apply and state.db, without a log and consume queues, with a checkpoint after every
+// 250,000 commands. It creates a million queues with random names of 50 bytes, sends a million messages to them at
+// random, and has 10,000 of them read. Then it commits an offset in every queue and reads again. Times are CPU times of
+// the process, including the encoding of commands, checkpoints and garbage collection. Run it alone, with -benchtime
+// 1x: it reports the peak RSS.
 func BenchmarkMillionLightQueues(b *testing.B) {
 	const queues, active, perEntry, perCheckpoint = 1_000_000, 10_000, 100, 250_000
 	check := func(err error) {
@@ -95,7 +96,8 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 		_, c, _ := lightOf(m).View().Consumer(name(queue), "consumers")
 		at := c.Offset()
 		if i%3 == 1 {
-			return light.AppendTake(nil, &light.Take{Queue: name(queue), Group: "consumers", Ordered: true, Fence: 1, From: at, To: at + 1, Messages: []offset.Queue{at}})
+			return light.AppendTake(nil, &light.Take{Queue: name(queue), Group: "consumers", Ordered: true, Fence: 1, From: at,
+				To: at + 1, Messages: []offset.Queue{at}})
 		}
 		return light.AppendSettle(nil, name(queue), "consumers", []light.Delivery{{Offset: at, Fence: 1}}, false)
 	}

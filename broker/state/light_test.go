@@ -98,7 +98,8 @@ func TestLightPops(t *testing.T) {
 	}
 	pop := func(want string, count int, ordered bool, attempt uint64) []light.Delivery {
 		t.Helper()
-		got, deliveries := m.popLight(LightPop{LightRead: LightRead{Count: count, WantsTag: func(tag int64) bool { return tag != 4 }}, Ordered: ordered, Attempt: attempt})
+		got, deliveries := m.popLight(LightPop{LightRead: LightRead{Count: count, WantsTag: func(tag int64) bool { return tag != 4 }},
+			Ordered: ordered, Attempt: attempt})
 		if got != want {
 			t.Fatalf("popped %q, want %q", got, want)
 		}
@@ -140,10 +141,12 @@ func TestRefusedLightBatchStoresNothing(t *testing.T) {
 		}
 		return codes
 	}
-	if codes := batch(1); !slices.Equal(codes, []int32{light.TooManyQueues, SpanCancelled}) || m.state.Range(consumequeue.Key{Topic: topic.ID}).Max != 0 || changes != nil {
+	if codes := batch(1); !slices.Equal(codes, []int32{light.TooManyQueues, SpanCancelled}) ||
+		m.state.Range(consumequeue.Key{Topic: topic.ID}).Max != 0 || changes != nil {
 		t.Errorf("results %v, changes %v", codes, changes)
 	}
-	if codes := batch(2); !slices.Equal(codes, []int32{OK, OK}) || !slices.Equal(changes, []light.Change{{Queue: "a", Parent: topic.ID}, {Queue: "b", Parent: topic.ID}}) {
+	if codes := batch(2); !slices.Equal(codes, []int32{OK, OK}) ||
+		!slices.Equal(changes, []light.Change{{Queue: "a", Parent: topic.ID}, {Queue: "b", Parent: topic.ID}}) {
 		t.Errorf("results %v, changes %v", codes, changes)
 	}
 	r := m.append(light.AppendCommits(nil, light.Commit{Queue: "c", Group: "g", Parent: 9}), light.AppendCommits(nil, light.Commit{}))
@@ -159,7 +162,8 @@ func TestLightSendKeepsItsSendKey(t *testing.T) {
 	if !ok || decodeSendKey(p.sendKey) != key || len(p.stored) != message.StoredSize(m) {
 		t.Fatalf("%+v, %v", p, ok)
 	}
-	if got := fmt.Sprintf("%x %x", payload[messageAtFlags:messagePrefix], payload[messagePrefix+SendKeySize:len(payload)-len(p.stored)]); got != "0003 00000006000001017100" {
+	if got := fmt.Sprintf("%x %x", payload[messageAtFlags:messagePrefix],
+		payload[messagePrefix+SendKeySize:len(payload)-len(p.stored)]); got != "0003 00000006000001017100" {
 		t.Errorf("flags and dispatch are %s", got)
 	}
 	for size := range len(payload) - len(p.stored) {
@@ -202,7 +206,8 @@ func TestLightOffsetByTime(t *testing.T) {
 	}
 }
 
-// A reader holds offsets from the part of the log that a restore has lost: of a queue that was shorter in the backup, and of one that did not exist.
+// A reader holds offsets from the part of the log that a restore has lost: of a queue that was shorter in the backup,
+// and of one that did not exist.
 func TestLightReadersSkipNothingAfterARestore(t *testing.T) {
 	for name, now := range map[string]time.Time{"right clock": time.UnixMilli(1_800_000_000_000), "clock behind the offsets": time.UnixMicro(1)} {
 		t.Run(name, func(t *testing.T) {
@@ -227,7 +232,8 @@ func TestLightReadersSkipNothingAfterARestore(t *testing.T) {
 	}
 }
 
-// TestLightQueuesAgainstModel compares what readers get with what was sent and is retained. Package light tests offsets and leases against a model.
+// TestLightQueuesAgainstModel compares what readers get with what was sent and is retained. Package light tests offsets
+// and leases against a model.
 func TestLightQueuesAgainstModel(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { lightHistory(t, rand.New(rand.NewPCG(seed, 0)), seed%2 == 0) })

@@ -25,7 +25,8 @@ func init() {
 type liteSubscriptionTable struct{ *litesub.Table }
 
 var liteSubscriptionsOf = registerTable(
-	tableSpec{table: tableLiteSubscriptions, name: "lite subscriptions", key: "string group, string client id", value: "subscribed names, evicted names; lists as in kind 47"},
+	tableSpec{table: tableLiteSubscriptions, name: "lite subscriptions", key: "string group, string client id",
+		value: "subscribed names, evicted names; lists as in kind 47"},
 	func() liteSubscriptionTable { return liteSubscriptionTable{litesub.New()} })
 
 func (t liteSubscriptionTable) restore(k, v reader) bool { return t.Restore(k.src, v.src) }
@@ -42,8 +43,8 @@ func (t liteSubscriptionTable) gather(m *machine) {
 	})
 }
 
-// AppendChangeLiteSubscriptions encodes a change of a client's subscriptions. Result.Detail is its litesub.Outcome. If a limit refuses the change, the result
-// is Stale, and the next span commands have no effect either.
+// AppendChangeLiteSubscriptions encodes a change of a client's subscriptions. Result.Detail is its litesub.Outcome. If
+// a limit refuses the change, the result is Stale, and the next span commands have no effect either.
 func AppendChangeLiteSubscriptions(dst []byte, c *litesub.Change, span uint16) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(kindChangeLiteSubscriptions), kindVersion, span)
 	dst = litesub.AppendChange(dst, c)
@@ -65,7 +66,8 @@ func (m *machine) applyChangeLiteSubscriptions(_ entry, payload []byte, r *raftl
 	}
 }
 
-// ReadLiteSubscriptions calls read with the table of lite subscriptions, while Apply waits. read must not change or keep the table, nor call s.
+// ReadLiteSubscriptions calls read with the table of lite subscriptions, while Apply waits. read must not change or
+// keep the table, nor call s.
 func (s *State) ReadLiteSubscriptions(read func(t *litesub.Table)) {
 	m := s.live.Load()
 	m.mu.RLock()

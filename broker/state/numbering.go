@@ -13,16 +13,19 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// A restore or a recovery loses the end of the log, while clients still hold queue offsets from that part. Each of them therefore renumbers the queues:
+// A restore or a recovery loses the end of the log, while clients still hold queue offsets from that part. Each of them
+// therefore renumbers the queues:
 //
 //	before   0 ... end ....... lost
 //	after                               base-end ... base ... new messages
 //
-// The base is the wall clock in microseconds since 1970. A queue gets fewer than one message per microsecond on average, so every offset that the group
-// ever issued is below the base, also the offsets of an earlier restore of the same backup. A whole queue moves by one shift and has no gap.
+// The base is the wall clock in microseconds since 1970. A queue gets fewer than one message per microsecond on
+// average, so every offset that the group ever issued is below the base, also the offsets of an earlier restore of the
+// same backup. A whole queue moves by one shift and has no gap.
 //
-// Consume queues know nothing of this: they count messages from 0. Such a count is called an ordinal here, and a queue offset is an ordinal plus the shift of
-// its queue. machine.queues and the floors of deleted topics hold ordinals; everything else, and all that State exports, is in queue offsets.
+// Consume queues know nothing of this: they count messages from 0. Such a count is called an ordinal here, and a queue
+// offset is an ordinal plus the shift of its queue. machine.queues and the floors of deleted topics hold ordinals;
+// everything else, and all that State exports, is in queue offsets.
 
 // numbering says how queue offsets follow from ordinals. A renumbering replaces it whole, so readers take no lock.
 type numbering struct {
@@ -37,7 +40,8 @@ type renumbering struct {
 	lastWrite offset.Queue    // wall time (µs) of the last entry before it
 }
 
-// queueEnds has, by queue id, the next ordinal at each of the latest renumberings, oldest first. At the earlier ones the queue had no messages.
+// queueEnds has, by queue id, the next ordinal at each of the latest renumberings, oldest first. At the earlier ones
+// the queue had no messages.
 type queueEnds map[int32][]offset.Queue
 
 const tableRenumberings uint8 = 17
@@ -129,8 +133,8 @@ func (n *numbering) shiftAfter(k consumequeue.Key, step int) offset.Queue {
 
 func (n *numbering) shift(k consumequeue.Key) offset.Queue { return n.shiftAfter(k, len(n.steps)-1) }
 
-// translate returns the present offset for an offset o of queue k that a client may have got before a renumbering. The result is never beyond the first
-// message that was stored after the client got o.
+// translate returns the present offset for an offset o of queue k that a client may have got before a renumbering. The
+// result is never beyond the first message that was stored after the client got o.
 func (n *numbering) translate(k consumequeue.Key, o offset.Queue) offset.Queue {
 	shift := n.shift(k)
 	if o < 0 || o >= shift {
@@ -141,8 +145,8 @@ func (n *numbering) translate(k consumequeue.Key, o offset.Queue) offset.Queue {
 		if o < before {
 			continue
 		}
-		// Another restore that took this log's place did so after lastWrite, and gave the messages that this log has offsets from lastWrite-end up. Which of
-		// them its clients have read is not known here.
+		// Another restore that took this log's place did so after lastWrite, and gave the messages that this log has offsets
+		// from lastWrite-end up. Which of them its clients have read is not known here.
 		if o >= n.steps[step].lastWrite-end {
 			break
 		}
@@ -151,7 +155,8 @@ func (n *numbering) translate(k consumequeue.Key, o offset.Queue) offset.Queue {
 	return shift
 }
 
-// keepsOffsets reports whether a topic is exempt from renumbering. These topics hold messages that wait, and the state refers to those by ordinal.
+// keepsOffsets reports whether a topic is exempt from renumbering. These topics hold messages that wait, and the state
+// refers to those by ordinal.
 func keepsOffsets(topic string) bool {
 	return topic == message.ScheduleTopic || topic == message.HalfTopic || topic == message.TimerTopic
 }
@@ -175,8 +180,8 @@ func (m *machine) numberingFor(k consumequeue.Key) *numbering {
 	return unnumbered
 }
 
-// offsetShift returns what is added to a message's ordinal in consume queue k to get its queue offset. It is 0 unless a restore or a recovery has renumbered
-// the queue.
+// offsetShift returns what is added to a message's ordinal in consume queue k to get its queue offset. It is 0 unless a
+// restore or a recovery has renumbered the queue.
 func (m *machine) offsetShift(k consumequeue.Key) offset.Queue { return m.numberingFor(k).shift(k) }
 
 // nextOffset is the queue offset that the next message of queue k gets.
@@ -196,7 +201,8 @@ func (m *machine) removeEnds(topic uint32) {
 	}
 }
 
-// KindRenumberQueues moves all queue offsets above those that clients may hold from a part of the log that was lost. numbering.go has the rule.
+// KindRenumberQueues moves all queue offsets above those that clients may hold from a part of the log that was lost.
+// numbering.go has the rule.
 const KindRenumberQueues Kind = 27
 
 // LevelRenumber is the feature level that brings KindRenumberQueues.
@@ -210,8 +216,9 @@ func init() {
 // wrongClockMargin is added to the highest offset when the clock is behind that offset and so cannot be the base.
 const wrongClockMargin = 1 << 40
 
-// AppendRecovery appends the commands with which a restored or recovered group continues its log at the time now, and returns their number. They raise the
-// feature level to LevelRenumber, so all members of the new group must know that level.
+// AppendRecovery appends the commands with which a restored or recovered group continues its log at the time now, and
+// returns their number. They raise the feature level to LevelRenumber, so all members of the new group must know that
+// level.
 func AppendRecovery(dst []byte, now time.Time) (subs []byte, count int) {
 	dst = AppendFeatureLevel(dst, LevelRenumber)
 	payload := binary.BigEndian.AppendUint64(nil, uint64(max(now.UnixMicro(), 0)))
@@ -276,7 +283,8 @@ func (m *machine) shiftConsumersLocked(old, next *numbering) {
 	}
 }
 
-// shiftLeasesLocked moves the leases of a queue by a whole number of blocks. floor is the consumer offset afterwards. It needs m.mu.
+// shiftLeasesLocked moves the leases of a queue by a whole number of blocks. floor is the consumer offset afterwards.
+// It needs m.mu.
 func (m *machine) shiftLeasesLocked(group string, q topicQueue, by, floor offset.Queue) {
 	t := leasesOf(m)
 	l := t.get(group, q.topic, q.queue)

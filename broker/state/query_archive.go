@@ -18,13 +18,15 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Queries read the log first, and the archive only for what the log no longer has. An interval is archived before it leaves the log, and a query looks at the
-// archive after its local read has failed. So a message that retention removes during a query is found in the archive.
+// Queries read the log first, and the archive only for what the log no longer has. An interval is archived before it
+// leaves the log, and a query looks at the archive after its local read has failed. So a message that retention removes
+// during a query is found in the archive.
 //
-// A query for an archived message may fail with a miss, an outage or damage (tier.IsReadFailure). Those errors wrap neither consumequeue.ErrOutOfRange nor
-// commitlog.ErrNotFound, which always mean that the message is gone.
+// A query for an archived message may fail with a miss, an outage or damage (tier.IsReadFailure). Those errors wrap
+// neither consumequeue.ErrOutOfRange nor commitlog.ErrNotFound, which always mean that the message is gone.
 
-// MessageReader has the queries of State that read messages. One from [State.Blocking] waits for the object store where State's own return a miss.
+// MessageReader has the queries of State that read messages. One from [State.Blocking] waits for the object store where
+// State's own return a miss.
 type MessageReader struct {
 	state *State
 	ctx   context.Context // nil if it does not wait
@@ -33,7 +35,8 @@ type MessageReader struct {
 // NonBlocking returns the reader behind the methods of State.
 func (s *State) NonBlocking() MessageReader { return MessageReader{state: s} }
 
-// Blocking returns a reader that waits for the object store until ctx ends. After that it still reads the log and the cache.
+// Blocking returns a reader that waits for the object store until ctx ends. After that it still reads the log and the
+// cache.
 func (s *State) Blocking(ctx context.Context) MessageReader { return MessageReader{s, ctx} }
 
 // Await calls try until it returns no miss, and fetches what is missing in between; see tier.Reader.Await.
@@ -41,8 +44,9 @@ func (s *State) Await(ctx context.Context, try func() error) error {
 	return s.opts.ArchiveReader.Await(ctx, try)
 }
 
-// GivenUpError reports messages inside a queue's range that an operator has given up, because their object is damaged or missing. It also reports a hole of a
-// compacted queue. Consumers pass over both. It wraps consumequeue.ErrOutOfRange and commitlog.ErrNotFound.
+// GivenUpError reports messages inside a queue's range that an operator has given up, because their object is damaged
+// or missing. It also reports a hole of a compacted queue. Consumers pass over both. It wraps
+// consumequeue.ErrOutOfRange and commitlog.ErrNotFound.
 type GivenUpError struct {
 	Next      offset.Queue // where reading goes on
 	Compacted bool         // later messages with the same keys have replaced them, so nothing is lost
@@ -59,7 +63,8 @@ func (e *GivenUpError) Unwrap() []error {
 	return []error{consumequeue.ErrOutOfRange, commitlog.ErrNotFound}
 }
 
-// NextReadable returns where reading goes on in queue k after err has said that the message at from is gone. It is from if that is not in the queue's past.
+// NextReadable returns where reading goes on in queue k after err has said that the message at from is gone. It is from
+// if that is not in the queue's past.
 func (s *State) NextReadable(k consumequeue.Key, from offset.Queue, err error) offset.Queue {
 	if givenUp, ok := errors.AsType[*GivenUpError](err); ok {
 		from = max(from, givenUp.Next)
@@ -70,7 +75,8 @@ func (s *State) NextReadable(k consumequeue.Key, from offset.Queue, err error) o
 // ErrSearchLimit means that a search by key has not covered the oldest part of its time range.
 var ErrSearchLimit = errors.New("the search by key has reached its limit in the archive")
 
-// errArchiveBehind is possible on a member that has installed a snapshot: the interval that ends with a snapshot is archived by a later entry.
+// errArchiveBehind is possible on a member that has installed a snapshot: the interval that ends with a snapshot is
+// archived by a later entry.
 var errArchiveBehind = fmt.Errorf("%w: this member is catching up, and does not know the newest archived messages yet", tier.ErrUnavailable)
 
 // coldArchive is the part of the archive that the log no longer has.
@@ -127,7 +133,8 @@ func (s *State) firstKept(k consumequeue.Key, local offset.Range) offset.Queue {
 	return min(max(first, s.FirstOrdinal(k)), local.Max)
 }
 
-// LocalRange returns the part of [State.Range] that is in this member's log, without the survivors of a compacted queue.
+// LocalRange returns the part of [State.Range] that is in this member's log, without the survivors of a compacted
+// queue.
 func (s *State) LocalRange(k consumequeue.Key) offset.Range {
 	if !s.ready.Load() {
 		return offset.Range{}
@@ -150,8 +157,8 @@ func (s *State) LocalPosition(k consumequeue.Key, from offset.Queue) (at offset.
 	return units[0].Position, true, nil
 }
 
-// IsOnlyArchived reports whether the message at a queue offset is before the start of the log in a broker group that has an archive. The survivors of a
-// compacted queue are in the log.
+// IsOnlyArchived reports whether the message at a queue offset is before the start of the log in a broker group that
+// has an archive. The survivors of a compacted queue are in the log.
 func (s *State) IsOnlyArchived(k consumequeue.Key, at offset.Queue) bool {
 	if s.Archive() == nil || !s.ready.Load() {
 		return false
@@ -160,7 +167,8 @@ func (s *State) IsOnlyArchived(k consumequeue.Key, at offset.Queue) bool {
 	return ordinal < s.store.Range(k).Min && (ordinal < sparse.Min || ordinal >= sparse.Max)
 }
 
-// ReadAhead starts to fetch the archived messages of queue k from a queue offset on whose tags code wanted accepts. It never waits.
+// ReadAhead starts to fetch the archived messages of queue k from a queue offset on whose tags code wanted accepts. It
+// never waits.
 func (s *State) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsCode int64) bool) {
 	if !s.IsOnlyArchived(k, from) {
 		return
@@ -170,7 +178,8 @@ func (s *State) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tag
 	}
 }
 
-// readArchived calls visit with those of count messages from an ordinal on that are only in the archive. ok is false if the first is not such a message.
+// readArchived calls visit with those of count messages from an ordinal on that are only in the archive. ok is false if
+// the first is not such a message.
 func (rd MessageReader) readArchived(k consumequeue.Key, from offset.Queue, count int, withBytes bool, visit func(tier.Message) bool) (ok bool, err error) {
 	s := rd.state
 	if s.Archive() == nil || !s.ready.Load() {
@@ -197,7 +206,8 @@ func (rd MessageReader) readArchived(k consumequeue.Key, from offset.Queue, coun
 	return true, err
 }
 
-// archivedAt returns the message at a position that the log no longer has. It returns notLocal, the error of the local read, if the archive has none either.
+// archivedAt returns the message at a position that the log no longer has. It returns notLocal, the error of the local
+// read, if the archive has none either.
 func (rd MessageReader) archivedAt(p offset.Physical, withBytes bool, notLocal error) (m tier.Message, err error) {
 	s := rd.state
 	c := s.cold()
@@ -221,7 +231,8 @@ func isGone(err error) bool {
 	return errors.Is(err, commitlog.ErrNotFound) || errors.Is(err, consumequeue.ErrOutOfRange)
 }
 
-// archivedByTime returns the ordinal of the first message of queue k that was stored at or after a time (ms), or localFirst if no earlier one was.
+// archivedByTime returns the ordinal of the first message of queue k that was stored at or after a time (ms), or
+// localFirst if no earlier one was.
 func (rd MessageReader) archivedByTime(k consumequeue.Key, timestamp int64, localFirst offset.Queue) (offset.Queue, error) {
 	c := rd.state.cold()
 	if c == nil {
@@ -243,7 +254,8 @@ type ArchivedSpan struct {
 	FirstStoreTime, LastStoreTime int64           // ms
 }
 
-// OnlyArchived returns the span of the messages that the log no longer has. ok is false if there are none, or if this member is catching up.
+// OnlyArchived returns the span of the messages that the log no longer has. ok is false if there are none, or if this
+// member is catching up.
 func (s *State) OnlyArchived() (span ArchivedSpan, ok bool) {
 	c := s.cold()
 	if c == nil || c.count == 0 || c.isBehind() {
@@ -254,7 +266,8 @@ func (s *State) OnlyArchived() (span ArchivedSpan, ok bool) {
 }
 
 const (
-	// keySearchIntervalsMax bounds the archived intervals that one search by key reads, each with about three requests to the object store.
+	// keySearchIntervalsMax bounds the archived intervals that one search by key reads, each with about three requests to
+	// the object store.
 	keySearchIntervalsMax = 512
 	// keySearchBatch is how many of them are read at the same time.
 	keySearchBatch = 16
@@ -262,7 +275,8 @@ const (
 	keySearchHashes = 8
 )
 
-// ByKeys yields the results of [State.FindByKeys] one by one, so that a caller who has found its message saves the rest of the search. An error ends the sequence.
+// ByKeys yields the results of [State.FindByKeys] one by one, so that a caller who has found its message saves the rest
+// of the search. An error ends the sequence.
 func (rd MessageReader) ByKeys(hashes []uint32, begin, end int64, limit int) iter.Seq2[offset.Physical, error] {
 	return func(yield func(offset.Physical, error) bool) {
 		left := limit
@@ -304,8 +318,9 @@ func (rd MessageReader) ByKeys(hashes []uint32, begin, end int64, limit int) ite
 	}
 }
 
-// searchIntervals searches the intervals [low, high). With a miss or an outage it returns only what is newer than the failed interval, because older
-// messages could fill the limit and pass for the newest. With damage it returns what the other intervals have.
+// searchIntervals searches the intervals [low, high). With a miss or an outage it returns only what is newer than the
+// failed interval, because older messages could fill the limit and pass for the newest. With damage it returns what the
+// other intervals have.
 func (rd MessageReader) searchIntervals(c *coldArchive, low, high int, hashes []uint32, begin, end int64, limit int) ([]offset.Physical, error) {
 	view := rd.state.NonBlocking().view(c)
 	found, failures := make([][]offset.Physical, high-low), make([]error, high-low)
@@ -384,7 +399,8 @@ func (s *State) QueueStarts() (starts []QueueStart) {
 	return starts
 }
 
-// OrdinalsIn returns the ordinals of the unexpired messages of queue k that lie in [start, end) of the log. Max is the ordinal of the first message after end.
+// OrdinalsIn returns the ordinals of the unexpired messages of queue k that lie in [start, end) of the log. Max is the
+// ordinal of the first message after end.
 func (s *State) OrdinalsIn(k consumequeue.Key, start, end offset.Physical) (r offset.Range, err error) {
 	if r.Min, err = s.store.Search(k, func(u consumequeue.Unit) (bool, error) { return u.Position >= start, nil }); err == nil {
 		r.Max, err = s.store.Search(k, func(u consumequeue.Unit) (bool, error) { return u.Position >= end, nil })
@@ -396,8 +412,9 @@ func (s *State) OrdinalsIn(k consumequeue.Key, start, end offset.Physical) (r of
 // exportUnits is how many units ExportMessages reads at once.
 const exportUnits = 1000
 
-// ExportMessages calls visit with the verified messages of queue k that have the given ordinals, until visit returns false. The slices in a message are valid
-// during the call. GroupTime is set only on request, because it costs another read. Nothing is added to the caches that consumers share.
+// ExportMessages calls visit with the verified messages of queue k that have the given ordinals, until visit returns
+// false. The slices in a message are valid during the call. GroupTime is set only on request, because it costs another
+// read. Nothing is added to the caches that consumers share.
 func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGroupTime bool, visit func(tier.Message) bool) error {
 	r := s.host.Log().Reader(false)
 	defer r.Close()

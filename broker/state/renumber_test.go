@@ -138,8 +138,8 @@ func TestRenumberingWithAClockThatIsBehind(t *testing.T) {
 	}
 }
 
-// TestNoOldOffsetSkipsAMessage restores backups of any age in any order, also one backup several times. A consumer that stopped reading at any moment
-// then continues at or before the first message that it has not read.
+// TestNoOldOffsetSkipsAMessage restores backups of any age in any order, also one backup several times. A consumer that
+// stopped reading at any moment then continues at or before the first message that it has not read.
 func TestNoOldOffsetSkipsAMessage(t *testing.T) {
 	type log struct {
 		entries  [][]byte

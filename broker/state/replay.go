@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Replay runs Apply over a copy of a log, such as a backup, and keeps nothing on disk. It implements raftlog.BackupVisitor.
+// Replay runs Apply over a copy of a log, such as a backup, and keeps nothing on disk. It implements
+// raftlog.BackupVisitor.
 type Replay struct {
 	machine *machine
 	queues  tally

@@ -27,7 +27,8 @@ func (m *member) replay(r *Replay, from offset.Index) error {
 	return nil
 }
 
-// A replay gives the state of the member whose log it was, from the first entry and from an image, and counts what the log has.
+// A replay gives the state of the member whose log it was, from the first entry and from an image, and counts what the
+// log has.
 func TestReplayOfALog(t *testing.T) {
 	m := newMember(t)
 	m.story()

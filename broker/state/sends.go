@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Releases at feature level 8 guessed which sends were retries, and kept their guesses in the log. Those entries still apply. Nothing proposes or reads them any more.
+// Releases at feature level 8 guessed which sends were retries, and kept their guesses in the log. Those entries still
+// apply. Nothing proposes or reads them any more.
 
 const KindNoteSends Kind = 26
 
@@ -133,7 +134,8 @@ func (m *machine) applyNoteSends(_ entry, payload []byte, r *raftlog.Result) {
 	m.removeOldSendsLocked()
 }
 
-// removeOldSendsLocked forgets what clients do not send again any more. The newest note stays: the next number follows from it. It needs m.mu.
+// removeOldSendsLocked forgets what clients do not send again any more. The newest note stays: the next number follows
+// from it. It needs m.mu.
 func (m *machine) removeOldSendsLocked() {
 	t, old := sendsOf(m), 0
 	for ; old < len(t.notes)-1; old++ {

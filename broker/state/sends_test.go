@@ -57,7 +57,8 @@ func TestNotesOfSendsAreForgotten(t *testing.T) {
 			}
 		}
 		again, _, err := fromImage(noQueues{}, m.records())
-		if err != nil || !slices.Equal(got, want) || dirty != len(want) || !reflect.DeepEqual(sendsOf(again).notes, sendsOf(m).notes) || sendsOf(again).noted != sendsOf(m).noted {
+		if err != nil || !slices.Equal(got, want) || dirty != len(want) || !reflect.DeepEqual(sendsOf(again).notes, sendsOf(m).notes) ||
+			sendsOf(again).noted != sendsOf(m).noted {
 			t.Errorf("%v are kept, %d in a checkpoint, want %v; an image: %v", got, dirty, want, err)
 		}
 	}

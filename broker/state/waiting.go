@@ -10,9 +10,9 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Pending messages, which the exported names call waiting messages or waits. They are stored in a staging topic, and each is pending ("open") until it is
-// ended, once, with or without a replacement. The state has a bit and a count for each, in blocks of consecutive queue offsets, so a million pending messages
-// take little more than a megabyte.
+// Pending messages, which the exported names call waiting messages or waits. They are stored in a staging topic, and
+// each is pending ("open") until it is ended, once, with or without a replacement. The state has a bit and a count for
+// each, in blocks of consecutive queue offsets, so a million pending messages take little more than a megabyte.
 
 // Waiting is a kind of pending message. The numbers are part of the format.
 type Waiting uint8
@@ -23,14 +23,15 @@ const (
 	waitingLast           = TimedMessages
 )
 
-// waitingBlock says of each message whether its wait has ended, and how often the producers of a half message were asked.
+// waitingBlock says of each message whether its wait has ended, and how often the producers of a half message were
+// asked.
 type waitingBlock struct {
 	ended  blockSet
 	checks [blockSize]uint8
 }
 
-// waitingList has the blocks of one kind by number. Those below floor have ended as a whole; one that is not there has only open messages, which were
-// never checked.
+// waitingList has the blocks of one kind by number. Those below floor have ended as a whole; one that is not there has
+// only open messages, which were never checked.
 type waitingList struct {
 	kind   Waiting
 	floor  int64
@@ -166,7 +167,8 @@ func (l *waitingList) open(dst []offset.Queue, from, end offset.Queue, most int)
 	return dst
 }
 
-// Waits reports whether a message is still pending. For a half message it also returns the number of transaction checks.
+// Waits reports whether a message is still pending. For a half message it also returns the number of transaction
+// checks.
 func (s *State) Waits(of Waiting, at offset.Queue) (checks int, open bool) {
 	s.withWaitingList(of, func(l *waitingList) { checks, open = l.status(at) })
 	return checks, open
@@ -205,15 +207,17 @@ const WaitsEndedMax = 1 << 16
 func init() {
 	registerCommands(
 		commandSpec{kind: KindEndWaits, name: "endWaits", level: LevelWaiting, apply: (*machine).applyEndWaits,
-			payload: "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id", onlyIf: "the message at from waits; the topic id is 0, or exists and has the queue", otherwise: "3; 1 or 4"},
+			payload: "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id",
+			onlyIf:  "the message at from waits; the topic id is 0, or exists and has the queue", otherwise: "3; 1 or 4"},
 		commandSpec{kind: KindCheckTransaction, name: "checkTransaction", level: LevelWaiting, apply: (*machine).applyCheckTransaction,
 			payload: "i64 half message, u8 count of checks", onlyIf: "the half message is open and was checked once less", otherwise: "3"},
 	)
 }
 
-// AppendEndWaits appends the command that ends the pending messages in [from, to), at most WaitsEndedMax. Unless target is the zero Key, the next command
-// must store the replacement in that queue. If the first message is no longer pending or the target does not exist, neither command has an effect. So a
-// message ends only once, and stays pending while its replacement cannot be stored.
+// AppendEndWaits appends the command that ends the pending messages in [from, to), at most WaitsEndedMax. Unless target
+// is the zero Key, the next command must store the replacement in that queue. If the first message is no longer pending
+// or the target does not exist, neither command has an effect. So a message ends only once, and stays pending while its
+// replacement cannot be stored.
 func AppendEndWaits(dst []byte, of Waiting, from, to offset.Queue, target consumequeue.Key) []byte {
 	span := uint16(0)
 	if target.Topic != 0 {
@@ -280,7 +284,8 @@ func (m *machine) applyEndWaits(_ entry, payload []byte, r *raftlog.Result) {
 	l.raiseFloor(m)
 }
 
-// AppendCheckTransaction notes that the producers of a half message are asked for the count-th time, at most 255. Stale if it has ended, or was asked for another time.
+// AppendCheckTransaction notes that the producers of a half message are asked for the count-th time, at most 255. Stale
+// if it has ended, or was asked for another time.
 func AppendCheckTransaction(dst []byte, at offset.Queue, count int) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(KindCheckTransaction), kindVersion, 0)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(at))

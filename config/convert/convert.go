@@ -15,7 +15,8 @@ import (
 
 // Options say what the files may leave out.
 type Options struct {
-	// Hosts are the addresses of the brokers whose files have no brokerIP1, in the order of the files. RocketMQ takes that of the machine's first network card.
+	// Hosts are the addresses of the brokers whose files have no brokerIP1, in the order of the files. RocketMQ takes that
+	// of the machine's first network card.
 	Hosts []string
 }
 
@@ -61,7 +62,8 @@ func Convert(files []File, o Options) (*Result, error) {
 		f := read(in)
 		f.number = len(c.files)
 		if len(f.entries) == 0 {
-			c.problems = append(c.problems, config.Problem{Origin: f.name, Message: "the file has no settings", Hint: "specify the files that are passed to mqbroker -c"})
+			c.problems = append(c.problems, config.Problem{Origin: f.name, Message: "the file has no settings",
+				Hint: "specify the files that are passed to mqbroker -c"})
 			continue
 		}
 		c.files = append(c.files, f)
@@ -102,10 +104,12 @@ func (c *conversion) remark(e *entry, text string) {
 
 func (c *conversion) problem(e *entry, message, hint string) {
 	column := strings.Index(e.source, strings.TrimSpace(e.key)) + 1
-	c.problems = append(c.problems, config.Problem{Key: e.key, Origin: e.file.name, Line: e.line, Column: max(column, 1), Width: len([]rune(e.key)), Source: e.source, Message: message, Hint: hint})
+	c.problems = append(c.problems, config.Problem{Key: e.key, Origin: e.file.name, Line: e.line, Column: max(column, 1),
+		Width: len([]rune(e.key)), Source: e.source, Message: message, Hint: hint})
 }
 
-// agreed returns what the files say about something that they share, nil if none says anything. Two that differ are a problem.
+// agreed returns what the files say about something that they share, nil if none says anything. Two that differ are a
+// problem.
 func (c *conversion) agreed(files []*file, key string) *entry {
 	var first *entry
 	for _, f := range files {
@@ -115,7 +119,8 @@ func (c *conversion) agreed(files []*file, key string) *entry {
 		case first == nil:
 			first = e
 		case normal(e.value) != normal(first.value):
-			c.problem(e, fmt.Sprintf("%s is %q here and %q in %s", key, e.value, first.value, first.place()), "raftmq has one value for this setting: make both the same")
+			c.problem(e, fmt.Sprintf("%s is %q here and %q in %s", key, e.value, first.value, first.place()),
+				"raftmq has one value for this setting: make both the same")
 		}
 	}
 	return first
@@ -130,7 +135,8 @@ func normal(value string) string {
 	return strings.Join(parts, ";")
 }
 
-// spell gives keys that are written in other letters their own name. RocketMQ does not know them then, and says nothing.
+// spell gives keys that are written in other letters their own name. RocketMQ does not know them then, and says
+// nothing.
 func (c *conversion) spell() {
 	names := map[string]string{}
 	for name := range maps.Keys(known()) {
@@ -157,7 +163,8 @@ func (c *conversion) spell() {
 	}
 }
 
-// secrets gives the groups, the NameServers and the admin ports fresh ones: the members of a group may be on several machines.
+// secrets gives the groups, the NameServers and the admin ports fresh ones: the members of a group may be on several
+// machines.
 func (c *conversion) secrets() {
 	for i := range c.config.Brokers {
 		c.config.Brokers[i].Raft.Secret = config.NewSecret()

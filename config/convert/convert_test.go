@@ -107,10 +107,13 @@ func TestFilesThatDisagree(t *testing.T) {
 		files []File
 		want  []string // all in the error
 	}{
-		{"a setting of the group", []File{a, broker("b.conf", "broker-a", "1", "10.0.0.11", "fileReservedTime=72\n")}, []string{"b.conf:5", "a.conf:5", `"72"`, `"48"`}},
-		{"a setting of the cluster", []File{a, {"b.conf", []byte("brokerName=broker-b\nbrokerIP1=10.0.0.11\nbrokerClusterName=Other\n")}}, []string{"b.conf:3", "a.conf:1"}},
+		{"a setting of the group", []File{a, broker("b.conf", "broker-a", "1", "10.0.0.11", "fileReservedTime=72\n")},
+			[]string{"b.conf:5", "a.conf:5", `"72"`, `"48"`}},
+		{"a setting of the cluster", []File{a, {"b.conf", []byte("brokerName=broker-b\nbrokerIP1=10.0.0.11\nbrokerClusterName=Other\n")}},
+			[]string{"b.conf:3", "a.conf:1"}},
 		{"a file and its copy", []File{a, broker("b.conf", "broker-a", "0", "10.0.0.11", "")}, []string{"b.conf:3", "a.conf:3", "brokerId", "copy"}},
-		{"the members of a group", []File{dledger("n0"), {"x.conf", []byte(strings.Replace(string(dledger("n1").Text), "n2-10.0.0.12", "n2-10.0.0.13", 1))}}, []string{"x.conf:9", "broker-n0.conf:9"}},
+		{"the members of a group", []File{dledger("n0"), {"x.conf", []byte(strings.Replace(string(dledger("n1").Text), "n2-10.0.0.12", "n2-10.0.0.13", 1))}},
+			[]string{"x.conf:9", "broker-n0.conf:9"}},
 		{"no address", []File{{"a.conf", []byte("brokerName=broker-a\n")}}, []string{"a.conf", "brokerIP1", "--hosts"}},
 		{"nothing in it", []File{{"a.conf", []byte("\r\n# nothing\r\n")}}, []string{"a.conf", "no settings"}},
 	} {

@@ -48,7 +48,8 @@ func TestRocketMQDefaultsAreCarriedOver(t *testing.T) {
 			t.Errorf("%s: %s, want %s", b.Name, got, want)
 		}
 	}
-	for _, want := range []string{"\n  doors = 0\n", "# namesrv doors: ", "# autoCreateTopicEnable: not set for a: ", "# flushDiskType: not set: ", "RocketMQ reads it as false"} {
+	for _, want := range []string{"\n  doors = 0\n", "# namesrv doors: ", "# autoCreateTopicEnable: not set for a: ",
+		"# flushDiskType: not set: ", "RocketMQ reads it as false"} {
 		if text := string(result.Text("hcl")); !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
 		}
@@ -75,7 +76,8 @@ func TestDLedgerMembersWithDifferentBrokerNames(t *testing.T) {
 	files := []File{dledger("n0"), dledger("n1"), dledger("n2")}
 	files[1].Text = append(files[1].Text, "brokerName=RaftNode01\n"...)
 	result := mustConvert(t, files...)
-	if groups := result.Config.Brokers; len(groups) != 1 || len(groups[0].Peers) != 3 || !strings.Contains(string(result.Text("hcl")), "RaftNode01: called RaftNode00") {
+	if groups := result.Config.Brokers; len(groups) != 1 || len(groups[0].Peers) != 3 ||
+		!strings.Contains(string(result.Text("hcl")), "RaftNode01: called RaftNode00") {
 		t.Errorf("got\n%s", result.Text("hcl"))
 	}
 }
@@ -89,8 +91,10 @@ func TestOneFileOfADLedgerGroupOnOneMachine(t *testing.T) {
 
 // Whatever a key is set to, the result loads, or the error names the file.
 func TestResultAlwaysLoads(t *testing.T) {
-	values := []string{"", "0", "-1", "007", "true", "0.0.0.0", "10.0.0.1:10911", "10.0.0.1 # host", "${IP}", "%{x}", "~/store", `D:\files\store`, "/\xd6\xf7/store"}
-	for _, key := range []string{"brokerName", "brokerClusterName", "brokerIP1", "brokerIP2", "listenPort", "haListenPort", "dLegerSelfId", "namesrvAddr", "bindAddress", "storePathRootDir"} {
+	values := []string{"", "0", "-1", "007", "true", "0.0.0.0", "10.0.0.1:10911", "10.0.0.1 # host", "${IP}", "%{x}",
+		"~/store", `D:\files\store`, "/\xd6\xf7/store"}
+	for _, key := range []string{"brokerName", "brokerClusterName", "brokerIP1", "brokerIP2", "listenPort", "haListenPort",
+		"dLegerSelfId", "namesrvAddr", "bindAddress", "storePathRootDir"} {
 		for _, value := range values {
 			t.Run(key+"="+value, func(t *testing.T) {
 				result, err := Convert([]File{broker("a.conf", "a", "0", "10.0.0.10", key+"="+value+"\n")}, Options{})
@@ -102,7 +106,8 @@ func TestResultAlwaysLoads(t *testing.T) {
 			})
 		}
 	}
-	if _, err := Convert([]File{{"c.conf", []byte("brokerConfigPaths=/a.conf:/b.conf\n")}}, Options{Hosts: []string{"10.0.0.10"}}); err == nil || !strings.Contains(err.Error(), "broker container") {
+	if _, err := Convert([]File{{"c.conf", []byte("brokerConfigPaths=/a.conf:/b.conf\n")}}, Options{Hosts: []string{"10.0.0.10"}}); err == nil ||
+		!strings.Contains(err.Error(), "broker container") {
 		t.Errorf("the file of a container: %v", err)
 	}
 }

@@ -2,18 +2,21 @@
 //
 // # What it is
 //
-// [Convert] takes the files that RocketMQ's brokers were started with (-c broker.conf), of masters and slaves or of a DLedger group, and returns the
-// [config.Config] that comes nearest, with a [Remark] for each key that is left out or means something else here.
+// [Convert] takes the files that RocketMQ's brokers were started with (-c broker.conf), of masters and slaves or of a
+// DLedger group, and returns the [config.Config] that comes nearest, with a [Remark] for each key that is left out or
+// means something else here.
 //
 // # What it is not
 //
-// It reads and writes no files, and asks no broker: what a running cluster has (topics, groups, offsets) is taken over by package migrate.
+// It reads and writes no files, and asks no broker: what a running cluster has (topics, groups, offsets) is taken over
+// by package migrate.
 //
 // # Flow
 //
-// The files are read as Java reads properties (properties.go). The files of one broker name become a group, each file a member, and members on one host
-// a node (members.go). What else they say is looked up in a table (settings.go), which names the key here and how its value is written.
-// What they leave to a default that differs here is carried over or gets a remark (defaults.go).
+// The files are read as Java reads properties (properties.go). The files of one broker name become a group, each file a
+// member, and members on one host a node (members.go). What else they say is looked up in a table (settings.go), which
+// names the key here and how its value is written. What they leave to a default that differs here is carried over or
+// gets a remark (defaults.go).
 //
 // # Invariants
 //

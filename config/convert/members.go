@@ -97,7 +97,8 @@ func (c *conversion) containers() {
 	}
 }
 
-// joinDLedgerGroups puts the members of one DLedger group into one broker group, even if each has its own brokerName, as in apache/rocketmq-docker.
+// joinDLedgerGroups puts the members of one DLedger group into one broker group, even if each has its own brokerName,
+// as in apache/rocketmq-docker.
 func (c *conversion) joinDLedgerGroups() {
 	first := map[string]*file{}
 	for _, f := range c.files {
@@ -114,7 +115,8 @@ func (c *conversion) joinDLedgerGroups() {
 	}
 }
 
-// hasLocalController reports whether a broker runs under a Controller on its own machine, as in RocketMQ's quick start. So do all members of its group then.
+// hasLocalController reports whether a broker runs under a Controller on its own machine, as in RocketMQ's quick start.
+// So do all members of its group then.
 func hasLocalController(f *file) bool {
 	host, _, err := config.SplitAddress(strings.Split(f.value("controllerAddr"), ";")[0])
 	return f.isOn("enableControllerMode") && err == nil && config.IsLoopback(host)
@@ -164,7 +166,8 @@ func (c *conversion) membersOf(files []*file) []member {
 	return out
 }
 
-// rank is the place of a member in its group: its brokerId, or under a Controller, which assigns the ids itself, the place of its file.
+// rank is the place of a member in its group: its brokerId, or under a Controller, which assigns the ids itself, the
+// place of its file.
 func (c *conversion) rank(f *file, controlled bool) int {
 	if !controlled {
 		return c.number(f, "brokerId", 0)
@@ -180,7 +183,8 @@ func (c *conversion) reachable(m *member) {
 	if m.file == nil {
 		return // ofDLedger has checked its address
 	}
-	for _, a := range []struct{ address, hostKey, portKey string }{{config.JoinAddress(m.host, m.client), "brokerIP1", "listenPort"}, {m.raft, "brokerIP2", "haListenPort"}} {
+	for _, a := range []struct{ address, hostKey, portKey string }{{config.JoinAddress(m.host, m.client), "brokerIP1", "listenPort"},
+		{m.raft, "brokerIP2", "haListenPort"}} {
 		err := config.CheckForm("address", a.address)
 		e := m.file.find(a.hostKey)
 		if err == nil {
@@ -268,7 +272,8 @@ func (c *conversion) ofDLedger(files []*file, peers *entry) (out []member) {
 	return out
 }
 
-// unusedClientPort guesses the port of a member without a file: the usual one, or a later one if other members share its host.
+// unusedClientPort guesses the port of a member without a file: the usual one, or a later one if other members share
+// its host.
 func unusedClientPort(host string, earlier []member) int {
 	port := clientPort
 	for slices.ContainsFunc(earlier, func(m member) bool { return m.host == host && m.client == port }) {

@@ -55,7 +55,8 @@ func (f *file) value(key string) string {
 // isOn reports whether a key is true.
 func (f *file) isOn(key string) bool { return strings.EqualFold(f.value(key), "true") }
 
-// read reads a file as java.util.Properties does, but in any encoding: escapes, lines that go on, and the last of equal keys counts.
+// read reads a file as java.util.Properties does, but in any encoding: escapes, lines that go on, and the last of equal
+// keys counts.
 func read(in File) *file {
 	f := &file{name: in.Name}
 	lines := strings.Split(config.PlainText(in.Text), "\n")

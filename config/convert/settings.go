@@ -124,7 +124,8 @@ func name(value string) (string, error) {
 }
 
 // used are the keys that say who is a member of what; members.go reads them.
-var used = []string{"brokerName", "brokerId", "brokerIP1", "brokerIP2", "listenPort", "haListenPort", "dLegerGroup", "dLegerPeers", "dLegerSelfId", "enableDLegerCommitLog", "preferredLeaderId", "storePathRootDir"}
+var used = []string{"brokerName", "brokerId", "brokerIP1", "brokerIP2", "listenPort", "haListenPort", "dLegerGroup",
+	"dLegerPeers", "dLegerSelfId", "enableDLegerCommitLog", "preferredLeaderId", "storePathRootDir"}
 
 // gone says why a key has no place here, by the beginning of its name. config.GoneKey knows more of them.
 var gone = []struct{ prefix, why string }{

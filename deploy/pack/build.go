@@ -11,7 +11,8 @@ import (
 // versionPackage has the variables that a build sets.
 const versionPackage = "github.com/raftmq/raftmq/internal/release"
 
-// build compiles the program. What a build could take from this machine is set: Go reads its own settings where a variable is empty.
+// build compiles the program. What a build could take from this machine is set: Go reads its own settings where a
+// variable is empty.
 func (r *release) build(goos, goarch, file string) error {
 	flags := "-s -w -buildid= -X " + versionPackage + ".commit=" + r.commit
 	if r.version != "" {

@@ -35,7 +35,8 @@ func TestTheRPMListsItsDirectories(t *testing.T) {
 	}
 }
 
-// A node listens on the admin address of its peer block. A pod's name resolves late, or to its previous address, so the broker would exit at its start.
+// A node listens on the admin address of its peer block. A pod's name resolves late, or to its previous address, so the
+// broker would exit at its start.
 func TestTheChartGivesPeersNoAdminAddress(t *testing.T) {
 	helpers, err := os.ReadFile("../chart/templates/_helpers.tpl")
 	if err != nil {

@@ -20,7 +20,8 @@ import (
 // containerUser is the one of the Dockerfile.
 const containerUser = 10911
 
-// image makes an OCI archive with an image for each architecture. What it runs, and as whom, is what the Dockerfile says.
+// image makes an OCI archive with an image for each architecture. What it runs, and as whom, is what the Dockerfile
+// says.
 func (r *release) image(stages []stage) error {
 	dockerfile, err := os.ReadFile(filepath.Join(r.source, "deploy/Dockerfile"))
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 // licenceFile are the names of files that have to go with a program that contains the module.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[sc]e|copying|notice|copyright|patents)`)
 
-// notices are the licences of the Go modules in the program and of Go itself, each below the name and version of its module.
+// notices are the licences of the Go modules in the program and of Go itself, each below the name and version of its
+// module.
 func (r *release) notices(goos, arch string) ([]byte, error) {
 	const module = `{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}|{{.Dir}}{{end}}{{end}}`
 	list, err := r.output("env", "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0", "go", "list", "-deps", "-f", module, "./cmd/raftmq")

@@ -11,10 +11,11 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// parts writes the software bill of materials: the Go modules that the program names as its own, with versions, checksums and licences.
+// parts writes the software bill of materials: the Go modules that the program names as its own, with versions,
+// checksums and licences.
 func (r *release) parts(s stage) error {
-	// Go would have the checksum database confirm each module once more, and a module without an answer would have no licence here. They are in Go's cache, as the
-	// program was built of them, and it has their sums.
+	// Go would have the checksum database confirm each module once more, and a module without an answer would have no
+	// licence here. They are in Go's cache, as the program was built of them, and it has their sums.
 	defer os.Setenv("GOSUMDB", os.Getenv("GOSUMDB")) // empty is as good as unset
 	os.Setenv("GOSUMDB", "off")
 	quiet := zerolog.Nop()

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// TestLicencesOfPartsComeFromTheCache lists the parts of this test while no server answers. Two builds would differ by what one of them was not told.
+// TestLicencesOfPartsComeFromTheCache lists the parts of this test while no server answers. Two builds would differ by
+// what one of them was not told.
 func TestLicencesOfPartsComeFromTheCache(t *testing.T) {
 	if out, err := exec.Command("go", "mod", "download").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

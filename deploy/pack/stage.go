@@ -21,7 +21,8 @@ func (s stage) program() string {
 	return filepath.Join(s.dir, "raftmq")
 }
 
-// stage builds the program and puts licences, completions and examples beside it; for Linux also units and monitoring files.
+// stage builds the program and puts licences, completions and examples beside it; for Linux also units and monitoring
+// files.
 func (r *release) stage(goos, arch string) (stage, error) {
 	s := stage{os: goos, arch: arch, dir: filepath.Join(r.work, goos+"_"+arch)}
 	copies := map[string]string{"LICENSE": ".", "CHANGELOG.md": ".", "deploy/*.hcl": "examples", "deploy/*.yaml": "examples"}

@@ -54,7 +54,8 @@ func writeTarGz(name string, at time.Time, entries []entry) error {
 	return f.Close()
 }
 
-// tree are the files below dir in the order of their names, below prefix in the archive. Only whether a file is executable is taken from its mode.
+// tree are the files below dir in the order of their names, below prefix in the archive. Only whether a file is
+// executable is taken from its mode.
 func tree(dir, prefix string) ([]entry, error) {
 	var entries []entry
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

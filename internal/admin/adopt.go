@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The requests with which a cluster is adopted into the catalog. They are raftmq's own. Both have an AdoptRequest as their body.
+// The requests with which a cluster is adopted into the catalog. They are raftmq's own. Both have an AdoptRequest as
+// their body.
 const (
 	// CodeCatalogInventory returns an Inventory.
 	CodeCatalogInventory int32 = 32_020
@@ -21,8 +22,8 @@ const (
 	CodeCatalogAdopt int32 = 32_021
 )
 
-// FieldCatalogGroups is the extField in which the response to a change of users or rules lists the broker groups that get it from the catalog, separated by
-// commas.
+// FieldCatalogGroups is the extField in which the response to a change of users or rules lists the broker groups that
+// get it from the catalog, separated by commas.
 const FieldCatalogGroups = "raftmqCatalogGroups"
 
 // AdoptRequest is the body of CodeCatalogInventory and CodeCatalogAdopt.
@@ -68,7 +69,8 @@ type Adoption struct {
 	prefer  string
 }
 
-// PlanAdoption compares the broker groups of one cluster and changes nothing. prefer names the broker group that wins conflicts, or is "".
+// PlanAdoption compares the broker groups of one cluster and changes nothing. prefer names the broker group that wins
+// conflicts, or is "".
 func PlanAdoption(ctx context.Context, leaders []Leader, prefer string) (*Adoption, error) {
 	a := &Adoption{Following: []string{}, Adopt: []string{}, Conflicts: []Conflict{}, leaders: map[string]Leader{}, prefer: prefer}
 	inventories := map[string]*Inventory{}
@@ -182,8 +184,8 @@ func (a *Adoption) Check() error {
 	return nil
 }
 
-// Run carries out the plan. It stops at the first failure, so that no broker group is adopted before the preferred one. Those that were adopted stay so, and
-// a new plan continues with the rest.
+// Run carries out the plan. It stops at the first failure, so that no broker group is adopted before the preferred one.
+// Those that were adopted stay so, and a new plan continues with the rest.
 func (a *Adoption) Run(ctx context.Context) error {
 	if err := a.Check(); err != nil || len(a.Adopt) == 0 {
 		return err

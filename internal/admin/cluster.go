@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// RegisteredLeader returns a Leader that asks the NameServers who leads a broker group of a cluster, or of any cluster for "".
+// RegisteredLeader returns a Leader that asks the NameServers who leads a broker group of a cluster, or of any cluster
+// for "".
 func RegisteredLeader(c *client.Client, cluster, group string) Leader {
 	return LeaderOf(c, group, nil, func(ctx context.Context) ([]string, error) {
 		brokers, err := c.Admin().Cluster(ctx, cluster)
@@ -26,7 +27,8 @@ func RegisteredLeader(c *client.Client, cluster, group string) Leader {
 	})
 }
 
-// ChangeErr is Err for an operation that changes something. If the change reached only some broker groups, the error says so.
+// ChangeErr is Err for an operation that changes something. If the change reached only some broker groups, the error
+// says so.
 func (all Results) ChangeErr() error {
 	err, done := all.Err(), len(all.Names(Done))
 	if err == nil || done == 0 {
@@ -89,7 +91,8 @@ func ChangeAll(ctx context.Context, c *client.Client, cluster string, op Operati
 	})
 }
 
-// Insist is [client.Insist], but does not retry a missing consumer group or a wrong offset while all broker groups are registered: waiting cannot change these.
+// Insist is [client.Insist], but does not retry a missing consumer group or a wrong offset while all broker groups are
+// registered: waiting cannot change these.
 func Insist(ctx context.Context, c *client.Client, do func() error) error {
 	var final error
 	retried := client.Insist(ctx, func() error {

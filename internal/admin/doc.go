@@ -2,7 +2,8 @@
 //
 // # What it is
 //
-// A layer of its own, together with the packages below this directory. It is the only part of internal that imports package client:
+// A layer of its own, together with the packages below this directory. It is the only part of internal that imports
+// package client:
 //
 //	cmd, console       flags, routes, output
 //	broker             the preview of an offset reset in its public API

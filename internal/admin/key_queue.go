@@ -11,9 +11,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// KeyQueue returns the queue to which a tool must send m, or nil if any will do. In a topic whose kind keeps keys in their
-// queues, the keys of m stand in for a message group, and in one of type FIFO they are set as that. A topic of which no
-// broker tells counts as compacted, because a key in the wrong queue would stay there for ever.
+// KeyQueue returns the queue to which a tool must send m, or nil if any will do. In a topic whose kind keeps keys in
+// their queues, the keys of m stand in for a message group, and in one of type FIFO they are set as that. A topic of
+// which no broker tells counts as compacted, because a key in the wrong queue would stay there for ever.
 func KeyQueue(ctx context.Context, c *client.Client, m *client.Message) (*client.Queue, error) {
 	key := client.Key{MessageGroup: m.Properties[message.PropertyShardingKey], Keys: cmp.Or(strings.Join(m.Keys, " "), m.Properties[message.PropertyKeys])}
 	if key == (client.Key{}) {

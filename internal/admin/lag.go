@@ -22,8 +22,8 @@ type QueueLag struct {
 // Next returns the offset of the oldest message that the consumer group has not consumed.
 func (q *QueueLag) Next() offset.Queue { return max(q.Offset, q.Retained.Min) }
 
-// ConsumerLag returns a consumer group's lag in each queue of a topic. For the topic "" it covers all topics in which the consumer group has offsets, and its
-// retry topic. The queues of a topic are adjacent.
+// ConsumerLag returns a consumer group's lag in each queue of a topic. For the topic "" it covers all topics in which
+// the consumer group has offsets, and its retry topic. The queues of a topic are adjacent.
 func ConsumerLag(ctx context.Context, a *client.Admin, group, topic string) ([]QueueLag, error) {
 	progress, err := a.GroupProgress(ctx, group, topic)
 	retry := message.RetryTopic(group)

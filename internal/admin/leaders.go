@@ -30,9 +30,9 @@ func LeaderAt(c *client.Client, addr string) Leader {
 	}}
 }
 
-// LeaderOf returns a Leader that follows a broker group through fail-overs. It starts with the addresses in known, and calls lookup if there are none and after
-// each failed request. NameServers can disagree during a fail-over, so there may be several addresses; they are tried in turn. lookup must return at least one
-// address or an error.
+// LeaderOf returns a Leader that follows a broker group through fail-overs. It starts with the addresses in known, and
+// calls lookup if there are none and after each failed request. NameServers can disagree during a fail-over, so there
+// may be several addresses; they are tried in turn. lookup must return at least one address or an error.
 func LeaderOf(c *client.Client, group string, known []string, lookup func(context.Context) ([]string, error)) Leader {
 	failures := 0
 	return Leader{Name: group, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
@@ -73,7 +73,8 @@ const (
 	Done Status = iota
 	// Failed means that the leader refused a request of the operation, or never received it.
 	Failed
-	// Unknown means that the operation returned an error, but one of its changes was not answered conclusively and may have been applied.
+	// Unknown means that the operation returned an error, but one of its changes was not answered conclusively and may
+	// have been applied.
 	Unknown
 )
 
@@ -154,8 +155,9 @@ func (h WithField) AppendFields(dst protocol.Fields) protocol.Fields {
 
 // Policy says how EachLeader retries. The zero value makes one attempt in each broker group.
 type Policy struct {
-	// Retry repeats the operation after a request failed for a reason that a fail-over can fix. The operation must be idempotent. If the context has a
-	// deadline, each broker group but the last gets half of the remaining time, so that one without a leader cannot use up the time of the others.
+	// Retry repeats the operation after a request failed for a reason that a fail-over can fix. The operation must be
+	// idempotent. If the context has a deadline, each broker group but the last gets half of the remaining time, so that
+	// one without a leader cannot use up the time of the others.
 	Retry bool
 	// Timeout limits the time for each broker group. Zero means no limit.
 	Timeout time.Duration
@@ -174,8 +176,8 @@ func EachLeader(ctx context.Context, leaders []Leader, policy Policy, op Operati
 		case err == nil && reached != nil:
 			source, sharing = leader, reached
 		case policy.Retry && client.IsUnauthorized(err) && slices.Contains(sharing, leader.Name) && client.IsUnauthorized(op(groupCtx, source)):
-			// The source, too, now refuses the credentials that it accepted. So the user has changed their own password or permissions, and this broker
-			// group has applied that.
+			// The source, too, now refuses the credentials that it accepted. So the user has changed their own password or
+			// permissions, and this broker group has applied that.
 			results[i] = Result{Name: leader.Name}
 		}
 		cancel()
@@ -217,8 +219,8 @@ var readOnly = map[int32]bool{
 	protocol.CodeGetAllSubscriptionGroupConfig: true, protocol.CodeGetTopicConfig: true, protocol.CodeGetTopicStatsInfo: true,
 }
 
-// run runs an operation in one broker group. It observes the requests of all attempts, because the last error alone does not show whether an earlier attempt
-// was applied.
+// run runs an operation in one broker group. It observes the requests of all attempts, because the last error alone
+// does not show whether an earlier attempt was applied.
 func run(ctx context.Context, leader Leader, retry bool, op Operation) Result {
 	var inDoubt, requestFailed bool
 	observed := Leader{Name: leader.Name, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {

@@ -145,7 +145,8 @@ type Quota struct {
 	SubjectExists bool        `json:"subjectExists"` // in this broker group
 }
 
-// ListQuotas returns the quotas of the leader's broker group. If subject is not empty, it returns one Quota for that subject, even if it has no limits.
+// ListQuotas returns the quotas of the leader's broker group. If subject is not empty, it returns one Quota for that
+// subject, even if it has no limits.
 func ListQuotas(ctx context.Context, leader Leader, subject string) (quotas []Quota, err error) {
 	resp, err := leader.Invoke(ctx, CodeListQuotas, &QuotaHeader{Subject: subject}, nil)
 	if err != nil {

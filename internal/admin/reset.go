@@ -19,7 +19,8 @@ var (
 	ErrNoOffset = errors.New("no queue has this offset; raftmq topic describe shows the offset ranges")
 )
 
-// QueueIndex looks up offsets in queues. A *client.Client asks the leaders; the console reads the state of a local member.
+// QueueIndex looks up offsets in queues. A *client.Client asks the leaders; the console reads the state of a local
+// member.
 type QueueIndex interface {
 	MinOffset(ctx context.Context, q client.Queue) (offset.Queue, error)
 	MaxOffset(ctx context.Context, q client.Queue) (offset.Queue, error)
@@ -59,8 +60,9 @@ func (m Move) Redelivered() int64 { return max(0, int64(m.Before-m.After)) }
 // Skipped returns the number of messages that the move skips.
 func (m Move) Skipped() int64 { return max(0, int64(m.After-m.Before)) }
 
-// PlanReset returns the moves that reset a consumer group from its current positions to a target, in the order of the positions. It leaves out queues that do
-// not contain a target offset, and returns ErrNoOffset if none does. The plan is empty if the scope selects no queue.
+// PlanReset returns the moves that reset a consumer group from its current positions to a target, in the order of the
+// positions. It leaves out queues that do not contain a target offset, and returns ErrNoOffset if none does. The plan
+// is empty if the scope selects no queue.
 func PlanReset(ctx context.Context, index QueueIndex, current []Position, scope Scope, to Target) ([]Move, error) {
 	selected := slices.DeleteFunc(slices.Clone(current), func(p Position) bool { return !scope.contains(p.Queue) })
 	if to.ByOffset && slices.ContainsFunc(selected, func(p Position) bool { return p.Queue.Topic != selected[0].Queue.Topic }) {

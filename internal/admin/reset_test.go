@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// secondsIndex has queues whose message at offset n was stored n seconds after 1970. Queue 0 holds [10, 20), queue 1 holds [20, 30), and so on.
+// secondsIndex has queues whose message at offset n was stored n seconds after 1970. Queue 0 holds [10, 20), queue 1
+// holds [20, 30), and so on.
 type secondsIndex struct{}
 
 func (secondsIndex) MinOffset(_ context.Context, q client.Queue) (offset.Queue, error) {

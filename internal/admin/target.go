@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/when"
 )
 
-// Target is the destination of an offset reset: a queue offset, or the first message stored at or after a time. The zero value is the end of each queue.
+// Target is the destination of an offset reset: a queue offset, or the first message stored at or after a time. The
+// zero value is the end of each queue.
 type Target struct {
 	ByOffset bool
 	Offset   offset.Queue // if ByOffset
@@ -22,8 +23,8 @@ type Target struct {
 // epoch is earlier than every message.
 var epoch = time.UnixMilli(0)
 
-// A number in [millisMin, millisEnd) is most likely a timestamp in milliseconds, given by mistake. Larger numbers are offsets again: a restore or a recovery
-// renumbers the queues, starting from the wall clock in microseconds.
+// A number in [millisMin, millisEnd) is most likely a timestamp in milliseconds, given by mistake. Larger numbers are
+// offsets again: a restore or a recovery renumbers the queues, starting from the wall clock in microseconds.
 const (
 	millisMin = 1e11
 	millisEnd = 1e14
@@ -32,7 +33,8 @@ const (
 // ErrFuture is a target time that has not come yet.
 var ErrFuture = errors.New("in the future; use last for the end of the queue")
 
-// ParseTarget parses "first" or "earliest", "last" or "latest", an offset, or a time in any form that [when.Parse] accepts. A time without a zone is in the zone of now.
+// ParseTarget parses "first" or "earliest", "last" or "latest", an offset, or a time in any form that [when.Parse]
+// accepts. A time without a zone is in the zone of now.
 func ParseTarget(text string, now time.Time) (Target, error) {
 	switch text {
 	case "first", "earliest":
@@ -56,7 +58,8 @@ func ParseTarget(text string, now time.Time) (Target, error) {
 	return Target{Time: t}, nil
 }
 
-// ParseRemoteTarget is ParseTarget for a user whose time zone is unknown. It refuses a time whose meaning depends on the zone.
+// ParseRemoteTarget is ParseTarget for a user whose time zone is unknown. It refuses a time whose meaning depends on
+// the zone.
 func ParseRemoteTarget(text string, now time.Time) (Target, error) {
 	inUTC, _ := when.Parse(text, now.UTC()) // the zero time in both zones if text is not a time
 	elsewhere, _ := when.Parse(text, now.In(time.FixedZone("", 3600)))

@@ -31,7 +31,8 @@ func (c *Clock) Now() time.Time {
 	return now.Add(-c.lost)
 }
 
-// Woke returns when the last pause ended, zero if there was none. What others did during a pause is seen after it, all at once and in any order.
+// Woke returns when the last pause ended, zero if there was none. What others did during a pause is seen after it, all
+// at once and in any order.
 func (c *Clock) Woke() time.Time {
 	c.Now()
 	c.mu.Lock()

@@ -1,6 +1,8 @@
-// Package deadletter declares [Letter], the form in which the commands and the admin API show a dead letter, and the producer group of resends.
+// Package deadletter declares [Letter], the form in which the commands and the admin API show a dead letter, and the
+// producer group of resends.
 //
 // # What it is not
 //
-// It reads and sends nothing; internal/admin/deadletter does. The type must keep this import path, because the released field console.Resent.Letters has it.
+// It reads and sends nothing; internal/admin/deadletter does. The type must keep this import path, because the released
+// field console.Resent.Letters has it.
 package deadletter

@@ -18,7 +18,8 @@ type Letter struct {
 	Queue      int32             `json:"queue"`
 	Offset     int64             `json:"offset"`
 	Properties map[string]string `json:"properties"`
-	// Encoding is text, or base64 for a body that is none; raw says that the body is compressed in a way that is not known here, and in base64.
+	// Encoding is text, or base64 for a body that is none; raw says that the body is compressed in a way that is not known
+	// here, and in base64.
 	Encoding string `json:"encoding"`
 	Body     string `json:"body"`
 

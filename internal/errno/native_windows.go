@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// nativeCodes returns the Windows codes for a POSIX code. An overlapped socket call may report a Win32 code instead of the Winsock one.
+// nativeCodes returns the Windows codes for a POSIX code. An overlapped socket call may report a Win32 code instead of
+// the Winsock one.
 func nativeCodes(posix syscall.Errno) []syscall.Errno {
 	switch posix {
 	case syscall.ECONNREFUSED:

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// CatalogBehindAfter is how long a leader may fail to sync with the cluster catalog. A fail-over of the catalog group takes less.
+// CatalogBehindAfter is how long a leader may fail to sync with the cluster catalog. A fail-over of the catalog group
+// takes less.
 const CatalogBehindAfter = 15 * time.Second
 
 // Catalog is a member's view of the cluster catalog.
@@ -15,7 +16,8 @@ type Catalog struct {
 	Failing            time.Duration // for how long it has had a problem
 }
 
-// checkCatalog names the broker groups that miss the cluster's admin changes. A cluster in which no broker group follows a catalog is healthy.
+// checkCatalog names the broker groups that miss the cluster's admin changes. A cluster in which no broker group
+// follows a catalog is healthy.
 func checkCatalog(groups []Group) (found []Finding) {
 	exists := slices.ContainsFunc(groups, func(g Group) bool { return g.Leader != nil && g.Leader.Catalog.Following })
 	for _, g := range groups {

@@ -19,7 +19,8 @@ func TestCatalogRules(t *testing.T) {
 		"left out":                         {following, Catalog{}, []string{CatalogNotAdopted.ID}},
 	} {
 		var got []string
-		for _, f := range CheckNodes([]Group{{Name: "g0", Leader: &Member{Serving: true, Catalog: c.first}}, {Name: "g1", Leader: &Member{Serving: true, Catalog: c.second}}}) {
+		for _, f := range CheckNodes([]Group{{Name: "g0", Leader: &Member{Serving: true, Catalog: c.first}},
+			{Name: "g1", Leader: &Member{Serving: true, Catalog: c.second}}}) {
 			if got = append(got, f.ID); f.Params["group"] != "g1" || f.Detail != c.second.Problem {
 				t.Errorf("%s: %+v", name, f)
 			}

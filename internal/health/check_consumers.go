@@ -16,11 +16,13 @@ type Consumer struct {
 	Retries        int64         // messages that are due for a retry
 	RetryAge       time.Duration // of the oldest of those
 	NewDeadLetters int64         // within Thresholds.DeadLetterWindow
-	// LagHistory returns the lag during Thresholds.GrowthWindow, oldest first and evenly spaced, with NaN where it is unknown.
+	// LagHistory returns the lag during Thresholds.GrowthWindow, oldest first and evenly spaced, with NaN where it is
+	// unknown.
 	LagHistory func() []float64
 }
 
-// CheckConsumer appends the findings about a consumer group. Of the rules about its backlog, only the most specific one fires.
+// CheckConsumer appends the findings about a consumer group. Of the rules about its backlog, only the most specific one
+// fires.
 func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) []Finding {
 	find := func(r *Rule, weight int64, more ...string) {
 		found = append(found, r.Find(append(more, "group", group, "consumer", c.Name)...).withWeight(weight))
@@ -56,8 +58,9 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 	return found
 }
 
-// sustainedGrowth returns by how much the lowest lag in the last third of a window exceeds the highest in its first third. It is 0 if the last third is not
-// above the middle one, so that a burst which is being worked off does not count.
+// sustainedGrowth returns by how much the lowest lag in the last third of a window exceeds the highest in its first
+// third. It is 0 if the last third is not above the middle one, so that a burst which is being worked off does not
+// count.
 func sustainedGrowth(lag []float64) int64 {
 	third := len(lag) / 3
 	_, first := extremes(lag[:third])

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// CheckBackup judges the age of a broker group's last backup. The zero time means that there never was one, which is not a finding.
+// CheckBackup judges the age of a broker group's last backup. The zero time means that there never was one, which is
+// not a finding.
 func (t *Thresholds) CheckBackup(group string, last, now time.Time) []Finding {
 	if age := now.Sub(last); !last.IsZero() && age > t.BackupAge {
 		return []Finding{BackupOld.Find("group", group, "hours", number(age/time.Hour))}
@@ -31,7 +32,8 @@ type Holder struct{ Kind, ConsumerGroup, Topic string }
 
 func isDiskLow(free, reserve int64) bool { return free < DiskLowFactor*reserve }
 
-// CheckDisks reports the disks of a broker group that fill up and, if any of them is short of space, what holds the log.
+// CheckDisks reports the disks of a broker group that fill up and, if any of them is short of space, what holds the
+// log.
 func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder) (found []Finding) {
 	short := false
 	for _, d := range disks {
@@ -50,8 +52,8 @@ func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder) (found []F
 	return found
 }
 
-// CheckDiskTrend reports a disk that will be full within the horizon. The growth of its held space decides. Otherwise it
-// reports free space that falls fast, because log that has been read is then deleted before its retention ends.
+// CheckDiskTrend reports a disk that will be full within the horizon. The growth of its held space decides. Otherwise
+// it reports free space that falls fast, because log that has been read is then deleted before its retention ends.
 func (t *Thresholds) CheckDiskTrend(group string, d Disk) []Finding {
 	filling := func(seconds float64, cost string) []Finding {
 		left := int64(max(seconds, 0))

@@ -26,7 +26,8 @@ func healthyGroup(size int) Group {
 	g := Group{Name: "g", Expected: size}
 	for i := range size {
 		node := fmt.Sprint("n", i)
-		g.Members = append(g.Members, Member{Node: node, Serving: true, NameServers: map[string]string{"ns": "ok"}, DiskTotal: 100 << 30, DiskFree: 50 << 30, DiskReserve: 1 << 30})
+		g.Members = append(g.Members, Member{Node: node, Serving: true, NameServers: map[string]string{"ns": "ok"},
+			DiskTotal: 100 << 30, DiskFree: 50 << 30, DiskReserve: 1 << 30})
 		g.Peers = append(g.Peers, Peer{Node: node, Voter: true, Admin: node + ":8082"})
 	}
 	g.Leader = &g.Members[0]
@@ -69,7 +70,8 @@ func TestNodes(t *testing.T) {
 		{3, func(g *Group) { g.Members[1].DiskFree, g.Members[1].DiskFull = 0, "why" }, "The disk of n1 is full, so it refuses sends. Consumers can still read."},
 		{3, func(g *Group) { g.Members[1] = Member{Node: "n1", Serving: true} }, ""}, // an older release reports no disk
 		{3, func(g *Group) { g.Leader.NameServers["ns"] = refused }, "n0 leads g but is not registered at any NameServer, so clients cannot find it."},
-		{3, func(g *Group) { g.Leader.NameServers["b"] = refused }, "NameServer b does not know the leader of g. Clients that ask only this NameServer cannot find it."},
+		{3, func(g *Group) { g.Leader.NameServers["b"] = refused },
+			"NameServer b does not know the leader of g. Clients that ask only this NameServer cannot find it."},
 	} {
 		g := healthyGroup(tt.size)
 		tt.change(&g)
@@ -92,7 +94,8 @@ func TestConsumers(t *testing.T) {
 		{Consumer{Lag: 1234567, LagAge: 80 * time.Hour}, nil, "c has a backlog of 1,234,567 messages and no consumer. The oldest has waited 3 days."},
 		{Consumer{Lag: 1, LagAge: time.Hour}, nil, "c has a backlog of 1 message and no consumer. The oldest has waited 1 hour."},
 		{Consumer{Active: true, Lag: 5, LagAge: 16 * time.Minute}, nil, "c is 16 minutes behind, with a lag of 5 messages."},
-		{Consumer{Active: true, Lag: 600}, []float64{100, 200, 300, nan, 500, 600}, "c is falling behind: its lag grew by 300 messages in 6 minutes, to 600 messages."},
+		{Consumer{Active: true, Lag: 600}, []float64{100, 200, 300, nan, 500, 600},
+			"c is falling behind: its lag grew by 300 messages in 6 minutes, to 600 messages."},
 		{Consumer{Active: true, Lag: 600}, []float64{0, 0, 900, 800, 700, 600}, ""},     // a burst that is being worked off
 		{Consumer{Active: true, Lag: 600}, []float64{0, 500, 0, 550, 0, 600}, ""},       // batches
 		{Consumer{Active: true, Lag: 600}, []float64{nan, nan, 300, 400, 500, 600}, ""}, // too short a history
@@ -103,7 +106,8 @@ func TestConsumers(t *testing.T) {
 		{Consumer{Active: true, Lag: 5, Retries: 1, RetryAge: time.Hour}, nil, "c has 1 message due for a retry. The oldest has waited 1 hour."},
 		{Consumer{Paused: true}, nil, ""},
 		{Consumer{Paused: true, Lag: 5, LagAge: time.Hour, Retries: 1}, nil, "c is paused, and has a backlog of 6 messages. The oldest has waited 1 hour."},
-		{Consumer{Paused: true, Active: true, Lag: 600, LagAge: time.Minute}, []float64{100, 300, 600}, "c is paused, and has a backlog of 600 messages. The oldest has waited 1 minute."},
+		{Consumer{Paused: true, Active: true, Lag: 600, LagAge: time.Minute}, []float64{100, 300, 600},
+			"c is paused, and has a backlog of 600 messages. The oldest has waited 1 minute."},
 		{Consumer{NewDeadLetters: 1}, nil, "c failed to process 1 message in the last 10 minutes. See its dead letters."},
 		{Consumer{Inconsistent: true}, nil, "The clients of c have different subscriptions, so some messages are never consumed."},
 	} {
@@ -122,7 +126,8 @@ func TestDiskTrend(t *testing.T) {
 		measured int // minutes
 		want     string
 	}{
-		{-3 * gib, 60, "will be full in 3 hours"}, {-30 * gib, 60, "will be full in 20 minutes"}, {-gib, 60, ""}, {0, 60, ""}, {gib, 60, ""}, {-30 * gib, 20, ""}, {-30 * gib, 0, ""},
+		{-3 * gib, 60, "will be full in 3 hours"}, {-30 * gib, 60, "will be full in 20 minutes"}, {-gib, 60, ""}, {0, 60, ""},
+		{gib, 60, ""}, {-30 * gib, 20, ""}, {-30 * gib, 0, ""},
 	} {
 		d := Disk{Node: "n0", Free: 11 * gib, Reserve: gib, Step: time.Minute, History: slices.Repeat([]float64{math.NaN()}, 60)}
 		for ago := range tt.measured {

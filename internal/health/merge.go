@@ -10,8 +10,9 @@ import (
 // perNode are the rules about a node whose texts also fit several of its broker groups.
 var perNode = []*Rule{DiskFull, NodeDown, AdminUnreachable, DiskLow, DiskFilling, DiskAtLimit, OlderRelease}
 
-// Merge makes one finding of those that differ only in their broker group: a node runs members of several, and a consumer group reads from several. In a
-// merged finding, the parameter "group" lists the broker groups, counts of messages are sums, and the other numbers are the worst.
+// Merge makes one finding of those that differ only in their broker group: a node runs members of several, and a
+// consumer group reads from several. In a merged finding, the parameter "group" lists the broker groups, counts of
+// messages are sums, and the other numbers are the worst.
 func Merge(findings []Finding) (merged []Finding) {
 	type subject struct{ rule, node, consumer, topic, cost string }
 	index := map[subject]int{}

@@ -91,9 +91,11 @@ var (
 	NodeDownNoQuorum = rule("node_down_no_quorum", Critical, "RaftmqNoLeader",
 		"{node} is down, and {group} has lost its majority. Writes have stopped.", "Start {node}, or check its machine and network. If a majority is lost for good, see raftmq raft recover.")
 	Unregistered = rule("unregistered", Critical, "RaftmqNoBrokers",
-		"{node} leads {group} but is not registered at any NameServer, so clients cannot find it.", "Check that the NameServers in namesrv.addrs are running and that {node} can reach them.")
+		"{node} leads {group} but is not registered at any NameServer, so clients cannot find it.",
+		"Check that the NameServers in namesrv.addrs are running and that {node} can reach them.")
 	SplitGroup = rule("split_group", Critical, "",
-		"{node} leads a separate copy of {group}, apart from the one that {leader} leads.", "Stop the nodes of the separate copy, then run raftmq raft rejoin for each.")
+		"{node} leads a separate copy of {group}, apart from the one that {leader} leads.",
+		"Stop the nodes of the separate copy, then run raftmq raft rejoin for each.")
 	DiskFull = rule("disk_full", Critical, "RaftmqDiskFull",
 		"The disk of {node} is full, so it refuses sends. Consumers can still read.", freeDisk)
 	LogDamaged = rule("log_damaged", Critical, "RaftmqLogDamaged",
@@ -131,7 +133,8 @@ var (
 	AdminUnreachable = rule("admin_unreachable", Warning, "RaftmqNodeDown",
 		"{node} takes part in {group}, but its admin port {address} does not respond, so its status is unknown.", "Check admin.listen on {node}, and the firewall.")
 	GroupUnreachable = rule("group_unreachable", Warning, "",
-		"The health of {group} is unknown, because none of its admin ports can be reached from here.", "Check it on one of its own nodes, or set admin.listen there to an address other than loopback.")
+		"The health of {group} is unknown, because none of its admin ports can be reached from here.",
+		"Check it on one of its own nodes, or set admin.listen there to an address other than loopback.")
 	OlderRelease = rule("older_release", Warning, "",
 		"The consumer groups, backups and disk trends of {group} were not checked, because {node} runs an older release.", "Upgrade {node}.")
 	AdminDenied = rule("admin_denied", Warning, "",
@@ -165,7 +168,8 @@ var (
 	TierMisplaced = rule("tier_misplaced", Warning, "RaftmqTierMisconfigured",
 		"The archive of {group} is not in the bucket and prefix that {node} uses.", "Correct the tier block of {node}, or copy the archive there.")
 	TierFailing = rule("tier_failing", Warning, "RaftmqTierFailing",
-		"{node} has had a problem with the object store of {group} for {seconds}.", "Run raftmq tier status for the cause, and raftmq doctor on {node} to test the store.")
+		"{node} has had a problem with the object store of {group} for {seconds}.",
+		"Run raftmq tier status for the cause, and raftmq doctor on {node} to test the store.")
 	TierBehind = rule("tier_behind", Warning, "RaftmqTierBehind",
 		"The upload of {group} is {seconds} behind. Its log cannot be removed before it is archived.", "Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.")
 	LogHeldByConsumer = rule("log_held_by_consumer", Warning, "RaftmqLogHeld",
@@ -187,7 +191,8 @@ var (
 		"The last backup of {group} was taken {hours} ago.", "Check the job that runs raftmq backup create.")
 
 	NoConsumer = rule("no_consumer", Warning, "RaftmqNoConsumer",
-		"{consumer} has a backlog of {lag} and no consumer. The oldest has waited {seconds}.", "Start its consumers, or delete the consumer group if it is no longer used.")
+		"{consumer} has a backlog of {lag} and no consumer. The oldest has waited {seconds}.",
+		"Start its consumers, or delete the consumer group if it is no longer used.")
 	LagGrowing = rule("lag_growing", Warning, "RaftmqLagGrowing",
 		"{consumer} is falling behind: its lag grew by {growth} in {seconds}, to {lag}.", checkGroup)
 	ConsumerBehind = rule("consumer_behind", Warning, "RaftmqConsumerBehind",
@@ -199,5 +204,6 @@ var (
 	DeadLetters = rule("dead_letters", Warning, "RaftmqDeadLetters",
 		"{consumer} failed to process {count} in the last {seconds}. See its dead letters.", "Fix the consumer, then resend the dead letters in the console or with raftmq dlq resend {consumer}.")
 	InconsistentSubscriptions = rule("inconsistent_subscriptions", Warning, "",
-		"The clients of {consumer} have different subscriptions, so some messages are never consumed.", "Give all clients the same subscriptions. raftmq group describe {consumer} lists them.")
+		"The clients of {consumer} have different subscriptions, so some messages are never consumed.",
+		"Give all clients the same subscriptions. raftmq group describe {consumer} lists them.")
 )

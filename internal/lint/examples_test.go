@@ -15,8 +15,8 @@ var (
 	mavenArtifact = regexp.MustCompile(`<artifactId>((?:rocketmq|maven)-[\w-]+)</artifactId>\s*<version>([^<]+)</version>`)
 )
 
-// TestManualQuotesTheExamples requires each block of application code to be consecutive lines of a file that TestExamples in test/compat/v5 runs.
-// TestTranslationsKeepInStep extends this to the Chinese pages.
+// TestManualQuotesTheExamples requires each block of application code to be consecutive lines of a file that
+// TestExamples in test/compat/v5 runs. TestTranslationsKeepInStep extends this to the Chinese pages.
 func TestManualQuotesTheExamples(t *testing.T) {
 	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/clients.md"} {
 		blocks := programBlock.FindAllStringSubmatch(readPage(t, page), -1)
@@ -64,8 +64,9 @@ func TestContainsExcerpt(t *testing.T) {
 	}
 }
 
-// TestExamplesUseTheTestedClients keeps the dependencies of the examples equal to those of the compatibility tests. TestExamples runs the examples with
-// those tests' libraries, so a different version would be untested, or an additional download.
+// TestExamplesUseTheTestedClients keeps the dependencies of the examples equal to those of the compatibility tests.
+// TestExamples runs the examples with those tests' libraries, so a different version would be untested, or an
+// additional download.
 func TestExamplesUseTheTestedClients(t *testing.T) {
 	for example, tested := range map[string]string{
 		"go/go.mod":                    "go.mod",

@@ -51,8 +51,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// releasedAddresses are the pages that a README of releases 0.1 to 0.3 linked to, or that their binaries and Helm chart named. None of them had an anchor.
-// Users have copies of these addresses, so a page that moves leaves a short page that links to its new place.
+// releasedAddresses are the pages that a README of releases 0.1 to 0.3 linked to, or that their binaries and Helm chart
+// named. None of them had an anchor. Users have copies of these addresses, so a page that moves leaves a short page
+// that links to its new place.
 const releasedAddresses = `
 	ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md README.md README.zh-CN.md deploy/README.md deploy/monitoring
 	docs/availability.md docs/backup.md docs/bench.md docs/bugs-found.md docs/commands.md docs/compat.md docs/configuration.md docs/console.md docs/design.md

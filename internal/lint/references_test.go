@@ -28,7 +28,8 @@ var (
 	anyName       = regexp.MustCompile(`/[A-Z]+(/|$)`)
 )
 
-// TestCommentsCiteWhatIsThere: pages, files, decisions ("design D8") and threats ("R-L6") that comments name are in the repository.
+// TestCommentsCiteWhatIsThere: pages, files, decisions ("design D8") and threats ("R-L6") that comments name are in the
+// repository.
 func TestCommentsCiteWhatIsThere(t *testing.T) {
 	decisions := defined(t, "docs/design.md", `(?m)^### (D\d+) `)
 	threats := defined(t, "docs/threats.md", `(?m)^\| (R-[A-Z]\d+) \|`)
@@ -72,7 +73,8 @@ func defined(t *testing.T, page, id string) map[string]bool {
 	return ids
 }
 
-// pathsIn returns the paths of a text that begin in a directory of the repository's root. Others are prose, or somebody else's.
+// pathsIn returns the paths of a text that begin in a directory of the repository's root. Others are prose, or somebody
+// else's.
 func pathsIn(t *testing.T, text string) []string {
 	return slices.DeleteFunc(citedPath.FindAllString(text, -1), func(path string) bool {
 		top, _, _ := strings.Cut(path, "/")
@@ -97,8 +99,8 @@ func isThere(t *testing.T, path, name string) bool {
 	})
 }
 
-// remarks returns the comments of all Go files, those of nested modules too, and of all scripts and configuration files. The names of tests for
-// threats are among them, as ids.
+// remarks returns the comments of all Go files, those of nested modules too, and of all scripts and configuration
+// files. The names of tests for threats are among them, as ids.
 func remarks(t *testing.T) []remark {
 	t.Helper()
 	base := root(t)

@@ -12,7 +12,8 @@ import (
 // levelRow is a row of the feature levels: level, commit, what it brought.
 var levelRow = regexp.MustCompile(`(?m)^\| \d+ \| ([0-9a-f]{7}) \|`)
 
-// TestFeatureLevelsNameTheirCommits: whoever asks which release knows a level asks git, which must have the commit in the history of this one.
+// TestFeatureLevelsNameTheirCommits: whoever asks which release knows a level asks git, which must have the commit in
+// the history of this one.
 func TestFeatureLevelsNameTheirCommits(t *testing.T) {
 	git := func(args ...string) (string, error) {
 		out, err := exec.CommandContext(t.Context(), "git", append([]string{"-C", root(t)}, args...)...).Output()

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestTableRowsHaveTheCellsOfTheirHeader finds unescaped pipes in the tables of all pages, generated or not. A pipe ends a cell even inside a code span.
+// TestTableRowsHaveTheCellsOfTheirHeader finds unescaped pipes in the tables of all pages, generated or not. A pipe
+// ends a cell even inside a code span.
 func TestTableRowsHaveTheCellsOfTheirHeader(t *testing.T) {
 	checked := 0
 	for _, pattern := range []string{"*.md", "*/*.md", "*/*/*.md"} {

@@ -89,7 +89,8 @@ func compareSections(t *testing.T, name string, english, translated []section) {
 			t.Errorf("%s, %q and %q: the code differs:\n%s\n\n%s", name, e.title, c.title, strings.Join(e.code, "\n"), strings.Join(c.code, "\n"))
 		}
 		if !slices.Equal(e.facts, c.facts) {
-			t.Errorf("%s, %q and %q: inline code, links or numbers differ: only English %q, only Chinese %q", name, e.title, c.title, without(e.facts, c.facts), without(c.facts, e.facts))
+			t.Errorf("%s, %q and %q: inline code, links or numbers differ: only English %q, only Chinese %q",
+				name, e.title, c.title, without(e.facts, c.facts), without(c.facts, e.facts))
 		}
 	}
 }

@@ -2,8 +2,8 @@
 //
 // # What it is
 //
-// One type, [Info]. The packages that export metrics list them with it, and the page about monitoring, the Grafana board and the alert rules are made from these
-// lists.
+// One type, [Info]. The packages that export metrics list them with it, and the page about monitoring, the Grafana
+// board and the alert rules are made from these lists.
 //
 // # What it is not
 //

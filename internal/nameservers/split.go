@@ -6,8 +6,9 @@ import (
 	"unicode"
 )
 
-// Split returns the addresses in lists. RocketMQ separates them by ";"; commas, white space, line ends and their full-width forms do as well. Quotes
-// that a shell or an environment file has left are no part of an address, nor is the "http://" that some consoles show before it.
+// Split returns the addresses in lists. RocketMQ separates them by ";"; commas, white space, line ends and their
+// full-width forms do as well. Quotes that a shell or an environment file has left are no part of an address, nor is
+// the "http://" that some consoles show before it.
 func Split(lists ...string) []string {
 	var out []string
 	for _, list := range lists {

@@ -13,16 +13,18 @@ import (
 const (
 	// CodeTable replaces a NameServer's copy of the entries. The request has the fields of request 104, and VersionField.
 	CodeTable int32 = 32_145
-	// CodeWrite makes the leader store one entry, or delete it if the request has DeleteField. The response has the VersionField of a table with the change.
+	// CodeWrite makes the leader store one entry, or delete it if the request has DeleteField. The response has the
+	// VersionField of a table with the change.
 	CodeWrite int32 = 32_146
 )
 
 // The extFields.
 const (
-	// GroupField in a registration names the broker group that stores the entries. The response has it if the NameServer wants CodeTable from the sender.
+	// GroupField in a registration names the broker group that stores the entries. The response has it if the NameServer
+	// wants CodeTable from the sender.
 	GroupField = "raftmqKVGroup"
-	// VersionField is a decimal number that grows with every change of the table. The response to a registration has it if the NameServer has a table from
-	// that connection.
+	// VersionField is a decimal number that grows with every change of the table. The response to a registration has it if
+	// the NameServer has a table from that connection.
 	VersionField = "raftmqKVVersion"
 	// DeleteField turns CodeWrite into a deletion.
 	DeleteField = "raftmqKVDelete"
@@ -77,7 +79,8 @@ func (t Table) CheckSize() error {
 	return nil
 }
 
-// Encode returns the namespace, key and value of each entry, each preceded by its length as a u32. JSON would not preserve invalid UTF-8.
+// Encode returns the namespace, key and value of each entry, each preceded by its length as a u32. JSON would not
+// preserve invalid UTF-8.
 func (t Table) Encode() (body []byte) {
 	for namespace, entries := range t {
 		for key, value := range entries {
@@ -108,7 +111,8 @@ func Decode(body []byte) (Table, error) {
 	return t, t.CheckSize()
 }
 
-// A broker group stores each entry as a record of its access table, which the cluster catalog shares among all broker groups.
+// A broker group stores each entry as a record of its access table, which the cluster catalog shares among all broker
+// groups.
 const (
 	recordPrefix = "KV:"
 	valueMark    = "=" // precedes the value, because an empty text deletes a record

@@ -1,8 +1,10 @@
-// Package objectstore defines what the second tier needs from an object store, and has [Probe] to check that a store provides it.
+// Package objectstore defines what the second tier needs from an object store, and has [Probe] to check that a store
+// provides it.
 //
 // # What it is not
 //
-// It knows nothing of messages or of the names and formats of objects; package tier does. The implementations are in the packages below this one.
+// It knows nothing of messages or of the names and formats of objects; package tier does. The implementations are in
+// the packages below this one.
 //
 // # Invariants
 //

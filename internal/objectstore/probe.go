@@ -7,8 +7,9 @@ import (
 	"fmt"
 )
 
-// Probe checks that a store can list, write, read and delete, and that it refuses a second conditional write. It uses a small temporary object whose name is
-// name with a random suffix, so concurrent probes may share a name. The error wraps ErrMisconfigured if waiting will not help.
+// Probe checks that a store can list, write, read and delete, and that it refuses a second conditional write. It uses a
+// small temporary object whose name is name with a random suffix, so concurrent probes may share a name. The error
+// wraps ErrMisconfigured if waiting will not help.
 func Probe(ctx context.Context, store Store, name string) (err error) {
 	name += "-" + rand.Text()
 	// A listing comes first, because some stores create a missing bucket on a write.

@@ -7,14 +7,17 @@ import (
 	"regexp"
 )
 
-// Store is a flat set of immutable objects. Names satisfy CheckName, and are relative to the configured bucket and prefix.
-// Callers must not use both "a" and "a/b", because several stores keep objects as files. Every error names the object.
+// Store is a flat set of immutable objects. Names satisfy CheckName, and are relative to the configured bucket and
+// prefix. Callers must not use both "a" and "a/b", because several stores keep objects as files. Every error names the
+// object.
 type Store interface {
-	// Put writes an object with a single request that carries a checksum. It replaces an object of the same name, and does not keep data.
+	// Put writes an object with a single request that carries a checksum. It replaces an object of the same name, and does
+	// not keep data.
 	Put(ctx context.Context, name string, data []byte) error
 	// PutIfAbsent is Put, but returns ErrExists if there is an object of that name.
 	PutIfAbsent(ctx context.Context, name string, data []byte) error
-	// Get returns length bytes from offset on, or fewer if the object ends earlier. Length is positive or ToEnd. The slice is the caller's.
+	// Get returns length bytes from offset on, or fewer if the object ends earlier. Length is positive or ToEnd. The slice
+	// is the caller's.
 	Get(ctx context.Context, name string, offset, length int64) ([]byte, error)
 	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
@@ -35,15 +38,18 @@ type Object struct {
 var (
 	// ErrNotFound means that the store answered and has no such object. A missing bucket is a different error.
 	ErrNotFound = errors.New("no such object")
-	// ErrExists means that PutIfAbsent found an object. That may be the caller's own, from an attempt whose response was lost.
+	// ErrExists means that PutIfAbsent found an object. That may be the caller's own, from an attempt whose response was
+	// lost.
 	ErrExists = errors.New("the object exists")
-	// ErrMisconfigured marks a failure that lasts until an operator acts, such as wrong credentials or a missing bucket. To callers it is an outage like any other.
+	// ErrMisconfigured marks a failure that lasts until an operator acts, such as wrong credentials or a missing bucket.
+	// To callers it is an outage like any other.
 	ErrMisconfigured = errors.New("the object store is misconfigured")
 )
 
 var validName = regexp.MustCompile(`^[\w-][\w.-]*(/[\w-][\w.-]*)*$`)
 
-// CheckName accepts names that consist of parts separated by "/". A part has letters, digits and "-_.", and does not begin with a dot.
+// CheckName accepts names that consist of parts separated by "/". A part has letters, digits and "-_.", and does not
+// begin with a dot.
 func CheckName(name string) error {
 	if !validName.MatchString(name) {
 		return errors.New(`invalid name: each part between slashes must consist of letters, digits and "-_.", and must not begin with a dot`)

@@ -6,8 +6,8 @@
 //
 // # Flow
 //
-// The version stands in this source. The linker sets it and the commit where packages are made; any other build takes the commit from what Go
-// notes in the program.
+// The version stands in this source. The linker sets it and the commit where packages are made; any other build takes
+// the commit from what Go notes in the program.
 //
 // # Invariants
 //

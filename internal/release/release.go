@@ -14,7 +14,8 @@ var (
 // Version is the release that this source is, or becomes.
 func Version() string { return version }
 
-// Commit is the beginning of the commit's hash, with "-dirty" if files differed from it. It is empty if nobody noted one.
+// Commit is the beginning of the commit's hash, with "-dirty" if files differed from it. It is empty if nobody noted
+// one.
 func Commit() string {
 	if commit != "" {
 		return commit

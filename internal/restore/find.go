@@ -80,8 +80,8 @@ type Restore struct {
 	warnings []string
 }
 
-// Prepare selects the newest restore point of o.Archive: the newest manifest of the newest owner that has one, and the chunks that follow its snapshot. An
-// unusable object is a *backup.ObjectError.
+// Prepare selects the newest restore point of o.Archive: the newest manifest of the newest owner that has one, and the
+// chunks that follow its snapshot. An unusable object is a *backup.ObjectError.
 func Prepare(ctx context.Context, o Options) (*Restore, error) {
 	r := &Restore{opts: o, unusable: map[string]bool{}}
 	return r, r.selectPoint(ctx)

@@ -39,7 +39,8 @@ type Result struct {
 	Warnings     []string     `json:"warnings,omitempty"`
 }
 
-// Finished returns the result of the restore that has created the directory of member, or nil if there was none or the broker group has started since.
+// Finished returns the result of the restore that has created the directory of member, or nil if there was none or the
+// broker group has started since.
 func Finished(member raftlog.Options) *Result {
 	result := &Result{}
 	if json.Unmarshal([]byte(raftlog.RestoreNote(member)), result) != nil {
@@ -48,7 +49,8 @@ func Finished(member raftlog.Options) *Result {
 	return result
 }
 
-// Run creates the member's directory. If it fails or is interrupted, the directory does not exist, and the restore can be repeated.
+// Run creates the member's directory. If it fails or is interrupted, the directory does not exist, and the restore can
+// be repeated.
 func (r *Restore) Run(ctx context.Context) (*Result, error) {
 	for {
 		result, culprit, err := r.attempt(ctx)
@@ -61,7 +63,8 @@ func (r *Restore) Run(ctx context.Context) (*Result, error) {
 	}
 }
 
-// attempt restores the selected point. If an object is unusable, culprit names the manifest or chunk that another attempt must do without.
+// attempt restores the selected point. If an object is unusable, culprit names the manifest or chunk that another
+// attempt must do without.
 func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err error) {
 	h, m := r.point.history, r.point.manifest
 	replay := state.NewReplay()
@@ -110,7 +113,8 @@ func (r *Restore) finish(ctx context.Context, member *raftlog.Restorer, archive 
 	result.LastIndex, result.LastAppended = member.Last()
 	result.LastAppended = result.LastAppended.UTC()
 
-	// The old members may have had log before the snapshot. The new ones do not, so they must read those messages from the archive.
+	// The old members may have had log before the snapshot. The new ones do not, so they must read those messages from the
+	// archive.
 	subs, count := state.AppendRetain(nil, snapshot), 1
 	if o.ReadOnly {
 		readOnly := archive.Tier

@@ -90,8 +90,8 @@ func BenchmarkFirstColdRead(b *testing.B) {
 	b.ReportMetric(float64(requests.Load())/float64(b.N), "GETs/op")
 }
 
-// BenchmarkReplay reads a queue of 1 KiB messages from an archive and from one that is ten times as large, with a cache of 64 MiB. It reports the memory that
-// the reader holds at the end.
+// BenchmarkReplay reads a queue of 1 KiB messages from an archive and from one that is ten times as large, with a cache
+// of 64 MiB. It reports the memory that the reader holds at the end.
 func BenchmarkReplay(b *testing.B) {
 	const count, size = 16 << 10, 1 << 10
 	for _, intervals := range []int{5, 50} {

@@ -101,7 +101,8 @@ func (c *cache) unpin(entries ...*entry) {
 	c.evictLocked()
 }
 
-// prefetch starts to fetch a page that is likely to be needed, unless the store is busy or too much that was read ahead is still unused.
+// prefetch starts to fetch a page that is likely to be needed, unless the store is busy or too much that was read ahead
+// is still unused.
 func (c *cache) prefetch(a address) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,7 +141,8 @@ func (c *cache) complete(e *entry, p *page, err error) {
 	c.evictLocked()
 }
 
-// findLocked returns the entry of a page, or nil. It forgets a failure that is older than RetryPause, except damage that a running read has pinned.
+// findLocked returns the entry of a page, or nil. It forgets a failure that is older than RetryPause, except damage
+// that a running read has pinned.
 func (c *cache) findLocked(a address) *entry {
 	e := c.entries[a]
 	if e != nil && e.err != nil && time.Since(e.completed) >= RetryPause && (e.pins == 0 || !IsDamage(e.err)) {

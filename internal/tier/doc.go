@@ -2,8 +2,8 @@
 //
 // # What it is not
 //
-// It does not decide what is archived or deleted. The broker group's log does, and broker/state keeps one [Interval] for each archived part of the log.
-// It knows ordinals, not queue offsets, and never looks into a stored message.
+// It does not decide what is archived or deleted. The broker group's log does, and broker/state keeps one [Interval]
+// for each archived part of the log. It knows ordinals, not queue offsets, and never looks into a stored message.
 //
 // # Flow
 //
@@ -21,10 +21,11 @@
 //  1. No byte is interpreted before it has matched a SHA-256 that chains up to Interval.IndexRoot.
 //  2. A miss, an outage and damage are never reported as ErrNotArchived, or as an empty result.
 //  3. All that grows with the messages of a class is in the data objects of that class, so dropping the class frees it.
-//  4. The cache exceeds its capacity only by the pages that running reads have pinned, and a pinned page is not evicted. So every read that waits ends.
+//  4. The cache exceeds its capacity only by the pages that running reads have pinned, and a pinned page is not
+//     evicted. So every read that waits ends.
 //
 // # Concurrency
 //
-// A Writer belongs to one goroutine. A Reader and its Views may be used by any number. Each fetch has a goroutine, and is shared by all reads that need the page.
-// The cache's mutex is a leaf lock, and is not held during I/O or callbacks.
+// A Writer belongs to one goroutine. A Reader and its Views may be used by any number. Each fetch has a goroutine, and
+// is shared by all reads that need the page. The cache's mutex is a leaf lock, and is not held during I/O or callbacks.
 package tier

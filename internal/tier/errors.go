@@ -10,7 +10,8 @@ import (
 var (
 	// ErrUnavailable means that the store failed or did not answer in time. The same read may succeed later.
 	ErrUnavailable = errors.New("the object store is unavailable")
-	// ErrNotArchived means that a View does not have the message: it is outside the intervals, or in a dropped class or a skipped object.
+	// ErrNotArchived means that a View does not have the message: it is outside the intervals, or in a dropped class or a
+	// skipped object.
 	ErrNotArchived = errors.New("not in the archive")
 )
 
@@ -23,7 +24,8 @@ func (e *GapError) Error() string { return ErrNotArchived.Error() }
 
 func (e *GapError) Unwrap() error { return ErrNotArchived }
 
-// DamagedError reports an object that is missing, or whose bytes are not those that were written. Reading again does not help until it is repaired.
+// DamagedError reports an object that is missing, or whose bytes are not those that were written. Reading again does
+// not help until it is repaired.
 type DamagedError struct {
 	Object string
 	Err    error // wraps objectstore.ErrNotFound if the object is missing
@@ -54,7 +56,8 @@ func IsDamage(err error) bool {
 	return ok
 }
 
-// IsReadFailure reports whether err is a miss, an outage or damage. Such an error says nothing about whether a message exists.
+// IsReadFailure reports whether err is a miss, an outage or damage. Such an error says nothing about whether a message
+// exists.
 func IsReadFailure(err error) bool {
 	return err != nil && (IsMiss(err) || errors.Is(err, ErrUnavailable) || IsDamage(err))
 }

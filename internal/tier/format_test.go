@@ -70,7 +70,8 @@ func TestRootLargerThanTheFirstFetch(t *testing.T) {
 	equal(t, "message", got, messages[299])
 }
 
-// FuzzIndex reads an index whose checksums are right but whose pages may say anything. The root names one page for all four tables.
+// FuzzIndex reads an index whose checksums are right but whose pages may say anything. The root names one page for all
+// four tables.
 func FuzzIndex(f *testing.F) {
 	for kind, columns := range columnsOf {
 		f.Add(appendPage(nil, &page{columns: columns, values: make([]int64, 2*columns), refs: []ref{{size: 1, rawSize: 2}}}), uint8(kind))

@@ -6,7 +6,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Interval describes the archived messages between two snapshot points of the log. It is all that a reader needs to find them.
+// Interval describes the archived messages between two snapshot points of the log. It is all that a reader needs to
+// find them.
 type Interval struct {
 	Upload                        Upload
 	After                         offset.Index    // the snapshot point before it, or 0 at the start of the log; it ends with Upload.Boundary

@@ -7,7 +7,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// PendingClass is the class of delayed, scheduled and half messages. They are read one by one, so their blocks are small.
+// PendingClass is the class of delayed, scheduled and half messages. They are read one by one, so their blocks are
+// small.
 const PendingClass uint8 = 0
 
 // Message is an archived message.
@@ -40,7 +41,8 @@ func decodeQueue(row []int64) Queue {
 }
 
 func decodeMessage(class uint8, row []int64) Message {
-	return Message{Class: class, Queue: queueKeyOf(row), Ordinal: offset.Queue(row[messageOrdinal]), StoreTime: row[messageStoreTime], GroupTime: row[messageGroupTime],
+	return Message{Class: class, Queue: queueKeyOf(row), Ordinal: offset.Queue(row[messageOrdinal]),
+		StoreTime: row[messageStoreTime], GroupTime: row[messageGroupTime],
 		Unit: consumequeue.Unit{Position: offset.Physical(row[messagePosition]), Size: uint32(row[messageSize]), TagsCode: row[messageTags]}}
 }
 

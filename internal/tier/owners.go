@@ -10,8 +10,9 @@ import (
 	"github.com/raftmq/raftmq/internal/objectstore"
 )
 
-// A restore or a recovery starts a second history of a broker group, and both histories name the same objects. Only one of them may write and delete: the one
-// that created the highest object owners/N. Owners are numbered from 1 without gaps and are never deleted. Each contains the lineage of its history.
+// A restore or a recovery starts a second history of a broker group, and both histories name the same objects. Only one
+// of them may write and delete: the one that created the highest object owners/N. Owners are numbered from 1 without
+// gaps and are never deleted. Each contains the lineage of its history.
 
 var (
 	// ErrFenced means that another history of the broker group owns the archive.
@@ -34,8 +35,9 @@ func Create(ctx context.Context, store objectstore.Store, a Archive, lineage str
 	return CheckOwner(ctx, store, a, 1, lineage)
 }
 
-// CheckOwner returns nil if the history with the given lineage has claimed owner, and nobody a higher number. Call it before each round of writes and before
-// each deletion, with the member's own lineage. Its errors are ErrFenced, ErrNoArchive and those of the store.
+// CheckOwner returns nil if the history with the given lineage has claimed owner, and nobody a higher number. Call it
+// before each round of writes and before each deletion, with the member's own lineage. Its errors are ErrFenced,
+// ErrNoArchive and those of the store.
 func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner uint32, lineage string) error {
 	claimant, err := store.Get(ctx, a.ownerName(owner), 0, objectstore.ToEnd)
 	switch {
@@ -55,8 +57,9 @@ func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner u
 	return nil
 }
 
-// Claim makes the history with the given lineage the owner of an archive, and returns its number, which is above after. If the history has claimed such a
-// number before, Claim returns that one, even if it was superseded since. So a repeated call never takes the archive back from a later owner.
+// Claim makes the history with the given lineage the owner of an archive, and returns its number, which is above after.
+// If the history has claimed such a number before, Claim returns that one, even if it was superseded since. So a
+// repeated call never takes the archive back from a later owner.
 func Claim(ctx context.Context, store objectstore.Store, a Archive, after uint32, lineage string) (uint32, error) {
 	if _, err := store.Get(ctx, a.ownerName(max(after, 1)), 0, objectstore.ToEnd); errors.Is(err, objectstore.ErrNotFound) {
 		return 0, fmt.Errorf("object %s is missing: %w", a.ownerName(max(after, 1)), ErrNoArchive)

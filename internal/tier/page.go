@@ -135,7 +135,8 @@ func unpack(decoder *zstd.Decoder, r ref, b []byte) ([]byte, error) {
 	return raw, nil
 }
 
-// The index object ends with its root page, which is not compressed, and a trailer. Interval.IndexRoot is the SHA-256 of both.
+// The index object ends with its root page, which is not compressed, and a trailer. Interval.IndexRoot is the SHA-256
+// of both.
 //
 //	0  "RMQT"
 //	4  u32  format version

@@ -14,8 +14,9 @@ const (
 	readAheadIntervals = 8
 )
 
-// ReadAhead starts to fetch what a consumer of queue k needs from an ordinal on, and never waits. It leaves out the blocks in which wanted accepts no tags code; a
-// nil wanted accepts all. Each call gets one level further down the tables, so call it with every read.
+// ReadAhead starts to fetch what a consumer of queue k needs from an ordinal on, and never waits. It leaves out the
+// blocks in which wanted accepts no tags code; a nil wanted accepts all. Each call gets one level further down the
+// tables, so call it with every read.
 func (v View) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsCode int64) bool) {
 	v.ctx = nil
 	first, _, err := v.findInterval(k, from, 0)

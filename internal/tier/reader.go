@@ -69,11 +69,13 @@ func (r *Reader) Close() {
 	r.running.Wait()
 }
 
-// Await calls try until it returns something other than a miss, and returns that. Between the calls it fetches the pages of all the misses that the error wraps.
-// If the store delivers none of them, or ctx ends, it returns ErrUnavailable. A damaged page is left to try, which may manage without it.
+// Await calls try until it returns something other than a miss, and returns that. Between the calls it fetches the
+// pages of all the misses that the error wraps. If the store delivers none of them, or ctx ends, it returns
+// ErrUnavailable. A damaged page is left to try, which may manage without it.
 //
-// What it has fetched stays in the cache until it returns. So each call of try gets further than the one before, however small the cache is and whatever other
-// readers do. try should therefore need few pages; use [View.Waiting] for long reads. try must not call Await.
+// What it has fetched stays in the cache until it returns. So each call of try gets further than the one before,
+// however small the cache is and whatever other readers do. try should therefore need few pages; use [View.Waiting] for
+// long reads. try must not call Await.
 func (r *Reader) Await(ctx context.Context, try func() error) error {
 	missing := try()
 	if !IsMiss(missing) {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 )
 
-// A table is a sorted list of rows of integers, stored as a B-tree that is written once. The root page of the index has one row and one ref for each table.
+// A table is a sorted list of rows of integers, stored as a B-tree that is written once. The root page of the index has
+// one row and one ref for each table.
 const (
 	rootKind = iota
 	rootClass
@@ -202,8 +203,9 @@ func (v View) tables(in *Interval, kind tableKind) ([]subtree, error) {
 	return found, nil
 }
 
-// scan calls visit with the leaves of t, from the first row for which compare is not negative, until visit returns false. from is that row's index in
-// the leaf, and 0 in later leaves. compare may return 0 for one row at most. more is false if visit or an error ended the scan. A page in a skipped object counts as empty.
+// scan calls visit with the leaves of t, from the first row for which compare is not negative, until visit returns
+// false. from is that row's index in the leaf, and 0 in later leaves. compare may return 0 for one row at most. more is
+// false if visit or an error ended the scan. A page in a skipped object counts as empty.
 func (v View) scan(t subtree, compare func(row []int64) int, visit func(leaf *page, from int) bool) (more bool, err error) {
 	if t.isSkipped(t.ref) {
 		return true, nil
@@ -257,7 +259,8 @@ func (v View) seek(t subtree, compare func(row []int64) int) (leaf *page, row []
 // fromStart makes a scan begin with the first row.
 func fromStart([]int64) int { return 1 }
 
-// atMessage compares the rows of a message table with the message of queue k that has this value in a column that rises strictly within a queue.
+// atMessage compares the rows of a message table with the message of queue k that has this value in a column that rises
+// strictly within a queue.
 func atMessage(k consumequeue.Key, column int, value int64) func(row []int64) int {
 	return func(row []int64) int { return cmp.Or(compareKeys(queueKeyOf(row), k), cmp.Compare(row[column], value)) }
 }

@@ -59,7 +59,8 @@ func randomHistory(t testing.TB, seed uint64, intervals, messagesMax int) *histo
 }
 
 func (h *history) message(k consumequeue.Key, stored []byte) Message {
-	m := Message{Class: 1, Queue: k, Ordinal: h.next[k], Unit: consumequeue.Unit{Position: h.position, Size: uint32(len(stored) + 40)}, StoreTime: h.time, Stored: stored}
+	m := Message{Class: 1, Queue: k, Ordinal: h.next[k], Unit: consumequeue.Unit{Position: h.position, Size: uint32(len(stored) + 40)},
+		StoreTime: h.time, Stored: stored}
 	h.next[k]++
 	h.position += offset.Physical(m.Unit.Size)
 	return m
@@ -180,7 +181,8 @@ func (h *history) checkInterval(t *testing.T, v View, in *Interval, do func(func
 		var got, want []offset.Physical
 		for _, m := range slices.Backward(h.messages) {
 			for _, hash := range m.KeyHashes {
-				if p := m.Unit.Position; slices.Contains(hashes, hash) && p >= in.Start && p < in.End && m.StoreTime >= q.begin && m.StoreTime <= q.end && len(want) < q.limit {
+				if p := m.Unit.Position; slices.Contains(hashes, hash) && p >= in.Start && p < in.End && m.StoreTime >= q.begin &&
+					m.StoreTime <= q.end && len(want) < q.limit {
 					want = append(want, p)
 				}
 			}

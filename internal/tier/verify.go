@@ -10,8 +10,9 @@ import (
 	"github.com/raftmq/raftmq/internal/objectstore"
 )
 
-// Verify reads every page and block of an interval's index and of its Classes from the store, except in skipped objects, and checks that the tables agree on the messages. It returns their
-// number. The error joins one [DamagedError] for each class that is damaged, or is ErrUnavailable.
+// Verify reads every page and block of an interval's index and of its Classes from the store, except in skipped
+// objects, and checks that the tables agree on the messages. It returns their number. The error joins one
+// [DamagedError] for each class that is damaged, or is ErrUnavailable.
 func Verify(ctx context.Context, store objectstore.Store, archive Archive, in *Interval) (messages int64, err error) {
 	r := NewReader(ReaderOptions{Store: store})
 	defer r.Close()

@@ -13,19 +13,21 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// View reads a list of intervals through a Reader. Its methods never wait: they return a [MissError] if a page is not in the cache. Those of the View that Waiting
-// returns fetch the page instead. Both may also return a [DamagedError] or ErrUnavailable.
+// View reads a list of intervals through a Reader. Its methods never wait: they return a [MissError] if a page is not
+// in the cache. Those of the View that Waiting returns fetch the page instead. Both may also return a [DamagedError] or
+// ErrUnavailable.
 type View struct {
 	reader    *Reader
 	archive   Archive
 	intervals Intervals
 	ctx       context.Context // nil if reads do not wait
-	// ahead is set during read-ahead. Then a miss starts a fetch, and so does a scan for the later subtrees whose first rows ahead accepts.
+	// ahead is set during read-ahead. Then a miss starts a fetch, and so does a scan for the later subtrees whose first
+	// rows ahead accepts.
 	ahead func(row []int64) bool
 }
 
-// Intervals is a list of intervals, oldest first, that does not change. Their Classes are those that were not dropped, and each has at least one. The list has
-// gaps where intervals have none.
+// Intervals is a list of intervals, oldest first, that does not change. Their Classes are those that were not dropped,
+// and each has at least one. The list has gaps where intervals have none.
 type Intervals interface {
 	Len() int
 	At(i int) *Interval
@@ -36,7 +38,8 @@ func (r *Reader) View(archive Archive, intervals Intervals) View {
 	return View{reader: r, archive: archive, intervals: intervals}
 }
 
-// Waiting returns a View whose reads wait for the store until ctx ends. After that they return what is in the cache, or ErrUnavailable.
+// Waiting returns a View whose reads wait for the store until ctx ends. After that they return what is in the cache, or
+// ErrUnavailable.
 func (v View) Waiting(ctx context.Context) View {
 	v.ctx = ctx
 	return v
@@ -60,13 +63,14 @@ func (v View) page(a address) (*page, error) {
 	return p, err
 }
 
-// Queues calls visit with the queues of an interval, idle ones included, ordered by topic id and queue id, until visit returns false. The interval need not be
-// in the View.
+// Queues calls visit with the queues of an interval, idle ones included, ordered by topic id and queue id, until visit
+// returns false. The interval need not be in the View.
 func (v View) Queues(in *Interval, visit func(Queue) bool) error {
 	return v.scanQueues(in, fromStart, visit)
 }
 
-// Queue returns what an interval has of queue k. Its ordinals are 0 if the queue did not exist. The interval need not be in the View.
+// Queue returns what an interval has of queue k. Its ordinals are 0 if the queue did not exist. The interval need not
+// be in the View.
 func (v View) Queue(in *Interval, k consumequeue.Key) (Queue, error) {
 	found := Queue{Key: k}
 	err := v.scanQueues(in, func(row []int64) int { return compareKeys(queueKeyOf(row), k) }, func(q Queue) bool {
@@ -89,8 +93,9 @@ func (v View) scanQueues(in *Interval, compare func(row []int64) int, visit func
 	return v.scanRows(tables[0], compare, func(_ *page, row []int64) bool { return visit(decodeQueue(row)) })
 }
 
-// Units calls visit with the count messages of queue k from an ordinal on, without their stored bytes, until visit returns false. It returns an error when it
-// reaches a message that it cannot read, and a [GapError] at one that the View does not have.
+// Units calls visit with the count messages of queue k from an ordinal on, without their stored bytes, until visit
+// returns false. It returns an error when it reaches a message that it cannot read, and a [GapError] at one that the
+// View does not have.
 func (v View) Units(k consumequeue.Key, from offset.Queue, count int, visit func(Message) bool) error {
 	return v.read(k, from, from+offset.Queue(count), false, visit)
 }
@@ -156,10 +161,12 @@ func (v View) readInterval(in *Interval, q Queue, from, end offset.Queue, withBy
 	return false, table.damaged("it lacks message %d of queue %d/%d", from, q.Key.Topic, q.Key.Queue)
 }
 
-// searchLevels is how many levels of the binary search over the intervals a miss names, so that they are fetched together.
+// searchLevels is how many levels of the binary search over the intervals a miss names, so that they are fetched
+// together.
 const searchLevels = 3
 
-// findInterval returns the interval that has a message. It searches from index low on, and tries that one first unless it is 0.
+// findInterval returns the interval that has a message. It searches from index low on, and tries that one first unless
+// it is 0.
 func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (int, Queue, error) {
 	high, gap := v.intervals.Len(), offset.Queue(math.MaxInt64)
 	for first := low > 0; low < high; first = false {
@@ -249,9 +256,10 @@ func (b *blockReader) stored(leaf *page, row []int64) ([]byte, error) {
 	return b.block[start : start+length : start+length], nil
 }
 
-// OrdinalByTime returns the ordinal of the first message of queue k that was stored at or after a time (ms). ok is false if all messages of the View are older.
-// Where the queue did not exist or its class was dropped, the result may be below the queue's first readable ordinal, but no readable message before it is
-// that new. Store times must not decrease along the log.
+// OrdinalByTime returns the ordinal of the first message of queue k that was stored at or after a time (ms). ok is
+// false if all messages of the View are older. Where the queue did not exist or its class was dropped, the result may
+// be below the queue's first readable ordinal, but no readable message before it is that new. Store times must not
+// decrease along the log.
 func (v View) OrdinalByTime(k consumequeue.Key, time int64) (ordinal offset.Queue, ok bool, err error) {
 	i := sort.Search(v.intervals.Len(), func(i int) bool { return v.intervals.At(i).LastStoreTime >= time })
 	if i == v.intervals.Len() {
@@ -318,7 +326,8 @@ func (v View) at(p offset.Physical, withBytes bool) (Message, error) {
 	return m, err
 }
 
-// queueAt looks for a position in all the runs of an interval. A run that cannot be read matters only if no other has the position.
+// queueAt looks for a position in all the runs of an interval. A run that cannot be read matters only if no other has
+// the position.
 func (v View) queueAt(in *Interval, p offset.Physical) (class uint8, k consumequeue.Key, err error) {
 	tables, err := v.tables(in, positionTable)
 	if err != nil {
@@ -344,8 +353,8 @@ func combine(failures []error) error {
 	return cmp.Or(failures...)
 }
 
-// FindByKeys returns the positions of the newest limit messages of an interval that have one of the key hashes and were stored within [begin, end] (ms), newest
-// first. A message is listed once for each of its matching keys.
+// FindByKeys returns the positions of the newest limit messages of an interval that have one of the key hashes and were
+// stored within [begin, end] (ms), newest first. A message is listed once for each of its matching keys.
 func (v View) FindByKeys(in *Interval, hashes []uint32, begin, end int64, limit int) ([]offset.Physical, error) {
 	if in.LastStoreTime < begin || in.FirstStoreTime > end || limit <= 0 {
 		return nil, nil

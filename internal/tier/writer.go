@@ -25,14 +25,17 @@ type limits struct {
 	runRows           int // positions or keys that are sorted in memory
 }
 
-var defaultLimits = limits{objectBytes: 64 << 20, blockBytes: 1 << 20, pendingBlockBytes: 64 << 10, sharedBlockBytes: 16 << 10, pageRows: 2048, runRows: 1 << 20}
+var defaultLimits = limits{objectBytes: 64 << 20, blockBytes: 1 << 20, pendingBlockBytes: 64 << 10, sharedBlockBytes: 16 << 10,
+	pageRows: 2048, runRows: 1 << 20}
 
-// Writer uploads one interval. It holds one data object (64 MiB), one run of positions and keys (48 MiB) and about 100 bytes for each queue, however many messages
-// the interval has. One goroutine uses it. After an error it is of no further use.
+// Writer uploads one interval. It holds one data object (64 MiB), one run of positions and keys (48 MiB) and about 100
+// bytes for each queue, however many messages the interval has. One goroutine uses it. After an error it is of no
+// further use.
 //
 // It never changes the bytes that it has passed to Put, so a store may write them in the background.
 //
-// The same calls produce the same objects. Since a failed write may still happen later, an Upload must not be written again with other content.
+// The same calls produce the same objects. Since a failed write may still happen later, an Upload must not be written
+// again with other content.
 type Writer struct {
 	store    objectstore.Store
 	archive  Archive
@@ -65,8 +68,8 @@ func NewWriter(store objectstore.Store, archive Archive, in Interval) *Writer {
 		encoder: encoder, index: packer{encoder: encoder, class: Class{Objects: inIndex}}, queues: map[consumequeue.Key]*Queue{}, root: page{columns: rootColumns}}
 }
 
-// Add appends a message, and uploads a data object if one is full. Messages ascend by class, topic id, queue id and ordinal. The messages of a queue are in one
-// class and have consecutive ordinals. Add keeps none of m's slices.
+// Add appends a message, and uploads a data object if one is full. Messages ascend by class, topic id, queue id and
+// ordinal. The messages of a queue are in one class and have consecutive ordinals. Add keeps none of m's slices.
 func (w *Writer) Add(ctx context.Context, m Message) error {
 	if err := w.check(&m); err != nil {
 		return fmt.Errorf("message %d of queue %d/%d in class %d: %w", m.Ordinal, m.Queue.Topic, m.Queue.Queue, m.Class, err)
@@ -139,8 +142,9 @@ func (w *Writer) beginQueue(m *Message) {
 	w.queues[m.Queue] = w.queue
 }
 
-// EndQueue records the ordinal of the first message of queue k after the interval. Call it for every queue that exists at the end of the interval, also for idle
-// ones: readers find a message by a binary search over these ordinals. Queues may come in any order, each at any time after its messages.
+// EndQueue records the ordinal of the first message of queue k after the interval. Call it for every queue that exists
+// at the end of the interval, also for idle ones: readers find a message by a binary search over these ordinals. Queues
+// may come in any order, each at any time after its messages.
 func (w *Writer) EndQueue(k consumequeue.Key, next offset.Queue) error {
 	q := w.queues[k]
 	if q == nil {

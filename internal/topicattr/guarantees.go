@@ -29,7 +29,8 @@ var Guarantees = []struct{ Name, Promise string }{
 	{"restore", "After a restore, consumers continue where they were, and no dead letter is resent a second time."},
 }
 
-// ResendRemedies has the consumers that read no retry topic. A resend to their consumer group is refused with this advice.
+// ResendRemedies has the consumers that read no retry topic. A resend to their consumer group is refused with this
+// advice.
 var ResendRemedies = map[Consumer]string{LitePop: "--to topic", LightPop: "group reset"}
 
 // Refusal returns a part of the error with which a topic of kind k refuses a consumer, or "" if it serves it.

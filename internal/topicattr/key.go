@@ -1,7 +1,8 @@
 package topicattr
 
-// Selector says how the keys of a topic map to its queues. A topic that is created with a fixed layout begins with Hash, or
-// with Undecided if it is compacted. The catalog changes Undecided once, so that two mappings never meet in one topic.
+// Selector says how the keys of a topic map to its queues. A topic that is created with a fixed layout begins with
+// Hash, or with Undecided if it is compacted. The catalog changes Undecided once, so that two mappings never meet in
+// one topic.
 type Selector string
 
 const (
@@ -34,7 +35,8 @@ func (s Selector) Queue(layout Layout, hash int32) (brokerGroup string, queue in
 	return brokerGroup, queue
 }
 
-// KeyIndex chooses one of n queues by jump hashing. When queues are added, a key stays where it is or goes to a new one.
+// KeyIndex chooses one of n queues by jump hashing. When queues are added, a key stays where it is or goes to a new
+// one.
 //
 // Source: Guava's Hashing#consistentHash, so that RocketMQ's own proxy chooses the same queue.
 func KeyIndex(hash, n int32) int32 {

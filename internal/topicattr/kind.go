@@ -89,8 +89,8 @@ func (k Kind) Rules() *Rules {
 // String returns the name of the strictest kind in k.
 func (k Kind) String() string { return k.Rules().Name }
 
-// Conflict returns two kinds in k that exclude each other, the stricter first, or Normal twice. It passes over those that
-// were combined in old, because an earlier release may have accepted that.
+// Conflict returns two kinds in k that exclude each other, the stricter first, or Normal twice. It passes over those
+// that were combined in old, because an earlier release may have accepted that.
 func (k Kind) Conflict(old Kind) (first, second Kind) {
 	for _, r := range Table {
 		others := k & r.Excludes

@@ -10,7 +10,8 @@ import (
 
 // The topic attributes that hold the placement. Clients can neither read nor set them.
 const (
-	// AttributeLayout is the version of the placement in decimal, followed by a semicolon and the layout if the topic has a fixed one.
+	// AttributeLayout is the version of the placement in decimal, followed by a semicolon and the layout if the topic has
+	// a fixed one.
 	AttributeLayout = "placement.layout"
 	// AttributeResize describes the resize that is in progress. The topic refuses sends while it is set.
 	AttributeResize = "placement.resize"
@@ -40,14 +41,17 @@ func With(attributes map[string]string, name, value string) map[string]string {
 
 // The extFields with which brokers, NameServers and tools exchange the placement.
 const (
-	// LayoutVersionField in a route request asks for the same field in the response: the lowest version that a broker group in the route has registered.
+	// LayoutVersionField in a route request asks for the same field in the response: the lowest version that a broker
+	// group in the route has registered.
 	LayoutVersionField = "raftmqLayoutVersion"
-	// LayoutField in a route request asks for the same field in the response, which has it if the topic has a fixed layout. In a send it is the fixed layout by
-	// which the queue was chosen, or NoLayout; a broker whose topic was placed with another one refuses the send with RemarkOutdated.
+	// LayoutField in a route request asks for the same field in the response, which has it if the topic has a fixed
+	// layout. In a send it is the fixed layout by which the queue was chosen, or NoLayout; a broker whose topic was placed
+	// with another one refuses the send with RemarkOutdated.
 	LayoutField = "raftmqLayout"
 	// SelectorField in a route with LayoutField is the topic's Selector.
 	SelectorField = "raftmqSelector"
-	// RetiredField lists the retired broker groups, separated by commas: by name in a leader's registration, and as CLUSTER/NAME in the cluster list.
+	// RetiredField lists the retired broker groups, separated by commas: by name in a leader's registration, and as
+	// CLUSTER/NAME in the cluster list.
 	RetiredField = "raftmqRetiredGroups"
 )
 
@@ -61,7 +65,8 @@ const (
 // LayoutQueuesMax bounds the queues of a layout, because clients allocate something for each.
 const LayoutQueuesMax = 1 << 16
 
-// Layout has the number of write queues of each broker group. The queues are listed in the order of the broker groups' names.
+// Layout has the number of write queues of each broker group. The queues are listed in the order of the broker groups'
+// names.
 type Layout map[string]int32
 
 // Groups returns the broker groups that have write queues, sorted.
@@ -86,7 +91,8 @@ func (l Layout) String() string {
 	return strings.Join(parts, ";")
 }
 
-// ParseLayout is the inverse of String. It accepts only what String returns, because stock clients crash on a malformed orderTopicConf.
+// ParseLayout is the inverse of String. It accepts only what String returns, because stock clients crash on a malformed
+// orderTopicConf.
 func ParseLayout(text string) (Layout, error) {
 	if text == "" {
 		return nil, nil

@@ -17,7 +17,8 @@ func TestParseAcceptsOnlyWhatStringReturns(t *testing.T) {
 func TestSplitIsTheInverseOfJoin(t *testing.T) {
 	for _, text := range []string{"", "g0:4", "g0:4;g1:4"} {
 		attribute := JoinLayout(7, text)
-		if version, got := SplitLayout(attribute); version != 7 || got != text || KindOf("", false, map[string]string{AttributeLayout: attribute}).Is(Ordered) != (text != "") {
+		if version, got := SplitLayout(attribute); version != 7 || got != text ||
+			KindOf("", false, map[string]string{AttributeLayout: attribute}).Is(Ordered) != (text != "") {
 			t.Errorf("%q is split into %d and %q", attribute, version, got)
 		}
 	}

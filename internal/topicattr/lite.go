@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// AttributeExpiration is the number of minutes without a message after which a lite topic is removed. -1 and 0 mean never.
+	// AttributeExpiration is the number of minutes without a message after which a lite topic is removed. -1 and 0 mean
+	// never.
 	AttributeExpiration = "lite.topic.expiration"
-	// AttributeExpireUnread, if "true", lets a lite topic expire although a bound consumer group has not consumed its messages, as RocketMQ does.
+	// AttributeExpireUnread, if "true", lets a lite topic expire although a bound consumer group has not consumed its
+	// messages, as RocketMQ does.
 	AttributeExpireUnread = "lite.topic.expire.unread"
 
 	// LiteNameBytesMax bounds the name of a lite topic.
@@ -57,10 +59,12 @@ func CheckLiteName(name string) error {
 	return nil
 }
 
-// LiteQueue returns the name of a lite topic's light queue. With an empty name it returns the prefix that all lite topics of the parent share.
+// LiteQueue returns the name of a lite topic's light queue. With an empty name it returns the prefix that all lite
+// topics of the parent share.
 func LiteQueue(parent, name string) string { return LiteQueuePrefix + parent + "$" + name }
 
-// SplitLiteQueue returns the parent topic and the lite topic that a light queue stands for. ok is false for any other name.
+// SplitLiteQueue returns the parent topic and the lite topic that a light queue stands for. ok is false for any other
+// name.
 func SplitLiteQueue(queue string) (parent, name string, ok bool) {
 	if rest, ok := strings.CutPrefix(queue, LiteQueuePrefix); ok {
 		return strings.Cut(rest, "$")

@@ -99,7 +99,8 @@ func isIllegalInTopic(c rune) bool {
 // CheckLiteGroup returns an error if the attributes of a consumer group contradict each other.
 func CheckLiteGroup(attributes map[string]string) error {
 	if LiteGroupOf(attributes).Wildcard && attributes[AttributeLiteModel] == LiteExclusive {
-		return fmt.Errorf("%s and %s=%s exclude each other: the clients of a wildcard group share all lite topics", AttributeLiteWildcard, AttributeLiteModel, LiteExclusive)
+		return fmt.Errorf("%s and %s=%s exclude each other: the clients of a wildcard group share all lite topics",
+			AttributeLiteWildcard, AttributeLiteModel, LiteExclusive)
 	}
 	return nil
 }

@@ -33,7 +33,8 @@ func TestAttributesAreDecoded(t *testing.T) {
 			t.Errorf("%s=%s: %+v, %v", tt.name, tt.value, got, err)
 		}
 	}
-	if CheckLiteGroupAttribute(AttributeLiteParent, "a b") == nil || CheckLiteGroup(map[string]string{AttributeLiteWildcard: "true", AttributeLiteModel: LiteExclusive}) == nil {
+	if CheckLiteGroupAttribute(AttributeLiteParent, "a b") == nil ||
+		CheckLiteGroup(map[string]string{AttributeLiteWildcard: "true", AttributeLiteModel: LiteExclusive}) == nil {
 		t.Error("an illegal parent or an exclusive wildcard group is accepted")
 	}
 }

@@ -12,7 +12,8 @@ const LowestPriority int32 = 0
 
 var errNoPriority = errors.New("a priority is a whole number from 0 to 2147483647")
 
-// ParsePriority parses the value of the message property _SYS_MSG_PRIORITY_. With an error, or if text is blank, it returns LowestPriority. A blank is no error.
+// ParsePriority parses the value of the message property _SYS_MSG_PRIORITY_. With an error, or if text is blank, it
+// returns LowestPriority. A blank is no error.
 func ParsePriority(text string) (int32, error) {
 	if strings.TrimSpace(text) == "" {
 		return LowestPriority, nil
@@ -24,8 +25,8 @@ func ParsePriority(text string) (int32, error) {
 	return int32(n), nil
 }
 
-// PriorityLevels returns how many priorities a topic tells apart: the number of queues that are both written and read. While the topic has only one kind, that
-// kind counts.
+// PriorityLevels returns how many priorities a topic tells apart: the number of queues that are both written and read.
+// While the topic has only one kind, that kind counts.
 func PriorityLevels(readQueues, writeQueues int32) int32 {
 	if both := min(readQueues, writeQueues); both > 0 {
 		return both
@@ -33,14 +34,16 @@ func PriorityLevels(readQueues, writeQueues int32) int32 {
 	return max(readQueues, writeQueues, 1)
 }
 
-// PriorityQueue returns the queue of a message with priority p in a topic with so many levels. All priorities above the highest level share its queue.
+// PriorityQueue returns the queue of a message with priority p in a topic with so many levels. All priorities above the
+// highest level share its queue.
 func PriorityQueue(p, levels int32) int32 { return min(p, levels-1) }
 
-// MigrationProducer is the producer group of raftmq migrate. Its copies keep their queue, because consumer offsets are translated queue by queue.
+// MigrationProducer is the producer group of raftmq migrate. Its copies keep their queue, because consumer offsets are
+// translated queue by queue.
 const MigrationProducer = "raftmq_migrate"
 
-// AttributePriorityFactor is the consumer group attribute that says what percentage of its pops are in priority order. The others start at any queue, so that
-// low priorities do not starve.
+// AttributePriorityFactor is the consumer group attribute that says what percentage of its pops are in priority order.
+// The others start at any queue, so that low priorities do not starve.
 const AttributePriorityFactor = "priority.factor"
 
 // DefaultPriorityFactor makes every pop follow the priorities.
@@ -65,18 +68,20 @@ func PriorityFactor(attributes map[string]string) int {
 	return factor
 }
 
-// DrawPriority decides whether one pop is in priority order. It is random, because a counter could fall into step with the rotation over queues or broker groups,
-// and then starve some of them.
+// DrawPriority decides whether one pop is in priority order. It is random, because a counter could fall into step with
+// the rotation over queues or broker groups, and then starve some of them.
 func DrawPriority(factor int) bool { return rand.IntN(100) < factor }
 
 // Header fields that are this project's own. With them the proxy finds the most urgent messages of all broker groups.
 const (
-	// PriorityFloorField in a pop or a notification replaces the broker's DrawPriority. A priority asks for priority order and for no message below that priority; above
-	// LowestPriority, the request does not wait. NoPriorityOrder asks for the order of other topics.
+	// PriorityFloorField in a pop or a notification replaces the broker's DrawPriority. A priority asks for priority order
+	// and for no message below that priority; above LowestPriority, the request does not wait. NoPriorityOrder asks for
+	// the order of other topics.
 	PriorityFloorField = "priorityFloor"
 	// NoPriorityOrder is a value of PriorityFloorField.
 	NoPriorityOrder int32 = -1
-	// NextPriorityField in the response to a notification with a floor is the level of the message that a pop would get first.
+	// NextPriorityField in the response to a notification with a floor is the level of the message that a pop would get
+	// first.
 	NextPriorityField = "nextPriority"
 	// PriorityLevelsField in the response to GET_TOPIC_STATS_INFO is the result of PriorityLevels for a priority topic.
 	PriorityLevelsField = "priorityLevels"

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// AttributeRetention is raftmq's topic attribute for the retention that is in effect, a duration such as 90m or 30d. The response to GET_TOPIC_STATS_INFO has an
-	// extField of the same name and value.
+	// AttributeRetention is raftmq's topic attribute for the retention that is in effect, a duration such as 90m or 30d.
+	// The response to GET_TOPIC_STATS_INFO has an extField of the same name and value.
 	AttributeRetention = "retention"
 	// reserveTime is RocketMQ's attribute, in hours: protocol.AttributeReserveTime.
 	reserveTime = "reserve.time"
@@ -30,7 +30,8 @@ var (
 	errHours    = fmt.Errorf("write hours from 1 to %d, or -1 for the retention of the broker group", RetentionMax/time.Hour)
 )
 
-// RetentionOf returns the retention that is in effect for a topic with these attributes, or 0 if it has none of its own.
+// RetentionOf returns the retention that is in effect for a topic with these attributes, or 0 if it has none of its
+// own.
 func RetentionOf(attributes map[string]string) time.Duration {
 	text, set := attributes[AttributeRetention]
 	if !set {
@@ -46,8 +47,8 @@ func IsReserveTimeInactive(attributes map[string]string) bool {
 	return hours > 0 && RetentionOf(attributes) == 0
 }
 
-// ParseRetention reads a value of AttributeRetention: a duration in Go's notation, which may begin with days. Letter case is ignored, except that M is refused
-// because it may mean months.
+// ParseRetention reads a value of AttributeRetention: a duration in Go's notation, which may begin with days. Letter
+// case is ignored, except that M is refused because it may mean months.
 func ParseRetention(text string) (time.Duration, error) {
 	d, ok := when.Duration(strings.ToLower(text))
 	if !ok || strings.Contains(text, "M") || d < RetentionMin || d > RetentionMax || d%time.Second != 0 {
@@ -66,7 +67,8 @@ func FormatRetention(d time.Duration) string {
 	return d.String()
 }
 
-// ParseReserveTime reads a value of reserve.time. -1 and 0 give 0, the retention of the broker group. Source: FlatMessageFile#getFileReservedHours.
+// ParseReserveTime reads a value of reserve.time. -1 and 0 give 0, the retention of the broker group. Source:
+// FlatMessageFile#getFileReservedHours.
 func ParseReserveTime(text string) (time.Duration, error) {
 	hours, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || hours < -1 || hours > int64(RetentionMax/time.Hour) {
@@ -75,8 +77,9 @@ func ParseReserveTime(text string) (time.Duration, error) {
 	return time.Duration(max(hours, 0)) * time.Hour, nil
 }
 
-// AlignRetention completes an update of a topic's attributes from old to changed: it makes the retention attribute that the update left alone follow the other. It
-// returns an error if the update changes both and they disagree. New values must be valid.
+// AlignRetention completes an update of a topic's attributes from old to changed: it makes the retention attribute that
+// the update left alone follow the other. It returns an error if the update changes both and they disagree. New values
+// must be valid.
 func AlignRetention(old, changed map[string]string) error {
 	hoursText, hasHours := changed[reserveTime]
 	hoursChanged := hoursText != old[reserveTime]

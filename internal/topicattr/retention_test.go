@@ -8,7 +8,8 @@ import (
 )
 
 func TestParseRetention(t *testing.T) {
-	for text, want := range map[string]string{"90m": "90m", "720h": "30d", "1d12h": "36h", "30D": "30d", "1h0m0s": "1h", "61s": "61s", "1.5h": "90m", "36500d": "36500d"} {
+	for text, want := range map[string]string{"90m": "90m", "720h": "30d", "1d12h": "36h", "30D": "30d", "1h0m0s": "1h",
+		"61s": "61s", "1.5h": "90m", "36500d": "36500d"} {
 		if d, err := ParseRetention(text); err != nil || FormatRetention(d) != want {
 			t.Errorf("%s gives %s, %v; want %s", text, FormatRetention(d), err, want)
 		}

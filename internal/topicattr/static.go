@@ -10,13 +10,16 @@ import (
 // AttributeStatic is the topic attribute that holds a Mapping. Clients can neither read nor set it.
 const AttributeStatic = "placement.static"
 
-// StaticField is an extField. A NameServer that knows static topics puts it on its response to a registration. On a route it is the number of logical queues.
+// StaticField is an extField. A NameServer that knows static topics puts it on its response to a registration. On a
+// route it is the number of logical queues.
 const StaticField = "raftmqStaticTopic"
 
-// StaticBrokerName is the broker name that clients give to logical queues. Source: TopicQueueMappingUtils#getMockBrokerName.
+// StaticBrokerName is the broker name that clients give to logical queues. Source:
+// TopicQueueMappingUtils#getMockBrokerName.
 const StaticBrokerName = "__syslo__global__"
 
-// StaticQueuesMax bounds the logical queues of a topic. It is the number of queues that a topic may have in one broker group.
+// StaticQueuesMax bounds the logical queues of a topic. It is the number of queues that a topic may have in one broker
+// group.
 const StaticQueuesMax = 16_384
 
 // Mapping is a static topic in one broker group. The zero Mapping is that of a topic that is not static.
@@ -40,7 +43,8 @@ func NewMapping(epoch int64, queues int32, hosted []int32) Mapping {
 	return Mapping{epoch, queues, string(bits)}
 }
 
-// String returns the value of AttributeStatic: the epoch, the number of logical queues and the hosted ones, separated by semicolons.
+// String returns the value of AttributeStatic: the epoch, the number of logical queues and the hosted ones, separated
+// by semicolons.
 func (m Mapping) String() string { return fmt.Sprintf("%d;%d;%s", m.Epoch, m.Queues, m.hosted) }
 
 // MappingOf returns the mapping of a topic with these attributes. It is zero if there is none, or if it is malformed.
@@ -67,7 +71,8 @@ func (m Mapping) Hosts(id int32) bool {
 	return id >= 0 && id < m.Queues && max(strings.IndexByte(digits, m.hosted[id/4]), 0)&(1<<(id%4)) != 0
 }
 
-// Hides reports whether a queue id belongs to a static topic, but is not hosted by the broker group. Such a queue is always empty.
+// Hides reports whether a queue id belongs to a static topic, but is not hosted by the broker group. Such a queue is
+// always empty.
 func (m Mapping) Hides(id int32) bool { return m.IsStatic() && !m.Hosts(id) }
 
 // Hosted returns the ids of the hosted logical queues in ascending order.
@@ -80,8 +85,8 @@ func (m Mapping) Hosted() (ids []int32) {
 	return ids
 }
 
-// LeadingHosted returns the largest n for which the queues 0 to n-1 are hosted. Routes list these as the write queues, for producers that know nothing of
-// static topics.
+// LeadingHosted returns the largest n for which the queues 0 to n-1 are hosted. Routes list these as the write queues,
+// for producers that know nothing of static topics.
 func (m Mapping) LeadingHosted() (n int32) {
 	for m.Hosts(n) {
 		n++
@@ -103,7 +108,8 @@ func (m Mapping) CheckFollows(old Mapping) error {
 	return nil
 }
 
-// CheckDisjoint returns an error if m hosts a logical queue that another broker group, whose mapping is theirs, hosts too.
+// CheckDisjoint returns an error if m hosts a logical queue that another broker group, whose mapping is theirs, hosts
+// too.
 func (m Mapping) CheckDisjoint(group string, theirs Mapping) error {
 	for _, id := range theirs.Hosted() {
 		if m.Hosts(id) {

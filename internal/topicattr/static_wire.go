@@ -58,8 +58,8 @@ func (m Mapping) EncodeDetail(topic, group string) []byte {
 	return body
 }
 
-// DecodeMapping decodes a TopicQueueMappingDetail in standard JSON, which must be that of the topic in the broker group and must move no logical queue. It disregards the
-// physical queue ids, which are the broker's to choose.
+// DecodeMapping decodes a TopicQueueMappingDetail in standard JSON, which must be that of the topic in the broker group
+// and must move no logical queue. It disregards the physical queue ids, which are the broker's to choose.
 func DecodeMapping(body []byte, topic, group string) (Mapping, error) {
 	var d detail
 	switch err := json.Unmarshal(body, &d); {

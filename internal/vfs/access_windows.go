@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// privateToUser is the equivalent of mode 0600: an access control list for this user, the system and administrators, which inherits nothing.
+// privateToUser is the equivalent of mode 0600: an access control list for this user, the system and administrators,
+// which inherits nothing.
 func privateToUser() (*windows.SecurityAttributes, error) {
 	user, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {
@@ -30,13 +31,15 @@ func stat(name string) (fs.FileInfo, error) {
 	return aclInfo{info, name}, nil
 }
 
-// aclInfo takes the permissions of group and others from the file's access control list. os.Stat reports them as those of the owner.
+// aclInfo takes the permissions of group and others from the file's access control list. os.Stat reports them as those
+// of the owner.
 type aclInfo struct {
 	fs.FileInfo
 	path string
 }
 
-// openToAllUsers matches, in SDDL, a missing list or an entry that allows something to Everyone, Authenticated Users, Users, Interactive or Domain Users.
+// openToAllUsers matches, in SDDL, a missing list or an entry that allows something to Everyone, Authenticated Users,
+// Users, Interactive or Domain Users.
 var openToAllUsers = regexp.MustCompile(`NO_ACCESS_CONTROL|\(A;[^)]*;(WD|AU|BU|IU|DU)\)`)
 
 func (i aclInfo) Mode() fs.FileMode {

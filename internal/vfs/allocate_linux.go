@@ -2,8 +2,8 @@ package vfs
 
 import "golang.org/x/sys/unix"
 
-// allocate gives a file the space that it lacks. What it has is not asked for again: XFS refuses a call unless as much is free as it names, and a full disk
-// would refuse what is held.
+// allocate gives a file the space that it lacks. What it has is not asked for again: XFS refuses a call unless as much
+// is free as it names, and a full disk would refuse what is held.
 func allocate(fd int, size int64) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {
@@ -24,8 +24,9 @@ func allocate(fd int, size int64) error {
 	return unix.Fallocate(fd, 0, from, size-from)
 }
 
-// unshare gives the first size bytes of a file blocks of their own, if it shares some with a copy (cp --reflink): writing to those takes space. The kernel does
-// not say without a good deal of asking whether it does, so that this waits until there is room for all of them.
+// unshare gives the first size bytes of a file blocks of their own, if it shares some with a copy (cp --reflink):
+// writing to those takes space. The kernel does not say without a good deal of asking whether it does, so that this
+// waits until there is room for all of them.
 func unshare(fd int, size int64) error {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(fd, &st); err != nil {

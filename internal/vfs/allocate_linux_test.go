@@ -13,7 +13,8 @@ import (
 // xfsVariable is the directory of an XFS that TestPreallocatedSpaceIsHeldOnXFS has made for itself.
 const xfsVariable = "VFS_TEST_XFS"
 
-// TestPreallocatedSpaceIsHeldOnXFS: on a full disk a file can be written and preallocated again where it was before, also if it is a copy of cp --reflink.
+// TestPreallocatedSpaceIsHeldOnXFS: on a full disk a file can be written and preallocated again where it was before,
+// also if it is a copy of cp --reflink.
 func TestPreallocatedSpaceIsHeldOnXFS(t *testing.T) {
 	dir := os.Getenv(xfsVariable)
 	if dir == "" {

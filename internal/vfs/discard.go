@@ -2,8 +2,9 @@ package vfs
 
 import "path"
 
-// Discard removes a file or a directory that nobody needs any more, if it is there. A file system that copies on write may have no room to remove a file when it is full
-// (btrfs, ZFS). Then the file is cut first, which gives room, unless it has another name or is open. After an error for which IsFull holds some of it is still there.
+// Discard removes a file or a directory that nobody needs any more, if it is there. A file system that copies on write
+// may have no room to remove a file when it is full (btrfs, ZFS). Then the file is cut first, which gives room, unless
+// it has another name or is open. After an error for which IsFull holds some of it is still there.
 func Discard(fsys FS, name string) error {
 	err := fsys.RemoveAll(name)
 	if !IsFull(err) {

@@ -29,7 +29,8 @@ func (f fullFS) RemoveAll(name string) error {
 	return f.FS.RemoveAll(name)
 }
 
-// TestDiscardOnAFullDisk: what nobody has goes, and what somebody still reads or has linked elsewhere keeps its content.
+// TestDiscardOnAFullDisk: what nobody has goes, and what somebody still reads or has linked elsewhere keeps its
+// content.
 func TestDiscardOnAFullDisk(t *testing.T) {
 	dir, fsys := t.TempDir(), fullFS{OS()}
 	write := func(name string) string {

@@ -10,8 +10,9 @@ type testingT interface {
 	Cleanup(remove func())
 }
 
-// MemDir makes a directory of the real file system for what stands beside a Mem in a test: the files that bbolt opens itself, and syncs at each commit. It lies in
-// memory where the system has a place for that, and is removed when the test ends.
+// MemDir makes a directory of the real file system for what stands beside a Mem in a test: the files that bbolt opens
+// itself, and syncs at each commit. It lies in memory where the system has a place for that, and is removed when the
+// test ends.
 func MemDir(t testingT) string {
 	dir, err := os.MkdirTemp(sharedMemory, "raftmq-*")
 	if err != nil {
@@ -21,10 +22,11 @@ func MemDir(t testingT) string {
 	return dir
 }
 
-// LargeMemDir is MemDir for the whole data of brokers that run in real time. It returns t.TempDir() if there is too little room in memory.
+// LargeMemDir is MemDir for the whole data of brokers that run in real time. It returns t.TempDir() if there is too
+// little room in memory.
 //
-// While one fsync takes over a second, a member refuses proposals and stops its Raft traffic, whatever its timeouts are. A disk that other tests share
-// can be that slow.
+// While one fsync takes over a second, a member refuses proposals and stops its Raft traffic, whatever its timeouts
+// are. A disk that other tests share can be that slow.
 func LargeMemDir(t testingT) string {
 	const bytesNeeded = 4 << 30
 	if _, free, err := OS().Usage(sharedMemory); err != nil || free < bytesNeeded {

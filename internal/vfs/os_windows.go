@@ -12,8 +12,9 @@ import (
 
 const shareAll = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
 
-// OpenFile is os.OpenFile with two properties of Unix: the file can be renamed and removed while it is open, and a new file whose mode gives
-// nothing to group and others is private to the user. It supports the access modes, O_CREATE and O_EXCL.
+// OpenFile is os.OpenFile with two properties of Unix: the file can be renamed and removed while it is open, and a new
+// file whose mode gives nothing to group and others is private to the user. It supports the access modes, O_CREATE and
+// O_EXCL.
 func OpenFile(name string, flag int, mode fs.FileMode) (*os.File, error) {
 	h, err := openFile(name, flag, mode)
 	if err != nil {
@@ -54,8 +55,8 @@ func createFile(name string, access uint32, security *windows.SecurityAttributes
 	return windows.CreateFile(wide, access, shareAll, security, disposition, flags, 0)
 }
 
-// A rename fails while its target is open. The stores keep no such file open, but a reader, a virus scanner or the search indexer may have it for a moment,
-// so the rename is retried for two seconds.
+// A rename fails while its target is open. The stores keep no such file open, but a reader, a virus scanner or the
+// search indexer may have it for a moment, so the rename is retried for two seconds.
 const (
 	renameAttempts = 40
 	renamePause    = 50 * time.Millisecond
@@ -74,7 +75,8 @@ func rename(oldName, newName string) error {
 
 // syncDir flushes a directory. That needs a handle with write access, which os.Open does not give.
 func syncDir(dir string) error {
-	// On a directory, these are the rights to add a file and to add a subdirectory. Users have only the second on the root of a drive.
+	// On a directory, these are the rights to add a file and to add a subdirectory. Users have only the second on the root
+	// of a drive.
 	for _, access := range []uint32{windows.FILE_WRITE_DATA, windows.FILE_APPEND_DATA} {
 		h, err := createFile(dir, access, nil, windows.OPEN_EXISTING, windows.FILE_FLAG_BACKUP_SEMANTICS)
 		if errors.Is(err, windows.ERROR_ACCESS_DENIED) {
@@ -92,8 +94,8 @@ func syncDir(dir string) error {
 	return nil // this process cannot have added a name to dir
 }
 
-// prepareLockedRename releases the lock, because Windows does not rename a directory that contains an open file. For the same reason the rename
-// fails if another process takes the lock first.
+// prepareLockedRename releases the lock, because Windows does not rename a directory that contains an open file. For
+// the same reason the rename fails if another process takes the lock first.
 func prepareLockedRename(lock io.Closer) {
 	if f, ok := lock.(*os.File); ok {
 		f.Close()

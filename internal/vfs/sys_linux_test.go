@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestSpaceCountsBlocks: a file system of FUSE may want to be read 1 MiB at a time, and counts its space in blocks of 4 KiB.
+// TestSpaceCountsBlocks: a file system of FUSE may want to be read 1 MiB at a time, and counts its space in blocks of 4
+// KiB.
 func TestSpaceCountsBlocks(t *testing.T) {
 	for name, st := range map[string]unix.Statfs_t{
 		"ext4":             {Bsize: 4096, Frsize: 4096, Blocks: 1000, Bavail: 10},

@@ -11,7 +11,8 @@ import (
 func syncData(fd int) error { return windows.FlushFileBuffers(windows.Handle(fd)) }
 
 func lockFile(fd int) error {
-	// The locked byte lies far beyond the end of the file: locks are mandatory, and would keep others from copying the directory.
+	// The locked byte lies far beyond the end of the file: locks are mandatory, and would keep others from copying the
+	// directory.
 	at := &windows.Overlapped{OffsetHigh: 1 << 30}
 	err := windows.LockFileEx(windows.Handle(fd), windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, at)
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {

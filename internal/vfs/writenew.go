@@ -7,7 +7,8 @@ import (
 	"os"
 )
 
-// WriteNew writes a file of the real file system that must not exist. It is for files that people read and change, a configuration or a secret.
+// WriteNew writes a file of the real file system that must not exist. It is for files that people read and change, a
+// configuration or a secret.
 func WriteNew(name string, text []byte, mode fs.FileMode) error {
 	f, err := OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if errors.Is(err, fs.ErrExist) {

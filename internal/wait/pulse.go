@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Pulse is a timer for a goroutine that has to look often while something happens, and seldom while nothing does. It ticks at the moments of the Tickers of its
-// intervals. One goroutine receives from C and calls Next after each tick.
+// Pulse is a timer for a goroutine that has to look often while something happens, and seldom while nothing does. It
+// ticks at the moments of the Tickers of its intervals. One goroutine receives from C and calls Next after each tick.
 type Pulse struct {
 	C          <-chan time.Time
 	busy, idle time.Duration

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// Ticker is a time.Ticker that ticks at the same moments as all others of its interval, and of those that it divides: a process that has nothing to do wakes
-// up once for all of them. A moment is a multiple of the interval by the wall clock; one that jumps moves the moments, not the pauses between them.
-// Heartbeats leave at these moments, too: work that takes long is better done at others.
+// Ticker is a time.Ticker that ticks at the same moments as all others of its interval, and of those that it divides: a
+// process that has nothing to do wakes up once for all of them. A moment is a multiple of the interval by the wall
+// clock; one that jumps moves the moments, not the pauses between them. Heartbeats leave at these moments, too: work
+// that takes long is better done at others.
 type Ticker struct {
 	C        <-chan time.Time
 	ticks    chan time.Time

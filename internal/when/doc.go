@@ -2,12 +2,13 @@
 //
 // # What it is
 //
-// Parse takes a date with or without a time and a zone, a time of today, or how long ago something was. Zoned shows a time with its zone, so that nobody has to
-// guess which clock was meant.
+// Parse takes a date with or without a time and a zone, a time of today, or how long ago something was. Zoned shows a
+// time with its zone, so that nobody has to guess which clock was meant.
 //
 // # What it is not
 //
-// It guesses no order of day and month: a date begins with the year. It takes no bare numbers, which are offsets or milliseconds.
+// It guesses no order of day and month: a date begins with the year. It takes no bare numbers, which are offsets or
+// milliseconds.
 //
 // # Flow
 //

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Copy writes the records from first to last, both inclusive, as they lie in the log, without what the files have around them. Every byte is verified
-// before it is written. ErrNotFound: retention or a reset has taken a record away.
+// Copy writes the records from first to last, both inclusive, as they lie in the log, without what the files have
+// around them. Every byte is verified before it is written. ErrNotFound: retention or a reset has taken a record away.
 func (l *Log) Copy(w io.Writer, first, last offset.Index) error {
 	for i := first; i <= last; i++ {
 		b, err := retry(l, func() (found, error) { return l.findIndex(i) }, l.readRecord)
@@ -54,8 +54,8 @@ func NewCopyReader(src io.Reader, group UUID, first offset.Index, at offset.Phys
 // Position is where the next record begins.
 func (r *CopyReader) Position() offset.Physical { return r.next.position }
 
-// Next returns the next entry, verified; its Data is the caller's. It returns io.EOF itself behind the last record, and an error that wraps ErrCorrupt,
-// ErrLength or ErrMagic if the bytes are not those of the record that belongs there.
+// Next returns the next entry, verified; its Data is the caller's. It returns io.EOF itself behind the last record, and
+// an error that wraps ErrCorrupt, ErrLength or ErrMagic if the bytes are not those of the record that belongs there.
 func (r *CopyReader) Next() (Entry, error) {
 	b, err := r.src.Peek(RecordHeaderSize)
 	if len(b) == 0 && err == io.EOF {

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// What Copy writes reads back as the same entries at the same positions, from any record to any other, and no changed or missing byte passes.
+// What Copy writes reads back as the same entries at the same positions, from any record to any other, and no changed
+// or missing byte passes.
 func TestACopyIsTheLog(t *testing.T) {
 	l := mustOpen(t, small(vfs.NewMem()))
 	all := entriesFrom(1, 1, 100, 1000, 300, 1000, 600, 60, 100, 9000, 30, 0, 30, 500)

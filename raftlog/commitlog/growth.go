@@ -7,8 +7,9 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// defaultSegmentBytesMin is the size of the first segments. The spare is at least this large, so this much can still be appended after another process has
-// filled the disk: elections, offsets, and the entries with which retention frees space.
+// defaultSegmentBytesMin is the size of the first segments. The spare is at least this large, so this much can still be
+// appended after another process has filled the disk: elections, offsets, and the entries with which retention frees
+// space.
 const defaultSegmentBytesMin = 16 << 20
 
 // lastSegmentBytes is the size of a segment on a disk that has almost no space left.
@@ -19,12 +20,14 @@ func (o *Options) smallestSegment() int64 {
 	return min(cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), defaultSegmentBytesMin), o.SegmentBytes)
 }
 
-// segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant 9).
+// segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant
+// 9).
 //
 // A log of at least SegmentBytes gets segments of that size while they leave the reserve.
 // Otherwise it gets the smallest size, doubled as often as the result exceeds neither the log nor
-// half of the free space above the reserve. The first bound keeps preallocated space in proportion to the log, and gives retention sealed segments to remove.
-// The second leaves the reserve, and room to grow, to the other logs on the disk. Doubling makes the sizes repeat, so that removed segments can be reused.
+// half of the free space above the reserve. The first bound keeps preallocated space in proportion to the log, and
+// gives retention sealed segments to remove. The second leaves the reserve, and room to grow, to the other logs on the
+// disk. Doubling makes the sizes repeat, so that removed segments can be reused.
 func (o *Options) segmentSize(logBytes, freeBytes int64) int64 {
 	if logBytes >= o.SegmentBytes && freeBytes-o.ReserveBytes >= o.SegmentBytes {
 		return o.SegmentBytes
@@ -45,9 +48,9 @@ func (o *Options) freeBytes() int64 {
 	return free
 }
 
-// resumedSegmentSize returns the size of the newest segment after a start. It holds usedBytes, and its file has room for fileBytes of records. Of that room it
-// keeps at least as much as the smallest segment has, because the disk may have no space for a spare. It takes space from the reserve only to reach
-// the smallest size.
+// resumedSegmentSize returns the size of the newest segment after a start. It holds usedBytes, and its file has room
+// for fileBytes of records. Of that room it keeps at least as much as the smallest segment has, because the disk may
+// have no space for a spare. It takes space from the reserve only to reach the smallest size.
 func (o *Options) resumedSegmentSize(logBytes, usedBytes, fileBytes int64) int64 {
 	free, kept := o.freeBytes(), min(fileBytes, usedBytes+o.smallestSegment())
 	size := min(max(o.segmentSize(logBytes, free), kept), o.SegmentBytes)
@@ -64,9 +67,9 @@ func (l *Log) retainedBytes() int64 {
 	return int64(l.next.position - l.first.position)
 }
 
-// nextSegmentSize returns the size that a spare would get now, in place of a file of heldBytes. A segment that comes out
-// of the reserve takes at most a quarter of the free space, so that snapshots and other logs still find room, and so that
-// the last bytes of the disk can be used.
+// nextSegmentSize returns the size that a spare would get now, in place of a file of heldBytes. A segment that comes
+// out of the reserve takes at most a quarter of the free space, so that snapshots and other logs still find room, and
+// so that the last bytes of the disk can be used.
 func (l *Log) nextSegmentSize(heldBytes int64) int64 {
 	free := min(l.opts.freeBytes(), math.MaxInt64-heldBytes) + heldBytes
 	size := l.opts.segmentSize(l.retainedBytes(), free-l.space.promised.Load())
@@ -95,7 +98,8 @@ func (l *Log) shrinkSpare() {
 	l.offerSpare(s)
 }
 
-// shrink shortens the file to a segment of limit bytes, and returns the spare that replaces s. If that fails, it discards the file and returns nil.
+// shrink shortens the file to a segment of limit bytes, and returns the spare that replaces s. If that fails, it
+// discards the file and returns nil.
 func (s *spare) shrink(fsys vfs.FS, limit int64) *spare {
 	size := SegmentHeaderSize + limit
 	if err := s.file.Truncate(size); err != nil {

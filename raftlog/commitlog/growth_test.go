@@ -130,7 +130,8 @@ func TestNineIdleLogsFitOnASmallDisk(t *testing.T) {
 	})
 }
 
-// Preallocated space stays in proportion to the log, while it grows to full-size segments and after retention has made it short again.
+// Preallocated space stays in proportion to the log, while it grows to full-size segments and after retention has made
+// it short again.
 func TestPreallocationFollowsTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -187,8 +188,9 @@ func TestSegmentsEndDespiteRestarts(t *testing.T) {
 	})
 }
 
-// Another process fills the disk to its last byte after each append of a growing log, which then goes on or is killed and started again. The log takes what
-// it has preallocated, refuses the rest without failing, frees space through retention, and goes on.
+// Another process fills the disk to its last byte after each append of a growing log, which then goes on or is killed
+// and started again. The log takes what it has preallocated, refuses the rest without failing, frees space through
+// retention, and goes on.
 func TestDiskFillsAtEachPointOfGrowth(t *testing.T) {
 	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
 		for _, restart := range []bool{false, true} {
@@ -224,7 +226,8 @@ func TestDiskFillsAtEachPointOfGrowth(t *testing.T) {
 	}
 }
 
-// The keeper has taken the last free space for a spare that is not ready yet. An append waits for it and is not refused.
+// The keeper has taken the last free space for a spare that is not ready yet. An append waits for it and is not
+// refused.
 func TestAnAppendWaitsForTheSpareBeingMade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -240,7 +243,8 @@ func TestAnAppendWaitsForTheSpareBeingMade(t *testing.T) {
 	})
 }
 
-// A follower appends whatever the free space. It uses the disk up to the last small segment, even if its next one should be large.
+// A follower appends whatever the free space. It uses the disk up to the last small segment, even if its next one
+// should be large.
 func TestALogUsesTheWholeDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -254,7 +258,8 @@ func TestALogUsesTheWholeDisk(t *testing.T) {
 	})
 }
 
-// Short logs share a disk and take proposals while HasSpace allows it. They leave the reserve but for a smallest segment, and retention ends the refusal.
+// Short logs share a disk and take proposals while HasSpace allows it. They leave the reserve but for a smallest
+// segment, and retention ends the refusal.
 func TestShortLogsShareADisk(t *testing.T) {
 	const reserve = 4 * smallestBytes
 	for free := int64(reserve + smallestBytes); free < 32*smallestBytes; free += smallestBytes {
@@ -289,8 +294,8 @@ func TestShortLogsShareADisk(t *testing.T) {
 	}
 }
 
-// A clean shutdown removes the spare and trims a reused segment. If the disk then has no space for a spare, the next start must still be able to store an
-// election and a retention entry.
+// A clean shutdown removes the spare and trims a reused segment. If the disk then has no space for a spare, the next
+// start must still be able to store an election and a retention entry.
 func TestASmallSegmentGrowsIfNoSpareFits(t *testing.T) {
 	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
 		synctest.Test(t, func(t *testing.T) {
@@ -314,7 +319,8 @@ func TestASmallSegmentGrowsIfNoSpareFits(t *testing.T) {
 	}
 }
 
-// An entry that is larger than the active segment and the spare is stored or refused as a whole, whatever the free space.
+// An entry that is larger than the active segment and the spare is stored or refused as a whole, whatever the free
+// space.
 func TestAnEntryLargerThanItsSegment(t *testing.T) {
 	const largeBytes = 3 * smallestBytes
 	for _, before := range []int64{0, payloadBytes, smallestBytes} {
@@ -340,8 +346,8 @@ func TestAnEntryLargerThanItsSegment(t *testing.T) {
 	}
 }
 
-// A log may have reached the full size while its newest segment is still small. A start does not enlarge that segment into the reserve, and Space does not
-// count as preallocated what the disk has refused.
+// A log may have reached the full size while its newest segment is still small. A start does not enlarge that segment
+// into the reserve, and Space does not count as preallocated what the disk has refused.
 func TestAStartLeavesTheReserve(t *testing.T) {
 	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
 		for _, free := range []int64{0, fullBytes} {
@@ -367,7 +373,8 @@ func TestAStartLeavesTheReserve(t *testing.T) {
 	}
 }
 
-// Retention replaces the spare with a segment that it has removed. An append on a full disk finds one of the two at any time.
+// Retention replaces the spare with a segment that it has removed. An append on a full disk finds one of the two at any
+// time.
 func TestAnAppendFindsASpareWhileItIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -388,7 +395,8 @@ func TestAnAppendFindsASpareWhileItIsReplaced(t *testing.T) {
 	})
 }
 
-// A segment ends early only on a full disk, where a copy-on-write file system may also refuse to shorten its file. That does not fail the log.
+// A segment ends early only on a full disk, where a copy-on-write file system may also refuse to shorten its file. That
+// does not fail the log.
 func TestASegmentEndsEarlyWithoutBeingTrimmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// placesKept is how many places of records in sealed segments stay in memory, four bytes each: a log may have billions. Those that were read last stay.
+	// placesKept is how many places of records in sealed segments stay in memory, four bytes each: a log may have
+	// billions. Those that were read last stay.
 	placesKept = 32 << 20
 	// awakeMin is of how many segments they stay in any case.
 	awakeMin = 4
@@ -35,7 +36,8 @@ func (l *Log) awakeLocked(seg *segment) error {
 	return errAsleep{seg, l.removals}
 }
 
-// withPlaces returns what find does, which is called again when the places have been read that it needs, or when a truncation took them away meanwhile.
+// withPlaces returns what find does, which is called again when the places have been read that it needs, or when a
+// truncation took them away meanwhile.
 func withPlaces[T any](l *Log, find func() (T, error)) (T, error) {
 	for {
 		v, err := find()
@@ -76,7 +78,8 @@ func (l *Log) wake(seg *segment) ([]uint32, error) {
 	return offsets, nil
 }
 
-// readPlaces reads the index file of a sealed segment, or follows the records if it is of no use: then indexed is false.
+// readPlaces reads the index file of a sealed segment, or follows the records if it is of no use: then indexed is
+// false.
 func (l *Log) readPlaces(seg *segment, end place) (offsets []uint32, indexed bool, err error) {
 	call := l.calls.begin()
 	b, err := readIndexFile(l.fs, seg.name+indexSuffix, uint64(end.index-seg.first.index))
@@ -100,7 +103,8 @@ func (l *Log) readPlaces(seg *segment, end place) (offsets []uint32, indexed boo
 	return offsets, false, nil
 }
 
-// watchedReads has each read of a file count as a storage call of its own: following the records of a whole segment may take long.
+// watchedReads has each read of a file count as a storage call of its own: following the records of a whole segment may
+// take long.
 type watchedReads struct {
 	vfs.File
 	calls *storageCalls
@@ -112,7 +116,8 @@ func (w watchedReads) ReadAt(b []byte, at int64) (int, error) {
 	return w.File.ReadAt(b, at)
 }
 
-// keepLocked notes that the places of a sealed segment, which are on disk, too, are in memory, and lets go of others. It needs mu.
+// keepLocked notes that the places of a sealed segment, which are on disk, too, are in memory, and lets go of others.
+// It needs mu.
 func (l *Log) keepLocked(seg *segment) {
 	l.awake = append(slices.DeleteFunc(l.awake, func(other *segment) bool { return other == seg || other.isAsleep() }), seg)
 	l.forgetLocked()

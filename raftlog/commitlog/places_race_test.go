@@ -38,8 +38,8 @@ func whenPlacesAreRead(m *vfs.Mem, do func()) (remove func()) {
 	})
 }
 
-// TestChangesWhilePlacesAreRead: who reads in a segment whose places have to be read first gets the right entry, whatever becomes of the log meanwhile. What is no
-// part of the log any more does not stay in memory.
+// TestChangesWhilePlacesAreRead: who reads in a segment whose places have to be read first gets the right entry,
+// whatever becomes of the log meanwhile. What is no part of the log any more does not stay in memory.
 func TestChangesWhilePlacesAreRead(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(l *Log) error
@@ -73,7 +73,8 @@ func TestChangesWhilePlacesAreRead(t *testing.T) {
 	}
 }
 
-// TestDamageThatHidesPlaces: the index file of a segment is of no use, and its records cannot be followed. That is told like any other damage.
+// TestDamageThatHidesPlaces: the index file of a segment is of no use, and its records cannot be followed. That is told
+// like any other damage.
 func TestDamageThatHidesPlaces(t *testing.T) {
 	for name, fault := range map[string]func(m *vfs.Mem, segment string){
 		"a damaged header": func(m *vfs.Mem, segment string) {
@@ -113,7 +114,8 @@ func TestDamageThatHidesPlaces(t *testing.T) {
 	}
 }
 
-// TestFollowingRecordsIsNoStall: without index file a whole segment is read, which takes long on a slow disk. Each read has a time of its own.
+// TestFollowingRecordsIsNoStall: without index file a whole segment is read, which takes long on a slow disk. Each read
+// has a time of its own.
 func TestFollowingRecordsIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

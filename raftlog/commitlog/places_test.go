@@ -24,7 +24,8 @@ func (l *Log) awakeSegments() (n int) {
 	return n
 }
 
-// TestPlacesOfFewSegmentsAreInMemory: whatever is read of a long log, and whoever reads with others, also when index files are gone.
+// TestPlacesOfFewSegmentsAreInMemory: whatever is read of a long log, and whoever reads with others, also when index
+// files are gone.
 func TestPlacesOfFewSegmentsAreInMemory(t *testing.T) {
 	m := vfs.NewMem()
 	l := mustOpen(t, small(m))
@@ -78,7 +79,8 @@ func TestPlacesOfFewSegmentsAreInMemory(t *testing.T) {
 	checkEntries(t, mustOpen(t, small(m)), append(want[6:30:30], next...))
 }
 
-// TestPlacesStayInMemoryWhileThereIsRoom: who reads many segments in turns does not have their index files read each time.
+// TestPlacesStayInMemoryWhileThereIsRoom: who reads many segments in turns does not have their index files read each
+// time.
 func TestPlacesStayInMemoryWhileThereIsRoom(t *testing.T) {
 	m := vfs.NewMem()
 	l := mustOpen(t, small(m))

@@ -125,7 +125,8 @@ func (l *Log) reset(target place, spare *spare) error {
 	return l.updateSide(true, func(s *sideState) { s.begin(target) })
 }
 
-// undoReset gives the segments in aside their names back, which are free: full says that there is no room for another one. Their index files are written again.
+// undoReset gives the segments in aside their names back, which are free: full says that there is no room for another
+// one. Their index files are written again.
 func (l *Log) undoReset(aside string, full error) error {
 	if err := restoreFiles(l.fs, l.opts.Dir, aside); err != nil {
 		return fmt.Errorf("segments not given back after %v: %v", full, err) // not ErrFull, which says that nothing has changed
@@ -187,7 +188,8 @@ func move(fsys vfs.FS, segments []offset.Physical, from, to string) error {
 	return fullError(errors.Join(fsys.SyncDir(to), fsys.SyncDir(from)))
 }
 
-// makeAside makes the first reset-* directory that does not exist yet. ErrFull if there is no room for it; none is left behind then.
+// makeAside makes the first reset-* directory that does not exist yet. ErrFull if there is no room for it; none is left
+// behind then.
 func makeAside(fsys vfs.FS, dir string) (string, error) {
 	for n := 0; ; n++ {
 		name := path.Join(dir, fmt.Sprintf("%s%d", resetPrefix, n))

@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// finishReset does the steps of an interrupted reset again. The disk may be full by now: the new log then gets the room that the reset had reserved, and the old segments go
-// to the directory that it had made. Only a log that was never there needs room for a whole segment.
+// finishReset does the steps of an interrupted reset again. The disk may be full by now: the new log then gets the room
+// that the reset had reserved, and the old segments go to the directory that it had made. Only a log that was never
+// there needs room for a whole segment.
 func finishReset(o Options, target place, isNew bool) error {
 	files, err := list(o.FS, o.Dir)
 	if err != nil {

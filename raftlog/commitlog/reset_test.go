@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// TestResetWithoutRoom has the disk refuse room at one operation of a reset after the other, with a spare segment at hand and without one. The log is reset, or it is what
-// it was and goes on.
+// TestResetWithoutRoom has the disk refuse room at one operation of a reset after the other, with a spare segment at
+// hand and without one. The log is reset, or it is what it was and goes on.
 func TestResetWithoutRoom(t *testing.T) {
 	for name, prepare := range map[string]func(*Log){"spare": func(*Log) {}, "no spare": (*Log).dropSpare} {
 		t.Run(name, func(t *testing.T) {
@@ -74,8 +74,8 @@ func resetWithout(t *testing.T, n int64, prepare func(*Log), undone *int) (done 
 	return false
 }
 
-// TestAnInterruptedResetNeedsNoRoom kills the process at one operation of a reset after the other, on a disk that is full from then on. The log opens with what the reset
-// has reserved, and takes the entry that it was reset for.
+// TestAnInterruptedResetNeedsNoRoom kills the process at one operation of a reset after the other, on a disk that is
+// full from then on. The log opens with what the reset has reserved, and takes the entry that it was reset for.
 func TestAnInterruptedResetNeedsNoRoom(t *testing.T) {
 	synctest.Test(t, killResets)
 }

@@ -5,12 +5,14 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// reachBytes is how far ahead of the records the reach of a segment is set. A start after a crash reads so much behind the end, at most.
+// reachBytes is how far ahead of the records the reach of a segment is set. A start after a crash reads so much behind
+// the end, at most.
 const reachBytes = 32 << 20
 
-// reuse makes a segment that retention has taken off the list, and that nobody reads, the next spare. An fsync takes half as long where a file was
-// written before. What is in there never passes for a record: its header is seeded with another position. The file is removed instead if someone else
-// has it, as a copy made of hard links does, or if the log has outgrown its size. It has its new name first, so that nobody can come to it by the old one.
+// reuse makes a segment that retention has taken off the list, and that nobody reads, the next spare. An fsync takes
+// half as long where a file was written before. What is in there never passes for a record: its header is seeded with
+// another position. The file is removed instead if someone else has it, as a copy made of hard links does, or if the
+// log has outgrown its size. It has its new name first, so that nobody can come to it by the old one.
 func (l *Log) reuse(seg *segment) error {
 	s := &spare{file: seg.file, name: spareName(l.opts.Dir, l.spareNumber.Add(1))}
 	switch err := l.fs.Rename(seg.name, s.name); {

@@ -32,8 +32,8 @@ func reused(t *testing.T, m *vfs.Mem, o Options) (*Log, model) {
 	return l, want
 }
 
-// TestSegmentIsWrittenOver: the next segment is the file of one that was removed, its old records are none of the new one after a crash, and a log that
-// was closed ends with its last record.
+// TestSegmentIsWrittenOver: the next segment is the file of one that was removed, its old records are none of the new
+// one after a crash, and a log that was closed ends with its last record.
 func TestSegmentIsWrittenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, rng := vfs.NewMem(), rand.New(rand.NewPCG(3, 0))
@@ -104,7 +104,8 @@ func TestLinkedSegmentIsNotWrittenOver(t *testing.T) {
 	})
 }
 
-// TestAFullDiskTakesNoOtherName: retention, which is to free space, removes a segment that cannot get the name of a spare.
+// TestAFullDiskTakesNoOtherName: retention, which is to free space, removes a segment that cannot get the name of a
+// spare.
 func TestAFullDiskTakesNoOtherName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -128,7 +129,8 @@ func TestAFullDiskTakesNoOtherName(t *testing.T) {
 	})
 }
 
-// TestOldRecordsAreNoTornTail: wherever a process dies, what the next segment had before is not reported as an append that was under way.
+// TestOldRecordsAreNoTornTail: wherever a process dies, what the next segment had before is not reported as an append
+// that was under way.
 func TestOldRecordsAreNoTornTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

@@ -83,7 +83,8 @@ func TestResetOnAFullDisk(t *testing.T) {
 	}
 }
 
-// TestAFullDiskEndsNoLog: whichever call of an append finds no space first, nothing was written then, and the same append succeeds when there is some.
+// TestAFullDiskEndsNoLog: whichever call of an append finds no space first, nothing was written then, and the same
+// append succeeds when there is some.
 func TestAFullDiskEndsNoLog(t *testing.T) {
 	for _, flush := range []Flush{FlushSync, FlushAsync} {
 		met := 0
@@ -93,7 +94,8 @@ func TestAFullDiskEndsNoLog(t *testing.T) {
 			o.Flush = flush
 			l, want := mustOpen(t, o), newModel()
 			fired := failNth(m, n, func(op *vfs.Op) bool {
-				return op.Kind == vfs.OpCreate || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpRename || op.Kind == vfs.OpWrite && op.Offset == 0 && strings.Contains(op.Path, sparePrefix)
+				return op.Kind == vfs.OpCreate || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpRename ||
+					op.Kind == vfs.OpWrite && op.Offset == 0 && strings.Contains(op.Path, sparePrefix)
 			}, func(*vfs.Op) error { return syscall.ENOSPC })
 			for range 4 {
 				entries := entriesFrom(want.next(), 1, 900, 900, 900, 900, 900, 900, 900)
@@ -123,7 +125,8 @@ func TestAFullDiskEndsNoLog(t *testing.T) {
 	}
 }
 
-// TestAFullDiskThatRemovesNothing: some file systems have no room to remove a file that has content. Whatever the log does there goes on, and frees space.
+// TestAFullDiskThatRemovesNothing: some file systems have no room to remove a file that has content. Whatever the log
+// does there goes on, and frees space.
 func TestAFullDiskThatRemovesNothing(t *testing.T) {
 	m := vfs.NewMem()
 	m.RefuseRemovals()
@@ -134,8 +137,8 @@ func TestAFullDiskThatRemovesNothing(t *testing.T) {
 	}
 }
 
-// TestOldSegmentsStayWhereTheyMust: a backup has linked the old segments, and the full file system does not remove them. The log goes on without them, also after a start,
-// the backup keeps them, and they go when there is room.
+// TestOldSegmentsStayWhereTheyMust: a backup has linked the old segments, and the full file system does not remove
+// them. The log goes on without them, also after a start, the backup keeps them, and they go when there is room.
 func TestOldSegmentsStayWhereTheyMust(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// TestAStartReadsLittle: how much of a log a start reads does not depend on how much there is, neither of the segment that is appended to nor of those before.
+// TestAStartReadsLittle: how much of a log a start reads does not depend on how much there is, neither of the segment
+// that is appended to nor of those before.
 func TestAStartReadsLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

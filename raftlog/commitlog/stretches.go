@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// stretchesKept is how many stretches of a log wait for others who read there, and stretchesMax those of all logs of a process: 32 and 64 MiB. Of eight
-	// consumers that drained eight queues together each log byte was read 1.1 times with 32 MiB, and 2.4 times with 8.
+	// stretchesKept is how many stretches of a log wait for others who read there, and stretchesMax those of all logs of a
+	// process: 32 and 64 MiB. Of eight consumers that drained eight queues together each log byte was read 1.1 times with
+	// 32 MiB, and 2.4 times with 8.
 	stretchesKept = 256
 	stretchesMax  = 512
 	// stretchesIdle is how long nobody reads until their memory is given back.
@@ -20,8 +21,9 @@ const (
 // stretchesHeld counts the stretches that all logs of this process keep.
 var stretchesHeld atomic.Int64
 
-// stretches are parts of segments that were read once for all who read messages near each other. Each is up to ReadAhead long and begins at a multiple of that in
-// its file, so that all readers ask for the same ones. What they hold is not verified yet.
+// stretches are parts of segments that were read once for all who read messages near each other. Each is up to
+// ReadAhead long and begins at a multiple of that in its file, so that all readers ask for the same ones. What they
+// hold is not verified yet.
 type stretches struct {
 	mu    sync.Mutex
 	kept  map[stretchKey]*stretch
@@ -45,7 +47,8 @@ type stretch struct {
 	refs int           // of readers, and one while it is kept; stretches.mu protects it
 }
 
-// stretchAround returns the stretch that holds the byte at pos, nil if none can be had. The caller releases it. If it is not there yet, it is read only if read says so.
+// stretchAround returns the stretch that holds the byte at pos, nil if none can be had. The caller releases it. If it
+// is not there yet, it is read only if read says so.
 func (l *Log) stretchAround(pos offset.Physical, read bool) *stretch {
 	f, err := l.findStretch(pos)
 	if err != nil {

@@ -37,7 +37,8 @@ func readAll(t testing.TB, l *Log, subs []placed) {
 	}
 }
 
-// Of what several consumers read beside each other, each byte is read once, and the messages that lie in two stretches once more.
+// Of what several consumers read beside each other, each byte is read once, and the messages that lie in two stretches
+// once more.
 func TestReadersShareStretches(t *testing.T) {
 	m := vfs.NewMem()
 	l, subs := spread(t, m, 900)

@@ -1,6 +1,7 @@
 package commitlog
 
-// appendsPerZeroFill is how many appends must fit into the zeros of zeroAhead, so that they save more time than they take to write.
+// appendsPerZeroFill is how many appends must fit into the zeros of zeroAhead, so that they save more time than they
+// take to write.
 const appendsPerZeroFill = 8
 
 // recentAppends holds the sizes of the latest appends in bytes, newest first.
@@ -16,11 +17,13 @@ func (r *recentAppends) add(size int64) (total int64) {
 	return total
 }
 
-// zeroAhead writes zeros over the space of a small append, which ends at the file offset need, and of the appends that will follow it.
+// zeroAhead writes zeros over the space of a small append, which ends at the file offset need, and of the appends that
+// will follow it.
 //
-// The first write to preallocated space changes file system metadata, which the fsync has to make durable too. With zeros written ahead, this happens
-// once for many appends, but the disk writes every byte twice. So zeros are written only if they would also have covered the latest appends: under load,
-// a small append is usually followed by large ones.
+// The first write to preallocated space changes file system metadata, which the fsync has to make durable too. With
+// zeros written ahead, this happens once for many appends, but the disk writes every byte twice. So zeros are written
+// only if they would also have covered the latest appends: under load, a small append is usually followed by large
+// ones.
 func (l *Log) zeroAhead(need int64) error {
 	seg, fillBytes := l.w.active, int64(len(l.w.zeros))
 	from := seg.fileOffset(l.next.position)

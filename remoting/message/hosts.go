@@ -5,8 +5,9 @@ import (
 	"net/netip"
 )
 
-// ChangeStoreHosts puts other store hosts into the stored messages of b, which lie one after another, where hosts has one of the same address family for
-// theirs. Clients make message ids of them, and look a message up at the host that its id names.
+// ChangeStoreHosts puts other store hosts into the stored messages of b, which lie one after another, where hosts has
+// one of the same address family for theirs. Clients make message ids of them, and look a message up at the host that
+// its id names.
 func ChangeStoreHosts(b []byte, hosts map[netip.AddrPort]netip.AddrPort) {
 	for len(b) >= fixedSize {
 		size := int(binary.BigEndian.Uint32(b))

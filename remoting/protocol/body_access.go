@@ -2,7 +2,8 @@ package protocol
 
 import "encoding/json"
 
-// UserInfo is a user: the body of codes 3001 and 3002, and of the answer to 3004. Source: UserInfo. A password is only sent to a broker.
+// UserInfo is a user: the body of codes 3001 and 3002, and of the answer to 3004. Source: UserInfo. A password is only
+// sent to a broker.
 type UserInfo struct {
 	Password   string `json:"password,omitempty"`
 	UserStatus string `json:"userStatus,omitempty"` // enable or disable

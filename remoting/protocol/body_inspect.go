@@ -23,7 +23,8 @@ func (u ConsumeQueueUnits) Encode() []byte {
 }
 func (u *ConsumeQueueUnits) Decode(b []byte) error { return decode(b, u) }
 
-// BrokerConsumeStats is the body of the answer to code 317: for each group a table of one entry, with the progress in each of its topics. Source: ConsumeStatsList.
+// BrokerConsumeStats is the body of the answer to code 317: for each group a table of one entry, with the progress in
+// each of its topics. Source: ConsumeStatsList.
 type BrokerConsumeStats struct {
 	BrokerAddr        string                      `json:"brokerAddr"`
 	ConsumeStatsList  []map[string][]ConsumeStats `json:"consumeStatsList"`
@@ -63,7 +64,8 @@ func appendGroupStats(dst []byte, table map[string][]ConsumeStats) []byte {
 	return append(dst, '}')
 }
 
-// QueueTimeSpan says from when the messages of a queue are, and from when those that the group gets next. Times are in ms; -1 without a message.
+// QueueTimeSpan says from when the messages of a queue are, and from when those that the group gets next. Times are in
+// ms; -1 without a message.
 type QueueTimeSpan struct {
 	ConsumeTimeStamp int64        `json:"consumeTimeStamp"`
 	DelayTime        int64        `json:"delayTime"` // how long the next message waits already
@@ -104,7 +106,8 @@ func (o CorrectionOffsets) Encode() []byte {
 }
 func (o *CorrectionOffsets) Decode(b []byte) error { return decode(b, o) }
 
-// ConsumerStatus is the body of the answers to codes 221, which has the first table, and 223, which has the second. Source: GetConsumerStatusBody.
+// ConsumerStatus is the body of the answers to codes 221, which has the first table, and 223, which has the second.
+// Source: GetConsumerStatusBody.
 type ConsumerStatus struct {
 	MessageQueueTable map[MessageQueue]int64            `json:"messageQueueTable"`
 	ConsumerTable     map[string]map[MessageQueue]int64 `json:"consumerTable"` // by client id

@@ -42,10 +42,11 @@ type LiteSubscription struct {
 
 // LiteSubscriptionRequest is the body of code 200071, which has no header. Source: LiteSubscriptionCtlRequestBody.
 //
-// Entries take effect in order, each as a whole or not at all, and the first that fails ends the request. It is safe to repeat. A subscription creates no
-// lite topic, and a sync that changes nothing writes nothing to the log. The answer is 0 with a [LiteSubscriptionResponse], an error that is listed at
-// [PopLiteMessageHeader], 2018 if the client or the broker group would have too many subscriptions, 13 for an illegal name of a lite topic, or 604 for an
-// empty request and for a partial change in a wildcard group. A removal succeeds even if the topic or the consumer group is gone.
+// Entries take effect in order, each as a whole or not at all, and the first that fails ends the request. It is safe to
+// repeat. A subscription creates no lite topic, and a sync that changes nothing writes nothing to the log. The answer
+// is 0 with a [LiteSubscriptionResponse], an error that is listed at [PopLiteMessageHeader], 2018 if the client or the
+// broker group would have too many subscriptions, 13 for an illegal name of a lite topic, or 604 for an empty request
+// and for a partial change in a wildcard group. A removal succeeds even if the topic or the consumer group is gone.
 type LiteSubscriptionRequest struct {
 	Subscriptions []LiteSubscription `json:"subscriptionSet"`
 }
@@ -62,8 +63,9 @@ func (r *LiteSubscriptionRequest) Decode(b []byte) error { return decode(b, r) }
 
 // LiteSubscriptionResponse is the body of the answer to code 200071. It is this project's own.
 type LiteSubscriptionResponse struct {
-	// Unsubscribed has the lite topics that a full sync lists although another client of an exclusive group has taken them. The client does not get them,
-	// however often it lists them, until it sends LitePartialAdd. It should be told to unsubscribe.
+	// Unsubscribed has the lite topics that a full sync lists although another client of an exclusive group has taken
+	// them. The client does not get them, however often it lists them, until it sends LitePartialAdd. It should be told to
+	// unsubscribe.
 	Unsubscribed []string `json:"unsubscribed"`
 }
 
@@ -93,7 +95,8 @@ func (i BrokerLiteInfo) Encode() []byte {
 }
 func (i *BrokerLiteInfo) Decode(b []byte) error { return decode(b, i) }
 
-// ParentTopicInfo is the body of the answer to code 200075, whose header is a TopicHeader. Source: GetParentTopicInfoResponseBody.
+// ParentTopicInfo is the body of the answer to code 200075, whose header is a TopicHeader. Source:
+// GetParentTopicInfoResponseBody.
 type ParentTopicInfo struct {
 	Groups      []string `json:"groups"`
 	LiteTopics  int      `json:"liteTopicCount"`
@@ -108,7 +111,8 @@ func (i ParentTopicInfo) Encode() []byte {
 }
 func (i *ParentTopicInfo) Decode(b []byte) error { return decode(b, i) }
 
-// LiteSubscriber is a client that receives a lite topic. A wildcard group is listed once, with the client id "*". Source: ClientGroup.
+// LiteSubscriber is a client that receives a lite topic. A wildcard group is listed once, with the client id "*".
+// Source: ClientGroup.
 type LiteSubscriber struct {
 	ClientID string `json:"clientId"`
 	Group    string `json:"group"`

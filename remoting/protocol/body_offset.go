@@ -1,6 +1,7 @@
 package protocol
 
-// ConsumerOffsetTable is the body of the answer to code 43: offsets by "topic@group" and queue id. Source: ConsumerOffsetSerializeWrapper.
+// ConsumerOffsetTable is the body of the answer to code 43: offsets by "topic@group" and queue id. Source:
+// ConsumerOffsetSerializeWrapper.
 type ConsumerOffsetTable struct {
 	OffsetTable map[string]map[int32]int64 `json:"offsetTable"`
 }
@@ -8,7 +9,8 @@ type ConsumerOffsetTable struct {
 func (t ConsumerOffsetTable) Encode() []byte         { return encode(t) }
 func (t *ConsumerOffsetTable) Decode(b []byte) error { return decode(b, t) }
 
-// DelayOffsetTable is the body of the answer to code 45: the next message to be released, by delay level. Source: DelayOffsetSerializeWrapper.
+// DelayOffsetTable is the body of the answer to code 45: the next message to be released, by delay level. Source:
+// DelayOffsetSerializeWrapper.
 type DelayOffsetTable struct {
 	OffsetTable map[int32]int64 `json:"offsetTable"`
 }

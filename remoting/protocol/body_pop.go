@@ -83,7 +83,8 @@ type QueueAssignment struct {
 	Mode         string       `json:"mode"`
 }
 
-// QueryAssignmentResponse is the body of the answer to code 400. Without assignments a client keeps what it has. Source: QueryAssignmentResponseBody.
+// QueryAssignmentResponse is the body of the answer to code 400. Without assignments a client keeps what it has.
+// Source: QueryAssignmentResponseBody.
 type QueryAssignmentResponse struct {
 	Assignments []QueueAssignment `json:"messageQueueAssignments,omitempty"`
 }
@@ -91,7 +92,8 @@ type QueryAssignmentResponse struct {
 func (r QueryAssignmentResponse) Encode() []byte         { return encode(r) }
 func (r *QueryAssignmentResponse) Decode(b []byte) error { return decode(b, r) }
 
-// RequestMode is the body of code 401: how a group takes the messages of a topic. Source: SetMessageRequestModeRequestBody.
+// RequestMode is the body of code 401: how a group takes the messages of a topic. Source:
+// SetMessageRequestModeRequestBody.
 type RequestMode struct {
 	ConsumerGroup string `json:"consumerGroup"`
 	Mode          string `json:"mode"`

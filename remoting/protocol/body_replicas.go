@@ -101,7 +101,8 @@ type BrokerNames []string
 func (n BrokerNames) Encode() []byte         { return encode(orEmpty([]string(n))) }
 func (n *BrokerNames) Decode(b []byte) error { return decode(b, (*[]string)(n)) }
 
-// ElectedGroup is the body of the answer to code 1002: the addresses of the members by their new ids, bare, as tools read them.
+// ElectedGroup is the body of the answer to code 1002: the addresses of the members by their new ids, bare, as tools
+// read them.
 type ElectedGroup struct {
 	BrokerAddrs map[int64]string `json:"brokerAddrs"`
 	BrokerName  string           `json:"brokerName"`

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Contradiction is a topic of which clients of one consumer group want different things. Each message goes to one of them, and if that one does not want it,
-// nobody gets it.
+// Contradiction is a topic of which clients of one consumer group want different things. Each message goes to one of
+// them, and if that one does not want it, nobody gets it.
 type Contradiction struct {
 	Topic  string `json:"topic"`
 	Wishes []Wish `json:"wishes"`
@@ -21,7 +21,8 @@ type Wish struct {
 	Clients []string `json:"clients"`          // by id
 }
 
-// Contradictions compares what the clients of a consumer group are subscribed to, by their ids, and returns what differs, by topic.
+// Contradictions compares what the clients of a consumer group are subscribed to, by their ids, and returns what
+// differs, by topic.
 func Contradictions(clients map[string][]SubscriptionData) (all []Contradiction) {
 	topics := map[string]bool{}
 	for _, subscriptions := range clients {

@@ -8,8 +8,9 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// A door is a further broker name of a broker group, under which producers reach another member than the leader: "~GROUP~ID" leads to the
-// member with that broker id. No group of ours may have a ~ in its name, and clients that sort by broker name put it behind the names of all groups.
+// A door is a further broker name of a broker group, under which producers reach another member than the leader:
+// "~GROUP~ID" leads to the member with that broker id. No group of ours may have a ~ in its name, and clients that sort
+// by broker name put it behind the names of all groups.
 const doorMark = "~"
 
 // DoorName is the door of group that leads to the member with a broker id above 0.
@@ -47,8 +48,8 @@ func (d *TopicRouteData) DropDoors() bool {
 	return len(d.BrokerDatas) < all
 }
 
-// AttributeAliases is raftmq's topic attribute for follower aliases. With the value AliasesOff, routes of the topic list none. The response to
-// CodeGetTopicStatsInfo then has an extField of the same name and value.
+// AttributeAliases is raftmq's topic attribute for follower aliases. With the value AliasesOff, routes of the topic
+// list none. The response to CodeGetTopicStatsInfo then has an extField of the same name and value.
 const (
 	AttributeAliases = topicattr.AttributeAliases
 	AliasesOff       = "off"

@@ -74,7 +74,8 @@ func (h *PlainAccountHeader) visit(v *visitor) {
 func (h *PlainAccountHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *PlainAccountHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// PlainVersionHeader answers code 52: which version of its accounts a broker of RocketMQ 4 has. The version is a DataVersion.
+// PlainVersionHeader answers code 52: which version of its accounts a broker of RocketMQ 4 has. The version is a
+// DataVersion.
 type PlainVersionHeader struct{ Version, BrokerName, BrokerAddr, ClusterName string }
 
 func (h *PlainVersionHeader) visit(v *visitor) {
@@ -93,7 +94,8 @@ const (
 	FieldSecurityToken = "SecurityToken"
 	// FieldSignedDate is there if the client speaks gRPC: then it signed this text alone.
 	FieldSignedDate = "SignedDate"
-	// FieldOpenStream is in a CHECK_CLIENT_CONFIG with which the gRPC proxy has the signature of an open stream checked again: its date may be of any age.
+	// FieldOpenStream is in a CHECK_CLIENT_CONFIG with which the gRPC proxy has the signature of an open stream checked
+	// again: its date may be of any age.
 	FieldOpenStream = "raftmq.openStream"
 	// fieldUniqueQuery is added by clients up to V4_9_3 after they have signed.
 	fieldUniqueQuery = "_UNIQUE_KEY_QUERY"

@@ -28,7 +28,8 @@ func (h *BrokerConsumeStatsHeader) visit(v *visitor)               { v.alwaysBoo
 func (h *BrokerConsumeStatsHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *BrokerConsumeStatsHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// GroupTopicHeader is the header of codes 303 and 345. Source: QueryConsumeTimeSpanRequestHeader, QuerySubscriptionByConsumerRequestHeader.
+// GroupTopicHeader is the header of codes 303 and 345. Source: QueryConsumeTimeSpanRequestHeader,
+// QuerySubscriptionByConsumerRequestHeader.
 type GroupTopicHeader struct {
 	Group string
 	Topic string

@@ -9,7 +9,8 @@ const (
 	InitFromLast  int32 = 1
 )
 
-// PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's own.
+// PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's
+// own.
 type PopMessageHeader struct {
 	ConsumerGroup  string
 	Topic          string
@@ -24,8 +25,8 @@ type PopMessageHeader struct {
 	Order          bool
 	AttemptID      string
 
-	// OnePerMessageGroup asks for at most one message of each message group if the messages are taken in order. It is for consumers that may process the
-	// messages of one answer concurrently.
+	// OnePerMessageGroup asks for at most one message of each message group if the messages are taken in order. It is for
+	// consumers that may process the messages of one answer concurrently.
 	OnePerMessageGroup bool
 }
 
@@ -70,7 +71,8 @@ func (h *PopMessageResponseHeader) visit(v *visitor) {
 func (h *PopMessageResponseHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *PopMessageResponseHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// AckMessageHeader is the header of code 200051. Source: AckMessageRequestHeader, and a field that is this project's own.
+// AckMessageHeader is the header of code 200051. Source: AckMessageRequestHeader, and a field that is this project's
+// own.
 type AckMessageHeader struct {
 	ConsumerGroup string
 	Topic         string
@@ -94,7 +96,8 @@ func (h *AckMessageHeader) visit(v *visitor) {
 func (h *AckMessageHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *AckMessageHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// BatchAckResponseHeader is the header of the answer to code 200151. It is this project's own: the answer is a success even if it names messages.
+// BatchAckResponseHeader is the header of the answer to code 200151. It is this project's own: the answer is a success
+// even if it names messages.
 type BatchAckResponseHeader struct {
 	Lost string // messages that somebody else has taken since, as in MessageOffsets; empty: none
 }
@@ -103,7 +106,8 @@ func (h *BatchAckResponseHeader) visit(v *visitor)               { v.text("lost"
 func (h *BatchAckResponseHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *BatchAckResponseHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// ChangeInvisibleTimeHeader is the header of code 200053. Source: ChangeInvisibleTimeRequestHeader, and three fields that are this project's own.
+// ChangeInvisibleTimeHeader is the header of code 200053. Source: ChangeInvisibleTimeRequestHeader, and three fields
+// that are this project's own.
 type ChangeInvisibleTimeHeader struct {
 	ConsumerGroup string
 	Topic         string
@@ -133,7 +137,8 @@ func (h *ChangeInvisibleTimeHeader) visit(v *visitor) {
 func (h *ChangeInvisibleTimeHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *ChangeInvisibleTimeHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// ChangeInvisibleTimeResponseHeader is the header of the answer to code 200053: the new receipt. Source: ChangeInvisibleTimeResponseHeader.
+// ChangeInvisibleTimeResponseHeader is the header of the answer to code 200053: the new receipt. Source:
+// ChangeInvisibleTimeResponseHeader.
 type ChangeInvisibleTimeResponseHeader struct {
 	PopTime       int64 // ms
 	InvisibleTime int64 // ms
@@ -150,7 +155,8 @@ func (h *ChangeInvisibleTimeResponseHeader) AppendFields(dst Fields) Fields {
 }
 func (h *ChangeInvisibleTimeResponseHeader) Decode(f Fields) error { return decodeFields(h, f) }
 
-// NotificationHeader is the header of code 200054, which waits for a message without taking it. Source: NotificationRequestHeader.
+// NotificationHeader is the header of code 200054, which waits for a message without taking it. Source:
+// NotificationRequestHeader.
 type NotificationHeader struct {
 	ConsumerGroup string
 	Topic         string
@@ -228,7 +234,8 @@ func (h *PollingInfoHeader) visit(v *visitor) {
 func (h *PollingInfoHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *PollingInfoHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// PollingInfoResponseHeader is the header of the answer to code 200055: how many requests wait. Source: PollingInfoResponseHeader.
+// PollingInfoResponseHeader is the header of the answer to code 200055: how many requests wait. Source:
+// PollingInfoResponseHeader.
 type PollingInfoResponseHeader struct{ Polling int32 }
 
 func (h *PollingInfoResponseHeader) visit(v *visitor)               { v.needInt32("pollingNum", &h.Polling) }

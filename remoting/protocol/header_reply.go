@@ -1,6 +1,7 @@
 package protocol
 
-// PushReplyHeader is the header of code 326: a broker hands a client the reply to its request. Source: ReplyMessageRequestHeader.
+// PushReplyHeader is the header of code 326: a broker hands a client the reply to its request. Source:
+// ReplyMessageRequestHeader.
 type PushReplyHeader struct {
 	ProducerGroup         string // of who replies
 	Topic                 string

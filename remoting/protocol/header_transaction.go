@@ -25,7 +25,8 @@ func (h *EndTransactionHeader) visit(v *visitor) {
 func (h *EndTransactionHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *EndTransactionHeader) Decode(f Fields) error          { return decodeFields(h, f) }
 
-// CheckTransactionHeader is the header of code 39, which a broker sends to a producer. Source: CheckTransactionStateRequestHeader.
+// CheckTransactionHeader is the header of code 39, which a broker sends to a producer. Source:
+// CheckTransactionStateRequestHeader.
 type CheckTransactionHeader struct {
 	Topic         string
 	HalfOffset    int64

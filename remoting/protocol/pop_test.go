@@ -25,7 +25,8 @@ func TestPopAnswerAsJavaReadsIt(t *testing.T) {
 }
 
 func TestReceipts(t *testing.T) {
-	want := Receipt{StartOffset: 100, PopTime: 1700000000000, InvisibleTime: 60000, ReviveQueue: 3, Mark: "1", BrokerName: "broker-a", QueueID: 1, QueueOffset: 101}
+	want := Receipt{StartOffset: 100, PopTime: 1700000000000, InvisibleTime: 60000, ReviveQueue: 3, Mark: "1",
+		BrokerName: "broker-a", QueueID: 1, QueueOffset: 101}
 	const text = "100 1700000000000 60000 3 1 broker-a 1 101"
 	if want.String() != text {
 		t.Error(want)

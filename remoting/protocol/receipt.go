@@ -17,8 +17,8 @@ const (
 // OrderedReviveQueue is the reviveQid of messages that were taken in order. Source: KeyBuilder.POP_ORDER_REVIVE_QUEUE.
 const OrderedReviveQueue int32 = 999
 
-// Receipt names one delivery of one message: who has it may acknowledge the message or change its lease. Clients make its text from the answer to
-// code 200050 and keep it in the property POP_CK. Source: ExtraInfoUtil#buildExtraInfo.
+// Receipt names one delivery of one message: who has it may acknowledge the message or change its lease. Clients make
+// its text from the answer to code 200050 and keep it in the property POP_CK. Source: ExtraInfoUtil#buildExtraInfo.
 type Receipt struct {
 	StartOffset   int64 // of the queue in the answer; acknowledgements in batches count from it
 	PopTime       int64 // ms
@@ -44,7 +44,8 @@ func (r Receipt) String() string {
 // receiptMax is what the text of a receipt may have, many times what a client makes.
 const receiptMax = 1024
 
-// ParseReceipt reads the text of a receipt. What clients append to it is ignored: RocketMQ's proxy adds the position in the log.
+// ParseReceipt reads the text of a receipt. What clients append to it is ignored: RocketMQ's proxy adds the position in
+// the log.
 func ParseReceipt(text string) (r Receipt, err error) {
 	parts := slices.AppendSeq(make([]string, 0, 9), strings.SplitSeq(text[:min(len(text), receiptMax)], " "))
 	if len(parts) < 8 || len(text) > receiptMax {

@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// firstVersion is the ordinal of V4_0_0_SNAPSHOT in RocketMQ's list of versions. From there on each release has two numbers, and each digit ten values.
+// firstVersion is the ordinal of V4_0_0_SNAPSHOT in RocketMQ's list of versions. From there on each release has two
+// numbers, and each digit ten values.
 const firstVersion = 212
 
 // VersionName is a client's version as RocketMQ calls it: V4_9_8 for 409. Older ones stay a number.

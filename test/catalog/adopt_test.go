@@ -112,7 +112,8 @@ func TestAnUpgradedClusterStaysAsItIsUntilItIsAdopted(t *testing.T) {
 		c.must(err)
 		c.converge()
 		for _, g := range c.groups {
-			if s := g.state(); g.hasUser("revoked") || !g.hasUser("admin") || s.Group("billing").RetryMaxTimes != 5 || s.Group("audit") == nil || g.messages("orders") != 1 {
+			if s := g.state(); g.hasUser("revoked") || !g.hasUser("admin") || s.Group("billing").RetryMaxTimes != 5 ||
+				s.Group("audit") == nil || g.messages("orders") != 1 {
 				c.t.Errorf("%s has %v, %+v and %d messages", g.name, s.Access().Texts, s.Group("billing"), g.messages("orders"))
 			}
 		}
@@ -210,7 +211,8 @@ func TestAGroupThatWasRestoredUnderAnotherNameMustBeAdopted(t *testing.T) {
 	})
 }
 
-// sweep calls try with a crash of each of two broker groups after each number of steps, until try reports that the crash came too late to interrupt anything.
+// sweep calls try with a crash of each of two broker groups after each number of steps, until try reports that the
+// crash came too late to interrupt anything.
 func sweep(t *testing.T, try func(c *cluster, crash func()) (interrupted bool)) {
 	stride := 1
 	if testing.Short() {

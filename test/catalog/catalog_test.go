@@ -37,7 +37,8 @@ func TestASingleGroupHasACatalogUnlessItsLevelIsHeld(t *testing.T) {
 			c.must(errors.Join(g.at().deleteTopic("orders", true), g.at().deleteGroup("billing")))
 			c.run(10 * time.Second)
 			s := g.state()
-			if untouched := s.Catalog().Position().Version+s.CatalogCopy().Position().Version == 0; untouched != held || s.Topic("orders") != nil || !g.hasUser("admin") {
+			if untouched := s.Catalog().Position().Version+s.CatalogCopy().Position().Version == 0; untouched != held ||
+				s.Topic("orders") != nil || !g.hasUser("admin") {
 				c.t.Errorf("held %v: catalog %+v, topic %v", held, s.Catalog().Position(), s.Topic("orders"))
 			}
 		})
@@ -112,9 +113,11 @@ func TestAGroupThatWasDownCatchesUp(t *testing.T) {
 	simulate(t, []int{1, 1}, func(c *cluster) {
 		g0, g1 := c.groups[0], c.groups[1]
 		c.start(g0, g1)
-		c.must(errors.Join(g1.at().putUser("shop", "password"), g1.at().putGroup("billing", 3), g0.at().putTopic("orders", 0), g1.at().putTopic("orders", 0), g1.at().send("orders")))
+		c.must(errors.Join(g1.at().putUser("shop", "password"), g1.at().putGroup("billing", 3), g0.at().putTopic("orders", 0),
+			g1.at().putTopic("orders", 0), g1.at().send("orders")))
 		g1.crash()
-		c.must(errors.Join(g0.at().deleteUser("shop"), g0.at().deleteGroup("billing"), c.client.Admin().DeleteTopic(c.ctx, clusterName, "orders"), g0.at().putTopic("orders", 1)))
+		c.must(errors.Join(g0.at().deleteUser("shop"), g0.at().deleteGroup("billing"),
+			c.client.Admin().DeleteTopic(c.ctx, clusterName, "orders"), g0.at().putTopic("orders", 1)))
 		c.start(g1)
 		c.converge()
 		if g1.hasUser("shop") || g1.state().Group("billing") != nil || g1.messages("orders") != -1 {
@@ -189,7 +192,8 @@ func TestTheCatalogDeletesOnlyWhatItCreated(t *testing.T) {
 		}
 		c.must(errors.Join(g1.at().putTopic("orders", 7), g1.at().send("refunds"), g1.at().deleteTopic("refunds", false), g1.at().deleteGroup("billing")))
 		if g1.messages("orders") != 1 || g1.messages("refunds") != -1 || g1.state().Group("billing") != nil {
-			c.t.Errorf("the updated topic has %d messages, the deleted one %d; consumer group %v", g1.messages("orders"), g1.messages("refunds"), g1.state().Group("billing"))
+			c.t.Errorf("the updated topic has %d messages, the deleted one %d; consumer group %v",
+				g1.messages("orders"), g1.messages("refunds"), g1.state().Group("billing"))
 		}
 	})
 }
@@ -229,7 +233,8 @@ func TestBadInputDoesNotReachTheCatalog(t *testing.T) {
 		to, long := c.groups[1].at(), strings.Repeat("\xff", 30_000)
 		c.must(to.deleteGroup(long + long + long))
 		for _, filter := range []string{long, long + long + long} { // whether these are accepted or not, every broker group must be able to go on
-			_ = to.ask(protocol.CodeUpdateAndCreateTopic, fields{"topic", "odd", "defaultTopic", "TBW102", "readQueueNums", "1", "writeQueueNums", "1", "perm", "6", "topicFilterType", filter}, nil)
+			_ = to.ask(protocol.CodeUpdateAndCreateTopic,
+				fields{"topic", "odd", "defaultTopic", "TBW102", "readQueueNums", "1", "writeQueueNums", "1", "perm", "6", "topicFilterType", filter}, nil)
 		}
 		c.must(to.putTopic("orders", 0))
 		c.converge()
@@ -263,7 +268,8 @@ func TestAUserCanChangeTheirOwnPasswordInAllGroups(t *testing.T) {
 		c.client = c.newClient("admin", "password")
 		c.must(c.groups[0].at().set("authenticationEnabled=true"))
 		change := func(ctx context.Context, leader admin.Leader) error {
-			_, err := leader.Invoke(ctx, protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: "admin", SecretKey: "another password", Admin: true}, nil)
+			_, err := leader.Invoke(ctx, protocol.CodeUpdateAndCreateACLConfig,
+				&protocol.PlainAccountHeader{AccessKey: "admin", SecretKey: "another password", Admin: true}, nil)
 			return err
 		}
 		c.must(admin.ChangeAll(c.ctx, c.client, "", change))
@@ -277,7 +283,8 @@ func TestAGroupThatMissedCollectedTombstonesCatchesUp(t *testing.T) {
 	simulate(t, []int{1, 1}, func(c *cluster) {
 		g0, g1 := c.groups[0], c.groups[1]
 		c.start(g0, g1)
-		c.must(errors.Join(g1.at().putUser("shop", "password"), g1.at().putTopic("orders", 0), g1.at().putTopic("kept", 0), g1.at().send("kept"), g1.at().send("automatic")))
+		c.must(errors.Join(g1.at().putUser("shop", "password"), g1.at().putTopic("orders", 0), g1.at().putTopic("kept", 0),
+			g1.at().send("kept"), g1.at().send("automatic")))
 		g1.crash()
 		c.must(errors.Join(g0.at().deleteUser("shop"), g0.at().deleteTopic("orders", true)))
 		for i := range 11 { // each deletion leaves a tombstone for each subscription

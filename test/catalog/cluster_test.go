@@ -231,7 +231,8 @@ func (to target) send(topic string) error {
 func (to target) subscribe(group string, topics ...string) error {
 	consumer := protocol.ConsumerData{GroupName: group, ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET", ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}
 	for _, topic := range topics {
-		consumer.SubscriptionDataSet = append(consumer.SubscriptionDataSet, protocol.SubscriptionData{Topic: topic, SubString: "*", ExpressionType: "TAG", SubVersion: 1})
+		consumer.SubscriptionDataSet = append(consumer.SubscriptionDataSet,
+			protocol.SubscriptionData{Topic: topic, SubString: "*", ExpressionType: "TAG", SubVersion: 1})
 	}
 	heartbeat := protocol.HeartbeatData{ClientID: "c1", ConsumerDataSet: []protocol.ConsumerData{consumer}}
 	return to.ask(protocol.CodeHeartBeat, nil, heartbeat.Encode())

@@ -1,4 +1,5 @@
-// Package catalog tests the cluster catalog with several real broker groups in virtual time, on a simulated network and simulated disks.
+// Package catalog tests the cluster catalog with several real broker groups in virtual time, on a simulated network and
+// simulated disks.
 //
 // # What it is not
 //

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A power failure with store.flush = "async" takes back the end of the catalog, and so does a disk snapshot. Neither changes the lineage.
+// A power failure with store.flush = "async" takes back the end of the catalog, and so does a disk snapshot. Neither
+// changes the lineage.
 func TestACatalogThatLostChangesDeletesNoTopic(t *testing.T) {
 	for name, overtakes := range map[string]bool{"the other group is ahead": false, "the catalog has overtaken it": true} {
 		t.Run(name, func(t *testing.T) {

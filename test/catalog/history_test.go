@@ -24,7 +24,8 @@ const (
 	absent         = 0 // the value of what does not exist
 )
 
-// history is a sequence of admin changes, each with a fault at a random moment, and a model of their outcome. Every change writes a value of its own.
+// history is a sequence of admin changes, each with a fault at a random moment, and a model of their outcome. Every
+// change writes a value of its own.
 type history struct {
 	*cluster
 	acknowledged map[string]int32   // by object, the value of the last change that succeeded
@@ -221,7 +222,8 @@ func (h *history) checkOutcome() {
 		if h.sent[g] > 0 && g.messages("automatic") < h.sent[g] {
 			h.t.Errorf("invariant 2: %s has %d of %d acknowledged messages", g.name, g.messages("automatic"), h.sent[g])
 		}
-		// A follower without a leader answers a heartbeat but records nothing. Such a subscription may be unknown, but only to all broker groups.
+		// A follower without a leader answers a heartbeat but records nothing. Such a subscription may be unknown, but only
+		// to all broker groups.
 		for n, byLeader := range h.subscribed {
 			topic := futureTopic(n)
 			recorded := slices.ContainsFunc(h.groups, func(g *group) bool { return g.state().Subscribed("reader", topic) })

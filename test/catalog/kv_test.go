@@ -265,8 +265,9 @@ func TestLargeKVEntriesDoNotHoldUpUsers(t *testing.T) {
 	})
 }
 
-// TestKVUnderFaults writes through two NameServers while they restart and the catalog group changes its leader. A NameServer that has answered a change shows it,
-// and one that has restarted shows no state from before an acknowledged change.
+// TestKVUnderFaults writes through two NameServers while they restart and the catalog group changes its leader. A
+// NameServer that has answered a change shows it, and one that has restarted shows no state from before an acknowledged
+// change.
 func TestKVUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes minutes of virtual time")

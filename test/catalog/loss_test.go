@@ -98,7 +98,8 @@ func TestTheChangesOfLatecomersAreMerged(t *testing.T) {
 		g1.crash()
 		c.must(errors.Join(g2.at().putUser("brief", "password"), g2.at().putGroup("billing", 1), g2.at().putTopic("orders", 0), g2.at().send("orders")))
 		g2.crash()
-		c.must(errors.Join(g3.at().deleteUser("brief"), g3.at().deleteUser("revoked"), g3.at().putGroup("audit", 2), g3.at().putTopic("orders", 0), g3.at().send("orders")))
+		c.must(errors.Join(g3.at().deleteUser("brief"), g3.at().deleteUser("revoked"), g3.at().putGroup("audit", 2),
+			g3.at().putTopic("orders", 0), g3.at().send("orders")))
 		g3.crash()
 		lose()
 		c.start(g0, g1)

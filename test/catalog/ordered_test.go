@@ -25,7 +25,8 @@ const (
 	keysEach  = 8 // of one producer
 )
 
-// orderedLoad is producers that behave as stock ones with a selector by key, and a consumer group that lags in every other queue.
+// orderedLoad is producers that behave as stock ones with a selector by key, and a consumer group that lags in every
+// other queue.
 type orderedLoad struct {
 	c         *cluster
 	lag       time.Duration
@@ -113,7 +114,8 @@ func sendHeader(topic string, queue int32, properties string) fields {
 		"sysFlag", "0", "bornTimestamp", "1", "flag", "0", "properties", properties}
 }
 
-// produce sends to its keys in turn, and repeats a message until it is acknowledged. The first producer misses every other route.
+// produce sends to its keys in turn, and repeats a message until it is acknowledged. The first producer misses every
+// other route.
 func (l *orderedLoad) produce(ctx context.Context, cl *client.Client, number int) {
 	var mu sync.Mutex
 	var route stockRoute
@@ -214,7 +216,8 @@ func (l *orderedLoad) sent() (all []int) {
 	return all
 }
 
-// finish checks that every key can be sent to, and that the consumer gets every acknowledged message in order. It returns how many keys have moved.
+// finish checks that every key can be sent to, and that the consumer gets every acknowledged message in order. It
+// returns how many keys have moved.
 func (l *orderedLoad) finish() (moved int) {
 	l.c.t.Helper()
 	before := l.sent()
@@ -243,7 +246,8 @@ func (l *orderedLoad) finish() (moved int) {
 	return moved
 }
 
-// operator returns the cluster as the commands see it. It signals on steps, unless that is nil, whenever it sends a change.
+// operator returns the cluster as the commands see it. It signals on steps, unless that is nil, whenever it sends a
+// change.
 func (c *cluster) operator(user, password string, steps chan struct{}) placement.Cluster {
 	cl, err := client.New(client.Options{NameServers: []string{nameServer}, AccessKey: user, SecretKey: password, ExpectedGroups: c.expected(),
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {

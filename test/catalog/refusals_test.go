@@ -10,7 +10,8 @@ import (
 )
 
 func (c *cluster) createCompacted(op placement.Cluster, name string, queues int32, groups ...string) error {
-	_, err := op.Create(c.ctx, client.TopicChange{Name: name, ReadQueues: &queues, WriteQueues: &queues, Attributes: "+cleanup.policy=COMPACTION"}, named(groups...), true)
+	_, err := op.Create(c.ctx, client.TopicChange{Name: name, ReadQueues: &queues, WriteQueues: &queues,
+		Attributes: "+cleanup.policy=COMPACTION"}, named(groups...), true)
 	return err
 }
 

@@ -20,7 +20,8 @@ var resizes = flag.Int("resizes", 0, "how many histories TestResizeHistories run
 // slowLag exceeds placement.RouteDelay, so the wait for the producers alone does not keep the order.
 const slowLag = 90 * time.Second
 
-// resizeHistory grows an ordered topic, shrinks it and retires a broker group. A fault hits each step while its change is on the way.
+// resizeHistory grows an ordered topic, shrinks it and retires a broker group. A fault hits each step while its change
+// is on the way.
 type resizeHistory struct {
 	*cluster
 	op    placement.Cluster

@@ -16,7 +16,8 @@ import (
 
 func named(groups ...string) placement.Selection { return placement.Selection{Names: groups} }
 
-// simulateMinutes is simulate for tests that take minutes of virtual time. The broker groups have one member each and are started.
+// simulateMinutes is simulate for tests that take minutes of virtual time. The broker groups have one member each and
+// are started.
 func simulateMinutes(t *testing.T, groups int, test func(c *cluster, op placement.Cluster)) {
 	simulateMinutesAt(t, groups, 0, test)
 }
@@ -37,7 +38,8 @@ func (to target) sendTo(topic string, queue int32, properties string) error {
 }
 
 func (to target) commit(group, topic string, queue, at int) error {
-	return to.ask(protocol.CodeUpdateConsumerOffset, fields{"consumerGroup", group, "topic", topic, "queueId", fmt.Sprint(queue), "commitOffset", fmt.Sprint(at)}, nil)
+	return to.ask(protocol.CodeUpdateConsumerOffset,
+		fields{"consumerGroup", group, "topic", topic, "queueId", fmt.Sprint(queue), "commitOffset", fmt.Sprint(at)}, nil)
 }
 
 func TestAResizeKeepsTheOrderOfEachKey(t *testing.T) {
@@ -375,7 +377,8 @@ func TestACancellationThatComesTooLateSaysSo(t *testing.T) {
 	})
 }
 
-// Each broker group registers the layouts of all its topics in one request, so made-up names could cost every tenant its routes.
+// Each broker group registers the layouts of all its topics in one request, so made-up names could cost every tenant
+// its routes.
 func TestAPlacementNamesOnlyBrokerGroupsThatExist(t *testing.T) {
 	for _, groups := range []int{1, 2} {
 		simulate(t, slices.Repeat([]int{1}, groups), func(c *cluster) {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// createBeyondTheLog leaves the topic orders in g1 with a retention of 30 days, and all broker groups with a log of 3 days. raftmq tier off has the same result.
+// createBeyondTheLog leaves the topic orders in g1 with a retention of 30 days, and all broker groups with a log of 3
+// days. raftmq tier off has the same result.
 func (c *cluster) createBeyondTheLog(op placement.Cluster) {
 	c.t.Helper()
 	c.must(c.groups[1].at().set("fileReservedTime=720"))

@@ -35,8 +35,10 @@ func (g *group) putStatic(epoch int64, queues int32, hosted ...int32) error {
 func (g *group) updateAsJava(read, write, perm int32, attributes string) error {
 	cl := remoting.NewClient(remoting.ClientOptions{Dial: g.c.net.Host("10.2.0.1").Dial})
 	defer cl.Close()
-	header := &protocol.CreateTopicHeader{Topic: orders, DefaultTopic: "TBW102", ReadQueueNums: read, WriteQueueNums: write, Perm: perm, TopicFilterType: "SINGLE_TAG", Attributes: attributes}
-	resp, err := cl.Invoke(g.c.ctx, g.at().addr, &remoting.Command{Code: protocol.CodeUpdateAndCreateTopic, Language: protocol.Java, Version: protocol.Version, Ext: header.AppendFields(nil)})
+	header := &protocol.CreateTopicHeader{Topic: orders, DefaultTopic: "TBW102", ReadQueueNums: read, WriteQueueNums: write,
+		Perm: perm, TopicFilterType: "SINGLE_TAG", Attributes: attributes}
+	resp, err := cl.Invoke(g.c.ctx, g.at().addr,
+		&remoting.Command{Code: protocol.CodeUpdateAndCreateTopic, Language: protocol.Java, Version: protocol.Version, Ext: header.AppendFields(nil)})
 	if err == nil && resp.Code != protocol.Success {
 		err = fmt.Errorf("code %d: %s", resp.Code, resp.Remark)
 	}
@@ -139,7 +141,8 @@ func TestUpdatesOfAStaticTopicKeepItsMapping(t *testing.T) {
 		resp, err := g0.at().invoke(protocol.CodeGetTopicConfig, fields{"topic", orders}, nil)
 		c.must(err)
 		m, err := topicattr.MappingFromConfig(resp.Body, orders, "g0")
-		if body := string(resp.Body); err != nil || m != topicattr.NewMapping(2, 5, []int32{0, 3, 4}) || !strings.Contains(body, `"attributes":{"message.type":"FIFO"}`) {
+		if body := string(resp.Body); err != nil || m != topicattr.NewMapping(2, 5, []int32{0, 3, 4}) ||
+			!strings.Contains(body, `"attributes":{"message.type":"FIFO"}`) {
 			c.t.Errorf("the configuration is %s, %v", body, err)
 		}
 	})
@@ -206,8 +209,9 @@ func TestStaticTopicsNeedThisRelease(t *testing.T) {
 	})
 }
 
-// TestRacingToolsKeepALogicalQueueInOneBrokerGroup has several tools claim queues at once, while producers send and leaders change. No queue ends up in two broker
-// groups, no acknowledged claim is taken back, and every acknowledged message is in a hosted queue.
+// TestRacingToolsKeepALogicalQueueInOneBrokerGroup has several tools claim queues at once, while producers send and
+// leaders change. No queue ends up in two broker groups, no acknowledged claim is taken back, and every acknowledged
+// message is in a hosted queue.
 func TestRacingToolsKeepALogicalQueueInOneBrokerGroup(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes minutes of virtual time")

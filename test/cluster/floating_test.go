@@ -32,8 +32,8 @@ import (
 // floatingAddress is that of n0, the node that suffers the faults.
 const floatingAddress = "10.78.0.20"
 
-// TestFloatingAddress runs five nodes on a bridge, with TLS. n0 shares one broker group with n1 and n2, and another with
-// n3 and n4, so its stand-in always has to relay one of them.
+// TestFloatingAddress runs five nodes on a bridge, with TLS. n0 shares one broker group with n1 and n2, and another
+// with n3 and n4, so its stand-in always has to relay one of them.
 func TestFloatingAddress(t *testing.T) {
 	Require(t, "namespaces", "tun", "ip")
 	t.Parallel()

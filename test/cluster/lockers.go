@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
-// Clients that consume in order hold locks on queues (checker K19): no two of them ever believe that they hold the same one. Like Java's they renew a lock,
-// and believe in it for a while after the last success, whatever became of their connections since.
+// Clients that consume in order hold locks on queues (checker K19): no two of them ever believe that they hold the same
+// one. Like Java's they renew a lock, and believe in it for a while after the last success, whatever became of their
+// connections since.
 
 const (
 	lockers      = 3
@@ -79,7 +80,8 @@ func (l *Load) lock(ctx context.Context, cl *client.Client, code, queue int32) (
 	if !ok {
 		return false, errors.New("no leader")
 	}
-	body := protocol.LockBatchRequest{ClientID: cl.ID(), ConsumerGroup: "lockers", MQSet: []protocol.MessageQueue{{BrokerName: GroupName, Topic: Topic, QueueID: queue}}}
+	body := protocol.LockBatchRequest{ClientID: cl.ID(), ConsumerGroup: "lockers",
+		MQSet: []protocol.MessageQueue{{BrokerName: GroupName, Topic: Topic, QueueID: queue}}}
 	resp, err := cl.Invoke(context.WithoutCancel(ctx), addr, code, nil, body.Encode())
 	if err != nil || code != protocol.CodeLockBatchMQ {
 		return false, err

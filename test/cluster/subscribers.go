@@ -14,8 +14,8 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
-// What consumer groups are owed (checker K18): subscribed before, so delivered. A topic gets queues, is deleted and made again while a producer sends to
-// it, and groups that begin at the end come and go.
+// What consumer groups are owed (checker K18): subscribed before, so delivered. A topic gets queues, is deleted and
+// made again while a producer sends to it, and groups that begin at the end come and go.
 
 const (
 	owedQueues = 6
@@ -138,11 +138,12 @@ func (l *Load) settleSubscribers(ctx context.Context) {
 	}
 }
 
-// restoreQueues adds queues to the topic again if a late request explains why a missing message is in a queue that the topic no longer has. The consumer
-// groups must then still get the message.
+// restoreQueues adds queues to the topic again if a late request explains why a missing message is in a queue that the
+// topic no longer has. The consumer groups must then still get the message.
 //
-// The load never asks for fewer queues, but a request that timed out can be executed after its successors, for example when a partition heals. Either it
-// lowered the count to the present one, or it raised the count of a re-created topic, which the next request lowered again.
+// The load never asks for fewer queues, but a request that timed out can be executed after its successors, for example
+// when a partition heals. Either it lowered the count to the present one, or it raised the count of a re-created topic,
+// which the next request lowered again.
 func restoreQueues(ctx context.Context, admin *client.Admin, missing []*history.Send, unansweredCounts []int32) error {
 	if len(unansweredCounts) == 0 {
 		return nil

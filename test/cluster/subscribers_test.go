@@ -39,7 +39,8 @@ func TestAMessageInAQueueThatALateRequestRemovedIsDelivered(t *testing.T) {
 	setQueues(2)
 	s := l.record(history.Owed, "owed", 0)
 	producer := patient.NewProducer(client.ProducerOptions{RetryFor: progressWithin, NoAutoCreate: true})
-	result, err := producer.SendTo(t.Context(), client.Queue{Topic: history.Owed, Broker: GroupName, ID: 1}, &client.Message{Topic: history.Owed, Body: history.AppendBody(nil, s.Value, 0)})
+	result, err := producer.SendTo(t.Context(), client.Queue{Topic: history.Owed, Broker: GroupName, ID: 1},
+		&client.Message{Topic: history.Owed, Body: history.AppendBody(nil, s.Value, 0)})
 	l.History.Answer(s, result, err)
 	setQueues(1)
 	l.unansweredCounts = []int32{1}

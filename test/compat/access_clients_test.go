@@ -22,8 +22,9 @@ type accessClient struct {
 	ask  func(words ...string) string // returns what the client said
 }
 
-// accessClients are the Go client, and those that COMPAT_CLIENTS names as scripts/compat-pair.sh does: "java-4.9.8 java-5.5.0 spring-2.3.6 node". Those for Go and
-// Node know no TLS; Spring's is the Java client again, so it speaks nothing else. The C++ client runs in TestFeaturesWithCredentials only.
+// accessClients are the Go client, and those that COMPAT_CLIENTS names as scripts/compat-pair.sh does: "java-4.9.8
+// java-5.5.0 spring-2.3.6 node". Those for Go and Node know no TLS; Spring's is the Java client again, so it speaks
+// nothing else. The C++ client runs in TestFeaturesWithCredentials only.
 func accessClients() (all []*accessClient) {
 	all = append(all, &accessClient{name: "go"})
 	for _, name := range strings.Fields(os.Getenv("COMPAT_CLIENTS")) {
@@ -57,7 +58,8 @@ func (a *accessClient) String() string {
 	return a.name
 }
 
-// does reports whether the client has what a row of a table needs: Spring's listeners write refusals into their log only.
+// does reports whether the client has what a row of a table needs: Spring's listeners write refusals into their log
+// only.
 func (a *accessClient) does(verb string) bool {
 	switch verb {
 	case "pull":
@@ -68,7 +70,8 @@ func (a *accessClient) does(verb string) bool {
 	return true
 }
 
-// shows is what the client makes of what the broker says. Node's keeps some reasons to itself; the broker's log has them.
+// shows is what the client makes of what the broker says. Node's keeps some reasons to itself; the broker's log has
+// them.
 func (a *accessClient) shows(verb, says string) string {
 	switch {
 	case a.name == "node" && verb == "send" && says != "SEND_OK":
@@ -88,7 +91,8 @@ func (a *accessClient) want(says, verb string, who login, words ...string) {
 	}
 	var said string
 	_ = poll(a.t.Context(), catchUp, func() error { // the check below reports the last timeout
-		// mqadmin has no setting for its timeout of 5 s. A command that was not answered says nothing about the user's rights.
+		// mqadmin has no setting for its timeout of 5 s. A command that was not answered says nothing about the user's
+		// rights.
 		if said = a.ask(line...); verb == "mqadmin" && strings.Contains(said, "RemotingTimeoutException") {
 			return errors.New(said)
 		}

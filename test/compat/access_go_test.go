@@ -50,7 +50,8 @@ func (g *goAccess) do(words []string) (string, error) {
 }
 
 func (g *goAccess) pull(as primitive.Credentials, group, topic string) (string, error) {
-	c, err := rocketmq.NewPullConsumer(consumer.WithNameServer(g.cluster.namesrv), consumer.WithGroupName(group), consumer.WithInstance(unique(g.t, "c")), consumer.WithCredentials(as))
+	c, err := rocketmq.NewPullConsumer(consumer.WithNameServer(g.cluster.namesrv), consumer.WithGroupName(group),
+		consumer.WithInstance(unique(g.t, "c")), consumer.WithCredentials(as))
 	if err != nil {
 		return "", err
 	}

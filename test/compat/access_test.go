@@ -49,8 +49,8 @@ var toolsTable = []struct {
 	{nobody, "brokerStatus -b LEADER", "The client sent no access key"},
 }
 
-// TestAccessOfStockClients has stock clients do what their users may and may not, in plain text and by TLS. Meanwhile others of each send and consume, and the
-// leader dies.
+// TestAccessOfStockClients has stock clients do what their users may and may not, in plain text and by TLS. Meanwhile
+// others of each send and consume, and the leader dies.
 func TestAccessOfStockClients(t *testing.T) {
 	t.Parallel()
 	clients := accessClients()

@@ -63,8 +63,9 @@ func (b *balancer) dial() net.Conn {
 	return nil
 }
 
-// TestOneAddressForTheGroup kills the leader of a group whose members are all behind one balancer, and leaves it dead: no send fails, nothing is lost, and
-// consumers keep their queues. Those whose connection broke are not waited for: a pull of the Go client notices that after 30 s (docs/failover.md).
+// TestOneAddressForTheGroup kills the leader of a group whose members are all behind one balancer, and leaves it dead:
+// no send fails, nothing is lost, and consumers keep their queues. Those whose connection broke are not waited for: a
+// pull of the Go client notices that after 30 s (docs/failover.md).
 func TestOneAddressForTheGroup(t *testing.T) {
 	t.Parallel()
 	c := newOwnCluster(t, clusterOptions{balanced: true, raftTimeout: failOverTimeout})

@@ -79,8 +79,9 @@ func awaitDelivery(t *testing.T, who string, s *sink, sent map[string]acknowledg
 	})
 }
 
-// TestRestoreFromTheBucket destroys all nodes of a cluster under load, and restores it from the bucket. It logs how much was lost and how long that took.
-// COMPAT_TIER has the lines of a tier block that name an empty bucket; TestStockClientsThroughARestore in test/s3 starts a server and sets it.
+// TestRestoreFromTheBucket destroys all nodes of a cluster under load, and restores it from the bucket. It logs how
+// much was lost and how long that took. COMPAT_TIER has the lines of a tier block that name an empty bucket;
+// TestStockClientsThroughARestore in test/s3 starts a server and sets it.
 func TestRestoreFromTheBucket(t *testing.T) {
 	bucket := os.Getenv("COMPAT_TIER")
 	if bucket == "" {
@@ -131,7 +132,8 @@ func TestRestoreFromTheBucket(t *testing.T) {
 	maps.DeleteFunc(after, func(_ string, a acknowledgement) bool { return a.offset < destroyed.UnixMicro() }) // only the restored queues have such offsets
 	awaitDelivery(t, "the running consumer", running, after)
 
-	// A new consumer group shows what the restored cluster has. Its queues are in order, so it has all old messages once it has the new ones.
+	// A new consumer group shows what the restored cluster has. Its queues are in order, so it has all old messages once
+	// it has the new ones.
 	replay := &sink{}
 	c.startConsumer(t, unique(t, "replay"), topic, "*", replay, fromFirst, consumer.WithConsumerOrder(true))
 	awaitDelivery(t, "a new consumer", replay, after)
@@ -168,7 +170,8 @@ func TestRestoreFromTheBucket(t *testing.T) {
 	}
 }
 
-// rehearse restores the bucket read-only into a second cluster while c runs, and reads the first messages of a topic there.
+// rehearse restores the bucket read-only into a second cluster while c runs, and reads the first messages of a topic
+// there.
 func (c *ownCluster) rehearse(t *testing.T, o clusterOptions, topic string) {
 	t.Helper()
 	base := <-freePortRanges

@@ -16,13 +16,14 @@ import (
 
 var withCompaction = flag.Bool("compaction", false, "run TestCompactedTopic")
 
-// TestCompactedTopic has the stock Go client read a compacted topic from its beginning after retention has passed: on two broker groups with authentication,
-// after a leader was killed, and from a member that was replaced by a snapshot.
+// TestCompactedTopic has the stock Go client read a compacted topic from its beginning after retention has passed: on
+// two broker groups with authentication, after a leader was killed, and from a member that was replaced by a snapshot.
 func TestCompactedTopic(t *testing.T) {
 	if !*withCompaction {
 		t.Skip("needs -compaction")
 	}
-	c := newOwnCluster(t, clusterOptions{sharedGroups: 1, credentials: true, store: "commitlog_file_size = \"1MiB\"\nretention = \"8s\"\ndelete_within_hour = true"})
+	c := newOwnCluster(t, clusterOptions{sharedGroups: 1, credentials: true,
+		store: "commitlog_file_size = \"1MiB\"\nretention = \"8s\"\ndelete_within_hour = true"})
 	topic := unique(t, "topic")
 	eventually(t, settle, func() error { // refused until a new cluster has raised its feature level
 		_, err := c.run(t.Context(), "topic", "create", topic, "--queues", "2", "--compacted")

@@ -28,12 +28,14 @@ var goFeatures = map[string]func(*cluster, *testing.T){
 var javaFeatures = strings.Fields(`extra retryThenDead orderly orderlyHandOver orderlyDeadLetterIsResent transactions requestReply requestReplyAsync traces pop
 	broadcasting namespace fingerprintHeartbeats mqadmin_relays mqadmin_groups mqadmin_connections mqadmin_messages mqadmin_topics`)
 
-// quickRetries delays every retry by a second only. The C interface of the C++ client cannot lower the number of retries from 16.
+// quickRetries delays every retry by a second only. The C interface of the C++ client cannot lower the number of
+// retries from 16.
 const quickRetries = `
   delay { levels = "1s" }`
 
-// TestFeaturesWithCredentials has stock clients use, as users with the fewest rights, every feature in which a broker pushes to a client or one user acts on
-// another's messages. The cluster has two broker groups, and the leader of one is killed first. The Go client always runs, the others if COMPAT_CLIENTS names them.
+// TestFeaturesWithCredentials has stock clients use, as users with the fewest rights, every feature in which a broker
+// pushes to a client or one user acts on another's messages. The cluster has two broker groups, and the leader of one
+// is killed first. The Go client always runs, the others if COMPAT_CLIENTS names them.
 func TestFeaturesWithCredentials(t *testing.T) {
 	t.Parallel()
 	var java []string

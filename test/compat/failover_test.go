@@ -73,8 +73,9 @@ func tell(applications []*application, line string) {
 	}
 }
 
-// TestApplicationsWhileLeadersDie has the Java clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", use side by side what a broker
-// does for them, while two leaders die at bad moments. Authentication is on, and producers and consumers are different users.
+// TestApplicationsWhileLeadersDie has the Java clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", use
+// side by side what a broker does for them, while two leaders die at bad moments. Authentication is on, and producers
+// and consumers are different users.
 func TestApplicationsWhileLeadersDie(t *testing.T) {
 	t.Parallel()
 	clients := javaClients(t)
@@ -83,7 +84,8 @@ func TestApplicationsWhileLeadersDie(t *testing.T) {
 	}
 	reserveJVMs(t, len(clients))
 	options := quickChecks.withCredentials()
-	// The cases require that each message is stored once. Without a window, a send that a client retries after a kill may be stored twice.
+	// The cases require that each message is stored once. Without a window, a send that a client retries after a kill may
+	// be stored twice.
 	options.topic = `    dedup_window = "10m"`
 	c := newOwnCluster(t, options)
 	var applications []*application

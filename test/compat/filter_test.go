@@ -11,13 +11,15 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// routePoll is the deadline for the Go client to pull from the next leader: 33 s, and 30 s more for each time that it asks for the route in vain.
+// routePoll is the deadline for the Go client to pull from the next leader: 33 s, and 30 s more for each time that it
+// asks for the route in vain.
 const routePoll = 3 * time.Minute
 
 // choose starts a consumer that wants the messages for which an SQL92 expression is true.
 func (c *cluster) choose(t *testing.T, topic, expression string, s *sink) {
 	t.Helper()
-	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst())
+	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")),
+		consumer.WithInstance(unique(t, "c")), fromFirst())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,8 +35,8 @@ func reserveJVMs(t *testing.T, n int) {
 // clientBuilds maps a client's name to a function that builds the client once.
 var clientBuilds sync.Map
 
-// requireClient builds a client, named as for scripts/compat-pair.sh. If its tools or dependencies are not available, the test is skipped, or fails
-// when REQUIRE is set.
+// requireClient builds a client, named as for scripts/compat-pair.sh. If its tools or dependencies are not available,
+// the test is skipped, or fails when REQUIRE is set.
 func requireClient(t *testing.T, name string) {
 	t.Helper()
 	name = strings.Replace(name, "java-spring-", "spring-", 1)
@@ -51,7 +51,8 @@ func requireClient(t *testing.T, name string) {
 	}
 }
 
-// javaClients returns the clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", and skips the test if there are none.
+// javaClients returns the clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", and skips the test if
+// there are none.
 func javaClients(t *testing.T) []string {
 	t.Helper()
 	clients := strings.Fields(os.Getenv("COMPAT_JAVA"))

@@ -23,11 +23,13 @@ import (
 )
 
 const (
-	// defaultParallel replaces the default of -parallel, the number of CPUs: these tests mostly wait for timers of the clients.
+	// defaultParallel replaces the default of -parallel, the number of CPUs: these tests mostly wait for timers of the
+	// clients.
 	defaultParallel = 28
 	// ownClustersMax limits the clusters that run beside the shared one.
 	ownClustersMax = 8
-	// portsPerCluster is the size of a cluster's port range. The shared cluster has the range at PORT_BASE, the others follow.
+	// portsPerCluster is the size of a cluster's port range. The shared cluster has the range at PORT_BASE, the others
+	// follow.
 	portsPerCluster = 50
 )
 
@@ -58,8 +60,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// runTests runs the tests against the cluster that NAMESRV_ADDR names. Without that variable it starts the shared cluster, and verifies the
-// members' files afterwards. Failed tests are not an error: the testing package sets the exit code for them.
+// runTests runs the tests against the cluster that NAMESRV_ADDR names. Without that variable it starts the shared
+// cluster, and verifies the members' files afterwards. Failed tests are not an error: the testing package sets the exit
+// code for them.
 func runTests(m *testing.M) (err error) {
 	if os.Getenv("COMPAT_ORDERLY_MEMBER") == "" { // that process gets killed, and could not remove a directory
 		if workDir, err = makeWorkDir(); err != nil {
@@ -100,8 +103,9 @@ func portBase() int {
 	return base
 }
 
-// makeWorkDir prefers a file system in memory. A member leaves its group when one fsync takes over a second, whatever its Raft timeouts are, and
-// a disk that other tests share can be that slow. These tests kill processes, not hosts, so none of them depends on a real disk.
+// makeWorkDir prefers a file system in memory. A member leaves its group when one fsync takes over a second, whatever
+// its Raft timeouts are, and a disk that other tests share can be that slow. These tests kill processes, not hosts, so
+// none of them depends on a real disk.
 func makeWorkDir() (string, error) {
 	const memory, bytesNeeded = "/dev/shm", 4 << 30
 	var stat syscall.Statfs_t
@@ -129,7 +133,8 @@ func removeWorkDir() {
 	}
 }
 
-// cleanUpOnAbort stops the clusters on a signal, or shortly before -timeout ends the process. Their nodes are daemons and would keep their ports.
+// cleanUpOnAbort stops the clusters on a signal, or shortly before -timeout ends the process. Their nodes are daemons
+// and would keep their ports.
 func cleanUpOnAbort() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

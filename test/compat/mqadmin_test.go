@@ -21,7 +21,8 @@ import (
 // mqadminVersions are the lines of RocketMQ whose mqadmin is held against ours.
 var mqadminVersions = []string{"4.9.8", "5.5.0"}
 
-// besides are commands that both run. The words in capitals stand for what the test made. Those that change something come last, and leave it as it is.
+// besides are commands that both run. The words in capitals stand for what the test made. Those that change something
+// come last, and leave it as it is.
 const besides = `clusterList
 clusterList -m
 brokerStatus -b LEADER
@@ -93,7 +94,8 @@ electMaster -a LEADER -b 0 -bn BROKER -c DefaultCluster
 deleteSubGroup -c DefaultCluster -g GONE
 deleteTopic -c DefaultCluster -t GONE`
 
-// TestMQAdminBesideOurs holds what RocketMQ's mqadmin prints against what ours does, command by command. Where they differ, docs/mqadmin.md says why.
+// TestMQAdminBesideOurs holds what RocketMQ's mqadmin prints against what ours does, command by command. Where they
+// differ, docs/mqadmin.md says why.
 func TestMQAdminBesideOurs(t *testing.T) {
 	t.Parallel()
 	for _, version := range mqadminVersions {
@@ -116,8 +118,8 @@ func TestMQAdminBesideOurs(t *testing.T) {
 		stock = append(stock, &stockAdmin{t: t, cluster: &c.cluster, version: version})
 	}
 	for _, words := range lines {
-		// Counters and offsets may change between two programs' runs, so the outputs are compared until they agree. A comparison may include the
-		// start of both JVMs, and mqadmin has no setting for its timeout of 5 s.
+		// Counters and offsets may change between two programs' runs, so the outputs are compared until they agree. A
+		// comparison may include the start of both JVMs, and mqadmin has no setting for its timeout of 5 s.
 		err := poll(t.Context(), catchUp, func() error {
 			ours, titled, outputs := c.mqadmin(words), false, ""
 			for _, s := range stock {
@@ -184,7 +186,8 @@ var compatJava = filepath.Join("..", "..", "scripts", "compat-java.sh")
 // notKnown stands for what mqadmin printed where this line of RocketMQ does not have the command, or an option.
 const notKnown = "not known"
 
-// stockAdmin runs RocketMQ's mqadmin, as many commands as possible in one process: it ends that when it does not know an option.
+// stockAdmin runs RocketMQ's mqadmin, as many commands as possible in one process: it ends that when it does not know
+// an option.
 type stockAdmin struct {
 	t       *testing.T
 	cluster *cluster
@@ -257,7 +260,8 @@ var changing = []struct {
 
 var emptyList = regexp.MustCompile(`\[\s+\]`)
 
-// comparable are the lines of an output without what changes, and without the further names under which routes show followers; sorted, as the order of some is that of a hash table.
+// comparable are the lines of an output without what changes, and without the further names under which routes show
+// followers; sorted, as the order of some is that of a hash table.
 func comparable(out string) (lines []string) {
 	out = emptyList.ReplaceAllString(strings.ReplaceAll(out, `": `, `":`), "[]") // as fastjson prints them
 	for line := range strings.Lines(out) {

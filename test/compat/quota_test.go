@@ -18,7 +18,8 @@ func isOverQuota(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "CODE: 215, DESC: [QUOTA]")
 }
 
-// The leader dies while sends wait for their user's quota. Each send makes one attempt, so its error says whether it may have been stored.
+// The leader dies while sends wait for their user's quota. Each send makes one attempt, so its error says whether it
+// may have been stored.
 func TestQuotasWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	c := newOwnCluster(t, clusterOptions{raftTimeout: failOverTimeout, credentials: true})

@@ -25,14 +25,15 @@ const (
 	// Every second message has replayTag, and the consumers select those.
 	replayMessages = 1600
 	replayTag      = "wanted"
-	// A consumer pauses after replayPause messages until the leader is killed. With what it prefetches, that is less than any one broker group has for it.
+	// A consumer pauses after replayPause messages until the leader is killed. With what it prefetches, that is less than
+	// any one broker group has for it.
 	replayPause = 100
 	compatV5    = "../../scripts/compat-v5.sh"
 )
 
-// TestReplayFromTheBucket has stock consumers read a topic that is only in the bucket while a leader is killed, and tools find a message there. COMPAT_TIER has
-// the lines of a tier block; TestStockClientsReplay in test/s3 starts a server and sets it. With COMPAT_JAVA, the Java clients, their mqadmin and a gRPC
-// consumer join the Go client.
+// TestReplayFromTheBucket has stock consumers read a topic that is only in the bucket while a leader is killed, and
+// tools find a message there. COMPAT_TIER has the lines of a tier block; TestStockClientsReplay in test/s3 starts a
+// server and sets it. With COMPAT_JAVA, the Java clients, their mqadmin and a gRPC consumer join the Go client.
 func TestReplayFromTheBucket(t *testing.T) {
 	bucket, java := os.Getenv("COMPAT_TIER"), strings.Fields(os.Getenv("COMPAT_JAVA"))
 	if bucket == "" {
@@ -41,7 +42,8 @@ func TestReplayFromTheBucket(t *testing.T) {
 	for _, version := range java {
 		requireClient(t, "java-"+version)
 	}
-	c := newOwnCluster(t, clusterOptions{sharedGroups: 1, credentials: true, top: fmt.Sprintf("tier {\n%s\ninterval = \"1s\"\nlocal_retention = \"1s\"\n}", bucket)})
+	c := newOwnCluster(t, clusterOptions{sharedGroups: 1, credentials: true,
+		top: fmt.Sprintf("tier {\n%s\ninterval = \"1s\"\nlocal_retention = \"1s\"\n}", bucket)})
 	topic := c.newTopic(t, 2)
 	want, sought := c.sendTagged(t, topic)
 	c.awaitOnlyInBucket(t)
@@ -112,7 +114,8 @@ func distinct(all []delivery) []delivery {
 	return slices.CompactFunc(all, func(a, b delivery) bool { return a.body == b.body })
 }
 
-// sendTagged returns the bodies that have replayTag, and the result for the message in the middle. Message n has the key "key-n".
+// sendTagged returns the bodies that have replayTag, and the result for the message in the middle. Message n has the
+// key "key-n".
 func (c *ownCluster) sendTagged(t *testing.T, topic string) (tagged []string, middle *primitive.SendResult) {
 	const senders = 8
 	producer, all := c.newProducer(t), bodies(strings.Repeat("x", 500), replayMessages)
@@ -272,7 +275,8 @@ func (c *ownCluster) replayWithGRPC(t *testing.T, via ownNode, topic string, res
 	c.mustRun(t, "group", "reset", group, "--topic", topic, "--to", "first")
 	host, port, _ := net.SplitHostPort(via.Admin)
 	admin, _ := strconv.Atoi(port)
-	in, out := startPiped(t, append(os.Environ(), c.subscriber.variables("ROCKETMQ")...), compatV5, "go", net.JoinHostPort(host, strconv.Itoa(admin+2))) // see writeGroup
+	// see writeGroup
+	in, out := startPiped(t, append(os.Environ(), c.subscriber.variables("ROCKETMQ")...), compatV5, "go", net.JoinHostPort(host, strconv.Itoa(admin+2)))
 	type answer struct {
 		Error string
 		Got   []struct {

@@ -13,34 +13,37 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// respond starts a consumer that answers each request of a topic with its own body and an exclamation mark. before is called before each reply.
+// respond starts a consumer that answers each request of a topic with its own body and an exclamation mark. before is
+// called before each reply.
 func (c *cluster) respond(t *testing.T, topic string, before func()) {
 	t.Helper()
 	as := c.subscriber.credentials()
 	p := c.newProducer(t, producer.WithCredentials(as))
 	var replying sync.RWMutex
-	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")), consumer.WithInstance(unique(t, "c")), fromFirst(),
+	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")),
+		consumer.WithInstance(unique(t, "c")), fromFirst(),
 		consumer.WithCredentials(as))
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: "*"}, func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-		replying.RLock()
-		defer replying.RUnlock()
-		for _, m := range msgs {
-			reply, err := consumer.CreateReplyMessage(m, nil)
-			if err != nil {
-				t.Errorf("reply to %q: %v", m.Body, err)
-				continue
+	err = push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: "*"},
+		func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+			replying.RLock()
+			defer replying.RUnlock()
+			for _, m := range msgs {
+				reply, err := consumer.CreateReplyMessage(m, nil)
+				if err != nil {
+					t.Errorf("reply to %q: %v", m.Body, err)
+					continue
+				}
+				reply.Body = append(m.Body, '!') // the function above takes a body and leaves it out
+				before()
+				if _, err := p.SendSync(ctx, reply); err != nil {
+					t.Logf("reply to %q: %v", m.Body, err) // who asks sees that none comes
+				}
 			}
-			reply.Body = append(m.Body, '!') // the function above takes a body and leaves it out
-			before()
-			if _, err := p.SendSync(ctx, reply); err != nil {
-				t.Logf("reply to %q: %v", m.Body, err) // who asks sees that none comes
-			}
-		}
-		return consumer.ConsumeSuccess, nil
-	})
+			return consumer.ConsumeSuccess, nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +81,8 @@ func (c *cluster) requestAndReply(t *testing.T) {
 	}
 }
 
-// The leader dies when a request has been consumed. Its reply reaches who asked all the same, and so do those of later requests.
+// The leader dies when a request has been consumed. Its reply reaches who asked all the same, and so do those of later
+// requests.
 func TestReplyWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	withAndWithoutCredentials(t, clusterOptions{}, replyWhileTheLeaderDies)
@@ -94,8 +98,9 @@ func replyWhileTheLeaderDies(t *testing.T, c *ownCluster) {
 		t.Error(err)
 	}
 	t.Logf("replied after %v", time.Since(began).Round(time.Millisecond))
-	// The producer and each pull of the consumer find the next leader at their own time, and the client does not retry a request. The producer takes
-	// the two queues in turn under the broker group's name and its two aliases, so six replies in a row show that all have found the leader.
+	// The producer and each pull of the consumer find the next leader at their own time, and the client does not retry a
+	// request. The producer takes the two queues in turn under the broker group's name and its two aliases, so six replies
+	// in a row show that all have found the leader.
 	eventually(t, routePoll, func() error {
 		for i := range 6 {
 			if err := ask(t, p, topic, fmt.Sprint("probe-", i), 3*time.Second); err != nil {

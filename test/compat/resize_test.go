@@ -70,7 +70,8 @@ func (l *orderLedger) note(client, line string) {
 	}
 }
 
-// awaitFlow waits until every key has been sent to from now on, and both consumers have that message. It logs the figures of a phase.
+// awaitFlow waits until every key has been sent to from now on, and both consumers have that message. It logs the
+// figures of a phase.
 func (l *orderLedger) awaitFlow(t *testing.T, phase string) {
 	t.Helper()
 	l.mu.Lock()
@@ -84,7 +85,8 @@ func (l *orderLedger) awaitFlow(t *testing.T, phase string) {
 	l.awaitConsumed(t, want)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.Logf("%s: %d messages so far, %d keys moved, %d out of order, %d duplicates, failed sends %v", phase, l.all, len(l.moved), l.reordered, l.duplicates, l.failed)
+	t.Logf("%s: %d messages so far, %d keys moved, %d out of order, %d duplicates, failed sends %v",
+		phase, l.all, len(l.moved), l.reordered, l.duplicates, l.failed)
 	clear(l.moved)
 	clear(l.failed)
 }
@@ -169,8 +171,8 @@ func (c *ownCluster) startOrderedJava(version, topic string, l *orderLedger) (st
 	return func() { io.WriteString(in, "\n") }
 }
 
-// TestResizeAndRetire takes stock ordered clients through a resize from 12 to 16 queues, in which the command and the catalog's leader are killed, and then
-// through the retirement of a broker group.
+// TestResizeAndRetire takes stock ordered clients through a resize from 12 to 16 queues, in which the command and the
+// catalog's leader are killed, and then through the retirement of a broker group.
 func TestResizeAndRetire(t *testing.T) {
 	if *resizeWith == "" {
 		t.Skip("-resize names no Java client")
@@ -187,7 +189,8 @@ func TestResizeAndRetire(t *testing.T) {
 		_, err := c.run(t.Context(), "topic", "create", topic, "--queues", "4", "--groups", "3")
 		return err
 	})
-	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}}, queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
+	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}},
+		queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
 	stopGo, stopJava := c.startOrderedGo(topic, l), c.startOrderedJava(*resizeWith, topic, l)
 	l.awaitFlow(t, "with 12 queues")
 

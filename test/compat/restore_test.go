@@ -10,7 +10,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 )
 
-// TestConsumersRunThroughARestore restores a backup under stock consumers that have read past its end. They get what is sent afterwards.
+// TestConsumersRunThroughARestore restores a backup under stock consumers that have read past its end. They get what is
+// sent afterwards.
 func TestConsumersRunThroughARestore(t *testing.T) {
 	t.Parallel()
 	c := newOwnCluster(t, clusterOptions{})

@@ -44,7 +44,8 @@ func buildWordCount(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("javac", "-proc:none", "-cp", string(jars), "-d", dir, "streams/src/main/java/org/raftmq/compat/WordCount.java").CombinedOutput(); err != nil {
+	if out, err := exec.Command("javac", "-proc:none", "-cp", string(jars), "-d", dir,
+		"streams/src/main/java/org/raftmq/compat/WordCount.java").CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
 	return dir + string(os.PathListSeparator) + string(jars)
@@ -96,8 +97,9 @@ func (w *wordCount) differs(words []string, n int) error {
 // sendWords stores one message in each of two broker groups. The topic de-duplicates the attempts.
 func (c *ownCluster) sendWords(topic string, words []string) {
 	for group := range 2 {
-		send := frame.Header{Code: 10, Version: 401, ExtFields: fieldsOf("producerGroup", "words", "topic", topic, "defaultTopic", "TBW102", "defaultTopicQueueNums", 1,
-			"queueId", 0, "sysFlag", 0, "bornTimestamp", time.Now().UnixMilli(), "flag", 0, "properties", fmt.Sprintf("UNIQ_KEY\x01%032X\x02", names.Add(1)))}
+		send := frame.Header{Code: 10, Version: 401,
+			ExtFields: fieldsOf("producerGroup", "words", "topic", topic, "defaultTopic", "TBW102", "defaultTopicQueueNums", 1,
+				"queueId", 0, "sysFlag", 0, "bornTimestamp", time.Now().UnixMilli(), "flag", 0, "properties", fmt.Sprintf("UNIQ_KEY\x01%032X\x02", names.Add(1)))}
 		eventually(c.t, settle, func() error {
 			leaders := c.leaders(c.t)
 			if len(leaders) != 2 {
@@ -112,8 +114,8 @@ func (c *ownCluster) sendWords(topic string, words []string) {
 	}
 }
 
-// awaitJob sends new words until the job counts a whole set of them. Streams sends each word to its shuffle topic once, and skips it if that fails, as it
-// does until the client has polled the route with the new leader.
+// awaitJob sends new words until the job counts a whole set of them. Streams sends each word to its shuffle topic once,
+// and skips it if that fails, as it does until the client has polled the route with the new leader.
 func (c *ownCluster) awaitJob(w *wordCount, topic string) {
 	began := time.Now()
 	var probes [][]string
@@ -131,7 +133,8 @@ func (c *ownCluster) awaitJob(w *wordCount, topic string) {
 	c.t.Logf("the job counted a whole probe after %v", time.Since(began).Round(time.Second))
 }
 
-// staticQueues returns the number of messages of a static topic by broker group, and checks that each logical queue is listed once.
+// staticQueues returns the number of messages of a static topic by broker group, and checks that each logical queue is
+// listed once.
 func (c *ownCluster) staticQueues(topic string) map[string]int {
 	c.t.Helper()
 	var queues []struct {
@@ -159,8 +162,8 @@ func (c *ownCluster) killLeaderOf(group string) {
 	c.kill(nodes[slices.IndexFunc(nodes, func(n ownNode) bool { return n.Group == group && n.Role == "leader" })])
 }
 
-// TestStreamsCountsAcrossAFailOver runs a keyed job of RocketMQ Streams on two broker groups, whose leaders are killed in turn and stay down. Streams has no
-// means to authenticate.
+// TestStreamsCountsAcrossAFailOver runs a keyed job of RocketMQ Streams on two broker groups, whose leaders are killed
+// in turn and stay down. Streams has no means to authenticate.
 func TestStreamsCountsAcrossAFailOver(t *testing.T) {
 	if !*static {
 		t.Skip("-static is not set")
@@ -170,8 +173,9 @@ func TestStreamsCountsAcrossAFailOver(t *testing.T) {
 	reserveJVMs(t, 1)
 	c := newOwnCluster(t, clusterOptions{twoGroups: true})
 	c.awaitStaticTopics()
-	// Streams saves its state queue by queue, in the order of a HashSet, and stops at the first queue without state, such as one of the source topic
-	// (RocketMQStore#persist). With these two names the source queues come last, so it saves the state of all others.
+	// Streams saves its state queue by queue, in the order of a HashSet, and stops at the first queue without state, such
+	// as one of the source topic (RocketMQStore#persist). With these two names the source queues come last, so it saves
+	// the state of all others.
 	source, words, sent := c.newNamedTopic(t, "lines", 1), bodies("word", 40), 0
 	job := c.startWordCount(classPath, "count", source)
 	for _, group := range []string{"", "RaftNode00", "RaftNode01"} {
@@ -217,8 +221,9 @@ func (c *ownCluster) awaitStaticTopics() {
 	c.mustRun(c.t, "topic", "delete", topic, "--yes")
 }
 
-// TestStockClientsOnAStaticTopic has RocketMQ's mqadmin create a static topic. The Java client, which knows static topics, and the Go client, which does not,
-// then read each other's messages in order across a fail-over. A KV entry survives the restart of the NameServer.
+// TestStockClientsOnAStaticTopic has RocketMQ's mqadmin create a static topic. The Java client, which knows static
+// topics, and the Go client, which does not, then read each other's messages in order across a fail-over. A KV entry
+// survives the restart of the NameServer.
 func TestStockClientsOnAStaticTopic(t *testing.T) {
 	if !*static {
 		t.Skip("-static is not set")
@@ -253,7 +258,8 @@ func TestStockClientsOnAStaticTopic(t *testing.T) {
 	mqadmin("remappingStaticTopic -b RaftNode01 -t TOPIC", "remapping a static topic between broker groups is not supported")
 	mqadmin("updateKvConfig -s LMQ -k LMQ_CONNECT_NODES -v TOPIC", "success")
 
-	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}}, queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
+	l := &orderLedger{sent: map[string]int{}, consumed: map[string]map[string]int{"go": {}, "java": {}},
+		queue: map[string]string{}, moved: map[string]bool{}, failed: map[string]int{}}
 	stopGo, stopJava := c.startOrderedGo(topic, l), c.startOrderedJava(staticClient, topic, l)
 	l.awaitFlow(t, "at first")
 	c.killLeaderOf("RaftNode00")

@@ -15,7 +15,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// deals decides by the number in a body: every third transaction is committed, rolled back, or not known until the broker asks.
+// deals decides by the number in a body: every third transaction is committed, rolled back, or not known until the
+// broker asks.
 type deals struct {
 	checked atomic.Int64
 
@@ -35,8 +36,9 @@ func (d *deals) Select(m *primitive.Message, queues []*primitive.MessageQueue, l
 	return d.queues.Select(m, queues, lastBroker)
 }
 
-// waitCommitted waits for the wanted messages, and checks that no other came and that no transaction was committed twice. Each attempt to send a half
-// message may open a transaction of its own, also in a topic with a de-duplication window.
+// waitCommitted waits for the wanted messages, and checks that no other came and that no transaction was committed
+// twice. Each attempt to send a half message may open a transaction of its own, also in a topic with a de-duplication
+// window.
 func (d *deals) waitCommitted(t *testing.T, s *sink, want []string) {
 	t.Helper()
 	copies := map[string]int{}
@@ -80,7 +82,8 @@ func numberOf(body []byte) (n int) {
 
 func (c *cluster) newTransactionProducer(t *testing.T, d *deals) rocketmq.TransactionProducer {
 	t.Helper()
-	p, err := rocketmq.NewTransactionProducer(d, producer.WithNameServer(c.namesrv), producer.WithGroupName(unique(t, "pg")), producer.WithInstanceName(unique(t, "p")), producer.WithRetry(16),
+	p, err := rocketmq.NewTransactionProducer(d, producer.WithNameServer(c.namesrv), producer.WithGroupName(unique(t, "pg")),
+		producer.WithInstanceName(unique(t, "p")), producer.WithRetry(16),
 		producer.WithCredentials(c.publisher.credentials()), producer.WithQueueSelector(d))
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +95,8 @@ func (c *cluster) newTransactionProducer(t *testing.T, d *deals) rocketmq.Transa
 	return p
 }
 
-// sendTimed sends messages that are due one after the other from 2 s on, by each of RocketMQ's properties, and returns when.
+// sendTimed sends messages that are due one after the other from 2 s on, by each of RocketMQ's properties, and returns
+// when.
 func (c *cluster) sendTimed(t *testing.T, topic string) map[string]time.Time {
 	t.Helper()
 	p, due := c.newProducer(t), map[string]time.Time{}
@@ -116,15 +120,16 @@ func (c *cluster) sendTimed(t *testing.T, topic string) map[string]time.Time {
 	return due
 }
 
-// quickChecks describes a group for fail-over tests that asks producers about open transactions after a second. It does not give up on a
-// producer that is slow to answer.
+// quickChecks describes a group for fail-over tests that asks producers about open transactions after a second. It does
+// not give up on a producer that is slow to answer.
 var quickChecks = clusterOptions{broker: `  transaction {
     check_after    = "1s"
     check_interval = "2s"
     check_max      = 255
   }`}
 
-// While the leader is killed, transactions are committed or rolled back once, by the producer or when the new leader asks it, and timed messages come once.
+// While the leader is killed, transactions are committed or rolled back once, by the producer or when the new leader
+// asks it, and timed messages come once.
 func TestWhatWaitsAcrossAFailOver(t *testing.T) {
 	t.Parallel()
 	withAndWithoutCredentials(t, quickChecks, whatWaitsAcrossAFailOver)

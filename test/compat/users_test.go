@@ -44,7 +44,8 @@ type users struct {
 	operator   login // of commands
 }
 
-// environment returns the environment of a process whose clients act as these users: a Java program (Users.java), or this suite with NAMESRV_ADDR.
+// environment returns the environment of a process whose clients act as these users: a Java program (Users.java), or
+// this suite with NAMESRV_ADDR.
 func (u users) environment() []string {
 	return slices.Concat(os.Environ(), u.publisher.variables("COMPAT_PUBLISHER"), u.subscriber.variables("COMPAT_SUBSCRIBER"), u.operator.variables("ROCKETMQ"))
 }
@@ -59,8 +60,9 @@ func usersFromEnvironment() users {
 // both is the user of the drivers that send and consume with one login.
 var both = login{"both", "both-secret"}
 
-// requireCredentials turns authentication and authorization on. Producers and consumers get different users, each with the fewest rights that it needs.
-// The test fails if a broker refuses any request: clients do not report the refusal of what they do in the background, such as a heartbeat or a trace.
+// requireCredentials turns authentication and authorization on. Producers and consumers get different users, each with
+// the fewest rights that it needs. The test fails if a broker refuses any request: clients do not report the refusal of
+// what they do in the background, such as a heartbeat or a trace.
 func (c *ownCluster) requireCredentials() {
 	c.t.Helper()
 	c.users = users{publisher: login{"publisher", "publisher-secret"}, subscriber: login{"subscriber", "subscriber-secret"}, operator: operator}

@@ -33,7 +33,8 @@ func (p *page) within(row, label string) {
 	p.clickOn(fmt.Sprintf(`//tr[td[1][normalize-space()=%s]]//button[normalize-space()=%s]`, literal(row), literal(label)))
 }
 
-// A person makes users whose names could be taken for markup and formulas, has requests checked, and sees who may read a topic. No password stays anywhere.
+// A person makes users whose names could be taken for markup and formulas, has requests checked, and sees who may read
+// a topic. No password stays anywhere.
 func TestUsersAreMadeAndChecked(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)

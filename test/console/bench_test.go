@@ -8,7 +8,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// A person opens two reports of raftmq bench, reads and compares them. A file that is none is named, and what stands in reports stays text.
+// A person opens two reports of raftmq bench, reads and compares them. A file that is none is named, and what stands in
+// reports stays text.
 func TestBenchReportsAreOpened(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)

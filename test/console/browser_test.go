@@ -29,8 +29,8 @@ type page struct {
 	admin string // address of the node that serves it
 }
 
-// headlessShell is Chromium without its own user interface, as Debian installs it. It needs much less CPU time, so it is used if it is there.
-// The wrapper script on the PATH would not do: killing the script leaves the browser running.
+// headlessShell is Chromium without its own user interface, as Debian installs it. It needs much less CPU time, so it
+// is used if it is there. The wrapper script on the PATH would not do: killing the script leaves the browser running.
 const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
 
 // closeBrowser ends Chromium if a test has started it.
@@ -46,7 +46,8 @@ var browser = sync.OnceValues(func() (context.Context, error) {
 	}
 	allocated, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	closeBrowser = cancel
-	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(patience)), chromedp.WithErrorf(logError)) // it ends with the allocator
+	// it ends with the allocator
+	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(patience)), chromedp.WithErrorf(logError))
 	return ctx, chromedp.Run(ctx)
 })
 
@@ -70,7 +71,8 @@ func needBrowser(t *testing.T) context.Context {
 	return ctx
 }
 
-// newWindow opens a window that shares neither storage nor connections with others. It is not a tab, because hidden pages do not refresh.
+// newWindow opens a window that shares neither storage nor connections with others. It is not a tab, because hidden
+// pages do not refresh.
 func newWindow(t *testing.T) context.Context {
 	t.Helper()
 	parent := needBrowser(t)
@@ -107,13 +109,16 @@ func open(t *testing.T, admin, language string) *page {
 			}
 		}
 	})
-	if err := chromedp.Run(ctx, log.Enable(), emulation.SetFocusEmulationEnabled(true), emulation.SetUserAgentOverride("Chromium").WithAcceptLanguage(language)); err != nil { // the window lives as long as the context of the first call
+	// the window lives as long as the context of the first call
+	if err := chromedp.Run(ctx, log.Enable(), emulation.SetFocusEmulationEnabled(true),
+		emulation.SetUserAgentOverride("Chromium").WithAcceptLanguage(language)); err != nil {
 		t.Fatal(err)
 	}
 	return &page{t: t, ctx: ctx, admin: admin}
 }
 
-// do looks for an element again if the page has replaced it since it was found: then nothing has been clicked or typed yet.
+// do looks for an element again if the page has replaced it since it was found: then nothing has been clicked or typed
+// yet.
 func (p *page) do(action chromedp.Action) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, patience)
@@ -189,8 +194,9 @@ func (p *page) rests() {
 	p.do(chromedp.Poll(still, nil, chromedp.WithPollingTimeout(0)))
 }
 
-// aim is where to click on the first element that XPath finds, once the page is still and nothing lies over it. The page may be drawn again before the mouse is
-// there: a click that meets anything else is kept from the page, and hit says so.
+// aim is where to click on the first element that XPath finds, once the page is still and nothing lies over it. The
+// page may be drawn again before the mouse is there: a click that meets anything else is kept from the page, and hit
+// says so.
 const aim = `path => {
 	window.obstacle = "the page is loading or moving";
 	if (!` + still + `) return false;

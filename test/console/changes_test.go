@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// changing are all requests of the API that change something, in an order in which each of them can, with what the group remembers of it.
+// changing are all requests of the API that change something, in an order in which each of them can, with what the
+// group remembers of it.
 var changing = []struct{ method, path, at, body, remembered string }{
 	{"PUT", "/topics/{topic}", "/topics/audited", `{"queues":2}`, "created or updated Topic:audited"},
 	{"POST", "/topics/{topic}/messages", "/topics/audited/messages", `{"body":"x","keys":"k"}`, "sent a message: Topic:audited"},

@@ -7,7 +7,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Two buttons change places while the mouse is pressed on one of them: it is clicked all the same, and the other one never.
+// Two buttons change places while the mouse is pressed on one of them: it is clicked all the same, and the other one
+// never.
 func TestClicksFollowWhatMoves(t *testing.T) {
 	t.Parallel()
 	p := open(t, "", "en")

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// With three broker groups on three nodes, figures, lists, findings and actions cover all of them, until the user chooses one.
+// With three broker groups on three nodes, figures, lists, findings and actions cover all of them, until the user
+// chooses one.
 func TestPagesCoverAllBrokerGroups(t *testing.T) {
 	t.Parallel()
 	cluster := startNodes(t, 3)

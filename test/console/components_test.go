@@ -19,7 +19,8 @@ func (p *page) firstRowIs(text string) {
 // manyGroups returns the API's list of n consumer groups. The lag of each is its number.
 func manyGroups(n int) (groups []any) {
 	for i := range n {
-		groups = append(groups, map[string]any{"name": fmt.Sprint("group-", i), "enabled": true, "lag": i, "clients": 0, "topics": 1, "retries": 0, "dead_letters": 0})
+		groups = append(groups, map[string]any{"name": fmt.Sprint("group-", i), "enabled": true, "lag": i, "clients": 0,
+			"topics": 1, "retries": 0, "dead_letters": 0})
 	}
 	return groups
 }
@@ -44,7 +45,8 @@ func TestLongLists(t *testing.T) {
 	p.reads("No results for “GROUP-12345”")
 }
 
-// A chart shows the values under the pointer with their unit and time zone, and names an election. The time range is part of the address.
+// A chart shows the values under the pointer with their unit and time zone, and names an election. The time range is
+// part of the address.
 func TestCharts(t *testing.T) {
 	t.Parallel()
 	const samples, step = 181, 5
@@ -77,7 +79,8 @@ func TestCharts(t *testing.T) {
 	p.holds(`document.querySelector('[aria-pressed="true"]')?.textContent === "24 h"`)
 }
 
-// On a phone the navigation is behind a button and a wide table scrolls by itself. The chosen theme and language survive a reload.
+// On a phone the navigation is behind a button and a wide table scrolls by itself. The chosen theme and language
+// survive a reload.
 func TestPhoneThemeAndLanguage(t *testing.T) {
 	t.Parallel()
 	p := open(t, fakeNode(t, map[string]any{"/v1/groups/g/consumers": manyGroups(3)}), "en")
@@ -96,7 +99,8 @@ func TestPhoneThemeAndLanguage(t *testing.T) {
 	p.holds(`getComputedStyle(document.documentElement).colorScheme === "dark"`)
 }
 
-// A broker group of an older release has neither the new routes nor the new fields. Its pages say so, and invent no values.
+// A broker group of an older release has neither the new routes nor the new fields. Its pages say so, and invent no
+// values.
 func TestOlderRelease(t *testing.T) {
 	t.Parallel()
 	const topic, consumer, notFound = "/v1/groups/g/topics/orders", "/v1/groups/g/consumers/billing", errorStatus(http.StatusNotFound)

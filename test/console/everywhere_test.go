@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// submitUntil submits a dialog until an expression is true. It submits again only after an error that says that a request has timed out, or that the node which
-// was just started is not found yet. Any other error stays on the page, and fails the test.
+// submitUntil submits a dialog until an expression is true. It submits again only after an error that says that a
+// request has timed out, or that the node which was just started is not found yet. Any other error stays on the page,
+// and fails the test.
 func (p *page) submitUntil(verb, done string) {
 	p.t.Helper()
 	const notYet = `/deadline exceeded|no member of broker group RaftNode01 here|RaftNode01 has no serving leader/`
@@ -23,7 +24,8 @@ func (p *page) submitUntil(verb, done string) {
 	})
 }
 
-// A cluster of two broker groups has the same users in both. Where one does not answer, the page says which, and the same again does the rest.
+// A cluster of two broker groups has the same users in both. Where one does not answer, the page says which, and the
+// same again does the rest.
 func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

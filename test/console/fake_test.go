@@ -18,7 +18,8 @@ type errorStatus int
 // unreachableGroup is the response about a broker group of which the node reaches no member.
 type unreachableGroup struct{}
 
-// resolve returns the status and the body of a fake response. A func() any is called for each request, and nil is forbidden.
+// resolve returns the status and the body of a fake response. A func() any is called for each request, and nil is
+// forbidden.
 func resolve(response any) (status int, body any) {
 	switch r := response.(type) {
 	case nil:
@@ -33,9 +34,10 @@ func resolve(response any) (status int, body any) {
 	return http.StatusOK, response
 }
 
-// fakeNode serves the console with fixed API responses, by path without the query, and returns its address. It is for data that would take a real
-// cluster too long to produce. Its broker group is named g, unless /v1/session has a response. Any other path that a page watches is forbidden, so the page
-// leaves that part out. Responses to other requests have keys such as "PUT /v1/topics/orders".
+// fakeNode serves the console with fixed API responses, by path without the query, and returns its address. It is for
+// data that would take a real cluster too long to produce. Its broker group is named g, unless /v1/session has a
+// response. Any other path that a page watches is forbidden, so the page leaves that part out. Responses to other
+// requests have keys such as "PUT /v1/topics/orders".
 func fakeNode(t *testing.T, responses map[string]any) string {
 	t.Helper()
 	return freezableNode(t, responses, new(atomic.Bool))

@@ -31,8 +31,8 @@ namesrv {
 }
 `
 
-// brokerBlock takes the number of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine causes no election.
-// Followers notice a killed leader by its closed connections, without a timeout.
+// brokerBlock takes the number of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine
+// causes no election. Followers notice a killed leader by its closed connections, without a timeout.
 const brokerBlock = `
 broker "RaftNode0%[1]d" {
   raft {
@@ -59,8 +59,9 @@ const peerBlock = `  peer "n%d" {
   }
 `
 
-// dataDir returns a directory for a cluster, in memory if possible. A member stops its Raft traffic while one fsync takes over a second, whatever its timeouts are,
-// and a disk that other tests share can be that slow. Such a member misses the death of its leader, so the next election has another cause than the test expects.
+// dataDir returns a directory for a cluster, in memory if possible. A member stops its Raft traffic while one fsync
+// takes over a second, whatever its timeouts are, and a disk that other tests share can be that slow. Such a member
+// misses the death of its leader, so the next election has another cause than the test expects.
 func dataDir(t *testing.T) string {
 	t.Helper()
 	const memory, bytesNeeded = "/dev/shm", 4 << 30
@@ -130,7 +131,8 @@ func startNodes(t *testing.T, brokerGroups int) *group {
 	return g
 }
 
-// startGroup starts a three-node broker group with two messages in the topic orders. The consumer group billing has consumed one of them.
+// startGroup starts a three-node broker group with two messages in the topic orders. The consumer group billing has
+// consumed one of them.
 func startGroup(t *testing.T) *group {
 	t.Helper()
 	g := startNodes(t, 1)
@@ -151,7 +153,8 @@ func (g *group) showLogs(t *testing.T) {
 }
 
 // impatient are the commands whose default timeout is too short for a busy machine.
-var impatient = []string{"dev up", "dev start", "topic create", "topic produce", "topic consume", "group describe", "group create", "group pause", "user create", "user delete", "acl allow", "bench produce", "bench e2e"}
+var impatient = []string{"dev up", "dev start", "topic create", "topic produce", "topic consume", "group describe",
+	"group create", "group pause", "user create", "user delete", "acl allow", "bench produce", "bench e2e"}
 
 func (g *group) command(args ...string) *exec.Cmd {
 	if len(args) >= 2 && slices.Contains(impatient, args[0]+" "+args[1]) && !slices.Contains(args, "--timeout") {
@@ -210,7 +213,8 @@ func (g *group) nodes(t *testing.T) (leader node, followers []node) {
 	return leader, followers
 }
 
-// awaitLeader waits until a living node leads. A killed leader that is restarted before that could win the election itself.
+// awaitLeader waits until a living node leads. A killed leader that is restarted before that could win the election
+// itself.
 func (g *group) awaitLeader(t *testing.T) {
 	t.Helper()
 	eventually(t, func() error {
@@ -276,7 +280,8 @@ func start(t *testing.T, c *exec.Cmd) (stop func()) {
 	return stop
 }
 
-// mqadmin repeats an idempotent mqadmin command until it succeeds, because those commands have no flag for their timeout.
+// mqadmin repeats an idempotent mqadmin command until it succeeds, because those commands have no flag for their
+// timeout.
 func (g *group) mqadmin(t *testing.T, args ...string) {
 	t.Helper()
 	eventually(t, func() error {

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// calmOverview is the overview with thresholds that no test reaches, however long it runs: the backlog of billing is not a finding there.
+// calmOverview is the overview with thresholds that no test reaches, however long it runs: the backlog of billing is
+// not a finding there.
 const calmOverview = "/?idle=24h&behind=24h&growth=1000000000&disk_horizon=1s"
 
 // finding returns the text of the findings of a rule on the page, and expands a collapsed list.
@@ -48,7 +49,8 @@ func (p *page) hasFinding(rule string, texts ...string) error {
 	return nil
 }
 
-// A backlog without a consumer or of retries only, a consumer group that is behind or paused, new dead letters and an old backup are named with their remedies. A finding goes away with its cause.
+// A backlog without a consumer or of retries only, a consumer group that is behind or paused, new dead letters and an
+// old backup are named with their remedies. A finding goes away with its cause.
 func TestFindingsAboutConsumersAndBackups(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
@@ -82,7 +84,8 @@ func TestFindingsAboutConsumersAndBackups(t *testing.T) {
 	p.gone(`[data-finding="consumer_behind"]`)
 }
 
-// A consumer that does not keep up and a disk that fills are named. Both rules follow a trend, so the test feeds the trend until the page shows it.
+// A consumer that does not keep up and a disk that fills are named. Both rules follow a trend, so the test feeds the
+// trend until the page shows it.
 func TestFindingsAboutTrends(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
@@ -104,8 +107,9 @@ func TestFindingsAboutTrends(t *testing.T) {
 	})
 }
 
-// shrinkFreeSpace returns a function that leaves the file system of dir with less free space than its previous call did, whatever other processes have deleted.
-// It does so with a file that takes up the space that they free, and gives it back when they write again.
+// shrinkFreeSpace returns a function that leaves the file system of dir with less free space than its previous call
+// did, whatever other processes have deleted. It does so with a file that takes up the space that they free, and gives
+// it back when they write again.
 func shrinkFreeSpace(t *testing.T, dir string) func() {
 	t.Helper()
 	const stepBytes = 64 << 10
@@ -157,7 +161,8 @@ func TestStaleHealthIsNotShownAsHealthy(t *testing.T) {
 func TestCommandsInFindingsAreQuoted(t *testing.T) {
 	t.Parallel()
 	const name = "-a|b%c"
-	finding := map[string]any{"id": "dead_letters", "severity": "warning", "params": map[string]string{"consumer": name}, "summary": "s", "action": "Run raftmq dlq resend " + name + "."}
+	finding := map[string]any{"id": "dead_letters", "severity": "warning", "params": map[string]string{"consumer": name},
+		"summary": "s", "action": "Run raftmq dlq resend " + name + "."}
 	p := open(t, fakeNode(t, map[string]any{"/v1/health": map[string]any{"status": "warning", "findings": []any{finding}}}), "en")
 	p.visit("/")
 	p.showsFinding("dead_letters", "Run raftmq dlq resend -- '-a|b%c'.")
@@ -196,7 +201,8 @@ func TestEveryHealthRuleIsShownInBothLanguages(t *testing.T) {
 	}
 	var findings []any
 	for _, rule := range rules {
-		findings = append(findings, map[string]any{"id": rule[1], "severity": strings.ToLower(rule[2]), "params": params, "summary": rule[3], "action": "remedy of " + rule[1]})
+		findings = append(findings, map[string]any{"id": rule[1], "severity": strings.ToLower(rule[2]), "params": params,
+			"summary": rule[3], "action": "remedy of " + rule[1]})
 	}
 	admin := fakeNode(t, map[string]any{"/v1/health": map[string]any{"status": "critical", "findings": findings, "omitted": map[string]int{"no_consumer": 1950}}})
 	english, chinese := open(t, admin, "en"), open(t, admin, "zh-CN")

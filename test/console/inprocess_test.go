@@ -21,8 +21,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// faultyCluster runs real members, admin ports and NameServers inside the test, each member on an in-memory file system, so that the test can break any of
-// them alone.
+// faultyCluster runs real members, admin ports and NameServers inside the test, each member on an in-memory file
+// system, so that the test can break any of them alone.
 type faultyCluster struct {
 	t           *testing.T
 	nameServers []string
@@ -54,7 +54,8 @@ const (
 	rootPassword = "password-of-root"
 )
 
-// newFaultyCluster describes two NameServers, and a node for each element of groups, as a member of that broker group. It starts nothing.
+// newFaultyCluster describes two NameServers, and a node for each element of groups, as a member of that broker group.
+// It starts nothing.
 func newFaultyCluster(t *testing.T, groups ...string) *faultyCluster {
 	t.Helper()
 	needBrowser(t)
@@ -119,7 +120,8 @@ func (c *faultyCluster) start(n *faultyNode) {
 	const timeout = 20 * time.Second // so that a busy machine causes no election
 	var err error
 	n.broker, err = broker.New(broker.Options{
-		Name: n.group, Node: n.name, Advertise: n.client, Listener: c.listen(n.client), NameServers: c.nameServers, ForwardBudget: patience, FS: n.fs, Dir: "/data", RealDir: n.realDir,
+		Name: n.group, Node: n.name, Advertise: n.client, Listener: c.listen(n.client), NameServers: c.nameServers,
+		ForwardBudget: patience, FS: n.fs, Dir: "/data", RealDir: n.realDir,
 		Raft: raftlog.Options{
 			Listener: c.listen(n.raft), Peers: n.peers, HeartbeatTimeout: timeout, LeaderLeaseTimeout: timeout,
 			Dial: func(ctx context.Context, address string) (net.Conn, error) {

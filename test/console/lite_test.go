@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// A parent topic and its consumer group are created in the forms. Its lite topics are searched and paged, and the names of light queues stay text.
+// A parent topic and its consumer group are created in the forms. Its lite topics are searched and paged, and the names
+// of light queues stay text.
 func TestLiteTopicsAreBrowsed(t *testing.T) {
 	t.Parallel()
 	c := newFaultyCluster(t, "g").up()

@@ -21,7 +21,8 @@ func (p *page) submitIsDisabled() {
 	p.holds(`document.querySelector('dialog button[type="submit"]').disabled`)
 }
 
-// Topics and consumer groups are created, edited and deleted. Creating one never overwrites another, and deleting one needs its name.
+// Topics and consumer groups are created, edited and deleted. Creating one never overwrites another, and deleting one
+// needs its name.
 func TestTopicsAndConsumerGroupsAreManaged(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
@@ -143,7 +144,8 @@ func TestDeadLettersAreSelectedExportedAndResent(t *testing.T) {
 	}
 	p.reads("2 selected")
 	p.press("Export CSV")
-	if some := downloaded(t, filepath.Join(dir, "dead-letters-billing.csv")); !strings.Contains(some, "apple") || strings.Contains(some, "banana") || !strings.Contains(some, "cherry") {
+	if some := downloaded(t, filepath.Join(dir, "dead-letters-billing.csv")); !strings.Contains(some, "apple") ||
+		strings.Contains(some, "banana") || !strings.Contains(some, "cherry") {
 		t.Errorf("the export of the selection:\n%s", some)
 	}
 	p.press("Resend selected")

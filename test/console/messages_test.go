@@ -43,7 +43,8 @@ func TestMessagesAreFollowed(t *testing.T) {
 func TestAgesDoNotNeedTheClockOfTheBrowser(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
-	for _, args := range [][]string{{"topic", "produce", "orders", "-m", "first"}, {"topic", "consume", "orders", "--group", "patient", "--from", "first", "--count", "1"}} {
+	for _, args := range [][]string{{"topic", "produce", "orders", "-m", "first"},
+		{"topic", "consume", "orders", "--group", "patient", "--from", "first", "--count", "1"}} {
 		cluster.must(t, args...)
 	}
 	_, followers := cluster.nodes(t)

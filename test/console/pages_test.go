@@ -50,7 +50,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// Two clients of one group want different things: the overview warns, and the page of the group says who wants what, and who pulls which queue.
+// Two clients of one group want different things: the overview warns, and the page of the group says who wants what,
+// and who pulls which queue.
 func TestContradictingClientsAreNamed(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// fakeCluster returns the responses of a fake node that knows some broker groups. Each has the topic orders and the consumer group billing.
+// fakeCluster returns the responses of a fake node that knows some broker groups. Each has the topic orders and the
+// consumer group billing.
 func fakeCluster(groups ...string) map[string]any {
 	responses := map[string]any{"/v1/session": map[string]any{"cluster": "c", "groups": groups}}
 	for _, group := range groups {
@@ -17,7 +18,8 @@ func fakeCluster(groups ...string) map[string]any {
 		responses[at+"/topics/orders"] = json.RawMessage(`{"name":"orders","perm":6,"read_queues":1,"write_queues":1,"queues":[],"readers":[]}`)
 		responses["PUT "+at+"/topics/orders"] = struct{}{}
 		responses[at+"/consumers/billing"] = fakeConsumer(true)
-		responses[at+"/consumers/billing/dead-letters"] = json.RawMessage(`{"total":1,"letters":[{"offset":0,"position":1,"encoding":"text","body":"lost","attempts":3}]}`)
+		responses[at+"/consumers/billing/dead-letters"] = json.RawMessage(
+			`{"total":1,"letters":[{"offset":0,"position":1,"encoding":"text","body":"lost","attempts":3}]}`)
 		responses["POST "+at+"/consumers/billing/reset"] = skipped(1)
 	}
 	return responses
@@ -101,7 +103,8 @@ func TestPartialPauseIsCompleted(t *testing.T) {
 	t.Parallel()
 	var paused atomic.Bool
 	responses := fakeCluster("a", "b")
-	responses["/v1/groups/a/consumers/billing"], responses["/v1/groups/b/consumers/billing"] = fakeConsumer(false), while(&paused, fakeConsumer(false), fakeConsumer(true))
+	responses["/v1/groups/a/consumers/billing"], responses["/v1/groups/b/consumers/billing"] = fakeConsumer(false),
+		while(&paused, fakeConsumer(false), fakeConsumer(true))
 	responses["PUT /v1/consumers/billing"] = func() any { paused.Store(true); return json.RawMessage(`{"results":[]}`) }
 	p := openFake(t, responses, "/groups/billing")
 	p.reads("Partly paused", "paused only in a.")

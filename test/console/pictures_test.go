@@ -14,8 +14,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestPictures makes the pictures of the README, which takes six minutes: PICTURES=$PWD/docs/pictures go test -C test/console -run TestPictures
-// pngquant then shrinks them. If SCREENSHOTS names a directory, that gets every page in both languages and themes, and on a phone.
+// TestPictures makes the pictures of the README, which takes six minutes: PICTURES=$PWD/docs/pictures go test -C
+// test/console -run TestPictures pngquant then shrinks them. If SCREENSHOTS names a directory, that gets every page in
+// both languages and themes, and on a phone.
 func TestPictures(t *testing.T) {
 	dir := os.Getenv("PICTURES")
 	if dir == "" {
@@ -71,7 +72,8 @@ func TestPictures(t *testing.T) {
 func screenshots(t *testing.T, admin, dir string) {
 	t.Helper()
 	pages := []string{
-		"", "topics", "topics/orders", "groups", "groups/fraud-check", "messages", "messages?topic=orders", "clients", "nodes", "nodes/n0", "nameservers", "events", "configuration",
+		"", "topics", "topics/orders", "groups", "groups/fraud-check", "messages", "messages?topic=orders", "clients", "nodes",
+		"nodes/n0", "nameservers", "events", "configuration",
 		"users", "changes", "bench",
 	}
 	for _, look := range []struct {

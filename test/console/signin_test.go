@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// With authentication on, a page asks to sign in, refuses a wrong password, shows a tenant only its own topics with live updates, and asks again once the user
-// is deleted.
+// With authentication on, a page asks to sign in, refuses a wrong password, shows a tenant only its own topics with
+// live updates, and asks again once the user is deleted.
 func TestSignIn(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)

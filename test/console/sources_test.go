@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// The sources pass the type checker and the linter, and the committed bundle is what they build. The test works on a copy.
+// The sources pass the type checker and the linter, and the committed bundle is what they build. The test works on a
+// copy.
 func TestBundleMatchesSources(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("npm"); err != nil {
@@ -58,7 +59,8 @@ func TestBundleIsSmall(t *testing.T) {
 	}
 }
 
-// installedModules returns the node_modules of a directory if it has the versions that package.json pins. That saves the slow "npm ci".
+// installedModules returns the node_modules of a directory if it has the versions that package.json pins. That saves
+// the slow "npm ci".
 func installedModules(dir string) (path string, ok bool) {
 	list := exec.Command("npm", "ls")
 	list.Dir = dir

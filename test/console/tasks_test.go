@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// walk is what a person does for a task, from the first page on, and how long the pages take for it: the person needs no time.
+// walk is what a person does for a task, from the first page on, and how long the pages take for it: the person needs
+// no time.
 type walk struct {
 	*page
 	clicks, fields int
@@ -64,7 +65,8 @@ func (p *page) set(label, value string) {
 	})()`, label, value))
 }
 
-// The ten things that operators do most are walked through. docs/console.md has their clicks and fields; -v also prints the seconds.
+// The ten things that operators do most are walked through. docs/console.md has their clicks and fields; -v also prints
+// the seconds.
 func TestTasks(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)

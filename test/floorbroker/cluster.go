@@ -15,7 +15,8 @@ import (
 
 const nodes = 3
 
-// cluster is the layout that all nodes agree on. It uses consecutive ports: one for each leader, then one for each node, then those of the aliases.
+// cluster is the layout that all nodes agree on. It uses consecutive ports: one for each leader, then one for each
+// node, then those of the aliases.
 type cluster struct {
 	groups         int
 	aliases        int            // of each broker group, with the ids 1 to aliases

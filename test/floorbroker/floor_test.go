@@ -26,7 +26,8 @@ func waitingSends(q *sendQueue) int {
 	return len(q.waiting)
 }
 
-// A floor that acknowledged too early would be faster than any correct broker can be. The servers of this test end with the process, as the command's do.
+// A floor that acknowledged too early would be faster than any correct broker can be. The servers of this test end with
+// the process, as the command's do.
 func TestSendWaitsForAMajority(t *testing.T) {
 	for _, path := range []string{"leader", "alias"} {
 		t.Run(path, func(t *testing.T) {

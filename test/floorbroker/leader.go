@@ -25,7 +25,8 @@ func newLeader(queue *sendQueue, own *ringLog, followers ...net.Conn) *leader {
 	return l
 }
 
-// replicate makes one batch of all that arrived during the previous fsync. It waits for the followers only while their sockets are full.
+// replicate makes one batch of all that arrived during the previous fsync. It waits for the followers only while their
+// sockets are full.
 func (l *leader) replicate(own *ringLog, followers []net.Conn) {
 	var batch []byte
 	for {

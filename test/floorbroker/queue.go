@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-// sendQueue joins the bodies of sends into one stream of bytes, and keeps each send until its part of the stream is committed.
+// sendQueue joins the bodies of sends into one stream of bytes, and keeps each send until its part of the stream is
+// committed.
 type sendQueue struct {
 	response remoting.Command // the same for all sends
 	delay    time.Duration    // before a batch is closed
@@ -37,7 +38,8 @@ func (q *sendQueue) add(r *remoting.Request) {
 	q.arrived.Ring()
 }
 
-// nextBatch waits for a send and then for the delay, and returns all that has arrived since the previous batch. It collects the next batch in spare.
+// nextBatch waits for a send and then for the delay, and returns all that has arrived since the previous batch. It
+// collects the next batch in spare.
 func (q *sendQueue) nextBatch(spare []byte) []byte {
 	batch := spare[:0]
 	for len(batch) == 0 {

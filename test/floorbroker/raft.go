@@ -9,11 +9,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// startRaft starts one member of a hashicorp/raft group with the given addresses. Its log is in memory, and a follower also stores it in own.
+// startRaft starts one member of a hashicorp/raft group with the given addresses. Its log is in memory, and a follower
+// also stores it in own.
 func startRaft(node int, addresses []string, transport raft.Transport, own *ringLog) *raft.Raft {
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.LogLevel = raft.ServerID(strconv.Itoa(node)), "off"
-	// Snapshots limit the memory of the log. A follower that lags behind them skips entries, which can only make the floor faster.
+	// Snapshots limit the memory of the log. A follower that lags behind them skips entries, which can only make the floor
+	// faster.
 	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = time.Second, 1, 256
 	var logs raft.LogStore = raft.NewInmemStore()
 	if node != 0 {
@@ -38,8 +40,9 @@ func listenForRaft(address string) *raft.NetworkTransport {
 	return transport
 }
 
-// propose makes one log entry of all that arrived while the previous entry was being committed; two entries in flight were no faster. It does not return.
-// The leader fsyncs in parallel with its followers. Raft counts the leader's copy in every majority, so an acknowledgement waits for that fsync too.
+// propose makes one log entry of all that arrived while the previous entry was being committed; two entries in flight
+// were no faster. It does not return. The leader fsyncs in parallel with its followers. Raft counts the leader's copy
+// in every majority, so an acknowledgement waits for that fsync too.
 func propose(r *raft.Raft, queue *sendQueue, own *ringLog) {
 	var batch []byte
 	for {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Rows returns the rows of the tables below a heading of a page, the header lines included and the lines below those left out.
+// Rows returns the rows of the tables below a heading of a page, the header lines included and the lines below those
+// left out.
 func Rows(t testing.TB, page, heading string) (rows [][]string) {
 	t.Helper()
 	text, err := os.ReadFile(page)

@@ -53,13 +53,16 @@ func dial(o Options) (*Client, error) {
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: addr})
 	}
 	names.InitialState(state)
-	conn, err := grpc.NewClient("list:///raftmq", grpc.WithResolvers(names), grpc.WithContextDialer(o.Dial), grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: retryPause, Multiplier: 1, MaxDelay: retryPause}, MinConnectTimeout: requestTimeout}))
+	conn, err := grpc.NewClient("list:///raftmq", grpc.WithResolvers(names), grpc.WithContextDialer(o.Dial),
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: retryPause, Multiplier: 1, MaxDelay: retryPause},
+			MinConnectTimeout: requestTimeout}))
 	if err != nil {
 		return nil, err
 	}
 	c := &Client{rpc: pb.NewMessagingServiceClient(conn), conn: conn, ledger: o.Ledger}
-	c.ctx, c.stop = context.WithCancel(metadata.AppendToOutgoingContext(context.Background(), "x-mq-client-id", o.ID, "x-mq-language", "JAVA", "x-mq-client-version", "5.2.1"))
+	c.ctx, c.stop = context.WithCancel(metadata.AppendToOutgoingContext(context.Background(), "x-mq-client-id", o.ID,
+		"x-mq-language", "JAVA", "x-mq-client-version", "5.2.1"))
 	return c, nil
 }
 
@@ -85,7 +88,8 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// introduce keeps a telemetry stream open and sends heartbeats. It passes what the cluster asks about transactions to check.
+// introduce keeps a telemetry stream open and sends heartbeats. It passes what the cluster asks about transactions to
+// check.
 func (c *Client) introduce(settings *pb.Settings, check func(*pb.RecoverOrphanedTransactionCommand)) {
 	answered := make(chan struct{})
 	once := sync.OnceFunc(func() { close(answered) })
@@ -100,7 +104,8 @@ func (c *Client) introduce(settings *pb.Settings, check func(*pb.RecoverOrphaned
 		case <-c.ctx.Done():
 		}
 		for again := true; again; again = pause(c.ctx, heartbeatEvery) {
-			if _, err := call(c.ctx, c.rpc.Heartbeat, &pb.HeartbeatRequest{Group: settings.GetSubscription().GetGroup(), ClientType: settings.GetClientType()}); err == nil {
+			if _, err := call(c.ctx, c.rpc.Heartbeat,
+				&pb.HeartbeatRequest{Group: settings.GetSubscription().GetGroup(), ClientType: settings.GetClientType()}); err == nil {
 				c.known.Store(true)
 			}
 		}

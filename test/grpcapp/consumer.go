@@ -62,7 +62,8 @@ func (c *Consumer) filter() *pb.FilterExpression {
 	return &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: c.Tag}
 }
 
-// Start begins to receive: a push consumer from all its assignments at once, a simple one from one queue of the route after the other.
+// Start begins to receive: a push consumer from all its assignments at once, a simple one from one queue of the route
+// after the other.
 func (c *Consumer) Start() {
 	c.running.Go(func() {
 		if c.Push {
@@ -99,7 +100,8 @@ func (c *Consumer) followAssignments() {
 	}
 }
 
-// consume receives one batch and processes it. Messages behind one of their message group that has failed are left alone, so they are delivered again.
+// consume receives one batch and processes it. Messages behind one of their message group that has failed are left
+// alone, so they are delivered again.
 func (c *Consumer) consume(q *pb.MessageQueue) {
 	batch, err := c.receive(q)
 	if err != nil {
@@ -122,7 +124,8 @@ func (c *Consumer) consume(q *pb.MessageQueue) {
 	answers.Wait()
 }
 
-// receive returns nothing of an answer that did not end. A push consumer names a new attempt each time, as the Go SDK does, and Java's unless it has timed out.
+// receive returns nothing of an answer that did not end. A push consumer names a new attempt each time, as the Go SDK
+// does, and Java's unless it has timed out.
 func (c *Consumer) receive(q *pb.MessageQueue) ([]*pb.Message, error) {
 	req, poll := &pb.ReceiveMessageRequest{Group: named(c.Group), MessageQueue: q, FilterExpression: c.filter(), BatchSize: c.Batch}, simplePoll
 	if c.Push {

@@ -1,4 +1,5 @@
-// Package grpcapp has applications that use the gRPC protocol as the SDKs of RocketMQ 5 do, and a Ledger that says which promises to them were broken.
+// Package grpcapp has applications that use the gRPC protocol as the SDKs of RocketMQ 5 do, and a Ledger that says
+// which promises to them were broken.
 //
 // # What it is not
 //
@@ -6,8 +7,8 @@
 //
 // # Flow
 //
-// A Client (client.go) holds the connection, the telemetry stream and the heartbeat. Producers (producer.go) and consumers (consumer.go) use one each, and record
-// what they send, receive and are asked in the Ledger (ledger.go).
+// A Client (client.go) holds the connection, the telemetry stream and the heartbeat. Producers (producer.go) and
+// consumers (consumer.go) use one each, and record what they send, receive and are asked in the Ledger (ledger.go).
 //
 // # Concurrency
 //

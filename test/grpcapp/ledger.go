@@ -133,8 +133,8 @@ func (l *Ledger) Broken() []string {
 	return slices.Clone(l.broken[:min(len(l.broken), 10)])
 }
 
-// Pending returns the liveness promises that have not been kept yet: every consumer group is done with all that it is owed, and no transaction was given up
-// without its producers being asked.
+// Pending returns the liveness promises that have not been kept yet: every consumer group is done with all that it is
+// owed, and no transaction was given up without its producers being asked.
 func (l *Ledger) Pending() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -155,7 +155,9 @@ func (l *Ledger) Pending() []string {
 		report("messages that "+name+" never got", func(s *send) bool { return g.owed(s) && !g.done[s.ID] && g.deliveries[s.ID] == 0 })
 		report("messages that "+name+" failed at, and that are no dead letters", func(s *send) bool { return g.owed(s) && !g.done[s.ID] && g.deliveries[s.ID] > 0 })
 	}
-	report("undecided transactions about which producers were asked too seldom", func(s *send) bool { return s.acked && s.Outcome == Undecided && s.checks < l.ChecksMin })
+	report("undecided transactions about which producers were asked too seldom", func(s *send) bool {
+		return s.acked && s.Outcome == Undecided && s.checks < l.ChecksMin
+	})
 	return pending
 }
 

@@ -29,7 +29,8 @@ type Message struct {
 	Silent         bool // the producer tells the outcome only when it is asked
 }
 
-// Producer sends messages. It knows the outcomes of its own transactions only, as an instance that keeps them in its memory.
+// Producer sends messages. It knows the outcomes of its own transactions only, as an instance that keeps them in its
+// memory.
 type Producer struct {
 	*Client
 	outcomes sync.Map // by message id
@@ -70,7 +71,8 @@ func (p *Producer) Send(ctx context.Context, m Message) error {
 }
 
 func (m Message) encode() *pb.Message {
-	s := &pb.SystemProperties{MessageId: m.ID, MessageType: pb.MessageType_NORMAL, BornTimestamp: timestamppb.Now(), BornHost: "app", BodyEncoding: pb.Encoding_IDENTITY}
+	s := &pb.SystemProperties{MessageId: m.ID, MessageType: pb.MessageType_NORMAL, BornTimestamp: timestamppb.Now(),
+		BornHost: "app", BodyEncoding: pb.Encoding_IDENTITY}
 	if m.Tag != "" {
 		s.Tag = &m.Tag
 	}

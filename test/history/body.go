@@ -7,8 +7,8 @@ import (
 	"strconv"
 )
 
-// A body is "value|length|crc|filler". The checksum covers value and filler, and the filler is the value again and again: no page of one message is
-// like a page of another.
+// A body is "value|length|crc|filler". The checksum covers value and filler, and the filler is the value again and
+// again: no page of one message is like a page of another.
 
 const headBytes = 16 // of a body, beside the value
 

@@ -6,13 +6,15 @@ import (
 	"time"
 )
 
-// The groups of topic Large. The first reads all queues, the second one message over a link on which that takes longer than any timeout.
+// The groups of topic Large. The first reads all queues, the second one message over a link on which that takes longer
+// than any timeout.
 const (
 	LargeGroup = "large"
 	Crawler    = "crawler"
 )
 
-// OwedTo lists what a group has to get: messages that were acknowledged after it subscribed to topic Owed, or those of topic Large.
+// OwedTo lists what a group has to get: messages that were acknowledged after it subscribed to topic Owed, or those of
+// topic Large.
 func (h *History) OwedTo(group string) (owed []*Send) {
 	h.record(func() {
 		for _, s := range h.Others {
@@ -91,7 +93,8 @@ func findWaiting(h *History, r *report) {
 	}
 }
 
-// findNeedlessFailures is K21: a request fails because of a fault, and never because of what some other client has sent.
+// findNeedlessFailures is K21: a request fails because of a fault, and never because of what some other client has
+// sent.
 func findNeedlessFailures(h *History, r *report) {
 	for _, s := range h.Sends {
 		h.judge(r, s)
@@ -123,7 +126,8 @@ func findFailedLarge(h *History, r *report) {
 	}
 }
 
-// findMissingLarge is K22, too: large messages have arrived. The harness has waited a little longer than the links take.
+// findMissingLarge is K22, too: large messages have arrived. The harness has waited a little longer than the links
+// take.
 func findMissingLarge(h *History, r *report) {
 	for _, group := range []string{LargeGroup, Crawler} {
 		if lost := h.Missing(group); len(lost) > 0 {
@@ -132,8 +136,8 @@ func findMissingLarge(h *History, r *report) {
 	}
 }
 
-// findStoredTwice is K23: an idempotent send is stored once, whatever faults there were, unless a wrong clock has ended its window. Without a de-duplication window,
-// every acknowledged call is a message of its own.
+// findStoredTwice is K23: an idempotent send is stored once, whatever faults there were, unless a wrong clock has ended
+// its window. Without a de-duplication window, every acknowledged call is a message of its own.
 func findStoredTwice(h *History, r *report) {
 	copies := h.copies()
 	for _, s := range h.Sends {

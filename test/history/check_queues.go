@@ -69,7 +69,8 @@ func (h *History) everythingRead(see func(who string, s Seen)) {
 	}
 }
 
-// findLost is K1: each send that was answered with success stands where the answer said, on every member; and nothing is gone that is to be kept.
+// findLost is K1: each send that was answered with success stands where the answer said, on every member; and nothing
+// is gone that is to be kept.
 func findLost(h *History, r *report) {
 	for member, queues := range h.Final {
 		at := map[place]string{}
@@ -86,7 +87,8 @@ func findLost(h *History, r *report) {
 				continue
 			}
 			if got := at[place{s.Queue, s.Offset}]; got != s.Value {
-				r.add("%s was acknowledged by %s at offset %d of queue %d (begun %v, ended %v); %s has %q there", s.Value, s.Node, s.Offset, s.Queue, s.BeginAt, s.EndAt, member, got)
+				r.add("%s was acknowledged by %s at offset %d of queue %d (begun %v, ended %v); %s has %q there",
+					s.Value, s.Node, s.Offset, s.Queue, s.BeginAt, s.EndAt, member, got)
 			}
 		}
 	}
@@ -190,7 +192,8 @@ func findReordered(h *History, r *report) {
 	}
 }
 
-// findDisorder is K7: what an ordered producer got acknowledged stands in its order, the first copy of each, and in one queue.
+// findDisorder is K7: what an ordered producer got acknowledged stands in its order, the first copy of each, and in one
+// queue.
 func findDisorder(h *History, r *report) {
 	copies, last := h.copies(), map[string]*Send{}
 	first := func(s *Send) (at int64, there bool) { // lost is K1's, and retention's
@@ -222,8 +225,8 @@ func findDisorder(h *History, r *report) {
 // earliest is how much before its time a delayed message may be stored: the store clock counts milliseconds.
 const earliest = 2 * time.Millisecond
 
-// findWrongDelays is K11: each delayed message that was taken comes out, and not early. Due times are wall-clock times of the leader that took it, so
-// all clocks must have been right. That a message comes out once is K5's.
+// findWrongDelays is K11: each delayed message that was taken comes out, and not early. Due times are wall-clock times
+// of the leader that took it, so all clocks must have been right. That a message comes out once is K5's.
 func findWrongDelays(h *History, r *report) {
 	if h.Skewed {
 		return

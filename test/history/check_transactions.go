@@ -1,7 +1,7 @@
 package history
 
-// findWrongTransactions is K12: what was committed is there once, and what was rolled back is not. A half message whose answer was lost may be stored; its
-// producer is asked about it, and decides the same.
+// findWrongTransactions is K12: what was committed is there once, and what was rolled back is not. A half message whose
+// answer was lost may be stored; its producer is asked about it, and decides the same.
 func findWrongTransactions(h *History, r *report) {
 	copies, read := map[string]int{}, false
 	for _, d := range h.Reads {

@@ -1,9 +1,10 @@
-// Package history records what clients do to a broker group and see of it, and judges that by rules that hold whatever went wrong meanwhile.
+// Package history records what clients do to a broker group and see of it, and judges that by rules that hold whatever
+// went wrong meanwhile.
 //
 // # What it is not
 //
-// It runs nothing. Packages test/sim (virtual time) and test/cluster (real processes) have clusters, clients and faults, and find by themselves
-// what only a running member tells: K13 to K16. They hand it to Fail.
+// It runs nothing. Packages test/sim (virtual time) and test/cluster (real processes) have clusters, clients and
+// faults, and find by themselves what only a running member tells: K13 to K16. They hand it to Fail.
 //
 // # Flow
 //
@@ -25,13 +26,15 @@
 //	fault, trouble               a fault; a period in which requests may fail
 //	event, problem               a line of faults.txt; a finding that cannot be recomputed, such as a corrupt file
 //
-// Further keys mark pop leases, the start of each leader's term, restores and their consumers; saved.go defines them all. Begin and End are sequence
-// numbers that show which calls overlap; BeginAt and EndAt are nanoseconds since the start. Outcome is "ok", "fail" (no effect) or "unknown".
+// Further keys mark pop leases, the start of each leader's term, restores and their consumers; saved.go defines them
+// all. Begin and End are sequence numbers that show which calls overlap; BeginAt and EndAt are nanoseconds since the
+// start. Outcome is "ok", "fail" (no effect) or "unknown".
 //
 // # Invariants
 //
 //  1. A call whose effect is not certain is Unknown. Fail is only what certainly had no effect.
-//  2. Checkers are functions of the History alone: what one needs to know is saved with it. So a later one can judge an old history.
+//  2. Checkers are functions of the History alone: what one needs to know is saved with it. So a later one can judge an
+//     old history.
 //  3. A checker that lacks what it is about finds nothing. Whoever runs histories has floors for what they did.
 //
 // # Concurrency

@@ -7,7 +7,8 @@ import (
 
 var saved = flag.String("history", "", "history.jsonl of a failure, to be judged again by TestJudge")
 
-// TestJudge has today's checkers look at a saved history: go test ./test/history -run TestJudge -history DIR/history.jsonl.
+// TestJudge has today's checkers look at a saved history: go test ./test/history -run TestJudge -history
+// DIR/history.jsonl.
 func TestJudge(t *testing.T) {
 	if *saved == "" {
 		t.Skip("no -history")

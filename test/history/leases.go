@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Leased is the topic whose messages are taken one by one (K25). The value of a message without its last part is its message group.
+// Leased is the topic whose messages are taken one by one (K25). The value of a message without its last part is its
+// message group.
 const Leased = "leased"
 
 // The groups that take them.
@@ -40,7 +41,8 @@ type leasePlace struct {
 	offset int64
 }
 
-// findWrongLeases is K25 for what came: nobody gets a message while another one has it, or after it was done; the count of deliveries rises with each.
+// findWrongLeases is K25 for what came: nobody gets a message while another one has it, or after it was done; the count
+// of deliveries rises with each.
 func findWrongLeases(h *History, r *report) {
 	of := map[leasePlace][]*Lease{}
 	for _, l := range h.Leases {
@@ -66,7 +68,8 @@ func compareLeases(r *report, a, b *Lease) {
 	}
 }
 
-// findOutOfLine is K25 for ordered groups: nobody gets a message before the one before it in its message group is done, unless both come together.
+// findOutOfLine is K25 for ordered groups: nobody gets a message before the one before it in its message group is done,
+// unless both come together.
 func findOutOfLine(h *History, r *report) {
 	leases := map[string][]*Lease{} // by value
 	lanes := map[string][]Seen{}

@@ -2,10 +2,12 @@ package history
 
 import "slices"
 
-// Rollback is a restore or a recovery. What was sent between the places Kept and Done in the order of calls may be lost.
+// Rollback is a restore or a recovery. What was sent between the places Kept and Done in the order of calls may be
+// lost.
 type Rollback struct{ Kept, Done int64 }
 
-// Consumer is a consumer group that keeps running through rollbacks. It must get the messages of Topic that are sent after the place Since.
+// Consumer is a consumer group that keeps running through rollbacks. It must get the messages of Topic that are sent
+// after the place Since.
 type Consumer struct {
 	Group, Topic string
 	Since        int64
@@ -23,7 +25,8 @@ func (h *History) Consumes(group, topic string) {
 	h.record(func() { h.Consumers = append(h.Consumers, Consumer{group, topic, now}) })
 }
 
-// Skipped returns the acknowledged messages that a consumer must get and has not got: all but those that a rollback may have lost.
+// Skipped returns the acknowledged messages that a consumer must get and has not got: all but those that a rollback may
+// have lost.
 func (h *History) Skipped(c Consumer) (skipped []*Send) {
 	h.record(func() {
 		got := map[string]bool{}

@@ -2,7 +2,8 @@ package history
 
 import "testing"
 
-// rolledBack adds a message that a restore keeps, one that it loses and one after it at the offset given. The consumer reads the values given.
+// rolledBack adds a message that a restore keeps, one that it loses and one after it at the offset given. The consumer
+// reads the values given.
 func rolledBack(h *History, offset int64, read ...string) {
 	send := func(value string, offset int64) {
 		s := &Send{Span: h.Begin(), Topic: "restored", Value: value, Offset: offset, Outcome: OK}

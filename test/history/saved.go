@@ -142,7 +142,8 @@ func (h *History) Write(w io.Writer) (err error) {
 	return errors.Join(err, b.Flush())
 }
 
-// Load reads what Write wrote. It passes over what it does not know: another version of this package may have written it.
+// Load reads what Write wrote. It passes over what it does not know: another version of this package may have written
+// it.
 func Load(name string) (*History, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -161,7 +162,8 @@ func Load(name string) (*History, error) {
 	}
 }
 
-// Keep writes into dir what a failure leaves of a history: itself, its pictures for K17, and what was done and found as text.
+// Keep writes into dir what a failure leaves of a history: itself, its pictures for K17, and what was done and found as
+// text.
 func (h *History) Keep(dir string, found []Problem) error {
 	var problems []string
 	for _, p := range found {

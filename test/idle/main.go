@@ -39,7 +39,8 @@ func run(args []string) error {
 	dial := net.Dial
 	if len(args) == 5 {
 		dial = func(network, address string) (net.Conn, error) {
-			// Nothing is said that matters. As on Java 21, clients offer no keys against quantum computers: these make a greeting longer, which stays in memory.
+			// Nothing is said that matters. As on Java 21, clients offer no keys against quantum computers: these make a
+			// greeting longer, which stays in memory.
 			return tls.Dial(network, address, &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256}})
 		}
 	}

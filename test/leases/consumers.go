@@ -12,7 +12,8 @@ const workTime = time.Minute // for which a message is taken that is acknowledge
 
 // receive takes messages over the remoting protocol, and returns their receipts.
 func (l *load) receive(count int32, lease time.Duration) (receipts []protocol.Receipt, err error) {
-	h := &protocol.PopMessageHeader{ConsumerGroup: l.group, Topic: l.topic, QueueID: protocol.AnyQueue, MaxMsgNums: count, InvisibleTime: lease.Milliseconds(), PollTime: 1000}
+	h := &protocol.PopMessageHeader{ConsumerGroup: l.group, Topic: l.topic, QueueID: protocol.AnyQueue, MaxMsgNums: count,
+		InvisibleTime: lease.Milliseconds(), PollTime: 1000}
 	resp, err := l.client.Invoke(context.Background(), l.leader, protocol.CodePopMessage, h, nil, protocol.PollingTimeout)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,5 @@
-// Package light tests light queues and lite topics on real broker groups in virtual time, on a simulated network and simulated disks.
+// Package light tests light queues and lite topics on real broker groups in virtual time, on a simulated network and
+// simulated disks.
 //
 // # What it is not
 //

@@ -153,7 +153,8 @@ func TestLiteGroupThatIsCreatedAgainStartsAnew(t *testing.T) {
 }
 
 func liteRawPull(group, topic string) fields {
-	return fields{"consumerGroup", group, "topic", topic, "queueId", 0, "queueOffset", 0, "maxMsgNums", 32, "sysFlag", protocol.PullSubscription, "commitOffset", 0,
+	return fields{"consumerGroup", group, "topic", topic, "queueId", 0, "queueOffset", 0, "maxMsgNums", 32,
+		"sysFlag", protocol.PullSubscription, "commitOffset", 0,
 		"suspendTimeoutMillis", 0, "subscription", "*", "subVersion", 1, "expressionType", "TAG"}
 }
 
@@ -234,7 +235,8 @@ func TestLiteNotificationsWakeOneClientAfterAnother(t *testing.T) {
 			newClient(id)
 			to := c.at()
 			c.Go(func() {
-				resp, err := to.invoke(protocol.CodeNotification, &protocol.NotificationHeader{ConsumerGroup: liteGroup, Topic: liteParent, QueueID: -1, PollTime: 30_000, LiteConsumer: true, ClientID: id}, nil)
+				resp, err := to.invoke(protocol.CodeNotification,
+					&protocol.NotificationHeader{ConsumerGroup: liteGroup, Topic: liteParent, QueueID: -1, PollTime: 30_000, LiteConsumer: true, ClientID: id}, nil)
 				var h protocol.NotificationResponseHeader
 				if err != nil || h.Decode(resp.Ext) != nil || !h.HasMessage {
 					c.T.Errorf("the notification of %s: %+v, %v", id, h, err)
@@ -346,7 +348,8 @@ func TestLiteConsumersNeedRightsToParentAndGroup(t *testing.T) {
 		}
 		c.refused(owner.via().ask(protocol.CodeGetLiteTopicInfo, &protocol.LiteTopicHeader{ParentTopic: liteParent, LiteTopic: "a"}, nil), protocol.NoPermission, "")
 		binder := c.newUser("binder")
-		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:binder"}, []byte(`{"policies":[{"entries":[{"resource":"Group:*","actions":["All"],"decision":"Allow"}]}]}`)))
+		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:binder"},
+			[]byte(`{"policies":[{"entries":[{"resource":"Group:*","actions":["All"],"decision":"Allow"}]}]}`)))
 		c.refused(c.at().as(binder).putLiteGroup("own"), protocol.NoPermission, liteParent)
 		c.Must(c.at().as(binder).putLiteGroup(liteGroup))
 		waiting := owner.poll()
@@ -364,10 +367,12 @@ func TestLiteRequestsAreRefusedWithTheirCause(t *testing.T) {
 		c.Must(c.at().putTopic("other", 1, "+message.type=LITE"))
 		c.Must(c.at().putGroup("unbound", nil))
 		pop := func(change ...any) fields {
-			return append(fields{"clientId", "x", "consumerGroup", liteGroup, "topic", liteParent, "maxMsgNum", 1, "invisibleTime", 1000, "pollTime", 0, "bornTime", 0}, change...)
+			return append(fields{"clientId", "x", "consumerGroup", liteGroup, "topic", liteParent, "maxMsgNum", 1,
+				"invisibleTime", 1000, "pollTime", 0, "bornTime", 0}, change...)
 		}
 		ack := func(change ...any) fields {
-			return append(fields{"consumerGroup", liteGroup, "topic", liteParent, "liteTopic", "a", "queueId", 0, "offset", 0, "extraInfo", "0 1 1 999 0 g0 0 0", "invisibleTime", 0}, change...)
+			return append(fields{"consumerGroup", liteGroup, "topic", liteParent, "liteTopic", "a", "queueId", 0, "offset", 0,
+				"extraInfo", "0 1 1 999 0 g0 0 0", "invisibleTime", 0}, change...)
 		}
 		for _, tt := range []struct {
 			code   int32
@@ -396,7 +401,8 @@ func TestLiteRequestsAreRefusedWithTheirCause(t *testing.T) {
 			{protocol.CodeGetLiteGroupInfo, fields{"group", "unbound"}, protocol.InvalidParameter, "lite.bind.topic"},
 			{protocol.CodeGetLiteGroupInfo, fields{"group", liteGroup, "topK", -1}, protocol.InvalidParameter, "topK"},
 			{protocol.CodeTriggerLiteDispatch, fields{"group", "missing"}, protocol.SubscriptionGroupNotExist, "missing"},
-			{protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", liteParent, "timestamp", 0, "queueId", 0}, protocol.InvalidParameter, "%LMQ%$chat$NAME"},
+			{protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", liteParent, "timestamp", 0, "queueId", 0},
+				protocol.InvalidParameter, "%LMQ%$chat$NAME"},
 		} {
 			c.refused(c.at().ask(tt.code, tt.header, nil), tt.answer, tt.says)
 		}

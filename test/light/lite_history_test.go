@@ -46,7 +46,8 @@ type liteMessageFate struct {
 	ackedAt   time.Time // when an acknowledgement succeeded
 }
 
-// No acknowledged send is lost, no acknowledged message comes again, a lite topic is delivered in order, and it never has two holders.
+// No acknowledged send is lost, no acknowledged message comes again, a lite topic is delivered in order, and it never
+// has two holders.
 func TestLiteHistories(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a second of CPU for each history")

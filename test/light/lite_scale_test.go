@@ -112,13 +112,15 @@ func (c *cluster) sendToLiteTopics(count, perBatch int, pick func(i int) int) {
 	for first := 0; first < count; first += perBatch {
 		var body []byte
 		for i := first; i < min(first+perBatch, count); i++ {
-			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte("x"), Properties: encodeProperties(message.PropertyLiteTopic, fmt.Sprint("session-", pick(i)))})
+			body = message.AppendBatchPart(body, message.BatchPart{Body: []byte("x"),
+				Properties: encodeProperties(message.PropertyLiteTopic, fmt.Sprint("session-", pick(i)))})
 		}
 		c.Must(to.ask(protocol.CodeSendBatchMessage, fields{"a", "p", "b", liteParent, "c", "TBW102", "d", 1, "e", 0, "f", 0, "g", 1, "h", 0, "m", true}, body))
 	}
 }
 
-// consumeAtScale parks a poll for each client, and gives measure the function that sends messages to random lite topics and waits for their acknowledgements.
+// consumeAtScale parks a poll for each client, and gives measure the function that sends messages to random lite topics
+// and waits for their acknowledgements.
 func (c *cluster) consumeAtScale(clients []*liteClient, measure func(sendAndWait func())) {
 	var polling sync.WaitGroup
 	acked, stop, to := make(chan struct{}, *liteSends), make(chan struct{}), c.at()

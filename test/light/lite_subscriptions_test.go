@@ -138,7 +138,8 @@ func TestLiteSubscriptionQuotaIsExact(t *testing.T) {
 			}
 		}
 		two := protocol.LiteSubscriptionRequest{Subscriptions: []protocol.LiteSubscription{
-			{Action: protocol.LitePartialAdd, ClientID: "y", Group: liteGroup, Topic: liteParent}, {Action: protocol.LitePartialAdd, ClientID: "y", Group: liteGroup, Topic: "missing"},
+			{Action: protocol.LitePartialAdd, ClientID: "y", Group: liteGroup, Topic: liteParent},
+			{Action: protocol.LitePartialAdd, ClientID: "y", Group: liteGroup, Topic: "missing"},
 		}}
 		c.refused(c.at().ask(protocol.CodeLiteSubscriptionCtl, nil, two.Encode()), protocol.TopicNotExist, "missing")
 	})
@@ -198,7 +199,8 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 		x.gets("b0")
 
 		reset := func(topic string, timestamp int64) {
-			c.Must(c.at().ask(protocol.CodeInvokeBrokerToResetOffset, fields{"group", liteGroup, "topic", topic, "timestamp", timestamp, "queueId", -1, "isForce", true}, nil))
+			c.Must(c.at().ask(protocol.CodeInvokeBrokerToResetOffset,
+				fields{"group", liteGroup, "topic", topic, "timestamp", timestamp, "queueId", -1, "isForce", true}, nil))
 		}
 		waiting := x.poll()
 		reset(topicattr.LiteQueue(liteParent, "b"), 0)
@@ -240,7 +242,8 @@ func TestLiteGroupsSpreadToAllBrokerGroups(t *testing.T) {
 		var config protocol.SubscriptionGroupConfig
 		c.via(other.Leader()).liteInfo(protocol.CodeGetSubscriptionGroupConfig, fields{"group", liteGroup}, &config)
 		c.Must(c.via(other.Leader()).ask(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, config.Encode())) // as tools do that change another setting
-		if got := topicattr.LiteGroupOf(c.State().Group(liteGroup).Attributes); got != topicattr.LiteGroupOf(config.Attributes) || !got.Exclusive || got.Parent != liteParent {
+		if got := topicattr.LiteGroupOf(c.State().Group(liteGroup).Attributes); got != topicattr.LiteGroupOf(config.Attributes) ||
+			!got.Exclusive || got.Parent != liteParent {
 			t.Errorf("the attributes are %+v here and %v there", got, config.Attributes)
 		}
 	})
@@ -281,9 +284,11 @@ func TestLiteAdminRequests(t *testing.T) {
 			lag += o.BrokerOffset - o.ConsumerOffset - o.AckedCount
 		}
 		for i, pair := range [][2][]any{
-			{{whole.LightQueues, whole.SubscriptionCount, whole.LeaseCount, whole.Expirations[liteParent], whole.Groups[liteParent]}, {3, 2, 1, -1, []string{"all", liteGroup}}},
+			{{whole.LightQueues, whole.SubscriptionCount, whole.LeaseCount, whole.Expirations[liteParent], whole.Groups[liteParent]},
+				{3, 2, 1, -1, []string{"all", liteGroup}}},
 			{{parent.LiteTopics, parent.Groups}, {3, []string{"all", liteGroup}}},
-			{{topic.IsHere, topic.Offsets.MaxOffset, topic.Offsets.LastUpdateTimestamp, fmt.Sprint(topic.Subscribers)}, {true, int64(2), one.Oldest, "[{* all} {x readers}]"}},
+			{{topic.IsHere, topic.Offsets.MaxOffset, topic.Offsets.LastUpdateTimestamp, fmt.Sprint(topic.Subscribers)},
+				{true, int64(2), one.Oldest, "[{* all} {x readers}]"}},
 			{{client.LiteTopicCount, client.LightQueues, client.LastConsumeTime > 0, unknown.LiteTopicCount}, {2, []string{"%LMQ%$chat$a"}, true, -1}},
 			{{group.Lag, names(group.ByLag), names(group.ByAge), group.Oldest > 0 && group.Oldest < one.Oldest}, {int64(6), "b3c2", "b3c2", true}},
 			{{one.Lag, one.Offsets.BrokerOffset, one.Offsets.ConsumerOffset, lag}, {int64(1), int64(2), int64(1), int64(6)}},
@@ -323,7 +328,8 @@ func TestLiteLagIsAMetricAndHoldsUpARetirement(t *testing.T) {
 			})
 			resp, err := c.at().invoke(placement.CodeHoldings, nil, []byte("{}"))
 			c.Must(err)
-			if held := strings.Contains(string(resp.Body), liteParent+","); held != (want > 0) || held && !strings.Contains(string(resp.Body), fmt.Sprintf("has %d messages", want)) {
+			if held := strings.Contains(string(resp.Body), liteParent+","); held != (want > 0) ||
+				held && !strings.Contains(string(resp.Body), fmt.Sprintf("has %d messages", want)) {
 				t.Errorf("with a lag of %d the broker group holds %s", want, resp.Body)
 			}
 		}

@@ -77,7 +77,8 @@ func TestLiteTopicsExpireByTheAttributesOfTheirParent(t *testing.T) {
 	})
 }
 
-// Stock pop consumers ask for the end by default, and the broker cannot tell one whose offset has expired from a new one.
+// Stock pop consumers ask for the end by default, and the broker cannot tell one whose offset has expired from a new
+// one.
 func TestAPopConsumerSkipsNothingAfterItsLightQueueWasRemoved(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		c.configure(func(o *broker.Options) { o.LightQueueIdle = 3 * time.Minute })

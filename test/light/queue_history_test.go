@@ -36,9 +36,10 @@ type queueHistory struct {
 	count   int
 }
 
-// A producer lists messages in random light queues. Each queue has a pull consumer, which keeps its position only in the broker, and two forgetful pop
-// consumers. Members crash and leadership moves. Every acknowledged message must reach both kinds of consumer and keep its order and its offset, and no
-// message may be popped after its acknowledgement.
+// A producer lists messages in random light queues. Each queue has a pull consumer, which keeps its position only in
+// the broker, and two forgetful pop consumers. Members crash and leadership moves. Every acknowledged message must
+// reach both kinds of consumer and keep its order and its offset, and no message may be popped after its
+// acknowledgement.
 func TestLightQueueHistories(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the scenarios cover each fault once")

@@ -159,7 +159,8 @@ func TestLocksOfLightQueues(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.startWithParent()
 		c.at().dispatchAll(queueA, "m0")
-		queues := []protocol.MessageQueue{{Topic: queueA, BrokerName: c.Name}, {Topic: queueA, BrokerName: c.Name, QueueID: 1}, {Topic: "%LMQ%missing", BrokerName: c.Name}}
+		queues := []protocol.MessageQueue{{Topic: queueA, BrokerName: c.Name}, {Topic: queueA, BrokerName: c.Name, QueueID: 1},
+			{Topic: "%LMQ%missing", BrokerName: c.Name}}
 		request := func(client string) []byte {
 			return protocol.LockBatchRequest{ClientID: client, ConsumerGroup: "g", MQSet: queues}.Encode()
 		}

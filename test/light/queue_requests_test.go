@@ -49,7 +49,8 @@ type queuePull struct {
 
 // pullQueue pulls a light queue as deviceGroup. more overrides fields of the request.
 func (to target) pullQueue(queue string, from int64, wait time.Duration, more ...any) (p queuePull, err error) {
-	header := fields{"consumerGroup", deviceGroup, "topic", queue, "queueId", 0, "queueOffset", from, "maxMsgNums", 32, "sysFlag", protocol.PullSuspend | protocol.PullSubscription,
+	header := fields{"consumerGroup", deviceGroup, "topic", queue, "queueId", 0, "queueOffset", from, "maxMsgNums", 32,
+		"sysFlag", protocol.PullSuspend | protocol.PullSubscription,
 		"commitOffset", 0, "suspendTimeoutMillis", wait.Milliseconds(), "subscription", "*", "subVersion", 0, "expressionType", "TAG"}
 	resp, err := to.invoke(protocol.CodePullMessage, append(header, more...), nil, protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)
 	if err != nil {
@@ -106,7 +107,8 @@ const queueInvisible = 3 * time.Second
 
 // popQueue pops from a light queue. more overrides fields of the request.
 func (to target) popQueue(queue, group string, wait time.Duration, more ...any) ([]message.Message, error) {
-	header := fields{"consumerGroup", group, "topic", queue, "queueId", 0, "maxMsgNums", 32, "invisibleTime", queueInvisible.Milliseconds(), "pollTime", wait.Milliseconds()}
+	header := fields{"consumerGroup", group, "topic", queue, "queueId", 0, "maxMsgNums", 32,
+		"invisibleTime", queueInvisible.Milliseconds(), "pollTime", wait.Milliseconds()}
 	resp, err := to.invoke(protocol.CodePopMessage, append(header, more...), nil, protocol.PollingTimeout)
 	if err != nil {
 		return nil, err

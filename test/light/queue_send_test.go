@@ -123,7 +123,8 @@ func TestPendingMessagesCannotCreateQueuesWithoutBound(t *testing.T) {
 			return list
 		}
 		const limit = protocol.LightQueueQuotaExceeded
-		kinds := [][]string{{message.PropertyDelay, "2"}, {message.PropertyTimerDelaySec, "5"}, {message.PropertyTransaction, "true", message.PropertyProducerGroup, "p"}}
+		kinds := [][]string{{message.PropertyDelay, "2"}, {message.PropertyTimerDelaySec, "5"},
+			{message.PropertyTransaction, "true", message.PropertyProducerGroup, "p"}}
 		for _, kind := range kinds {
 			c.refused(to.dispatch(names("a", 9), "x", kind...), limit, "the limits are 8")
 			c.refused(to.dispatch(names(strings.Repeat("a", 600), 2), "x", kind...), limit, "the limits are 8")

@@ -113,12 +113,14 @@ func bodiesOf(messages []message.Message) string {
 // enableAuthorization creates a super user, turns authorization on, and makes c.Client sign as that user.
 func (c *cluster) enableAuthorization() {
 	c.T.Helper()
-	c.Must(c.at().ask(protocol.CodeUpdateAndCreateACLConfig, &protocol.PlainAccountHeader{AccessKey: "operator", SecretKey: "operator-password", Admin: true}, nil))
+	c.Must(c.at().ask(protocol.CodeUpdateAndCreateACLConfig,
+		&protocol.PlainAccountHeader{AccessKey: "operator", SecretKey: "operator-password", Admin: true}, nil))
 	c.Client = c.NewClient("operator", "operator-password")
 	c.Must(c.at().ask(protocol.CodeUpdateBrokerConfig, nil, []byte("authorizationEnabled=true")))
 }
 
-// newUser creates a user who may publish to and consume from resources such as "Topic:a*" and "Group:g", and returns a client that signs as that user.
+// newUser creates a user who may publish to and consume from resources such as "Topic:a*" and "Group:g", and returns a
+// client that signs as that user.
 func (c *cluster) newUser(name string, resources ...string) *client.Client {
 	c.T.Helper()
 	return c.newUserWith(name, `"Pub","Sub"`, resources...)
@@ -127,7 +129,8 @@ func (c *cluster) newUser(name string, resources ...string) *client.Client {
 func (c *cluster) newUserWith(name, actions string, resources ...string) *client.Client {
 	c.T.Helper()
 	password := name + "-password"
-	c.Must(c.at().ask(protocol.CodeAuthCreateUser, fields{"username", name}, fmt.Appendf(nil, `{"username":%q,"password":%q,"userType":"Normal"}`, name, password)))
+	c.Must(c.at().ask(protocol.CodeAuthCreateUser, fields{"username", name},
+		fmt.Appendf(nil, `{"username":%q,"password":%q,"userType":"Normal"}`, name, password)))
 	for _, resource := range resources {
 		c.Must(c.at().ask(protocol.CodeAuthCreateACL, fields{"subject", "User:" + name}, fmt.Appendf(nil,
 			`{"subject":"User:%s","policies":[{"policyType":"Custom","entries":[{"resource":%q,"actions":[%s],"decision":"Allow"}]}]}`, name, resource, actions)))

@@ -51,8 +51,9 @@ var archiveMutants = []mutant{
 	},
 	{
 		name: "owner-is-checked-once-a-round", what: "a round of deletions goes on after the broker group was fenced",
-		file: "broker/internal/archive/cleanup.go", is: "err != nil {\n\t\treturn err\n\t}\n\treturn c.Store.Delete(", becomes: "err != nil && false {\n\t\treturn err\n\t}\n\treturn c.Store.Delete(",
-		pkg: archiveTests, test: "TestOwnerIsCheckedBeforeEachDeletion",
+		file: "broker/internal/archive/cleanup.go", is: "err != nil {\n\t\treturn err\n\t}\n\treturn c.Store.Delete(",
+		becomes: "err != nil && false {\n\t\treturn err\n\t}\n\treturn c.Store.Delete(",
+		pkg:     archiveTests, test: "TestOwnerIsCheckedBeforeEachDeletion",
 	},
 	{
 		name: "read-only-group-claims", what: "a rehearsal of a restore fences the running cluster",

@@ -61,8 +61,9 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "one-group-takes-all", what: "a group name that is too long keeps the other groups of its process from being registered",
-		file: "broker/internal/rebalance/handle_heartbeat.go", is: "\tcase invalid != nil && len(d.ConsumerDataSet)+len(d.ProducerDataSet) == 0:\n", becomes: "\tcase invalid != nil:\n",
-		pkg: "broker", test: "TestAGroupThatCannotExistTakesNoOtherAway",
+		file: "broker/internal/rebalance/handle_heartbeat.go", is: "\tcase invalid != nil && len(d.ConsumerDataSet)+len(d.ProducerDataSet) == 0:\n",
+		becomes: "\tcase invalid != nil:\n",
+		pkg:     "broker", test: "TestAGroupThatCannotExistTakesNoOtherAway",
 	},
 	{
 		name: "reads-where-requests-come", what: "what reads the log does so where the requests of others are waiting",
@@ -136,8 +137,9 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "locks-need-space", what: "locks are not renewed while the disk is full",
-		file: "broker/internal/rebalance/handle_lock.go", is: "h.ChargedTo(r).ProposeReserved(subs, 1, &lockAnswer{", becomes: "h.ChargedTo(r).Propose(subs, 1, &lockAnswer{",
-		pkg: "broker", test: "TestAFullDiskIsReadInOrder",
+		file: "broker/internal/rebalance/handle_lock.go", is: "h.ChargedTo(r).ProposeReserved(subs, 1, &lockAnswer{",
+		becomes: "h.ChargedTo(r).Propose(subs, 1, &lockAnswer{",
+		pkg:     "broker", test: "TestAFullDiskIsReadInOrder",
 	},
 	{
 		name: "commits-end-with-reign", what: "commits that were gathered or under way when leadership moved are forgotten",
@@ -156,8 +158,9 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "reset-sends-home", what: "after a reset a follower sends clients that take it for the leader to the leader",
-		file: "broker/internal/pull/reset.go", is: "\t\tif err := p.Gate.LeaveToLeader(r, p.forward); err != nil {\n\t\t\tr.Fail(err)\n\t\t}\n", becomes: "\t\tp.answer(r, q, homeResult(q))\n",
-		pkg: "broker", test: "TestResetIsToldToClientsOfTheLastLeader",
+		file: "broker/internal/pull/reset.go", is: "\t\tif err := p.Gate.LeaveToLeader(r, p.forward); err != nil {\n\t\t\tr.Fail(err)\n\t\t}\n",
+		becomes: "\t\tp.answer(r, q, homeResult(q))\n",
+		pkg:     "broker", test: "TestResetIsToldToClientsOfTheLastLeader",
 	},
 	{
 		name: "max-offset-ahead", what: "the max offset is one ahead",
@@ -181,8 +184,9 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "commits-subscribe", what: "a client that reads queues of its own choice gets the whole history of the others",
-		file: "broker/state/query.go", is: "return s.HasOffset(group, topic, WholeTopic)", becomes: "return s.HasOffset(group, topic, WholeTopic) || s.HasOffset(group, topic, 0)",
-		pkg: "broker", test: "TestPullClientsDecideWhereTheyBegin",
+		file: "broker/state/query.go", is: "return s.HasOffset(group, topic, WholeTopic)",
+		becomes: "return s.HasOffset(group, topic, WholeTopic) || s.HasOffset(group, topic, 0)",
+		pkg:     "broker", test: "TestPullClientsDecideWhereTheyBegin",
 	},
 	{
 		name: "beginnings-where-requests-come", what: "where a new group begins is looked up on the disk where the requests of others are waiting",

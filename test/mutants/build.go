@@ -20,7 +20,8 @@ type build struct {
 	dir string // has the binary, the replaced files and their overlay
 }
 
-// newBuild compiles the tests of pkg with files, which maps names to contents, in place of the project's files. The caller must call remove.
+// newBuild compiles the tests of pkg with files, which maps names to contents, in place of the project's files. The
+// caller must call remove.
 func newBuild(pkg string, files map[string]string) (*build, error) {
 	dir, err := os.MkdirTemp("", "raftmq-mutant-")
 	if err != nil {
@@ -57,7 +58,8 @@ func (b *build) compile(pkg string, files map[string]string) error {
 	if err := os.WriteFile(b.overlay(), overlay, 0o600); err != nil {
 		return err
 	}
-	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", b.overlay(), "-o", b.binary(), "./"+pkg).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", b.overlay(),
+		"-o", b.binary(), "./"+pkg).CombinedOutput(); err != nil {
 		return fmt.Errorf("does not compile: %w\n%s", err, out)
 	}
 	return nil
@@ -76,7 +78,8 @@ func (b *build) test(m *mutant, active string) (testRun, error) {
 	defer cancel()
 	test := exec.CommandContext(ctx, b.binary(), append([]string{"-test.run", m.test, "-test.failfast", "-test.timeout", "3m"}, m.args...)...)
 	test.Dir = m.pkg
-	// A test that builds the program has to get the mutant, too. A property test must not save the failure that it is expected to find.
+	// A test that builds the program has to get the mutant, too. A property test must not save the failure that it is
+	// expected to find.
 	test.Env = append(os.Environ(), "TEST_BINARY=", "RAPID_NOFAILFILE=true", "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+b.overlay(), switchVariable+"="+active)
 	began := time.Now()
 	out, err := test.CombinedOutput()

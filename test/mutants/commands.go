@@ -114,8 +114,9 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "down-by-one-path", what: "`dev down --wipe` through another path of the directory removes the data under running processes",
-		file: "cmd/internal/osproc/identity_procfs.go", is: "return slices.ContainsFunc(words, sameName) && sameDir(", becomes: "return slices.ContainsFunc(words, sameName) && false && sameDir(",
-		pkg: "cmd/internal/cli", test: "TestDevKnowsItsProcessesByEveryPath",
+		file: "cmd/internal/osproc/identity_procfs.go", is: "return slices.ContainsFunc(words, sameName) && sameDir(",
+		becomes: "return slices.ContainsFunc(words, sameName) && false && sameDir(",
+		pkg:     "cmd/internal/cli", test: "TestDevKnowsItsProcessesByEveryPath",
 	},
 	{
 		name: "pid-of-refused-start", what: "A second start of a node that runs writes its own pid over that of the first, and ends",
@@ -129,8 +130,9 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "server-on-ipv4-only", what: "`server --host ::1` sends clients to a NameServer that does not listen there",
-		file: "cmd/internal/server/server.go", is: "c.Namesrv.Listen, c.Namesrv.Addrs = at(o.host, o.namesrvPort), ", becomes: "c.Namesrv.Listen, c.Namesrv.Addrs = at(\"127.0.0.1\", o.namesrvPort), ",
-		pkg: "cmd/internal/server", test: "TestServerListensOnTheAdvertisedHost",
+		file: "cmd/internal/server/server.go", is: "c.Namesrv.Listen, c.Namesrv.Addrs = at(o.host, o.namesrvPort), ",
+		becomes: "c.Namesrv.Listen, c.Namesrv.Addrs = at(\"127.0.0.1\", o.namesrvPort), ",
+		pkg:     "cmd/internal/server", test: "TestServerListensOnTheAdvertisedHost",
 	},
 	{
 		name: "data-dir-forgets", what: "A node whose data lies below its working directory finds none and founds a new group",
@@ -159,8 +161,9 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "own-machine-refused", what: "A deployment refuses to create topics, even from the leader's own machine",
-		file: "broker/internal/dispatch/dispatch.go", is: "return client.IsValid() && client.Addr().Unmap() == ", becomes: "return client.IsValid() && client.Addr().IsLoopback() && client.Addr().Unmap() == ",
-		pkg: "broker/internal/dispatch", test: "TestClientsOnTheBrokersMachine",
+		file: "broker/internal/dispatch/dispatch.go", is: "return client.IsValid() && client.Addr().Unmap() == ",
+		becomes: "return client.IsValid() && client.Addr().IsLoopback() && client.Addr().Unmap() == ",
+		pkg:     "broker/internal/dispatch", test: "TestClientsOnTheBrokersMachine",
 	},
 	{
 		name: "unknown-is-failed", what: "a change of the members whose answer is lost is given up as if nothing had come of it",
@@ -169,8 +172,9 @@ var commandMutants = []mutant{
 	},
 	{
 		name: "needed-directory-set-aside", what: "raft rejoin takes away a directory that the majority needs",
-		file: "cmd/internal/raft/rejoin.go", is: "\tif err := r.spared(ctx, changes); err != nil {\n", becomes: "\tif err := r.spared(ctx, changes); err != nil && false {\n",
-		pkg: "cmd/internal/cli", test: "TestEveryChangeOfMembers",
+		file: "cmd/internal/raft/rejoin.go", is: "\tif err := r.spared(ctx, changes); err != nil {\n",
+		becomes: "\tif err := r.spared(ctx, changes); err != nil && false {\n",
+		pkg:     "cmd/internal/cli", test: "TestEveryChangeOfMembers",
 	},
 	{
 		name: "one-refusal-suffices", what: "a leader that is told to stop keeps leadership because the first member that it asks is about to stop, too",

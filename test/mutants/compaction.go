@@ -59,8 +59,9 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "survivor-replaced-by-hash", what: "a key replaces another that has the same hash",
-		file: "broker/internal/compaction/window.go", is: "w.last[compacted.Key(message.StoredProperties(old.Stored))]; ok {", becomes: "w.ordinals.Min, old.Stored != nil; ok {",
-		pkg: "test/tier", test: "TestCompactionKeepsTheLastValuesAcrossFailOverAndReplacement",
+		file: "broker/internal/compaction/window.go", is: "w.last[compacted.Key(message.StoredProperties(old.Stored))]; ok {",
+		becomes: "w.ordinals.Min, old.Stored != nil; ok {",
+		pkg:     "test/tier", test: "TestCompactionKeepsTheLastValuesAcrossFailOverAndReplacement",
 	},
 	{
 		name: "old-survivor-stays", what: "a key has two survivors, so its old value outlives its tombstone",

@@ -43,7 +43,8 @@ func listPackages(t *testing.T, dirs []string) map[string]listedPackage {
 	return all
 }
 
-// TestEveryMutantCompiles finds a replacement text that a rename has left behind. Otherwise only the campaign would, which builds each mutant.
+// TestEveryMutantCompiles finds a replacement text that a rename has left behind. Otherwise only the campaign would,
+// which builds each mutant.
 func TestEveryMutantCompiles(t *testing.T) {
 	if testing.Short() || race.Enabled {
 		t.Skip("it type-checks a package for each mutant; scripts/form.sh runs it")

@@ -39,8 +39,9 @@ var expiryMutants = []mutant{
 	},
 	{
 		name: "mistyped-retention-final", what: "a new topic's retention removes messages while it should still be possible to undo it",
-		file: "broker/internal/retention/undo.go", is: "retention: u.Period, own: c.own, undoable: true, hide", becomes: "retention: present, own: c.own, undoable: true, hide",
-		pkg: "test/tier", test: "TestRetentionThatWasMistypedAtCreationCanBeRaised",
+		file: "broker/internal/retention/undo.go", is: "retention: u.Period, own: c.own, undoable: true, hide",
+		becomes: "retention: present, own: c.own, undoable: true, hide",
+		pkg:     "test/tier", test: "TestRetentionThatWasMistypedAtCreationCanBeRaised",
 	},
 	{
 		name: "archived-timers-not-loaded", what: "a new leader overlooks the scheduled messages that are only in the archive",

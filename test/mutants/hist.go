@@ -4,12 +4,14 @@ package main
 var historyMutants = []mutant{
 	{
 		name: "one-unsent-all-unsent", what: "a request that cannot be forwarded closes the stream under those that were",
-		file: "broker/internal/dispatch/forward.go", is: "\tcase errors.Is(err, remoting.ErrNotSent):\n", becomes: "\tcase errors.Is(err, remoting.ErrNotSent):\n\t\t_ = stream.Close()\n",
-		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-net", "-histories", "1", "-seed", "1"},
+		file: "broker/internal/dispatch/forward.go", is: "\tcase errors.Is(err, remoting.ErrNotSent):\n",
+		becomes: "\tcase errors.Is(err, remoting.ErrNotSent):\n\t\t_ = stream.Close()\n",
+		pkg:     simTests, test: "TestHistories", args: []string{"-class", "H-net", "-histories", "1", "-seed", "1"},
 	},
 	{
 		name: "forwarded-to-one-queue", what: "a member hands every send on to the same queue, and so parts the messages of a key",
-		file: "broker/internal/dispatch/forward.go", is: "r.AppendForwardedFields(fields[:0]), Body: r.Body,", becomes: "r.AppendForwardedFields(fields[:0]).Set(\"e\", \"1\"), Body: r.Body,",
-		pkg: simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "1", "-seed", "11"},
+		file: "broker/internal/dispatch/forward.go", is: "r.AppendForwardedFields(fields[:0]), Body: r.Body,",
+		becomes: "r.AppendForwardedFields(fields[:0]).Set(\"e\", \"1\"), Body: r.Body,",
+		pkg:     simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "1", "-seed", "11"},
 	},
 }

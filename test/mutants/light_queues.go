@@ -4,8 +4,9 @@ package main
 var lightQueueMutants = []mutant{
 	{
 		name: "light-send-any-name", what: "a sender lists a message in a light queue for which it has no permission",
-		file: "broker/internal/produce/light.go", is: "s.auth.May(d.r, rpc.TopicResource(name), access.Pub)", becomes: "s.auth.May(d.r, rpc.TopicResource(d.Topic.Name), access.Pub)",
-		pkg: "test/light", test: "TestTenantsOfLightQueues",
+		file: "broker/internal/produce/light.go", is: "s.auth.May(d.r, rpc.TopicResource(name), access.Pub)",
+		becomes: "s.auth.May(d.r, rpc.TopicResource(d.Topic.Name), access.Pub)",
+		pkg:     "test/light", test: "TestTenantsOfLightQueues",
 	},
 	{
 		name: "light-read-any-parent", what: "a client reads a light queue without permission for its parent topic",
@@ -14,8 +15,9 @@ var lightQueueMutants = []mutant{
 	},
 	{
 		name: "light-read-before-upgrade", what: "a member answers reads of a light queue while its broker group has a member of 0.6",
-		file: "broker/internal/lightqueue/queues.go", is: "err != nil {\n\t\treturn q, err\n\t}\n\tif err := msginfo", becomes: "false {\n\t\treturn q, err\n\t}\n\tif err := msginfo",
-		pkg: "test/light", test: "TestLightQueuesWaitForTheUpgrade",
+		file: "broker/internal/lightqueue/queues.go", is: "err != nil {\n\t\treturn q, err\n\t}\n\tif err := msginfo",
+		becomes: "false {\n\t\treturn q, err\n\t}\n\tif err := msginfo",
+		pkg:     "test/light", test: "TestLightQueuesWaitForTheUpgrade",
 	},
 	{
 		name: "light-copy-listed", what: "a resent copy is listed in its light queues again",

@@ -64,8 +64,9 @@ var namesrvMutants = []mutant{
 	},
 	{
 		name: "cached-route-ignores-deletion", what: "a cached route keeps a broker group from which the topic was deleted",
-		file: "namesrv/route_index.go", is: "slices.Delete(topic.groups, at, at+1), x.nextRevision()", becomes: "slices.Delete(topic.groups, at, at+1), topic.revision",
-		pkg: "namesrv", test: "TestCachedResponsesEqualAScan",
+		file: "namesrv/route_index.go", is: "slices.Delete(topic.groups, at, at+1), x.nextRevision()",
+		becomes: "slices.Delete(topic.groups, at, at+1), topic.revision",
+		pkg:     "namesrv", test: "TestCachedResponsesEqualAScan",
 	},
 	{
 		name: "cached-route-ignores-order", what: "a cached route survives a change of the order configuration",

@@ -9,8 +9,9 @@ var priorityMutants = []mutant{
 	},
 	{
 		name: "priority-redelivery-last", what: "an urgent message is not redelivered while lower queues have new messages",
-		file: "broker/internal/pop/scan.go", is: "		candidates = sc.reserveExpired(b, q)\n", becomes: "		if !b.hasPriorities || q.Queue == 0 {\n			candidates = sc.reserveExpired(b, q)\n		}\n",
-		pkg: "test/priority", test: "TestPopsTakeTheMostUrgentFirst",
+		file: "broker/internal/pop/scan.go", is: "		candidates = sc.reserveExpired(b, q)\n",
+		becomes: "		if !b.hasPriorities || q.Queue == 0 {\n			candidates = sc.reserveExpired(b, q)\n		}\n",
+		pkg:     "test/priority", test: "TestPopsTakeTheMostUrgentFirst",
 	},
 	{
 		name: "priority-any-order", what: "a pop from a priority topic starts at any queue",

@@ -44,8 +44,9 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "no-term-on-disk", what: "term and vote are kept in memory only",
-		file: "raftlog/internal/stable/store.go", is: "\tdefer s.began.Store(nil)\n", becomes: "\tdefer s.began.Store(nil)\n\tif key != \"\" {\n\t\treturn nil\n\t}\n",
-		pkg: simTests, test: "TestPowerCuts", args: []string{"-cuts", "4"},
+		file: "raftlog/internal/stable/store.go", is: "\tdefer s.began.Store(nil)\n",
+		becomes: "\tdefer s.began.Store(nil)\n\tif key != \"\" {\n\t\treturn nil\n\t}\n",
+		pkg:     simTests, test: "TestPowerCuts", args: []string{"-cuts", "4"},
 	},
 	{
 		name: "ack-before-followers", what: "the leader counts a follower that has not answered",
@@ -65,8 +66,9 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "retry-sync", what: "a failed fsync is tried again, and believed",
-		file: "raftlog/commitlog/flush.go", is: "if err := l.calls.watch(seg.file.Sync); err != nil {", becomes: "if err := l.calls.watch(seg.file.Sync); err != nil && l.calls.watch(seg.file.Sync) != nil {",
-		pkg: commitlogTests, test: "TestFailedWriteLatches",
+		file: "raftlog/commitlog/flush.go", is: "if err := l.calls.watch(seg.file.Sync); err != nil {",
+		becomes: "if err := l.calls.watch(seg.file.Sync); err != nil && l.calls.watch(seg.file.Sync) != nil {",
+		pkg:     commitlogTests, test: "TestFailedWriteLatches",
 	},
 	{
 		name: "sync-error-told-once", what: "whoever waits behind a failed fsync makes his own, and believes it",
@@ -85,8 +87,9 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "truncate-in-memory", what: "a truncation does not reach the disk",
-		file: "raftlog/commitlog/truncate.go", is: "err = l.calls.watch(func() error { return truncateFiles(l.fs, l.opts.Dir, target.position) })", becomes: "err = nil",
-		pkg: commitlogTests, test: "TestLogProperty",
+		file: "raftlog/commitlog/truncate.go", is: "err = l.calls.watch(func() error { return truncateFiles(l.fs, l.opts.Dir, target.position) })",
+		becomes: "err = nil",
+		pkg:     commitlogTests, test: "TestLogProperty",
 	},
 	{
 		name: "cache-not-truncated", what: "entries that were truncated are still served from memory",
@@ -116,8 +119,9 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "forged-peer", what: "the proof of a peer is not looked at",
-		file: "raftlog/internal/wire/handshake.go", is: "if hmac.Equal(mac[:], proof(secret, \"client\", said, answered)) {", becomes: "if hmac.Equal(mac[:], mac[:]) {",
-		pkg: "raftlog/internal/wire", test: "TestTheHandshakeProvesTheSecretBothWays|TestAReflectedProofIsNoProof",
+		file: "raftlog/internal/wire/handshake.go", is: "if hmac.Equal(mac[:], proof(secret, \"client\", said, answered)) {",
+		becomes: "if hmac.Equal(mac[:], mac[:]) {",
+		pkg:     "raftlog/internal/wire", test: "TestTheHandshakeProvesTheSecretBothWays|TestAReflectedProofIsNoProof",
 	},
 	{
 		name: "unverified-entries", what: "entries of a peer are taken without their checksums",

@@ -14,8 +14,9 @@ var remotingMutants = []mutant{
 	},
 	{
 		name: "stale-answers-first", what: "a pull whose client has given up is answered with messages",
-		file: "broker/internal/pull/handle_pull.go", is: "p.longPolls.closed.Load() || !time.Now().Before(until) {", becomes: "p.longPolls.closed.Load() || !time.Now().Before(until.Add(time.Hour)) {",
-		pkg: "broker", test: "TestAConsumerBehindASlowLinkCatchesUp",
+		file: "broker/internal/pull/handle_pull.go", is: "p.longPolls.closed.Load() || !time.Now().Before(until) {",
+		becomes: "p.longPolls.closed.Load() || !time.Now().Before(until.Add(time.Hour)) {",
+		pkg:     "broker", test: "TestAConsumerBehindASlowLinkCatchesUp",
 	},
 	{
 		name: "body-after-its-call", what: "what a caller writes into the memory of an ended request is sent",
@@ -34,8 +35,9 @@ var remotingMutants = []mutant{
 	},
 	{
 		name: "one-answer-too-many", what: "an answer for which there is no room costs the client its connection",
-		file: "remoting/request.go", is: "\t\tw.conn.o.stats.RepliesRefused.Add(1)\n", becomes: "\t\tw.conn.o.stats.RepliesRefused.Add(1)\n\t\tw.conn.shut(errReplyQueue)\n",
-		pkg: "remoting", test: "TestRN5_PeerThatDoesNotReadIsClosed",
+		file: "remoting/request.go", is: "\t\tw.conn.o.stats.RepliesRefused.Add(1)\n",
+		becomes: "\t\tw.conn.o.stats.RepliesRefused.Add(1)\n\t\tw.conn.shut(errReplyQueue)\n",
+		pkg:     "remoting", test: "TestRN5_PeerThatDoesNotReadIsClosed",
 	},
 	{
 		name: "parked-pulls-count", what: "parked pulls stop the reading of their connection",

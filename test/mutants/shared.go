@@ -12,8 +12,9 @@ import (
 	"strings"
 )
 
-// Compiling takes far longer than most tests, so the mutants share one build ("mutant schemata"). In it, each mutant is a copy of its function, and the
-// original starts with a guard that calls the copy if the environment names that mutant:
+// Compiling takes far longer than most tests, so the mutants share one build ("mutant schemata"). In it, each mutant is
+// a copy of its function, and the original starts with a guard that calls the copy if the environment names that
+// mutant:
 //
 //	func (q *Queue) Full(n int) bool { if activeMutant == "never-full" { return q.mutant7(n) }; return n >= q.limit }
 //	func (q *Queue) mutant7(n int) bool { return false }
@@ -72,8 +73,8 @@ func (m *mutant) source() (string, error) {
 	return string(source), nil
 }
 
-// guardedCopy returns the guard and the copy, which is called copyName. It returns nil if m needs a build of its own: it changes more than the body of one
-// function, or a copy of that function would not behave as the original does.
+// guardedCopy returns the guard and the copy, which is called copyName. It returns nil if m needs a build of its own:
+// it changes more than the body of one function, or a copy of that function would not behave as the original does.
 func (m *mutant) guardedCopy(file goFile, copyName string) []insertion {
 	from := strings.Index(file.source, m.is)
 	function := file.functionAround(from, from+len(m.is))

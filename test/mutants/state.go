@@ -30,8 +30,9 @@ var stateMutants = []mutant{
 	},
 	{
 		name: "unit-of-another-message", what: "a unit of a consume queue points beside its message",
-		file: "broker/state/apply_message.go", is: "consumequeue.Unit{Position: r.Position, Size: sub.Size,", becomes: "consumequeue.Unit{Position: r.Position + 1, Size: sub.Size,",
-		pkg: simTests, test: "TestInterleaving01",
+		file: "broker/state/apply_message.go", is: "consumequeue.Unit{Position: r.Position, Size: sub.Size,",
+		becomes: "consumequeue.Unit{Position: r.Position + 1, Size: sub.Size,",
+		pkg:     simTests, test: "TestInterleaving01",
 	},
 	{
 		name: "released-twice", what: "the release of delayed messages does not look whether they were released",

@@ -4,8 +4,9 @@ package main
 var staticMutants = []mutant{
 	{
 		name: "logical-queue-in-two-groups", what: "two broker groups host the same logical queue",
-		file: "broker/internal/catalogserver/static_topic.go", is: "mapping.CheckDisjoint(group, theirs); err != nil {", becomes: "mapping.CheckDisjoint(group, theirs); false {",
-		pkg: catalogTests, test: "TestALogicalQueueNeverMoves",
+		file: "broker/internal/catalogserver/static_topic.go", is: "mapping.CheckDisjoint(group, theirs); err != nil {",
+		becomes: "mapping.CheckDisjoint(group, theirs); false {",
+		pkg:     catalogTests, test: "TestALogicalQueueNeverMoves",
 	},
 	{
 		name: "static-topic-grows-an-ordinary-part", what: "a broker group gets an ordinary topic with the name of a static one",

@@ -14,13 +14,15 @@ var tenantMutants = []mutant{
 	},
 	{
 		name: "unregister-any-client", what: "a user unregisters the client of another one",
-		file: "broker/internal/clients/permissions.go", is: "if user == \"\" || r.Account.Super ||", becomes: "if user != \"\" || r.Account == nil || r.Account.Super ||",
-		pkg: "broker", test: "TestClientIDsBelongToTheirUser",
+		file: "broker/internal/clients/permissions.go", is: "if user == \"\" || r.Account.Super ||",
+		becomes: "if user != \"\" || r.Account == nil || r.Account.Super ||",
+		pkg:     "broker", test: "TestClientIDsBelongToTheirUser",
 	},
 	{
 		name: "resume-any-transaction", what: "a user resumes the transaction of another by naming its own topic",
-		file: "broker/internal/txn/handle_resume.go", is: "rpc.ClusterResource, access.Update).Denied() {", becomes: "rpc.ClusterResource, access.Update).Denied() && false {",
-		pkg: "broker", test: "TestTwoTenants",
+		file: "broker/internal/txn/handle_resume.go", is: "rpc.ClusterResource, access.Update).Denied() {",
+		becomes: "rpc.ClusterResource, access.Update).Denied() && false {",
+		pkg:     "broker", test: "TestTwoTenants",
 	},
 	{
 		name: "reply-from-anybody", what: "a user who cannot have read a request replies to it",
@@ -29,8 +31,9 @@ var tenantMutants = []mutant{
 	},
 	{
 		name: "check-any-producer", what: "a transaction check goes to whoever names the producer group",
-		file: "broker/internal/clients/consumers.go", is: "return !ch.MayReceive(c.auth, rpc.TopicResource(topic), access.Pub) }", becomes: "return !ch.MayReceive(c.auth, rpc.TopicResource(topic), access.Pub) && false }",
-		pkg: "broker", test: "TestTransactionChecksGoToProducersOfTheTopic",
+		file: "broker/internal/clients/consumers.go", is: "return !ch.MayReceive(c.auth, rpc.TopicResource(topic), access.Pub) }",
+		becomes: "return !ch.MayReceive(c.auth, rpc.TopicResource(topic), access.Pub) && false }",
+		pkg:     "broker", test: "TestTransactionChecksGoToProducersOfTheTopic",
 	},
 	{
 		name: "authorized-once", what: "a long poll is not authorized again after a rule has changed",

@@ -30,8 +30,9 @@ var shortTierHistories = []string{"-test.short", "-test.failfast", "-histories",
 var tierHistoryMutants = []mutant{
 	{
 		name: "pop-skips-unfetched", what: "a pop passes over an archived message that is not in the cache",
-		file: "broker/internal/pop/scan.go", is: "if errors.Is(err, commitlog.ErrNotFound) {", becomes: "if errors.Is(err, commitlog.ErrNotFound) || tier.IsReadFailure(err) {",
-		pkg: "test/tier", test: "TestHistories", args: shortTierHistories,
+		file: "broker/internal/pop/scan.go", is: "if errors.Is(err, commitlog.ErrNotFound) {",
+		becomes: "if errors.Is(err, commitlog.ErrNotFound) || tier.IsReadFailure(err) {",
+		pkg:     "test/tier", test: "TestHistories", args: shortTierHistories,
 	},
 	{
 		name: "pull-skips-unfetched", what: "a filtered pull passes over an archived message that is not in the cache",

@@ -23,8 +23,9 @@ type trial struct {
 	verdicts chan verdict
 }
 
-// try returns a verdict for each mutant as it becomes known, and then closes the channel. It works on up to parallel packages at a time, the largest first.
-// The tests of one package never overlap, because they may listen on the same ports.
+// try returns a verdict for each mutant as it becomes known, and then closes the channel. It works on up to parallel
+// packages at a time, the largest first. The tests of one package never overlap, because they may listen on the same
+// ports.
 func try(chosen []mutant, parallel int) (<-chan verdict, error) {
 	files, shared, err := sharedSources(chosen)
 	if err != nil {

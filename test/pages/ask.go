@@ -76,7 +76,8 @@ func (p page) watchURL(admin string) string {
 
 var errNotFound = errors.New("404 Not Found")
 
-// measure loads each page some times, as a browser does that opens it: on a new connection, with one stream for all its requests.
+// measure loads each page some times, as a browser does that opens it: on a new connection, with one stream for all its
+// requests.
 func measure(ctx context.Context, admin string, times int) error {
 	all, err := pages(ctx, admin)
 	if err != nil {
@@ -99,12 +100,14 @@ func measure(ctx context.Context, admin string, times int) error {
 		}
 		slices.Sort(shown)
 		slices.Sort(took)
-		fmt.Printf("| `%s` | %.1f | %.1f | %.1f | %d |\n", p.name, 1000*shown[times/2].Seconds(), 1000*took[times/2].Seconds(), 1000*took[times-1].Seconds(), size>>10)
+		fmt.Printf("| `%s` | %.1f | %.1f | %.1f | %d |\n", p.name, 1000*shown[times/2].Seconds(), 1000*took[times/2].Seconds(),
+			1000*took[times-1].Seconds(), size>>10)
 	}
 	return nil
 }
 
-// load returns when the stream of a page has answered each of its requests. content is when it had answered those in p.paths.
+// load returns when the stream of a page has answered each of its requests. content is when it had answered those in
+// p.paths.
 func load(ctx context.Context, admin string, p page) (content time.Time, size int64, err error) {
 	body, err := request(ctx, p.watchURL(admin))
 	if err != nil {

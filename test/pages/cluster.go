@@ -95,7 +95,8 @@ func connect(ctx context.Context, count int) error {
 			return err
 		}
 		done := func(context.Context, client.Queue, []*message.Message) client.Result { return client.Consumed }
-		consumers[i], err = c.NewPushConsumer(client.ConsumerOptions{Group: group(i), Subscriptions: []client.Subscription{{Topic: topic(i), Tags: "*"}}, Handle: done})
+		consumers[i], err = c.NewPushConsumer(client.ConsumerOptions{Group: group(i),
+			Subscriptions: []client.Subscription{{Topic: topic(i), Tags: "*"}}, Handle: done})
 		if err != nil {
 			return err
 		}

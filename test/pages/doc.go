@@ -5,6 +5,6 @@
 //	pages time ADMIN TIMES              prints a table: for each page the median ms until its content is there, the median and longest until all is, and its KiB
 //	pages open ADMIN COUNT SECONDS      so many pages are open for a time: the overview, and the lists
 //
-// NAMESRV_ADDR names the cluster, ADMIN the admin port of a node. fill has to come first: the pages of a topic and of a group show one that it has made.
-// ONLY limits time to some pages, such as "/ /groups/NAME".
+// NAMESRV_ADDR names the cluster, ADMIN the admin port of a node. fill has to come first: the pages of a topic and of a
+// group show one that it has made. ONLY limits time to some pages, such as "/ /groups/NAME".
 package main

@@ -53,7 +53,8 @@ func (g *group) ask(code int32, header protocol.Header, body []byte) error {
 
 func (g *group) putTopic(name string, read, write int32, attributes string) error {
 	return g.ask(protocol.CodeUpdateAndCreateTopic, &protocol.CreateTopicHeader{
-		Topic: name, DefaultTopic: message.AutoCreateKey, ReadQueueNums: read, WriteQueueNums: write, Perm: 6, TopicFilterType: "SINGLE_TAG", Attributes: attributes}, nil)
+		Topic: name, DefaultTopic: message.AutoCreateKey, ReadQueueNums: read, WriteQueueNums: write, Perm: 6,
+		TopicFilterType: "SINGLE_TAG", Attributes: attributes}, nil)
 }
 
 func (g *group) putGroup(change func(*protocol.SubscriptionGroupConfig)) {
@@ -77,7 +78,8 @@ func withPriority(p int) string { return properties(message.PropertyPriority, st
 
 // sendHeader is that of a producer that has chosen queue 1.
 func sendHeader(topic, properties string) *protocol.SendMessageHeader {
-	return &protocol.SendMessageHeader{ProducerGroup: "P", Topic: topic, DefaultTopic: message.AutoCreateKey, QueueID: 1, Properties: properties, MaxReconsumeTimes: -1}
+	return &protocol.SendMessageHeader{ProducerGroup: "P", Topic: topic, DefaultTopic: message.AutoCreateKey, QueueID: 1,
+		Properties: properties, MaxReconsumeTimes: -1}
 }
 
 func (g *group) trySend(h *protocol.SendMessageHeader, body []byte) (stored protocol.SendMessageResponseHeader, err error) {
@@ -139,5 +141,6 @@ func (g *group) expectPop(most int32, want ...string) {
 }
 
 func (g *group) ack(m *popped) error {
-	return g.ask(protocol.CodeAckMessage, &protocol.AckMessageHeader{ConsumerGroup: consumerGroup, Topic: topic, QueueID: m.QueueID, Receipt: m.receipt.String(), Offset: int64(m.QueueOffset)}, nil)
+	return g.ask(protocol.CodeAckMessage, &protocol.AckMessageHeader{ConsumerGroup: consumerGroup, Topic: topic,
+		QueueID: m.QueueID, Receipt: m.receipt.String(), Offset: int64(m.QueueOffset)}, nil)
 }

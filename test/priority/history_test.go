@@ -21,8 +21,9 @@ type ledger struct {
 	sent int
 }
 
-// In each round a producer and a forgetful consumer work while a member crashes or leadership moves. When all invisibility timeouts have ended, pops must
-// return what is owed in the order of its priorities, whether it is new or redelivered. In the end nothing may be owed.
+// In each round a producer and a forgetful consumer work while a member crashes or leadership moves. When all
+// invisibility timeouts have ended, pops must return what is owed in the order of its priorities, whether it is new or
+// redelivered. In the end nothing may be owed.
 func TestHistories(t *testing.T) {
 	for seed := range *histories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -122,7 +122,8 @@ func TestAPopThatNamesAQueueGetsOnlyThatPriority(t *testing.T) {
 	})
 }
 
-// The broker assigns whole broker groups to the pop consumers of a priority topic, even if the consumer group asks for shares of the queues.
+// The broker assigns whole broker groups to the pop consumers of a priority topic, even if the consumer group asks for
+// shares of the queues.
 func TestPopConsumersAreAssignedAllPriorities(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		mode := protocol.RequestMode{Topic: topic, ConsumerGroup: consumerGroup, Mode: protocol.ModePop, ShareQueues: 1}
@@ -131,7 +132,8 @@ func TestPopConsumersAreAssignedAllPriorities(t *testing.T) {
 			c, err := client.New(client.Options{NameServers: g.NameServers, Dial: g.Net.Host("10.2.0.1").Dial})
 			g.Must(err)
 			defer c.Close()
-			heartbeat := protocol.HeartbeatData{ClientID: fmt.Sprint("c", i), ConsumerDataSet: []protocol.ConsumerData{{GroupName: consumerGroup, ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
+			heartbeat := protocol.HeartbeatData{ClientID: fmt.Sprint("c", i),
+				ConsumerDataSet: []protocol.ConsumerData{{GroupName: consumerGroup, ConsumeType: "CONSUME_PASSIVELY", MessageModel: "CLUSTERING"}}}
 			_, err = c.Invoke(g.Ctx, g.entry.Address, protocol.CodeHeartBeat, nil, heartbeat.Encode())
 			g.Must(err)
 		}
@@ -189,7 +191,8 @@ func TestACommittedMessageKeepsItsPriority(t *testing.T) {
 			g.Must(err)
 			_, position, err := message.ParseOffsetID(half.MsgID)
 			g.Must(err)
-			g.Must(g.ask(protocol.CodeEndTransaction, &protocol.EndTransactionHeader{ProducerGroup: "P", HalfOffset: half.QueueOffset, Position: int64(position), Outcome: message.FlagCommit}, nil))
+			g.Must(g.ask(protocol.CodeEndTransaction,
+				&protocol.EndTransactionHeader{ProducerGroup: "P", HalfOffset: half.QueueOffset, Position: int64(position), Outcome: message.FlagCommit}, nil))
 		}
 		g.send("1", 1)
 		g.send("later 2", 2, message.PropertyTimerDelaySec, "3")
@@ -208,7 +211,8 @@ func TestQueuesThatAreBeingDrainedComeFirst(t *testing.T) {
 	})
 }
 
-// With a factor of 50, a pop starts at queue 0 with a probability of about 1/10, so 300 pops that all miss it are as good as impossible.
+// With a factor of 50, a pop starts at queue 0 with a probability of about 1/10, so 300 pops that all miss it are as
+// good as impossible.
 func TestAFactorBelow100KeepsLowPrioritiesFromStarving(t *testing.T) {
 	for factor, starves := range map[string]bool{"100": true, "50": false, "0": false} {
 		simulate(t, 1, func(g *group) {

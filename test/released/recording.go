@@ -21,7 +21,8 @@ type Recording struct {
 	lines map[string]bool // true for a table header, which may gain columns at its end
 }
 
-// Add adds an entry. The name must not contain ": ". Several entries may have the same name; identical entries count once.
+// Add adds an entry. The name must not contain ": ". Several entries may have the same name; identical entries count
+// once.
 func (r *Recording) Add(name, value string) { r.add(name, value, false) }
 
 // AddTable adds the header of a table.
@@ -36,9 +37,9 @@ func (r *Recording) add(name, value string, table bool) {
 	r.lines[name+nameSeparator+value] = table
 }
 
-// Check compares the recording with a golden file; a missing file counts as empty. The error names every entry that was removed or changed.
-// If there are only additions, Check writes them to the file when update is set, and otherwise returns an error that lists them with
-// updateCommand, the command that records them.
+// Check compares the recording with a golden file; a missing file counts as empty. The error names every entry that was
+// removed or changed. If there are only additions, Check writes them to the file when update is set, and otherwise
+// returns an error that lists them with updateCommand, the command that records them.
 func (r *Recording) Check(file string, update bool, updateCommand string) error {
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -7,13 +7,15 @@ import (
 	"testing"
 )
 
-// TestStockClientsReplay gives a bucket to TestReplayFromTheBucket, which is in the module of the stock clients and cannot import this package.
+// TestStockClientsReplay gives a bucket to TestReplayFromTheBucket, which is in the module of the stock clients and
+// cannot import this package.
 func TestStockClientsReplay(t *testing.T) {
 	t.Parallel()
 	Start(t).runCompat(t, "TestReplayFromTheBucket")
 }
 
-// runCompat runs a test of test/compat with this server's bucket. Its ports differ from those of the stage that runs that suite at the same time.
+// runCompat runs a test of test/compat with this server's bucket. Its ports differ from those of the stage that runs
+// that suite at the same time.
 func (s *Server) runCompat(t *testing.T, test string) {
 	tier := s.Tier()
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-C", "../compat", "-vet=off", "-count=1", "-v", "-timeout=15m", "-run=^"+test+"$", ".")

@@ -56,7 +56,8 @@ func (s *Server) Pause() error { return s.process.Signal(syscall.SIGSTOP) }
 // Resume ends the outage.
 func (s *Server) Resume() error { return s.process.Signal(syscall.SIGCONT) }
 
-// Start starts SeaweedFS, and returns once the bucket accepts writes. That takes about 20 s, so share a server among subtests.
+// Start starts SeaweedFS, and returns once the bucket accepts writes. That takes about 20 s, so share a server among
+// subtests.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	if testing.Short() {
@@ -92,7 +93,8 @@ func Start(t testing.TB) *Server {
 
 var errExited = errors.New("the server has exited")
 
-// start runs the server that command describes. Another process can take a port between its choice and its use, so a server that exits gets new ports.
+// start runs the server that command describes. Another process can take a port between its choice and its use, so a
+// server that exits gets new ports.
 func start(t testing.TB, command func(dir string, s3Port int, otherPorts []int) *exec.Cmd) *Server {
 	t.Helper()
 	for attempt := 1; ; attempt++ {
@@ -125,7 +127,8 @@ func start(t testing.TB, command func(dir string, s3Port int, otherPorts []int) 
 	}
 }
 
-// createBucket also waits for two writes in a row: SeaweedFS accepts one at once, and then delays the others until 15 s after its start.
+// createBucket also waits for two writes in a row: SeaweedFS accepts one at once, and then delays the others until 15 s
+// after its start.
 func (s *Server) createBucket(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
@@ -135,7 +138,8 @@ func (s *Server) createBucket(ctx context.Context) error {
 	}
 	began := time.Now()
 	ready := func() bool {
-		// A new request succeeds sooner than one that waits in the server's back-off. The limit grows, so that a slow machine gets through too.
+		// A new request succeeds sooner than one that waits in the server's back-off. The limit grows, so that a slow machine
+		// gets through too.
 		ctx, cancel := context.WithTimeout(ctx, time.Second+time.Since(began)/20)
 		defer cancel()
 		if err = client.MakeBucket(ctx, bucket, minio.MakeBucketOptions{Region: region}); strings.HasPrefix(minio.ToErrorResponse(err).Code, "BucketAlready") {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Answers are lost again and again while leaders change, without a de-duplication window and with one. Checker K23 judges.
+// Answers are lost again and again while leaders change, without a de-duplication window and with one. Checker K23
+// judges.
 func TestIdempotentSendsUnderFaults(t *testing.T) {
 	for _, seed := range []uint64{1, 2} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

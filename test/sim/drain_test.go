@@ -20,7 +20,8 @@ func (c *Cluster) withdraw(name string) (undo func()) {
 	return func() { cancel(); wg.Wait() }
 }
 
-// toldSafe returns which of the members hear within two seconds that they can be stopped. They all ask at once, again and again.
+// toldSafe returns which of the members hear within two seconds that they can be stopped. They all ask at once, again
+// and again.
 func (c *Cluster) toldSafe(names ...string) (safe []string) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -64,7 +65,8 @@ func TestOnlyAMinorityCanBeStopped(t *testing.T) {
 					t.Errorf("of %v only %v can be stopped", drained, safe)
 				}
 				leader := c.member(c.Leader()).node()
-				for what, change := range map[string]func(context.Context, string) error{"without": leader.ConfirmWithout, "remove": leader.RemoveMember, "demote": leader.DemoteMember} {
+				for what, change := range map[string]func(context.Context, string) error{"without": leader.ConfirmWithout,
+					"remove": leader.RemoveMember, "demote": leader.DemoteMember} {
 					if err := change(context.Background(), last); !errors.Is(err, raftlog.ErrNoMajority) {
 						t.Errorf("%s %s while %v are drained: %v", what, last, drained, err)
 					}

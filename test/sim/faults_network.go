@@ -97,7 +97,8 @@ func (nf *networkFaults) Reset(name string) {
 	}
 }
 
-// BreakClient breaks every connection of a client that consumes in order, and of some other one. They live on and do not know why.
+// BreakClient breaks every connection of a client that consumes in order, and of some other one. They live on and do
+// not know why.
 func (nf *networkFaults) BreakClient(n uint64) {
 	c := nf.c
 	var orderly []int

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// The small initial size reaches the log through the broker's wrappers of the file system. Otherwise no history would exercise the growth of segments.
+// The small initial size reaches the log through the broker's wrappers of the file system. Otherwise no history would
+// exercise the growth of segments.
 func TestSegmentsStartSmall(t *testing.T) {
 	bubble(t, func(t *testing.T, c *Cluster) {
 		c.SendFor(time.Second)

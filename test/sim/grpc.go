@@ -21,7 +21,8 @@ const (
 // GRPC gives the cluster a second broker group, and every member a gRPC port.
 func GRPC(on bool) Option { return func(o *options) { o.grpc = on } }
 
-// addSecondGroup starts a broker group that shares the network, the NameServers and the history with the first. The first one's driver drives it, too.
+// addSecondGroup starts a broker group that shares the network, the NameServers and the history with the first. The
+// first one's driver drives it, too.
 func (c *Cluster) addSecondGroup() {
 	g := &Cluster{t: c.t, opts: c.opts, net: c.net, rng: c.rng, History: c.History, logs: c.logs, names: c.names, group: secondName}
 	g.attachParts()
@@ -64,10 +65,12 @@ func forGRPC(c *Cluster, o *broker.Options) {
 	o.Transactions.Every, o.Transactions.Most = 5*time.Second, checksMax
 }
 
-// fillsLargeDisk reports whether this broker group gets almost as many scheduled messages as the reserve of its disk holds. That takes seconds, so few do.
+// fillsLargeDisk reports whether this broker group gets almost as many scheduled messages as the reserve of its disk
+// holds. That takes seconds, so few do.
 func fillsLargeDisk(c *Cluster) bool { return c.group == brokerName && c.opts.seed%4 == 0 }
 
-// withProxy returns what runs a member with its gRPC port. As in a real process, the port closes before the broker stops.
+// withProxy returns what runs a member with its gRPC port. As in a real process, the port closes before the broker
+// stops.
 func (m *Member) withProxy(p *process) (run func(context.Context) error, err error) {
 	c := m.cluster
 	ln, err := p.host.Listen(m.host + ":" + grpcPort)
@@ -93,7 +96,8 @@ func (m *Member) withProxy(p *process) (run func(context.Context) error, err err
 	}, nil
 }
 
-// LoseAnswers has all that the members send to gRPC applications get lost for a time, and then breaks their connections.
+// LoseAnswers has all that the members send to gRPC applications get lost for a time, and then breaks their
+// connections.
 func (nf *networkFaults) LoseAnswers(lasting time.Duration) {
 	c := nf.c
 	c.History.Event("lose the answers of %s to gRPC clients", c.group)

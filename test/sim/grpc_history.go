@@ -19,7 +19,8 @@ import (
 	"github.com/raftmq/raftmq/test/grpcapp"
 )
 
-// Proxied is the class of histories in which gRPC applications use two broker groups through the real proxy (checkers K31 and K32). It has a load of its own.
+// Proxied is the class of histories in which gRPC applications use two broker groups through the real proxy (checkers
+// K31 and K32). It has a load of its own.
 const Proxied Class = "H-grpc"
 
 const (
@@ -178,7 +179,8 @@ func (a *apps) subscribe() (waiting []*grpcapp.Consumer) {
 	return waiting
 }
 
-// startLoad sends until ctx ends: ordinary, scheduled, transactional and ordered messages, and one burst of transactions that stay open.
+// startLoad sends until ctx ends: ordinary, scheduled, transactional and ordered messages, and one burst of
+// transactions that stay open.
 func (a *apps) startLoad(ctx context.Context, seed uint64) {
 	lane := func(name string, number uint64, every time.Duration, fill func(m *grpcapp.Message, n int, r *rand.Rand)) {
 		r := rand.New(rand.NewPCG(seed, number))
@@ -294,8 +296,9 @@ func (a *apps) openTransactions() (pending []string) {
 	return pending
 }
 
-// fillDisks has scheduled messages fill the disks, so that retention removes all that it may, while messages wait for their next attempt. All scheduled messages
-// must be released, the others must become dead letters, and sends must be accepted again.
+// fillDisks has scheduled messages fill the disks, so that retention removes all that it may, while messages wait for
+// their next attempt. All scheduled messages must be released, the others must become dead letters, and sends must be
+// accepted again.
 func (a *apps) fillDisks() {
 	for n := range 4 {
 		id := fmt.Sprint("last-", n, "-poison")
@@ -333,8 +336,8 @@ func (a *apps) fillDisks() {
 	}
 }
 
-// sendUntilRefused sends scheduled messages until eight in a row are refused, or until a minute after the first refusal: once the first messages are due,
-// retention frees room again and again.
+// sendUntilRefused sends scheduled messages until eight in a row are refused, or until a minute after the first
+// refusal: once the first messages are due, retention frees room again and again.
 func (a *apps) sendUntilRefused() {
 	const delay = time.Minute
 	once, cancel := context.WithCancel(context.Background())
@@ -359,9 +362,10 @@ func (a *apps) sendUntilRefused() {
 	}
 }
 
-// awaitSlowMember waits until the member with the slowest disk has the log that was written so far. Until then it sets the pace of retention, which keeps the
-// log that a voter lacks. Only with fsyncs of 320 ms and the large disk does that take longer than livenessMax, so no other history waits.
-// The wait ends with an error if the member makes no progress.
+// awaitSlowMember waits until the member with the slowest disk has the log that was written so far. Until then it sets
+// the pace of retention, which keeps the log that a voter lacks. Only with fsyncs of 320 ms and the large disk does
+// that take longer than livenessMax, so no other history waits. The wait ends with an error if the member makes no
+// progress.
 func (a *apps) awaitSlowMember() {
 	if slowest := a.c.opts.sync * time.Duration(a.c.opts.uneven); slowest < 320*time.Millisecond || !fillsLargeDisk(a.c) {
 		return

@@ -18,8 +18,9 @@ import (
 	"github.com/raftmq/raftmq/test/stock"
 )
 
-// Large messages over slow links (checker K22): a consumer of many queues goes on getting them, however many answers wait for it, and one message that
-// takes longer than any timeout of the broker arrives. Sizes, rates and the broker's limits are an eighth of those in life.
+// Large messages over slow links (checker K22): a consumer of many queues goes on getting them, however many answers
+// wait for it, and one message that takes longer than any timeout of the broker arrives. Sizes, rates and the broker's
+// limits are an eighth of those in life.
 
 const (
 	largeQueues     = 40
@@ -91,14 +92,16 @@ func largeQueue(id int32) client.Queue {
 	return client.Queue{Topic: history.Large, Broker: brokerName, ID: id}
 }
 
-// sendExample sends the first batch of RocketMQ's SplitBatchProducer, which cuts small messages into megabytes and counts no unique ids.
+// sendExample sends the first batch of RocketMQ's SplitBatchProducer, which cuts small messages into megabytes and
+// counts no unique ids.
 func (l largeLoad) sendExample(cl *client.Client) {
 	var sends []*history.Send
 	var batch []byte
 	for n := range exampleMessages {
 		s := recordSend(l.c, history.Large, fmt.Sprint("example.", l.number, "-", n), example)
 		sends = append(sends, s)
-		properties := message.EncodeProperties(message.KeyValue{Name: message.PropertyUniqueKey, Value: fmt.Sprintf("%032X", n)}, message.KeyValue{Name: "TAGS", Value: "Tag"})
+		properties := message.EncodeProperties(message.KeyValue{Name: message.PropertyUniqueKey, Value: fmt.Sprintf("%032X", n)},
+			message.KeyValue{Name: "TAGS", Value: "Tag"})
 		batch = message.AppendBatchPart(batch, message.BatchPart{Properties: properties, Body: history.AppendBody(nil, s.Value, 40)})
 	}
 	leader, ok := "", false

@@ -7,8 +7,9 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// TestPausesUnderDiskFaults bounds how long producers wait while one member's disk fails, and after it works again. The scripted cases of
-// test/cluster make the same faults with real processes, where a busy machine would break any such limit.
+// TestPausesUnderDiskFaults bounds how long producers wait while one member's disk fails, and after it works again. The
+// scripted cases of test/cluster make the same faults with real processes, where a busy machine would break any such
+// limit.
 func TestPausesUnderDiskFaults(t *testing.T) {
 	const held = 6 * time.Second
 	fill := func(c *Cluster, name string) { c.FillDisk(name, 0) }

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/test/stock"
 )
 
-// Clients that take messages one by one, each for a time (checker K25), through any member. What they say of a message may get lost, come late, or never be said.
+// Clients that take messages one by one, each for a time (checker K25), through any member. What they say of a message
+// may get lost, come late, or never be said.
 
 const (
 	leasedQueues = 2
@@ -55,12 +56,14 @@ func (l leaseLoad) line(cl *client.Client, lane int, r *rand.Rand) {
 	for seq := 0; l.pause(r, 200*time.Millisecond); seq++ {
 		s := recordSend(l.c, history.Leased, fmt.Sprint(name, "-", seq), name)
 		to := client.Queue{Topic: history.Leased, Broker: brokerName, ID: int32(lane % leasedQueues)}
-		res, err := stock.Request(context.Background(), cl, l.c.members[r.IntN(l.c.opts.members)].Addr(), to, &protocol.SendMessageHeader{ProducerGroup: name, Properties: properties}, history.AppendBody(nil, s.Value, 50))
+		res, err := stock.Request(context.Background(), cl, l.c.members[r.IntN(l.c.opts.members)].Addr(), to,
+			&protocol.SendMessageHeader{ProducerGroup: name, Properties: properties}, history.AppendBody(nil, s.Value, 50))
 		l.end(s, res, err)
 	}
 }
 
-// takeLeases takes some messages and says what became of them. It returns how many it got; done is false if nobody knows whether there are more.
+// takeLeases takes some messages and says what became of them. It returns how many it got; done is false if nobody
+// knows whether there are more.
 func takeLeases(c *Cluster, cl *client.Client, group, name string, r *rand.Rand) (got int, done bool) {
 	m := c.members[r.IntN(c.opts.members)]
 	q := &protocol.PopMessageHeader{

@@ -4,7 +4,8 @@ import "testing"
 
 func TestLogsTellBugsFromTheirLevel(t *testing.T) {
 	l := newLogs()
-	for _, line := range []string{"[DEBUG] n0: voting for self", "[WARN] n0: state.db damaged: panic: page 3", "[ERROR] n0: BUG: two leaders", "panic: index out of range"} {
+	for _, line := range []string{"[DEBUG] n0: voting for self", "[WARN] n0: state.db damaged: panic: page 3",
+		"[ERROR] n0: BUG: two leaders", "panic: index out of range"} {
 		l.add(line)
 	}
 	if _, bugs := l.all(); len(bugs) != 2 {

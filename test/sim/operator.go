@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// operator does what an administrator does to a broker group: leadership transfers, membership changes (replace.go, succession.go), and backups,
-// restores and recoveries (rollback.go).
+// operator does what an administrator does to a broker group: leadership transfers, membership changes (replace.go,
+// succession.go), and backups, restores and recoveries (rollback.go).
 type operator struct{ c *Cluster }
 
 // Transfer asks the leader to hand over.

@@ -13,10 +13,12 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
-// Clients that consume in order hold locks on queues (checker K19): no two of them ever believe that they hold the same one. Like Java's they
-// renew a lock, and believe in it for a while after the last success, whatever became of their connections since.
+// Clients that consume in order hold locks on queues (checker K19): no two of them ever believe that they hold the same
+// one. Like Java's they renew a lock, and believe in it for a while after the last success, whatever became of their
+// connections since.
 //
-// They share the queues out by the list of the group's consumers (checker K24). Who is told a list without itself gives up all its queues.
+// They share the queues out by the list of the group's consumers (checker K24). Who is told a list without itself gives
+// up all its queues.
 
 const (
 	orderlyGroup   = "orderly"
@@ -98,7 +100,8 @@ func (l orderlyLoad) lock(cl *client.Client, code int32, queue int32) (held bool
 	if !ok {
 		return false, errors.New("no leader")
 	}
-	body := protocol.LockBatchRequest{ClientID: cl.ID(), ConsumerGroup: orderlyGroup, MQSet: []protocol.MessageQueue{{BrokerName: brokerName, Topic: topic, QueueID: queue}}}
+	body := protocol.LockBatchRequest{ClientID: cl.ID(), ConsumerGroup: orderlyGroup,
+		MQSet: []protocol.MessageQueue{{BrokerName: brokerName, Topic: topic, QueueID: queue}}}
 	resp, err := cl.Invoke(context.Background(), addr, code, nil, body.Encode())
 	var refused *client.ResponseError
 	if errors.As(err, &refused) && strings.Contains(refused.Remark, "full") {

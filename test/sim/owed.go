@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
-// What a consumer group is owed (checker K18): subscribed before, so delivered. A topic gets queues, is deleted and made again while others send to
-// it, and groups that begin at the end come and go. A group is subscribed from the moment at which some member has applied that it is.
+// What a consumer group is owed (checker K18): subscribed before, so delivered. A topic gets queues, is deleted and
+// made again while others send to it, and groups that begin at the end come and go. A group is subscribed from the
+// moment at which some member has applied that it is.
 
 const (
 	owedGroups = 2
@@ -102,7 +103,8 @@ func consumeOwed(ctx context.Context, c *Cluster, cl *client.Client, group int, 
 	defer cancel()
 	p, err := cl.NewPushConsumer(client.ConsumerOptions{
 		Group: owedGroup(group), Subscriptions: []client.Subscription{{Topic: history.Owed}}, From: client.FromLast, BatchMax: 16,
-		HeartbeatInterval: time.Second, RebalanceInterval: time.Second, CommitInterval: 500 * time.Millisecond, RetryPause: 100 * time.Millisecond, PullWait: time.Second,
+		HeartbeatInterval: time.Second, RebalanceInterval: time.Second, CommitInterval: 500 * time.Millisecond,
+		RetryPause: 100 * time.Millisecond, PullWait: time.Second,
 		Handle: func(_ context.Context, q client.Queue, messages []*message.Message) client.Result {
 			recordDelivery(c, cl.ID(), owedGroup(group), q, messages)
 			return client.Consumed

@@ -57,7 +57,8 @@ func (op *operator) Restore(b *Backup) {
 	c.waitHealthy(settleMax)
 }
 
-// Recover lets a follower fall behind for a time, loses all other members, recovers the broker group from that follower and replaces the others.
+// Recover lets a follower fall behind for a time, loses all other members, recovers the broker group from that follower
+// and replaces the others.
 func (op *operator) Recover(behind time.Duration) {
 	c := op.c
 	c.waitHealthy(settleMax)
@@ -91,7 +92,8 @@ func (c *Cluster) memberNames() []string { return resolveTarget(c, "all") }
 
 // offline are the options of commands that work on the files of a stopped member.
 func (m *Member) offline() raftlog.Options {
-	return raftlog.Options{FS: m.files.mem, Dir: dataDir, RealDir: m.files.real, Group: brokerName, Name: m.name, Peers: m.cluster.peers(), SegmentBytes: 256 << 10, Level: state.Level()}
+	return raftlog.Options{FS: m.files.mem, Dir: dataDir, RealDir: m.files.real, Group: brokerName, Name: m.name,
+		Peers: m.cluster.peers(), SegmentBytes: 256 << 10, Level: state.Level()}
 }
 
 // forgetTerms is for a new broker group, which may use the terms of one that was given up.

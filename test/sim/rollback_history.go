@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/test/history"
 )
 
-// Rollbacks is the class of histories with restores and recoveries under running consumers (checker K30). These lose acknowledged messages by design, so the class
-// has a load of its own, and the checkers of a queue's content do not run.
+// Rollbacks is the class of histories with restores and recoveries under running consumers (checker K30). These lose
+// acknowledged messages by design, so the class has a load of its own, and the checkers of a queue's content do not
+// run.
 const Rollbacks Class = "H-restore"
 
 const (
@@ -25,7 +26,8 @@ const (
 	rollbackPhase  = 1500 * time.Millisecond
 )
 
-// playRollbacks makes a backup, restores it, and then does two more of: the same restore again, a restore of a newer backup, a recovery.
+// playRollbacks makes a backup, restores it, and then does two more of: the same restore again, a restore of a newer
+// backup, a recovery.
 func playRollbacks(c *Cluster, s Schedule, keep string) *Result {
 	ctx, stop := context.WithCancel(context.Background())
 	consumers := rollbackLoad{&load{c: c, ctx: ctx, stop: stop}}
@@ -96,7 +98,8 @@ func (l *load) sendSteadily(cl *client.Client, topic string, r *rand.Rand) {
 // rollbackLoad runs the consumers that must survive restores and recoveries.
 type rollbackLoad struct{ *load }
 
-// startSurvivors starts consumers of every kind, which run through all rollbacks. Those that sleep read for a moment, and then nothing until wake is closed.
+// startSurvivors starts consumers of every kind, which run through all rollbacks. Those that sleep read for a moment,
+// and then nothing until wake is closed.
 func (l rollbackLoad) startSurvivors(prefix, topic string, wake <-chan struct{}) {
 	awake := make(chan struct{})
 	close(awake)
@@ -125,7 +128,8 @@ func (l rollbackLoad) startSurvivors(prefix, topic string, wake <-chan struct{})
 func (l rollbackLoad) push(ctx context.Context, cl *client.Client, group, topic string, broadcasts bool) {
 	p, err := cl.NewPushConsumer(client.ConsumerOptions{
 		Group: group, Subscriptions: []client.Subscription{{Topic: topic}}, From: client.FromLast, Broadcasting: broadcasts, BatchMax: 16,
-		HeartbeatInterval: 2 * time.Second, RebalanceInterval: 2 * time.Second, CommitInterval: 500 * time.Millisecond, RetryPause: 500 * time.Millisecond, PullWait: 2 * time.Second,
+		HeartbeatInterval: 2 * time.Second, RebalanceInterval: 2 * time.Second, CommitInterval: 500 * time.Millisecond,
+		RetryPause: 500 * time.Millisecond, PullWait: 2 * time.Second,
 		Handle: func(_ context.Context, q client.Queue, messages []*message.Message) client.Result {
 			recordDelivery(l.c, cl.ID(), group, q, messages)
 			return client.Consumed
@@ -139,7 +143,8 @@ func (l rollbackLoad) push(ctx context.Context, cl *client.Client, group, topic 
 	}
 }
 
-// pull keeps its own offsets and follows nextBeginOffset whatever the answer's code is, as stock clients do. It commits with each pull.
+// pull keeps its own offsets and follows nextBeginOffset whatever the answer's code is, as stock clients do. It commits
+// with each pull.
 func (l rollbackLoad) pull(cl *client.Client, group, topic string, wake <-chan struct{}, r *rand.Rand) {
 	reader := cl.NewPullConsumer(group)
 	var next [rollbackQueues]offset.Queue
@@ -186,7 +191,8 @@ func (l rollbackLoad) pop(cl *client.Client, group, topic string, wake <-chan st
 			rest = rest[n:]
 			recordDelivery(l.c, cl.ID(), group, client.Queue{Topic: topic}, []*message.Message{&m})
 			at := int64(m.QueueOffset)
-			acks = append(acks, &protocol.AckMessageHeader{ConsumerGroup: group, Topic: topic, QueueID: m.QueueID, Offset: at, Receipt: header.Receipt(brokerName, m.QueueID, at).String()})
+			acks = append(acks, &protocol.AckMessageHeader{ConsumerGroup: group, Topic: topic, QueueID: m.QueueID, Offset: at,
+				Receipt: header.Receipt(brokerName, m.QueueID, at).String()})
 		}
 	}
 }

@@ -54,7 +54,8 @@ func quietBubble(t *testing.T, test func(t *testing.T, c *Cluster), opts ...Opti
 	})
 }
 
-// After a restore, a send-back or the end of a transaction that names a lost message does not act on the message that now has its position.
+// After a restore, a send-back or the end of a transaction that names a lost message does not act on the message that
+// now has its position.
 func TestOldPositionsHitNoOtherMessage(t *testing.T) {
 	quietBubble(t, func(t *testing.T, c *Cluster) {
 		c.Restore(c.Backup())
@@ -80,9 +81,11 @@ func TestOldPositionsHitNoOtherMessage(t *testing.T) {
 			}
 		}
 
-		half, position := store(message.FlagPrepared, message.KeyValue{Name: message.PropertyTransaction, Value: "true"}, message.KeyValue{Name: message.PropertyProducerGroup, Value: "p"})
+		half, position := store(message.FlagPrepared, message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
+			message.KeyValue{Name: message.PropertyProducerGroup, Value: "p"})
 		before, _ := cl.MaxOffset(ctx, queue(0))
-		end := &protocol.EndTransactionHeader{ProducerGroup: "p", HalfOffset: int64(half.QueueOffset), Position: position, Outcome: message.FlagRollback, MsgID: lostID}
+		end := &protocol.EndTransactionHeader{ProducerGroup: "p", HalfOffset: int64(half.QueueOffset), Position: position,
+			Outcome: message.FlagRollback, MsgID: lostID}
 		if _, err := cl.Invoke(ctx, addr, protocol.CodeEndTransaction, end, nil); err == nil {
 			t.Error("the rollback of a lost transaction is accepted")
 		}
@@ -95,7 +98,8 @@ func TestOldPositionsHitNoOtherMessage(t *testing.T) {
 	})
 }
 
-// A consumer group whose offsets a restore has lost gets what was sent before its consumers came back, also in a queue that new groups would begin at its end.
+// A consumer group whose offsets a restore has lost gets what was sent before its consumers came back, also in a queue
+// that new groups would begin at its end.
 func TestLostConsumerGroupsBeginAtTheRestore(t *testing.T) {
 	quietBubble(t, func(t *testing.T, c *Cluster) {
 		ctx, cl := context.Background(), c.client("returning")

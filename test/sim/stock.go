@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/test/stock"
 )
 
-// Producers that know a group under all its names, as Java's do. A message keeps its unique id over all attempts, and is stored once if the topic has a
-// de-duplication window (checker K23).
+// Producers that know a group under all its names, as Java's do. A message keeps its unique id over all attempts, and
+// is stored once if the topic has a de-duplication window (checker K23).
 // Those that choose the queue by a key find the same one whatever happens (K7).
 
 const (
@@ -69,7 +69,8 @@ func (l stockLoad) sendReusing() func(*producer, *stock.Producer) {
 	}
 }
 
-// sendTwice sends one message object, and when that is answered, again about after later. Without a de-duplication window these are two messages.
+// sendTwice sends one message object, and when that is answered, again about after later. Without a de-duplication
+// window these are two messages.
 func (l stockLoad) sendTwice(after time.Duration) func(*producer, *stock.Producer) {
 	return func(p *producer, java *stock.Producer) {
 		first, m := l.begin(p)

@@ -19,8 +19,8 @@ const keptInTime = 30 * time.Minute
 // company is how many requests of others are under way through a member when an odd one comes.
 const company = 8
 
-// odd sends followers what can hardly be forwarded, while requests of others are on the same way. Whatever becomes of it, it is nobody else's
-// business (K4, K5, K21).
+// odd sends followers what can hardly be forwarded, while requests of others are on the same way. Whatever becomes of
+// it, it is nobody else's business (K4, K5, K21).
 func (l *load) odd(cl *client.Client, r *rand.Rand) {
 	raw := remoting.NewClient(remoting.ClientOptions{Dial: l.c.net.Host("10.0.3.1").Dial})
 	defer raw.Close()

@@ -12,8 +12,9 @@ import (
 // successionMax is how long a majority may take to find a leader when another one has died for good.
 const successionMax = 20 * time.Second
 
-// succession kills the leader for good while it gives a member its vote, with the others at different distances: who is left is a majority of
-// the new configuration and has to find a leader (checker K15), whatever each of them has heard of the change.
+// succession kills the leader for good while it gives a member its vote, with the others at different distances: who is
+// left is a majority of the new configuration and has to find a leader (checker K15), whatever each of them has heard
+// of the change.
 func (op *operator) succession(seed uint64) {
 	c := op.c
 	r := rand.New(rand.NewPCG(seed, 5))
@@ -73,7 +74,8 @@ func (op *operator) change(do func(context.Context) error) <-chan error {
 	return done
 }
 
-// takeOut has an operator remove a member, or take its vote, while as many are dead as may be: a group that served goes on to (checker K15).
+// takeOut has an operator remove a member, or take its vote, while as many are dead as may be: a group that served goes
+// on to (checker K15).
 func (op *operator) takeOut(seed uint64) {
 	c := op.c
 	r := rand.New(rand.NewPCG(seed, 6))
@@ -99,7 +101,8 @@ func (op *operator) takeOut(seed uint64) {
 	}
 }
 
-// majorityLives reports whether the members that run are a majority of the voters in the newest configuration that one of them has.
+// majorityLives reports whether the members that run are a majority of the voters in the newest configuration that one
+// of them has.
 func (op *operator) majorityLives() bool {
 	var newest raftlog.Status
 	runs := map[raftlog.ServerID]bool{}

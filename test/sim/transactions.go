@@ -18,8 +18,8 @@ import (
 	"github.com/raftmq/raftmq/test/stock"
 )
 
-// Transactions (checker K12): a producer sends half messages, decides, and tells the broker never, once or several times, through any member. What it did not
-// tell, or nobody heard, the broker asks about.
+// Transactions (checker K12): a producer sends half messages, decides, and tells the broker never, once or several
+// times, through any member. What it did not tell, or nobody heard, the broker asks about.
 
 const dealers = "dealers" // the producer group
 
@@ -60,7 +60,8 @@ func startDealer(c *Cluster) {
 	})
 	ctx, stop := context.WithCancel(context.Background())
 	d := &dealer{stop: stop, decided: map[string]int32{}}
-	d.raw = remoting.NewClient(remoting.ClientOptions{Dial: host.Dial, Language: protocol.Java, Version: protocol.Version, Handler: remoting.HandlerFunc(d.checked)})
+	d.raw = remoting.NewClient(remoting.ClientOptions{Dial: host.Dial, Language: protocol.Java, Version: protocol.Version,
+		Handler: remoting.HandlerFunc(d.checked)})
 	for _, m := range c.members {
 		d.wg.Go(func() { d.beat(ctx, m.Addr()) })
 	}
@@ -99,7 +100,8 @@ func (d *dealer) checked(r *remoting.Request) {
 
 func endDeal(half, position int64, outcome int32) *remoting.Command {
 	q := protocol.EndTransactionHeader{Topic: history.Deals, ProducerGroup: dealers, HalfOffset: half, Position: position, Outcome: outcome}
-	return &remoting.Command{Code: protocol.CodeEndTransaction, Flag: remoting.FlagOneway, Language: protocol.Java, Version: protocol.Version, Ext: q.AppendFields(nil)}
+	return &remoting.Command{Code: protocol.CodeEndTransaction, Flag: remoting.FlagOneway, Language: protocol.Java,
+		Version: protocol.Version, Ext: q.AppendFields(nil)}
 }
 
 // deal makes one transaction.
@@ -114,7 +116,8 @@ func (l transactionLoad) deal(cl *client.Client, p *producer) {
 	d.mu.Lock()
 	d.decided[s.Value] = outcome
 	d.mu.Unlock()
-	properties := message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"}, message.KeyValue{Name: message.PropertyProducerGroup, Value: dealers},
+	properties := message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
+		message.KeyValue{Name: message.PropertyProducerGroup, Value: dealers},
 		message.KeyValue{Name: message.PropertyUniqueKey, Value: s.Value})
 	any := func() string { return l.c.members[p.rng.IntN(len(l.c.members))].Addr() }
 	res, err := stock.Request(context.Background(), cl, any(), client.Queue{Topic: history.Deals, Broker: brokerName},

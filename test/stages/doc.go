@@ -1,20 +1,24 @@
-// Command stages runs the project's checks for "make test", "make ci" and "make campaign", and reports how long each took.
+// Command stages runs the project's checks for "make test", "make ci" and "make campaign", and reports how long each
+// took.
 //
 // # What it is not
 //
-// It checks nothing itself. Every stage is a "go test" command or a script that also runs alone; docs/testing.md describes them.
+// It checks nothing itself. Every stage is a "go test" command or a script that also runs alone; docs/testing.md
+// describes them.
 //
 // # Flow
 //
-// plan.go lists the stages of each target, in phases. schedule.go runs one phase after the other, and the stages of a phase in lanes. stage.go
-// starts a stage and keeps its log, gotest.go reads the events of "go test -json", and report.go prints the table of stages, the slowest tests,
-// and for each failure the command that repeats it. failures.go ends the report with the names and messages of failed tests and subtests.
-// journal.go lets an interrupted campaign resume, and budget.go limits its time.
+// plan.go lists the stages of each target, in phases. schedule.go runs one phase after the other, and the stages of a
+// phase in lanes. stage.go starts a stage and keeps its log, gotest.go reads the events of "go test -json", and
+// report.go prints the table of stages, the slowest tests, and for each failure the command that repeats it.
+// failures.go ends the report with the names and messages of failed tests and subtests. journal.go lets an interrupted
+// campaign resume, and budget.go limits its time.
 //
 // # Invariants
 //
 //  1. A failed stage does not stop the others, so one run shows every failure. No stage is ever run a second time.
-//  2. Work that keeps a core busy runs beside the suites of real processes only at the lowest priority, and only if it has no deadline in real time.
+//  2. Work that keeps a core busy runs beside the suites of real processes only at the lowest priority, and only if it
+//     has no deadline in real time.
 //  3. All stages build with the same flags, except for the race detector and the fuzzer, so they share the build cache.
 //
 // # Concurrency

@@ -11,7 +11,8 @@ import (
 // The summary of failures has to fit into the end of a log that CI has truncated.
 const (
 	summaryLinesMax = 30
-	// failureLinesMin is the share of one failure, including its name. Failures that cannot get so many lines are only counted.
+	// failureLinesMin is the share of one failure, including its name. Failures that cannot get so many lines are only
+	// counted.
 	failureLinesMin = 3
 	messageLinesMax = 3
 	lineLengthMax   = 300 // runes
@@ -24,7 +25,8 @@ type failure struct {
 }
 
 var (
-	// messageStart matches the first line of a message of t.Error or t.Log, which "go test -json" does not tell apart, and of a crash.
+	// messageStart matches the first line of a message of t.Error or t.Log, which "go test -json" does not tell apart, and
+	// of a crash.
 	messageStart = regexp.MustCompile(`^(\s+\S+\.go:\d+: |panic: |fatal error: |WARNING: DATA RACE)`)
 	// raceAccess matches the heading of one of the two stacks in the report of a data race.
 	raceAccess = regexp.MustCompile(`(?i)^(previous )?(atomic )?(read|write) at 0x[0-9a-f]+ by `)
@@ -32,7 +34,8 @@ var (
 	verdictLine = regexp.MustCompile(`^(\s*--- (FAIL|PASS|SKIP): |(FAIL|PASS)(\t|$)|exit status \d+$)`)
 )
 
-// newFailure keeps the first lines of each message in the output of a test, and of a data race the first frames of this module in both stacks.
+// newFailure keeps the first lines of each message in the output of a test, and of a data race the first frames of this
+// module in both stacks.
 func newFailure(name, output string) failure {
 	f, kept := failure{name: name}, 0
 	inRace := false
@@ -72,7 +75,8 @@ func (f failure) excerpt(n int) []string {
 	return slices.Concat(f.lines[:n-1-tail], []string{"[…]"}, f.lines[len(f.lines)-tail:])
 }
 
-// failuresByTest returns the failures of each failed test of a stage. A package is included only if none of its tests is to blame.
+// failuresByTest returns the failures of each failed test of a stage. A package is included only if none of its tests
+// is to blame.
 func (r result) failuresByTest() (tests [][]failure) {
 	blamed := map[string]bool{}
 	for _, t := range r.tests { // a package ends after its tests
@@ -115,7 +119,8 @@ func printFailures(out io.Writer, results []result) {
 	}
 }
 
-// takeInTurn selects at most n failures, one from each test in turn, so that a test with many failed subtests hides no other test.
+// takeInTurn selects at most n failures, one from each test in turn, so that a test with many failed subtests hides no
+// other test.
 func takeInTurn(tests [][]failure, n int) (taken []failure) {
 	counts := make([]int, len(tests))
 	for range n {

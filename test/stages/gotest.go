@@ -32,7 +32,8 @@ func (g *goTest) command() string {
 	return strings.Join(strings.Fields(strings.Join([]string{g.env, "go test", dir, "-count=1 -vet=off", g.flags, g.packages, g.args}, " ")), " ")
 }
 
-// repeatCommands returns a command for each package that failed. It runs the failed tests, or the whole package if no test is to blame.
+// repeatCommands returns a command for each package that failed. It runs the failed tests, or the whole package if no
+// test is to blame.
 func (g *goTest) repeatCommands(results []testResult) []string {
 	failed := map[string][]string{}
 	for _, t := range results {
@@ -70,7 +71,8 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// eventReader takes the output of "go test -json" and prints what plain "go test" would: a line for each package, and the output of failed tests.
+// eventReader takes the output of "go test -json" and prints what plain "go test" would: a line for each package, and
+// the output of failed tests.
 type eventReader struct {
 	out     io.Writer
 	partial []byte                 // the last line, until its newline arrives
@@ -172,7 +174,8 @@ func (r *eventReader) end(t testResult) {
 	}
 }
 
-// endUnfinished ends tests that have no event of their own for that, as after a timeout or a crash. They share the outcome of their package.
+// endUnfinished ends tests that have no event of their own for that, as after a timeout or a crash. They share the
+// outcome of their package.
 func (r *eventReader) endUnfinished(matches func(testID) bool, outcome string) {
 	for _, id := range slices.SortedFunc(maps.Keys(r.running), func(a, b testID) int { return strings.Compare(a.name, b.name) }) {
 		if matches(id) {
@@ -187,7 +190,8 @@ func (r *eventReader) finish() []testResult {
 	return r.results
 }
 
-// shorten keeps the two ends of a long output: a panic has its cause at the beginning, and most tests have theirs at the end.
+// shorten keeps the two ends of a long output: a panic has its cause at the beginning, and most tests have theirs at
+// the end.
 func shorten(output string) string {
 	lines := strings.SplitAfter(output, "\n")
 	const keep = linesAfterFailure / 2

@@ -97,8 +97,8 @@ func run(phases []phase, logs string, resumable bool) error {
 	return os.RemoveAll(work)
 }
 
-// killProcessesOf ends the nodes that an interrupted or crashed suite has left behind. They are daemons, and would keep the ports of the next run.
-// Only this run knows the path of the program. Without /proc it does nothing.
+// killProcessesOf ends the nodes that an interrupted or crashed suite has left behind. They are daemons, and would keep
+// the ports of the next run. Only this run knows the path of the program. Without /proc it does nothing.
 func killProcessesOf(program string) {
 	links, _ := filepath.Glob("/proc/[0-9]*/exe")
 	for _, link := range links {
@@ -110,8 +110,8 @@ func killProcessesOf(program string) {
 	}
 }
 
-// setEnvironment gives all stages the same build flags (invariant 3), and tells them where the build stage puts the program. With -trimpath,
-// clones in different directories share the build cache, too.
+// setEnvironment gives all stages the same build flags (invariant 3), and tells them where the build stage puts the
+// program. With -trimpath, clones in different directories share the build cache, too.
 func setEnvironment(program string) error {
 	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
 	if err != nil {

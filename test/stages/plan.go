@@ -75,12 +75,14 @@ func checks(campaign bool) []phase {
 	}
 	raceEnv := "CGO_ENABLED=1 " + pick("", "RACE_SLOW=1")
 	busy := phase{lanes: 2, stages: []stage{
-		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane to itself.
+		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane
+		// to itself.
 		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
-		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip Histories", packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
+		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip Histories",
+			packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
 		{name: "contract", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/contract"}},
 		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
@@ -88,7 +90,8 @@ func checks(campaign bool) []phase {
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
-		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", packages: "$(go list ./cmd/... | grep -v -e /histories -e /contract" + pick(" -e /agent", "") + ")"}},
+		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m",
+			packages: "$(go list ./cmd/... | grep -v -e /histories -e /contract" + pick(" -e /agent", "") + ")"}},
 		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
@@ -110,8 +113,8 @@ func checks(campaign bool) []phase {
 	return []phase{busy, realTime}
 }
 
-// search is the rest of the campaign. It measures latency while nothing else runs, runs the stock clients in further set-ups, looks for rare faults
-// with fresh seeds, and shows that the tests find the known ones.
+// search is the rest of the campaign. It measures latency while nothing else runs, runs the stock clients in further
+// set-ups, looks for rare faults with fresh seeds, and shows that the tests find the known ones.
 // Unless full is set, it takes a sample of the seeds and the mutants.
 func search(full bool) []phase {
 	divisor, hours, round, mutants := 5, "0", "SCALE=0.2 PARTS='cluster sim sweeps' ", " -sample 40"
@@ -126,18 +129,22 @@ func search(full bool) []phase {
 		{name: "failover-table", script: "scripts/failover.sh count=1 table"},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
 		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
-		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'", packages: ".", args: "-groups 2 -lite"}},
+		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'",
+			packages: ".", args: "-groups 2 -lite"}},
 		{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
 			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
-		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize", packages: ".", args: "-groups 2 -resize go"}},
+		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize",
+			packages: ".", args: "-groups 2 -resize go"}},
 		{name: "catalog-losses", tests: &goTest{flags: "-timeout 20m -run TestRepeatedLosses", packages: "./test/catalog", args: "-losses " + seeds(50)}},
 		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},
-		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'", packages: ".", args: "-groups 2 -priorities"}},
+		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'",
+			packages: ".", args: "-groups 2 -priorities"}},
 		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories " + seeds(100)}},
 		{name: "full-disks-java", tests: &goTest{flags: "-timeout 20m -run TestFullDisksRefuseSends", packages: "./test/cluster", args: "-java 5.5.0"}},
 		{name: "wiped-disk-java", tests: &goTest{flags: "-timeout 20m -run TestAWipedNodeRepairsItself", packages: "./test/cluster", args: "-java 5.5.0"}},
-		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'", packages: ".", args: "-static"}},
+		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'",
+			packages: ".", args: "-static"}},
 		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog",
 			args: "-static-seeds " + seeds(50) + " -kv-seeds " + seeds(50)}},
 		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run TestJavaOnLightQueues", packages: ".", args: "-light 5.5.0"}},
@@ -150,8 +157,10 @@ func search(full bool) []phase {
 			args: "-histories " + seeds(20) + " -compacted-keys 1000000"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
-		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories", args: "-histories " + seeds(100)}},
-		{name: "large-cluster", tests: &goTest{flags: "-timeout 30m -run TestADeadNodeOfALargeCluster", packages: "./cmd/internal/agent", args: "-groups 100 -nodes 30"}},
+		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories",
+			args: "-histories " + seeds(100)}},
+		{name: "large-cluster", tests: &goTest{flags: "-timeout 30m -run TestADeadNodeOfALargeCluster",
+			packages: "./cmd/internal/agent", args: "-groups 100 -nodes 30"}},
 		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories " + seeds(50)}},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},

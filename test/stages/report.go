@@ -13,7 +13,8 @@ import (
 // slowestTestsMax is how many tests the report names.
 const slowestTestsMax = 20
 
-// report prints the slowest tests, the table of stages, how to repeat each failure, and the messages of failed tests. It returns whether all stages passed.
+// report prints the slowest tests, the table of stages, how to repeat each failure, and the messages of failed tests.
+// It returns whether all stages passed.
 func report(out io.Writer, results []result, wall time.Duration) bool {
 	printSlowest(out, results)
 	printStages(out, results, wall)

@@ -26,7 +26,8 @@ type runner struct {
 	journal *journal // nil if the run cannot be resumed
 }
 
-// runPhases returns a result for every stage, in the order of the plan. Once ctx has ended, the remaining stages fail without starting.
+// runPhases returns a result for every stage, in the order of the plan. Once ctx has ended, the remaining stages fail
+// without starting.
 func (r runner) runPhases(ctx context.Context, phases []phase) []result {
 	var results []result
 	for _, p := range phases {

@@ -101,7 +101,8 @@ func execute(ctx context.Context, command string, nice int, log string, out io.W
 	cmd := exec.CommandContext(ctx, "nice", "-n", strconv.Itoa(nice), "sh", "-c", command)
 	cmd.Stdout = io.MultiWriter(file, out)
 	cmd.Stderr = cmd.Stdout
-	// An interrupt has to reach all processes of the stage. After SIGINT, unlike SIGTERM, "go test" waits for its tests to clean up.
+	// An interrupt has to reach all processes of the stage. After SIGINT, unlike SIGTERM, "go test" waits for its tests to
+	// clean up.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = stopTime

@@ -44,7 +44,8 @@ type Message struct {
 // Selector chooses the queue of each attempt.
 type Selector func() client.Queue
 
-// Ready asks for the route if that is due, and reports whether there are queues. Source: MQClientInstance#topicRouteData2TopicPublishInfo.
+// Ready asks for the route if that is due, and reports whether there are queues. Source:
+// MQClientInstance#topicRouteData2TopicPublishInfo.
 func (p *Producer) Ready(ctx context.Context) bool {
 	if len(p.list) > 0 && time.Since(p.asked) < p.Poll {
 		return true
@@ -77,7 +78,8 @@ func (p *Producer) ByKey(key string) Selector {
 	return func() client.Queue { return p.list[h.Sum32()%uint32(len(p.list))] }
 }
 
-// Another begins somewhere and chooses another broker name for each further attempt: TopicPublishInfo#selectOneMessageQueue.
+// Another begins somewhere and chooses another broker name for each further attempt:
+// TopicPublishInfo#selectOneMessageQueue.
 func (p *Producer) Another(at int) Selector {
 	last := ""
 	return func() client.Queue {
@@ -102,7 +104,8 @@ func (p *Producer) Send(ctx context.Context, m *Message, choose Selector) (res c
 	for begun := time.Now(); ; {
 		q := choose()
 		attempts++
-		res, err = Request(ctx, p.Client, p.addrs[q.Broker], q, &protocol.SendMessageHeader{ProducerGroup: p.Group, Properties: string(message.AppendProperty(nil, message.PropertyUniqueKey, m.id))}, m.Body)
+		res, err = Request(ctx, p.Client, p.addrs[q.Broker], q,
+			&protocol.SendMessageHeader{ProducerGroup: p.Group, Properties: string(message.AppendProperty(nil, message.PropertyUniqueKey, m.id))}, m.Body)
 		if client.OutcomeOf(err) == client.Unknown {
 			unknown = err
 		}

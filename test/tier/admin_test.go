@@ -64,7 +64,8 @@ func TestVerifyChecksEachIntervalOnceAcrossStepsAndLeaders(t *testing.T) {
 		g.store.SetFaults(nil)
 		g.archiveIntervals(1, "orders") // after the first step, so the check ends before it
 		g.leader().crash()
-		if rest, _ := g.verify(broker.TierCheck{Cursor: first.Cursor}); rest.Intervals != 3 || first.Messages+rest.Messages != 8 || rest.Bytes != first.RemainingBytes {
+		if rest, _ := g.verify(broker.TierCheck{Cursor: first.Cursor}); rest.Intervals != 3 || first.Messages+rest.Messages != 8 ||
+			rest.Bytes != first.RemainingBytes {
 			t.Fatalf("%+v after %+v", rest, first)
 		}
 		since, until := time.UnixMilli(archive.Intervals[1].LastStoreTime), time.UnixMilli(archive.Intervals[2].FirstStoreTime)

@@ -92,7 +92,8 @@ func (g *group) awaitBackupOf(entry offset.Index) {
 	})
 }
 
-// successor returns a stopped broker group with the same store and options, which expects the messages that g has acknowledged so far.
+// successor returns a stopped broker group with the same store and options, which expects the messages that g has
+// acknowledged so far.
 func (g *group) successor(members int) (next *group, stop func()) {
 	next, stop = newGroup(g.t, members, g.store)
 	next.configure, next.rng = g.configure, rand.New(rand.NewPCG(g.rng.Uint64(), 1))
@@ -115,7 +116,8 @@ func (g *group) startRestored(o restore.Options) *restore.Result {
 	return result
 }
 
-// checkConsumerContinues sends a message, which a consumer must get next if it has read up to last, a message that the restore has lost.
+// checkConsumerContinues sends a message, which a consumer must get next if it has read up to last, a message that the
+// restore has lost.
 func (g *group) checkConsumerContinues(q client.Queue, last sentMessage) {
 	g.t.Helper()
 	g.send(q, 1, 100)
@@ -127,7 +129,8 @@ func (g *group) checkConsumerContinues(q client.Queue, last sentMessage) {
 
 func (g *group) lastSent(q client.Queue) sentMessage { return g.sent[q][len(g.sent[q])-1] }
 
-// During store faults and leader changes the bucket can be restored at every moment, and never to an earlier entry than before.
+// During store faults and leader changes the bucket can be restored at every moment, and never to an earlier entry than
+// before.
 func TestRestoreAfterFaultsAndLeaderChanges(t *testing.T) {
 	race.SkipSlow(t)
 	for _, logBackup := range []bool{true, false} {
@@ -211,7 +214,8 @@ func TestRestoreBeforeTheFirstInterval(t *testing.T) {
 		}
 		var failChunk atomic.Bool
 		g.store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
-			// Without a delay, the tier and retention may both make a first snapshot point. With two unarchived intervals the backup waits for the archive.
+			// Without a delay, the tier and retention may both make a first snapshot point. With two unarchived intervals the
+			// backup waits for the archive.
 			f.Delay = time.Millisecond
 			if strings.Contains(r.Name, "/intervals/") || r.Method == "Put" && strings.Contains(r.Name, "/log/") && failChunk.Swap(false) {
 				f.Err = errOutage
@@ -235,7 +239,8 @@ func TestRestoreBeforeTheFirstInterval(t *testing.T) {
 	})
 }
 
-// The log of the old broker group does not begin with its first entry, and its oldest snapshots know nothing of the archive.
+// The log of the old broker group does not begin with its first entry, and its oldest snapshots know nothing of the
+// archive.
 func TestRestoreOfAnOldGroupWhoseTierIsNew(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.configure = func(o *broker.Options) { o.Tier, o.Retention = broker.TierOptions{}, 8*time.Second }
@@ -495,7 +500,8 @@ func TestBackupIsPrunedAndCounted(t *testing.T) {
 	})
 }
 
-// The restored members have no log before the snapshot, although the old ones kept it for pending messages. They deliver those from the archive.
+// The restored members have no log before the snapshot, although the old ones kept it for pending messages. They
+// deliver those from the archive.
 func TestRestoreDeliversOlderPendingMessages(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		q := queue("orders", 0)

@@ -157,7 +157,8 @@ func withAndWithoutTierCompacting(t *testing.T, members int, test func(g *group)
 	})
 }
 
-// checkReplay fails the test unless a consumer that reads a queue from its beginning ends with the last value of each key.
+// checkReplay fails the test unless a consumer that reads a queue from its beginning ends with the last value of each
+// key.
 func (g *group) checkReplay(q client.Queue) {
 	g.t.Helper()
 	got := map[string][]byte{}

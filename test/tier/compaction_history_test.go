@@ -20,7 +20,8 @@ import (
 
 var compactedKeys = flag.Int("compacted-keys", 0, "the number of keys with which TestManyCompactedKeys runs")
 
-// Random sends, crashes, leadership transfers and replacements. A consumer that starts at any moment, on any member, ends with the last value of each key.
+// Random sends, crashes, leadership transfers and replacements. A consumer that starts at any moment, on any member,
+// ends with the last value of each key.
 func TestCompactionHistories(t *testing.T) {
 	skipLong(t)
 	for seed := *firstSeed; seed < *firstSeed+2*uint64(*histories); seed++ {
@@ -84,7 +85,8 @@ func (g *group) compactionStep(q client.Queue) {
 	g.wantValues(m.name, slices.SortedFunc(maps.Values(got), func(a, b message.Message) int { return cmp.Compare(a.QueueOffset, b.QueueOffset) }), g.lastValues(q))
 }
 
-// Each key is written twice, so more than one window is needed, and the hole at the beginning is longer than one pop can skip.
+// Each key is written twice, so more than one window is needed, and the hole at the beginning is longer than one pop
+// can skip.
 func TestManyCompactedKeys(t *testing.T) {
 	if *compactedKeys == 0 {
 		t.Skip("needs -compacted-keys")

@@ -75,7 +75,8 @@ func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
 		if at, err := g.state().OffsetByTime(keyOf(g.state(), q), before[4].UnixMilli(), true); err != nil || at != 2 {
 			g.t.Errorf("the last before message 4: %d, %v", at, err)
 		}
-		if stats, err := admin.TopicStats(g.ctx, q.Topic); err != nil || !stats[0].Compacted || stats[0].Holes != 5 || stats[0].LastUpdate.IsZero() || stats[1].Holes != 0 {
+		if stats, err := admin.TopicStats(g.ctx, q.Topic); err != nil || !stats[0].Compacted || stats[0].Holes != 5 ||
+			stats[0].LastUpdate.IsZero() || stats[1].Holes != 0 {
 			g.t.Errorf("statistics: %+v, %v", stats, err)
 		}
 		inspector := g.leader().broker.Inspector()
@@ -232,7 +233,8 @@ func TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver(t *testing.T) {
 	})
 }
 
-// The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could ever be removed.
+// The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could
+// ever be removed.
 func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
 	skipLong(t)
 	configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = time.Minute, 2<<20 }
@@ -249,8 +251,8 @@ func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
 	})
 }
 
-// A member that has installed a snapshot lacks the survivors before it until it has caught up. If the broker group is recovered from that member, they are lost,
-// which must stop neither readers nor retention.
+// A member that has installed a snapshot lacks the survivors before it until it has caught up. If the broker group is
+// recovered from that member, they are lost, which must stop neither readers nor retention.
 func TestRecoveryFromAMemberThatLacksSurvivors(t *testing.T) {
 	simulateCompaction(t, 1, false, briefRetention, func(g *group) {
 		g.put(stateQueue, 100, "copied")
@@ -420,7 +422,8 @@ func TestTopicThatHadTheAttributeBeforeTheUpgradeIsCompacted(t *testing.T) {
 		}
 		g.start()
 		g.awaitLevel()
-		g.refused(g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(), client.TopicSpec{Name: "new", ReadQueues: 1, Attributes: "+cleanup.policy=COMPACTION"}), "release 0.7")
+		g.refused(g.client.Admin().CreateTopicAt(g.ctx, g.leader().address(),
+			client.TopicSpec{Name: "new", ReadQueues: 1, Attributes: "+cleanup.policy=COMPACTION"}), "release 0.7")
 		g.putTopic(stateQueue.Topic, 1, "")
 		topic := *g.state().Topic(stateQueue.Topic)
 		topic.Attributes = map[string]string{"cleanup.policy": "COMPACTION"}

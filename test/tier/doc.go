@@ -1,4 +1,5 @@
-// Package tier tests the second tier with one real broker group in virtual time, on a simulated network, simulated disks and an object store in memory.
+// Package tier tests the second tier with one real broker group in virtual time, on a simulated network, simulated
+// disks and an object store in memory.
 //
 // # What it is not
 //

@@ -118,7 +118,8 @@ func TestOnlyTheOldMessagesOfATopicExpire(t *testing.T) {
 		if g.must(err); stats[1].Bounds != (offset.Range{Min: 4, Max: 7}) || stats[1].Retention != time.Minute {
 			g.t.Errorf("statistics: %+v", stats)
 		}
-		if readers := g.leader().broker.Inspector().Topic("brief").Readers; !slices.ContainsFunc(readers, func(r broker.TopicReader) bool { return r.Group == "slow" && r.Lag == 3 }) {
+		if readers := g.leader().broker.Inspector().Topic("brief").Readers; !slices.ContainsFunc(readers,
+			func(r broker.TopicReader) bool { return r.Group == "slow" && r.Lag == 3 }) {
 			g.t.Errorf("lag: %+v", readers)
 		}
 		g.until(func() string {

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// restoredCopy returns a stopped broker group of one member that is restored from a tar backup, and uses the same store.
+// restoredCopy returns a stopped broker group of one member that is restored from a tar backup, and uses the same
+// store.
 func (g *group) restoredCopy(file []byte) (restored *group, stop func()) {
 	restored, stop = newGroup(g.t, 1, g.store)
 	restored.restore(file)
@@ -120,7 +121,8 @@ func TestRecoveredGroupClaimsTheArchiveOnce(t *testing.T) {
 	})
 }
 
-// The backup names objects that the old history has deleted since: one class that was beyond its retention, and one whose topic was deleted.
+// The backup names objects that the old history has deleted since: one class that was beyond its retention, and one
+// whose topic was deleted.
 func TestRestoreOfAnOldBackup(t *testing.T) {
 	simulate(t, 1, func(old *group) {
 		old.configure = snapshotPointsOnRequest

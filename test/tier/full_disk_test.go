@@ -15,8 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// These tests fill a disk with messages that must be copied before their part of the log can be removed. As with the default sizes, an interval of the log is
-// larger than the disk reserve.
+// These tests fill a disk with messages that must be copied before their part of the log can be removed. As with the
+// default sizes, an interval of the log is larger than the disk reserve.
 const (
 	smallDisk     = 20 << 20
 	smallInterval = 2 << 20
@@ -33,7 +33,8 @@ func (g *group) startWithoutTier(configure func(o *broker.Options)) {
 	g.putTopic("orders", 1, "")
 }
 
-// simulateSmallDisk runs a test on one member with a small disk and the topic orders. With compacts, it also has the compacted topic of stateQueue.
+// simulateSmallDisk runs a test on one member with a small disk and the topic orders. With compacts, it also has the
+// compacted topic of stateQueue.
 func simulateSmallDisk(t *testing.T, compacts bool, test func(g *group)) {
 	skipLong(t)
 	simulate(t, 1, func(g *group) {
@@ -49,7 +50,8 @@ func simulateSmallDisk(t *testing.T, compacts bool, test func(g *group)) {
 	})
 }
 
-// The oldest log has nothing but survivors, which are larger than the disk reserve. Sends must go on although they amount to more than the disk.
+// The oldest log has nothing but survivors, which are larger than the disk reserve. Sends must go on although they
+// amount to more than the disk.
 func TestCompactionFreesAFullDisk(t *testing.T) {
 	for _, c := range []struct {
 		survivors int
@@ -75,7 +77,8 @@ func (g *group) sendFiller(m client.Message) error {
 	return err
 }
 
-// sendUntilRefused sends the messages that next returns, without a pause, until the disk is full. It returns how many were stored.
+// sendUntilRefused sends the messages that next returns, without a pause, until the disk is full. It returns how many
+// were stored.
 func (g *group) sendUntilRefused(next func(n int) client.Message) (stored int) {
 	g.t.Helper()
 	for ; ; stored++ {
@@ -164,8 +167,8 @@ func TestSmallPendingMessagesLeaveAFullDisk(t *testing.T) {
 	}
 }
 
-// Delayed messages have made the intervals short. Retention must remove as many of them at once as the disk is short of. While the disk does not show that
-// yet, the copy of a scheduled message may cost one more interval.
+// Delayed messages have made the intervals short. Retention must remove as many of them at once as the disk is short
+// of. While the disk does not show that yet, the copy of a scheduled message may cost one more interval.
 func TestFullDiskWithShortIntervalsIsFreedAtOnce(t *testing.T) {
 	const interval, free, missing, copies = 256 << 10, 900 << 10, 4 << 20, 4
 	simulate(t, 1, func(g *group) {

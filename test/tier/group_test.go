@@ -58,7 +58,8 @@ type member struct {
 	broker     *broker.Broker // nil while it is down
 }
 
-// simulate runs a test in virtual time on a stopped broker group with an empty object store. Set g.configure if need be, and call g.start.
+// simulate runs a test in virtual time on a stopped broker group with an empty object store. Set g.configure if need
+// be, and call g.start.
 func simulate(t *testing.T, members int, test func(g *group)) {
 	synctest.Test(t, func(t *testing.T) {
 		g, stop := newGroup(t, members, &memstore.Store{})
@@ -67,7 +68,8 @@ func simulate(t *testing.T, members int, test func(g *group)) {
 	})
 }
 
-// newGroup returns a stopped broker group, and the function that ends it. Several groups may share a store, as the copies of one broker group do.
+// newGroup returns a stopped broker group, and the function that ends it. Several groups may share a store, as the
+// copies of one broker group do.
 func newGroup(t *testing.T, members int, store *memstore.Store) (g *group, stop func()) {
 	c := simcluster.New(t, simcluster.Options{Layout: simcluster.Separate(0), NameServers: 1, Tier: true, Bucket: store})
 	g = &group{Group: c.Groups[0], sim: c, t: t, ctx: c.Ctx, net: c.Net, rng: c.Rand, store: store, client: c.Client, sent: map[client.Queue][]sentMessage{}}
@@ -134,8 +136,8 @@ func (g *group) await(event <-chan struct{}) {
 	}
 }
 
-// snapshotPointsOnRequest configures a member to make no snapshot points by time, so that a test knows which messages share an interval. Archived log is
-// removed at once.
+// snapshotPointsOnRequest configures a member to make no snapshot points by time, so that a test knows which messages
+// share an interval. Archived log is removed at once.
 func snapshotPointsOnRequest(o *broker.Options) {
 	o.Tier.Interval, o.Tier.LocalRetention, o.RetentionBytes = time.Hour, time.Hour, 1
 }

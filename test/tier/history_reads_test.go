@@ -43,7 +43,8 @@ func (h *history) count(kind string, m *member, k consumequeue.Key, at offset.Qu
 	h.compared[kind]++
 }
 
-// firstOffset returns the highest first offset of queue k on any running member. checkInvariants checks that it is not too high.
+// firstOffset returns the highest first offset of queue k on any running member. checkInvariants checks that it is not
+// too high.
 func (h *history) firstOffset(k consumequeue.Key) offset.Queue {
 	first := h.model.queue(k).start
 	for _, m := range h.members {
@@ -67,7 +68,8 @@ var pullFilters = []pullFilter{
 	{"SQL92", propertyDigit + " > 7", func(m modelMessage) bool { return m.property(propertyDigit) > "7" }},
 }
 
-// checkPull pulls once and returns the next offset. The response must have exactly the matching messages before that offset.
+// checkPull pulls once and returns the next offset. The response must have exactly the matching messages before that
+// offset.
 func (h *history) checkPull(m *member, t *historyTopic, id int32, from offset.Queue, filter pullFilter) (next offset.Queue) {
 	k := t.key(id)
 	first := m.broker.State().FirstVisible(k)
@@ -104,7 +106,8 @@ func (h *history) checkQueries(leader *member, t *historyTopic, m modelMessage) 
 	}
 	before := ranges()
 	r, answered := before[m.QueueID], true
-	// compare skips an answer if the topic or the leader has changed meanwhile. want is called after the model has been updated.
+	// compare skips an answer if the topic or the leader has changed meanwhile. want is called after the model has been
+	// updated.
 	compare := func(kind string, code int32, header protocol.Header, field string, want func(q modelQueue) string) {
 		if !answered { // each further request might wait as long
 			return
@@ -159,7 +162,8 @@ func (h *history) checkQueries(leader *member, t *historyTopic, m modelMessage) 
 			byKey(protocol.QueryMessageHeader{Topic: t.name, Key: oneOf(h.rng, sharedKeys...), MaxNum: 1 + h.rng.Int32N(16), EndTimestamp: math.MaxInt64})
 		},
 		func() {
-			byKey(protocol.QueryMessageHeader{Topic: t.name, Key: m.property(message.PropertyUniqueKey), UniqueKey: true, MaxNum: 32, BeginTimestamp: m.BornTimestamp, EndTimestamp: math.MaxInt64})
+			byKey(protocol.QueryMessageHeader{Topic: t.name, Key: m.property(message.PropertyUniqueKey), UniqueKey: true,
+				MaxNum: 32, BeginTimestamp: m.BornTimestamp, EndTimestamp: math.MaxInt64})
 		},
 	}
 	for _, i := range h.rng.Perm(len(questions)) {
@@ -224,8 +228,10 @@ const (
 
 // popAndAck pops once, and acknowledges the first few messages or all. The leases of the others expire.
 func (h *history) popAndAck(to *member, t *historyTopic, group string) {
-	resp := h.request(to, protocol.CodePopMessage, &protocol.PopMessageHeader{ConsumerGroup: group, Topic: t.name, QueueID: protocol.AnyQueue, MaxMsgNums: 1 + h.rng.Int32N(32),
-		InvisibleTime: oneOf[int64](h.rng, 1000, 10_000), PollTime: oneOf[int64](h.rng, 0, 1000), InitMode: protocol.InitFromFirst, Order: group == orderedGroup}, protocol.PollingTimeout)
+	resp := h.request(to, protocol.CodePopMessage,
+		&protocol.PopMessageHeader{ConsumerGroup: group, Topic: t.name, QueueID: protocol.AnyQueue, MaxMsgNums: 1 + h.rng.Int32N(32),
+			InvisibleTime: oneOf[int64](h.rng, 1000, 10_000), PollTime: oneOf[int64](h.rng, 0, 1000), InitMode: protocol.InitFromFirst,
+			Order: group == orderedGroup}, protocol.PollingTimeout)
 	if resp == nil {
 		return
 	}
@@ -243,7 +249,8 @@ func (h *history) popAndAck(to *member, t *historyTopic, group string) {
 	}
 	for _, m := range popped {
 		at := int64(m.QueueOffset)
-		ack := &protocol.AckMessageHeader{ConsumerGroup: group, Topic: t.name, QueueID: m.QueueID, Offset: at, Receipt: header.Receipt(groupName, m.QueueID, at).String()}
+		ack := &protocol.AckMessageHeader{ConsumerGroup: group, Topic: t.name, QueueID: m.QueueID, Offset: at,
+			Receipt: header.Receipt(groupName, m.QueueID, at).String()}
 		if _, err := h.client.Invoke(h.ctx, to.address(), protocol.CodeAckMessage, ack, nil); err != nil {
 			h.note("acknowledgement of %d/%d: %v", m.QueueID, at, err)
 			h.consumed[consumption{group, m.PhysicalOffset}] = perhapsAcked
@@ -262,7 +269,8 @@ func (h *history) checkPopped(t *historyTopic, group string, got *message.Messag
 		h.t.Fatalf("popped message %d of %s/%d is not the one that was stored", got.QueueOffset, t.name, got.QueueID)
 	}
 	m := found[0]
-	if h.consumed[consumption{group, m.PhysicalOffset}] == acked || slices.ContainsFunc(before, func(other modelMessage) bool { return other.Message == m.Message }) {
+	if h.consumed[consumption{group, m.PhysicalOffset}] == acked ||
+		slices.ContainsFunc(before, func(other modelMessage) bool { return other.Message == m.Message }) {
 		h.t.Fatalf("message %d of %s/%d is delivered again", m.QueueOffset, t.name, m.QueueID)
 	}
 	for _, earlier := range q.between(h.firstOffset(k), m.QueueOffset) {
@@ -270,14 +278,16 @@ func (h *history) checkPopped(t *historyTopic, group string, got *message.Messag
 			continue
 		}
 		if group == orderedGroup && earlier.property(message.PropertyShardingKey) == m.property(message.PropertyShardingKey) &&
-			h.consumed[consumption{group, earlier.PhysicalOffset}] == notAcked && !slices.ContainsFunc(before, func(other modelMessage) bool { return other.Message == earlier.Message }) {
+			h.consumed[consumption{group, earlier.PhysicalOffset}] == notAcked &&
+			!slices.ContainsFunc(before, func(other modelMessage) bool { return other.Message == earlier.Message }) {
 			h.t.Fatalf("message %d of %s/%d overtakes message %d", m.QueueOffset, t.name, m.QueueID, earlier.QueueOffset)
 		}
 	}
 	return m
 }
 
-// passedWhileHidden reports whether a consumer group is done with a message that a raised retention may have brought back.
+// passedWhileHidden reports whether a consumer group is done with a message that a raised retention may have brought
+// back.
 func (h *history) passedWhileHidden(t *historyTopic, group string, m modelMessage) bool {
 	return h.undoes && t.mayHaveExpired(m) && slices.ContainsFunc(h.members, func(at *member) bool {
 		if at.broker == nil {
@@ -288,7 +298,8 @@ func (h *history) passedWhileHidden(t *historyTopic, group string, m modelMessag
 	})
 }
 
-// checkConsumerOffsets checks that no consumer group has passed a message that has neither been acknowledged nor expired.
+// checkConsumerOffsets checks that no consumer group has passed a message that has neither been acknowledged nor
+// expired.
 func (h *history) checkConsumerOffsets(s *state.State, t *historyTopic, id int32) {
 	for _, group := range []string{unorderedGroup, orderedGroup} {
 		next, _, _ := s.ConsumerOffset(group, t.name, id)

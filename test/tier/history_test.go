@@ -29,7 +29,8 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history")
 )
 
-// A history takes about a virtual second for each step. The short one of make test does not wait for all messages to expire.
+// A history takes about a virtual second for each step. The short one of make test does not wait for all messages to
+// expire.
 const (
 	historySteps      = 250
 	shortHistorySteps = 60
@@ -80,7 +81,8 @@ type promise struct {
 	timesMin, timesMax int
 }
 
-// The same history also runs without a tier and with an unlimited log, which shows that the model gives the answers of such a broker group.
+// The same history also runs without a tier and with an unlimited log, which shows that the model gives the answers of
+// such a broker group.
 func TestHistories(t *testing.T) {
 	race.SkipSlow(t)
 	if !testing.Short() {
@@ -418,7 +420,8 @@ func (h *history) sendPending(t *historyTopic, id int32) {
 	}
 	_, position, err := message.ParseOffsetID(result.OffsetID)
 	h.must(err)
-	end := &protocol.EndTransactionHeader{Topic: t.name, ProducerGroup: "producers", HalfOffset: int64(result.QueueOffset), Position: int64(position), Outcome: outcome, MsgID: result.UniqueID}
+	end := &protocol.EndTransactionHeader{Topic: t.name, ProducerGroup: "producers", HalfOffset: int64(result.QueueOffset),
+		Position: int64(position), Outcome: outcome, MsgID: result.UniqueID}
 	topicID := t.id
 	h.halves = append(h.halves, func(to *member) error {
 		_, err := h.client.Invoke(h.ctx, to.address(), protocol.CodeEndTransaction, end, nil)
@@ -434,8 +437,8 @@ func (h *history) rangeOf(s *state.State, k consumequeue.Key) offset.Range {
 	return offset.Range{Min: max(h.model.queue(k).start, s.FirstVisible(k)), Max: s.Range(k).Max}
 }
 
-// checkInvariants checks that members agree, that each message within its retention is in the log or in a live interval of the archive, and that no consumer
-// group has skipped a message.
+// checkInvariants checks that members agree, that each message within its retention is in the log or in a live interval
+// of the archive, and that no consumer group has skipped a message.
 func (h *history) checkInvariants() {
 	for _, m := range h.members {
 		if m.broker == nil {
@@ -476,7 +479,8 @@ func (h *history) checkInvariants() {
 	}
 }
 
-// checkObjects checks that the log and the archive leave no gap, and that the store has all objects that the archive names as live.
+// checkObjects checks that the log and the archive leave no gap, and that the store has all objects that the archive
+// names as live.
 func (h *history) checkObjects(s *state.State, archive *state.Archive) {
 	if s.Retained() > archive.Boundary {
 		h.t.Fatalf("the log begins at %d, and the archive ends at %d", s.Retained(), archive.Boundary)
@@ -498,7 +502,8 @@ func (h *history) checkObjects(s *state.State, archive *state.Archive) {
 	}
 }
 
-// endFaults ends the faults and the open transactions, and waits until all messages are delivered and are only in the archive.
+// endFaults ends the faults and the open transactions, and waits until all messages are delivered and are only in the
+// archive.
 func (h *history) endFaults() {
 	h.note("the faults end")
 	h.store.SetFaults(nil)
@@ -517,7 +522,8 @@ func (h *history) endFaults() {
 	h.healthy = true
 }
 
-// readAll pulls every queue from every member, each with another filter, and pops all that is left. New messages make the reads span both tiers.
+// readAll pulls every queue from every member, each with another filter, and pops all that is left. New messages make
+// the reads span both tiers.
 func (h *history) readAll() {
 	for _, t := range h.topics {
 		for id := range t.queues {

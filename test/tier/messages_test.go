@@ -37,7 +37,8 @@ func (g *group) trySend(q client.Queue, m client.Message) error {
 	return err
 }
 
-// newMessage returns the next message of a queue: a body of size random bytes, the tag "even" or "odd", and the key TOPIC-QUEUE-NUMBER.
+// newMessage returns the next message of a queue: a body of size random bytes, the tag "even" or "odd", and the key
+// TOPIC-QUEUE-NUMBER.
 func (g *group) newMessage(q client.Queue, size int) client.Message {
 	body, n := make([]byte, size), len(g.sent[q])
 	for i := range body {

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// model is the reference of a history: a log without limits. It copies each message from a member while the message is still in that member's log, so nothing
-// in it has been through the archive.
+// model is the reference of a history: a log without limits. It copies each message from a member while the message is
+// still in that member's log, so nothing in it has been through the archive.
 type model struct {
 	mu      sync.Mutex
 	brokers map[*member]*broker.Broker // that are running

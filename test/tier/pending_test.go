@@ -78,7 +78,8 @@ func forEachOutage(t *testing.T, test func(g *group, beginOutage func())) {
 	}
 }
 
-// startWithOrders starts a broker group that keeps the topic orders for a day, and all others, such as those of pending messages, for ten seconds.
+// startWithOrders starts a broker group that keeps the topic orders for a day, and all others, such as those of pending
+// messages, for ten seconds.
 func (g *group) startWithOrders(configure func(o *broker.Options)) {
 	g.configure = func(o *broker.Options) {
 		o.Retention = 10 * time.Second
@@ -261,7 +262,8 @@ func TestHalfMessageHoldsNoLogAndIsCommittedOnce(t *testing.T) {
 	})
 }
 
-// awaitCheck connects a producer that answers no checks, and waits until it was asked about the half message at a queue offset.
+// awaitCheck connects a producer that answers no checks, and waits until it was asked about the half message at a queue
+// offset.
 func (g *group) awaitCheck(half offset.Queue) {
 	g.t.Helper()
 	g.until(func() string {

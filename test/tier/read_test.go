@@ -29,14 +29,16 @@ import (
 // ask returns a member's response, whatever its code.
 func (m *member) ask(code int32, h protocol.Header) *remoting.Command {
 	m.g.t.Helper()
-	resp, err := m.g.client.Invoke(m.g.ctx, m.address(), code, h, nil, protocol.SystemError, protocol.ServiceNotAvailable, protocol.NoPermission, protocol.PullNotFound,
+	resp, err := m.g.client.Invoke(m.g.ctx, m.address(), code, h, nil, protocol.SystemError, protocol.ServiceNotAvailable,
+		protocol.NoPermission, protocol.PullNotFound,
 		protocol.PullRetryImmediately, protocol.PullOffsetMoved, protocol.QueryNotFound, protocol.PollingTimeout)
 	m.g.must(err)
 	return resp
 }
 
 func pullHeader(q client.Queue, at offset.Queue, tags string) *protocol.PullMessageHeader {
-	return &protocol.PullMessageHeader{ConsumerGroup: "reader", Topic: q.Topic, QueueID: q.ID, QueueOffset: int64(at), MaxMsgNums: 32, SysFlag: protocol.PullSubscription,
+	return &protocol.PullMessageHeader{ConsumerGroup: "reader", Topic: q.Topic, QueueID: q.ID, QueueOffset: int64(at),
+		MaxMsgNums: 32, SysFlag: protocol.PullSubscription,
 		Subscription: tags, ExpressionType: "TAG"}
 }
 
@@ -117,7 +119,8 @@ func (g *group) answers() map[string]string {
 				ask(protocol.CodeSearchOffsetByTimestamp, &protocol.SearchOffsetHeader{Topic: q.Topic, QueueID: q.ID, Timestamp: at, BoundaryType: "UPPER"})
 			}
 			ask(protocol.CodeQueryMessage, &protocol.QueryMessageHeader{Topic: q.Topic, Key: m.Keys[0], MaxNum: 8, EndTimestamp: math.MaxInt64})
-			ask(protocol.CodeQueryMessage, &protocol.QueryMessageHeader{Topic: q.Topic, Key: "shared", MaxNum: 3, BeginTimestamp: stored.StoreTimestamp - 3000, EndTimestamp: stored.StoreTimestamp})
+			ask(protocol.CodeQueryMessage, &protocol.QueryMessageHeader{Topic: q.Topic, Key: "shared", MaxNum: 3,
+				BeginTimestamp: stored.StoreTimestamp - 3000, EndTimestamp: stored.StoreTimestamp})
 			byID, err := inspector.ByID(g.ctx, m.SendResult.UniqueID)
 			inspect("by id "+m.OffsetID, fmt.Sprint(byID), err)
 			moves, err := inspector.Moves("peeker", q.Topic, broker.Place{Offset: -1, Time: time.UnixMilli(stored.StoreTimestamp)})
@@ -128,7 +131,8 @@ func (g *group) answers() map[string]string {
 		ask(protocol.CodeQueryConsumeQueue, &protocol.ConsumeQueueHeader{Topic: q.Topic, QueueID: q.ID, Count: 100})
 		ask(protocol.CodeQueryConsumerOffset, &protocol.QueryConsumerOffsetHeader{ConsumerGroup: "new", Topic: q.Topic, QueueID: q.ID, SetZeroIfNotFound: true})
 		ask(protocol.CodeQueryMessage, &protocol.QueryMessageHeader{Topic: q.Topic, Key: "absent", MaxNum: 8, EndTimestamp: math.MaxInt64})
-		inspect(fmt.Sprint("peek ", q), leader.ask(protocol.CodePeekMessage, &protocol.PeekMessageHeader{ConsumerGroup: "peeker", Topic: q.Topic, QueueID: q.ID, MaxMsgNums: 32}).Body)
+		inspect(fmt.Sprint("peek ", q), leader.ask(protocol.CodePeekMessage,
+			&protocol.PeekMessageHeader{ConsumerGroup: "peeker", Topic: q.Topic, QueueID: q.ID, MaxMsgNums: 32}).Body)
 		stats, err := g.client.Admin().TopicStats(g.ctx, q.Topic)
 		inspect("statistics "+q.Topic, stats, err)
 		var listed []message.Message
@@ -200,7 +204,8 @@ func TestBothTiersGiveTheSameAnswers(t *testing.T) {
 	}
 }
 
-// coldAndHot returns two queues of one topic. The first has its three messages only in the archive, and no member has read them. The second is empty.
+// coldAndHot returns two queues of one topic. The first has its three messages only in the archive, and no member has
+// read them. The second is empty.
 func (g *group) coldAndHot() (cold, hot client.Queue) {
 	g.start()
 	cold, hot = queue("orders", 0), queue("orders", 1)
@@ -226,7 +231,8 @@ func TestColdPullKeepsItsOffsetDuringAnOutage(t *testing.T) {
 					t.Fatalf("%d pulls and %d requests to the store in ten virtual seconds", pulls, reads.Load())
 				}
 
-				// More requests than there are workers wait for the store. None is told that its message is gone, and local reads overtake them.
+				// More requests than there are workers wait for the store. None is told that its message is gone, and local reads
+				// overtake them.
 				ctx, cancel := context.WithTimeout(g.ctx, time.Minute)
 				defer cancel()
 				patient, err := client.New(client.Options{NameServers: []string{nameServer}, Dial: g.net.Host("10.2.0.2").Dial, Timeout: time.Minute})
@@ -250,7 +256,8 @@ func TestColdPullKeepsItsOffsetDuringAnOutage(t *testing.T) {
 				}
 				g.run(100 * time.Millisecond)
 				g.send(hot, 1, 100)
-				if resp := leader.ask(protocol.CodeViewMessageByID, &protocol.ViewMessageHeader{Offset: int64(g.positionOf(g.sent[hot][0]))}); resp.Code != protocol.Success {
+				if resp := leader.ask(protocol.CodeViewMessageByID,
+					&protocol.ViewMessageHeader{Offset: int64(g.positionOf(g.sent[hot][0]))}); resp.Code != protocol.Success {
 					t.Fatalf("local read: %d %s", resp.Code, resp.Remark)
 				}
 				if stats, err := g.client.Admin().TopicStats(g.ctx, cold.Topic); err != nil || len(stats) != 2 {
@@ -264,7 +271,8 @@ func TestColdPullKeepsItsOffsetDuringAnOutage(t *testing.T) {
 	}
 }
 
-// popAll pops until it has count messages, and fails the test unless they are those of want, in order and with so many earlier deliveries.
+// popAll pops until it has count messages, and fails the test unless they are those of want, in order and with so many
+// earlier deliveries.
 func (g *group) popAll(h protocol.PopMessageHeader, want []sentMessage, deliveries int32) {
 	g.t.Helper()
 	h.QueueID, h.MaxMsgNums = protocol.AnyQueue, 32
@@ -288,7 +296,8 @@ func TestPopServesOtherQueuesDuringAnOutageAndSpendsNoAttempt(t *testing.T) {
 					g.configure = func(o *broker.Options) { o.Tier.CacheBytes = 1 }
 					cold, hot := g.coldAndHot()
 					reads := g.failReads(fault)
-					h := protocol.PopMessageHeader{ConsumerGroup: "poppers", Topic: cold.Topic, QueueID: protocol.AnyQueue, MaxMsgNums: 32, InvisibleTime: 3600_000, PollTime: 4000, Order: ordered}
+					h := protocol.PopMessageHeader{ConsumerGroup: "poppers", Topic: cold.Topic, QueueID: protocol.AnyQueue,
+						MaxMsgNums: 32, InvisibleTime: 3600_000, PollTime: 4000, Order: ordered}
 					if resp := g.leader().ask(protocol.CodePopMessage, &h); resp.Code != protocol.PollingTimeout || reads.Load() > 10 {
 						t.Fatalf("got %d %q after %d requests to the store", resp.Code, resp.Remark, reads.Load())
 					}
@@ -497,7 +506,8 @@ func TestPermissionsAndQuotasApplyToColdPulls(t *testing.T) {
 		}
 		revoking.Wait()
 		setPermission(protocol.PermRead | protocol.PermWrite)
-		_, err := g.client.Invoke(g.ctx, leader.address(), admin.CodeSetQuota, &admin.QuotaHeader{Subject: "Topic:orders", Limits: admin.QuotaLimits{admin.LimitConsumeMessages: 1}}, nil)
+		_, err := g.client.Invoke(g.ctx, leader.address(), admin.CodeSetQuota,
+			&admin.QuotaHeader{Subject: "Topic:orders", Limits: admin.QuotaLimits{admin.LimitConsumeMessages: 1}}, nil)
 		g.must(err)
 		if got := g.decodeAll(leader.ask(protocol.CodePullMessage, pullHeader(cold, 0, "*")).Body); len(got) != 1 {
 			t.Fatalf("a quota of one message a second lets %d pass", len(got))
@@ -505,7 +515,8 @@ func TestPermissionsAndQuotasApplyToColdPulls(t *testing.T) {
 	})
 }
 
-// The first message of the queue is outside the hot window and the newest archived one inside, so only the store can tell.
+// The first message of the queue is outside the hot window and the newest archived one inside, so only the store can
+// tell.
 func TestInitialOffsetWaitsForTheStore(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.configure = func(o *broker.Options) { o.HotBytes = 40_000 }
@@ -518,7 +529,8 @@ func TestInitialOffsetWaitsForTheStore(t *testing.T) {
 		g.send(late, 1, 100)
 		g.evictAll()
 		query := func(q client.Queue) int32 {
-			return g.leader().ask(protocol.CodeQueryConsumerOffset, &protocol.QueryConsumerOffsetHeader{ConsumerGroup: "new", Topic: q.Topic, SetZeroIfNotFound: true}).Code
+			return g.leader().ask(protocol.CodeQueryConsumerOffset,
+				&protocol.QueryConsumerOffsetHeader{ConsumerGroup: "new", Topic: q.Topic, SetZeroIfNotFound: true}).Code
 		}
 		g.failReads(outages["errors"])
 		if code := query(late); code != protocol.ServiceNotAvailable {

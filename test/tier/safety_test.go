@@ -16,7 +16,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// A copy of the disks has the lineage of the original. To the copy, what the original has archived since looks like orphans.
+// A copy of the disks has the lineage of the original. To the copy, what the original has archived since looks like
+// orphans.
 func TestCopyOfTheDisksDeletesNothing(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.start()
@@ -42,7 +43,8 @@ func TestCopyOfTheDisksDeletesNothing(t *testing.T) {
 	})
 }
 
-// The snapshot at the start of the log is lost, so a new member begins with a later one and lacks messages that are not archived yet.
+// The snapshot at the start of the log is lost, so a new member begins with a later one and lacks messages that are not
+// archived yet.
 func TestLeaderWithAShorterLogArchivesNothing(t *testing.T) {
 	skipIfShort(t)
 	race.SkipSlow(t)
@@ -160,7 +162,8 @@ func TestLongRetentionHoldsUntilTheTierIsOn(t *testing.T) {
 	})
 }
 
-// After a restore, a missing object counts as deleted by the earlier owner only if its messages have expired by the present rules.
+// After a restore, a missing object counts as deleted by the earlier owner only if its messages have expired by the
+// present rules.
 func TestMissingObjectThatIsStillNeededCanBePutBack(t *testing.T) {
 	simulate(t, 1, func(old *group) {
 		old.configure = snapshotPointsOnRequest
@@ -228,7 +231,8 @@ func TestClassesAreDroppedBeforeAllIndexesAreRead(t *testing.T) {
 	})
 }
 
-// Without tier.backup, the chunks repeat what was sent during uploads. They must not stay as long as expired messages do.
+// Without tier.backup, the chunks repeat what was sent during uploads. They must not stay as long as expired messages
+// do.
 func TestBackupWithoutLogIsReplacedEarly(t *testing.T) {
 	race.SkipSlow(t)
 	simulate(t, 1, func(g *group) {

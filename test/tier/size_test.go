@@ -14,7 +14,8 @@ import (
 
 var timeScale = flag.Int("time-scale", 0, "run TestBucketHoldsLittleMoreThanTheLiveMessages with all times divided by this number, from 1 to 60")
 
-// A busy topic of one hour and a quiet topic of 30 days share a broker group for two days, with a snapshot point every quarter of an hour. The bodies do not compress.
+// A busy topic of one hour and a quiet topic of 30 days share a broker group for two days, with a snapshot point every
+// quarter of an hour. The bodies do not compress.
 func TestBucketHoldsLittleMoreThanTheLiveMessages(t *testing.T) {
 	if *timeScale == 0 {
 		t.Skip("a campaign stage; set -time-scale")

@@ -16,7 +16,8 @@ import (
 
 // A message that cannot be read must neither stall nor falsify the reads of others.
 
-// threeArchivedIntervals returns a queue that has two messages in each of three intervals, which are only in the archive.
+// threeArchivedIntervals returns a queue that has two messages in each of three intervals, which are only in the
+// archive.
 func (g *group) threeArchivedIntervals() client.Queue {
 	g.start()
 	q := queue("orders", 0)
@@ -37,7 +38,8 @@ func (g *group) deleteIndex(i int) string {
 	return name
 }
 
-// Every search for an offset begins at the interval in the middle. Java clients pause for 3 s after an error, by when the cache has forgotten the damage.
+// Every search for an offset begins at the interval in the middle. Java clients pause for 3 s after an error, by when
+// the cache has forgotten the damage.
 func TestLostIndexDoesNotHideTheOtherIntervals(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		q := g.threeArchivedIntervals()
@@ -53,7 +55,8 @@ func TestLostIndexDoesNotHideTheOtherIntervals(t *testing.T) {
 	})
 }
 
-// A client that uses a follower alias, or one address for all members, reaches the same follower whatever broker id it is sent to.
+// A client that uses a follower alias, or one address for all members, reaches the same follower whatever broker id it
+// is sent to.
 func TestFollowerPassesOverMessagesThatWereGivenUp(t *testing.T) {
 	simulate(t, 3, func(g *group) {
 		g.configure = func(o *broker.Options) { o.FollowerReads = true }

@@ -35,7 +35,8 @@ func (m *member) awaitStatus(want, text string) {
 	})
 }
 
-// checkArchived fails the test unless the objects that the leader's records name are intact, and have exactly the given messages of a queue.
+// checkArchived fails the test unless the objects that the leader's records name are intact, and have exactly the given
+// messages of a queue.
 func (g *group) checkArchived(q client.Queue, want []sentMessage) {
 	g.t.Helper()
 	if report, _ := g.verify(broker.TierCheck{}); len(report.Damaged) > 0 {
@@ -182,7 +183,8 @@ func TestTierBeginsWhereRetentionHasLeftTheQueues(t *testing.T) {
 
 // Each round lets one request to the store fail, lose its response or hang, and ends the term at that moment.
 func TestLeaderChangesAtEveryStep(t *testing.T) {
-	for name, fault := range map[string]memstore.Fault{"before a request": {Err: errOutage}, "after a request": {Err: errOutage, LoseResponse: true}, "during a request": {Delay: time.Second}} {
+	for name, fault := range map[string]memstore.Fault{"before a request": {Err: errOutage},
+		"after a request": {Err: errOutage, LoseResponse: true}, "during a request": {Delay: time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			if !fault.LoseResponse && (testing.Short() || race.Enabled) {
 				t.Skip("one kind of fault is enough for a quick run")
@@ -192,7 +194,8 @@ func TestLeaderChangesAtEveryStep(t *testing.T) {
 				g.putTopic("short", 1, "+reserve.time=1")
 				g.putTopic("long", 1, "")
 				g.archiveAll()
-				// An upload is a check of the owner, two data objects, the index, and another check. The cleaner's requests come in between.
+				// An upload is a check of the owner, two data objects, the index, and another check. The cleaner's requests come in
+				// between.
 				for step := range 7 {
 					g.send(queue("short", 0), 3, 100)
 					g.send(queue("long", 0), 3, 100)

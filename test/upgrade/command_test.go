@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// TestOneCommandUpgradesAGroup has raftmq upgrade put the present program in the place of the released one, is stopped in the middle when it does that again, and
-// goes on when it is given once more. No request fails.
+// TestOneCommandUpgradesAGroup has raftmq upgrade put the present program in the place of the released one, is stopped
+// in the middle when it does that again, and goes on when it is given once more. No request fails.
 func TestOneCommandUpgradesAGroup(t *testing.T) {
 	from(t, recent, func(t *testing.T, old *release) {
 		g := start(t, old, "64MiB")

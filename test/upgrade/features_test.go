@@ -29,7 +29,8 @@ type feature struct {
 	name string
 	// refusals are what members of a release without it say.
 	refusals []string
-	// use sends a message with the body in the way that is new. Before end, nil if there is nothing left to do, it need not be in its topic, or delivered.
+	// use sends a message with the body in the way that is new. Before end, nil if there is nothing left to do, it need
+	// not be in its topic, or delivered.
 	use func(ctx context.Context, b *broker, body string) (end func(ctx context.Context) error, err error)
 }
 
@@ -99,9 +100,11 @@ func (b *broker) request(ctx context.Context, code int32, h protocol.Header, bod
 	return b.Invoke(ctx, leader, code, h, body, codes...)
 }
 
-// take has messages delivered to nobody else of a consumer group for a minute, and returns them as they are stored: nothing if none came within a second.
+// take has messages delivered to nobody else of a consumer group for a minute, and returns them as they are stored:
+// nothing if none came within a second.
 func (b *broker) take(ctx context.Context, group string) (stored string, err error) {
-	h := &protocol.PopMessageHeader{ConsumerGroup: group, Topic: featuresTopic, QueueID: protocol.AnyQueue, MaxMsgNums: 32, InvisibleTime: time.Minute.Milliseconds(), PollTime: time.Second.Milliseconds()}
+	h := &protocol.PopMessageHeader{ConsumerGroup: group, Topic: featuresTopic, QueueID: protocol.AnyQueue, MaxMsgNums: 32,
+		InvisibleTime: time.Minute.Milliseconds(), PollTime: time.Second.Milliseconds()}
 	answer, err := b.request(ctx, protocol.CodePopMessage, h, nil, protocol.Success, protocol.PollingTimeout)
 	if err != nil {
 		return "", err
@@ -130,8 +133,8 @@ func (g *group) openFeatures(wait time.Duration) *broker {
 	return b
 }
 
-// refuses holds that features are refused which members of the old release do not have, and why. upgraded are the members of the present
-// release. When only one old member is left, the refusal must come from a present one.
+// refuses holds that features are refused which members of the old release do not have, and why. upgraded are the
+// members of the present release. When only one old member is left, the refusal must come from a present one.
 func (g *group) refuses(b *broker, upgraded map[string]bool) {
 	g.t.Helper()
 	presentLeads := len(upgraded) == len(g.Members)-1
@@ -162,8 +165,8 @@ func says(err error, reasons []string) bool {
 	return errors.As(err, &answer) && slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(answer.Remark, reason) })
 }
 
-// begins uses some features, and returns what ends that. when makes the messages differ. An attempt that fails, as in an election, is
-// repeated with another message; a refusal of the feature fails the test.
+// begins uses some features, and returns what ends that. when makes the messages differ. An attempt that fails, as in
+// an election, is repeated with another message; a refusal of the feature fails the test.
 func (g *group) begins(b *broker, some []feature, when string) (end func()) {
 	g.t.Helper()
 	ends := map[string]ending{}
@@ -196,8 +199,8 @@ func (g *group) begins(b *broker, some []feature, when string) (end func()) {
 	}
 }
 
-// checkFeatures waits until each acknowledged message of the features is there once, and no other, except at most one copy of each message
-// whose outcome is unknown.
+// checkFeatures waits until each acknowledged message of the features is there once, and no other, except at most one
+// copy of each message whose outcome is unknown.
 func (g *group) checkFeatures(b *broker) {
 	g.t.Helper()
 	slices.Sort(b.sent)

@@ -29,8 +29,8 @@ const portSpan = 100
 // The groups listen on loopback in [portsBegin, portsEnd). Suites that run at the same time have other ranges.
 const portsBegin, portsEnd = 26000, 27000
 
-// within is the deadline for anything that a group must do. It is far above what a busy machine needs, and above the invisibility timeout
-// of a popped message.
+// within is the deadline for anything that a group must do. It is far above what a busy machine needs, and above the
+// invisibility timeout of a popped message.
 const within = 2 * time.Minute
 
 // exitUnhealthy is the exit code of a command that finds no leader.
@@ -83,8 +83,8 @@ func start(t *testing.T, old *release, segment string) *group {
 	return g
 }
 
-// configure has members that are told to stop serve clients for a second more, in which a Load asks for the route four times.
-// They keep a few segments.
+// configure has members that are told to stop serve clients for a second more, in which a Load asks for the route four
+// times. They keep a few segments.
 func (g *group) configure(segment string) {
 	const size = `commitlog_file_size = "64MiB"`
 	file := filepath.Join(g.dir, "cluster.hcl")
@@ -208,7 +208,8 @@ func (g *group) raft(program, command string, args ...string) {
 	})
 }
 
-// levels returns the feature level that each member reports. It is 0 for a member that does not answer or whose release reports none.
+// levels returns the feature level that each member reports. It is 0 for a member that does not answer or whose release
+// reports none.
 func (g *group) levels() (levels []uint32) {
 	for _, m := range g.members() {
 		ctx, cancel := context.WithTimeout(g.t.Context(), within)
@@ -223,7 +224,8 @@ func (g *group) levels() (levels []uint32) {
 	return levels
 }
 
-// awaitPresentLevel waits until every member has reached the feature level of the present program. At most one has raised the level.
+// awaitPresentLevel waits until every member has reached the feature level of the present program. At most one has
+// raised the level.
 func (g *group) awaitPresentLevel() {
 	g.t.Helper()
 	g.until(raised, func() bool { return slices.Min(g.levels()) == state.Level() })

@@ -72,8 +72,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// from runs a test in parallel for groups that begin with each of some releases, or with each release if -all-releases is set.
-// The programs are built first, while no group runs.
+// from runs a test in parallel for groups that begin with each of some releases, or with each release if -all-releases
+// is set. The programs are built first, while no group runs.
 func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) {
 	if testing.Short() {
 		t.Skip("-short: builds earlier releases and starts processes")
@@ -103,7 +103,8 @@ func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) 
 	}
 }
 
-// buildPresent builds the present program. TEST_BINARY would not do: it names no commit, by which raftmq upgrade tells builds of one version apart.
+// buildPresent builds the present program. TEST_BINARY would not do: it names no commit, by which raftmq upgrade tells
+// builds of one version apart.
 var buildPresent = sync.OnceValue(func() error {
 	present = filepath.Join(programs, "present")
 	return buildProgram(root, present, "present")
@@ -138,8 +139,8 @@ func (r *release) build() error {
 	return nil
 }
 
-// buildProgram builds with the flags of all other builds. With -trimpath the build cache does not depend on the directory of the source,
-// so a release is compiled only once. Linking is faster without debug information.
+// buildProgram builds with the flags of all other builds. With -trimpath the build cache does not depend on the
+// directory of the source, so a release is compiled only once. Linking is faster without debug information.
 func buildProgram(source, program, commit string) error {
 	flags := "-w -X github.com/raftmq/raftmq/internal/release.commit=" + commit
 	_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", program, "./cmd/raftmq")

@@ -36,8 +36,8 @@ var oldProperties = [][]string{
 	{message.PropertyDeadLetter, "g/b/0/0", message.PropertyPriority, "3", message.PropertyLiteTopic, "a", message.PropertyMultiDispatch, oldLightQueue},
 }
 
-// topicKinds follows what release 0.7 adds through a rolling upgrade from 0.6: priorities, light queues, lite, compacted and static topics, and the
-// replicated key-value entries of the NameServers.
+// topicKinds follows what release 0.7 adds through a rolling upgrade from 0.6: priorities, light queues, lite,
+// compacted and static topics, and the replicated key-value entries of the NameServers.
 type topicKinds struct {
 	g          *group
 	b          *broker
@@ -63,7 +63,8 @@ func createTopic(name, attributes string) call {
 }
 
 func topicHeader(name, attributes string) *protocol.CreateTopicHeader {
-	return &protocol.CreateTopicHeader{Topic: name, ReadQueueNums: 4, WriteQueueNums: 4, Perm: protocol.PermRead | protocol.PermWrite, TopicFilterType: "SINGLE_TAG", Attributes: attributes}
+	return &protocol.CreateTopicHeader{Topic: name, ReadQueueNums: 4, WriteQueueNums: 4, Perm: protocol.PermRead | protocol.PermWrite,
+		TopicFilterType: "SINGLE_TAG", Attributes: attributes}
 }
 
 func createGroup(name, attribute, value string) call {
@@ -86,7 +87,8 @@ func sendTo(topic, body string, flags int32, properties ...string) call {
 }
 
 func pullFrom(topic string, queue int32) call {
-	h := &protocol.PullMessageHeader{ConsumerGroup: prefixedGroup, Topic: topic, QueueID: queue, MaxMsgNums: 1024, SysFlag: protocol.PullSubscription, Subscription: "*"}
+	h := &protocol.PullMessageHeader{ConsumerGroup: prefixedGroup, Topic: topic, QueueID: queue, MaxMsgNums: 1024,
+		SysFlag: protocol.PullSubscription, Subscription: "*"}
 	return call{code: protocol.CodePullMessage, header: h}
 }
 
@@ -106,10 +108,12 @@ var (
 )
 
 func (k *topicKinds) createStaticTopic() call {
-	return call{protocol.CodeUpdateAndCreateStaticTopic, topicHeader("clicks", ""), topicattr.NewMapping(1, 4, []int32{0, 1, 2, 3}).EncodeDetail("clicks", k.brokerName)}
+	return call{protocol.CodeUpdateAndCreateStaticTopic, topicHeader("clicks", ""),
+		topicattr.NewMapping(1, 4, []int32{0, 1, 2, 3}).EncodeDetail("clicks", k.brokerName)}
 }
 
-// openTopicKinds stores on release 0.6 what has a meaning in 0.7. For any other release it returns nil, on which mixed and upgraded do nothing.
+// openTopicKinds stores on release 0.6 what has a meaning in 0.7. For any other release it returns nil, on which mixed
+// and upgraded do nothing.
 func (g *group) openTopicKinds(b *broker) *topicKinds {
 	if g.old != release06 {
 		return nil
@@ -169,8 +173,8 @@ func (k *topicKinds) storeOld(when string) {
 	}
 }
 
-// mixed checks a broker group in which some members still run release 0.6. Before the last one is replaced, it upgrades the NameServer and makes an
-// upgraded member the leader.
+// mixed checks a broker group in which some members still run release 0.6. Before the last one is replaced, it upgrades
+// the NameServer and makes an upgraded member the leader.
 func (k *topicKinds) mixed(upgraded map[string]bool) {
 	if k == nil {
 		return
@@ -277,12 +281,14 @@ func (k *topicKinds) checkOld() {
 	})
 }
 
-// checkPriorities pops with a new consumer group in each attempt, because a pop whose response is lost hides its messages.
+// checkPriorities pops with a new consumer group in each attempt, because a pop whose response is lost hides its
+// messages.
 func (k *topicKinds) checkPriorities() {
 	attempt := 0
 	k.g.insist("a pop of the priority topic", func(ctx context.Context) error {
 		attempt++
-		h := &protocol.PopMessageHeader{ConsumerGroup: fmt.Sprint("jobs-", attempt), Topic: "jobs", QueueID: protocol.AnyQueue, MaxMsgNums: 32, InvisibleTime: within.Milliseconds()}
+		h := &protocol.PopMessageHeader{ConsumerGroup: fmt.Sprint("jobs-", attempt), Topic: "jobs", QueueID: protocol.AnyQueue,
+			MaxMsgNums: 32, InvisibleTime: within.Milliseconds()}
 		response, err := k.b.request(ctx, protocol.CodePopMessage, h, nil)
 		if err != nil {
 			return err
@@ -325,7 +331,8 @@ func (k *topicKinds) must(c call, codes ...int32) (response *remoting.Command) {
 	return response
 }
 
-// refused checks that every member refuses a request for one of the reasons. Other errors, such as those of an election, lead to another attempt.
+// refused checks that every member refuses a request for one of the reasons. Other errors, such as those of an
+// election, lead to another attempt.
 func (k *topicKinds) refused(c call, reasons ...string) {
 	k.g.t.Helper()
 	for name, addr := range k.g.Members {
@@ -347,7 +354,8 @@ func (k *topicKinds) refused(c call, reasons ...string) {
 	}
 }
 
-// read repeats a pull until it returns at least count messages. After an election the route may name a follower, which may be behind.
+// read repeats a pull until it returns at least count messages. After an election the route may name a follower, which
+// may be behind.
 func (k *topicKinds) read(pull call, count int) (got []message.Message) {
 	k.g.t.Helper()
 	k.g.until(fmt.Sprintf("%d messages for %+v", count, pull.header), func() bool {

@@ -20,9 +20,9 @@ const tooOld = "the program is too old for this group"
 // raised is in the log of a leader when all members are new.
 var raised = fmt.Sprint("feature level raised: level=", state.Level())
 
-// TestAGroupIsUpgradedWhileItRuns replaces the members one by one, the leader last, and then puts an old program back. What needs a feature level is refused
-// until the last member is new, and then taken. What the old release has works all the time. The old program is refused if the level has risen, and
-// otherwise takes part again.
+// TestAGroupIsUpgradedWhileItRuns replaces the members one by one, the leader last, and then puts an old program back.
+// What needs a feature level is refused until the last member is new, and then taken. What the old release has works
+// all the time. The old program is refused if the level has risen, and otherwise takes part again.
 func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 	from(t, []*release{first, last}, func(t *testing.T, old *release) {
 		g := start(t, old, "64MiB")
@@ -81,8 +81,8 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 	})
 }
 
-// TestTheFilesOfAReleaseOpenWhole starts the present program on what a stopped group of the release has left: a log whose beginning was removed, a delayed message
-// that waits, offsets and locks.
+// TestTheFilesOfAReleaseOpenWhole starts the present program on what a stopped group of the release has left: a log
+// whose beginning was removed, a delayed message that waits, offsets and locks.
 func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
 	from(t, recent, func(t *testing.T, old *release) {
 		g := start(t, old, "1MiB")
@@ -101,7 +101,8 @@ func TestTheFilesOfAReleaseOpenWhole(t *testing.T) {
 	})
 }
 
-// TestMembersOfTwoReleasesSendEachOtherImages: one that has lost its directory gets what the log does not have any more from a leader of the other release.
+// TestMembersOfTwoReleasesSendEachOtherImages: one that has lost its directory gets what the log does not have any more
+// from a leader of the other release.
 func TestMembersOfTwoReleasesSendEachOtherImages(t *testing.T) {
 	from(t, recent, func(t *testing.T, old *release) {
 		g := start(t, old, "1MiB")

@@ -11,9 +11,11 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The progress of all consumer groups: 317 GET_BROKER_CONSUME_STATS. The age of a consumer group's backlog: 303 QUERY_CONSUME_TIME_SPAN.
+// The progress of all consumer groups: 317 GET_BROKER_CONSUME_STATS. The age of a consumer group's backlog: 303
+// QUERY_CONSUME_TIME_SPAN.
 //
-// Source: AdminBrokerProcessor. As with 208, the leader serves them, so that the broker offset and the consumer offset come from the same member.
+// Source: AdminBrokerProcessor. As with 208, the leader serves them, so that the broker offset and the consumer offset
+// come from the same member.
 
 // brokerStats serves 317 and 303. It uses consumerStats for the progress of each consumer group.
 type brokerStats struct {
@@ -30,8 +32,10 @@ func newBrokerStats(d *Deps) *brokerStats {
 
 func (a *brokerStats) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeGetBrokerConsumeStats, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: a.allProgress},
-		{Code: protocol.CodeQueryConsumeTimeSpan, Class: protocol.Admin, Needs: rpc.AllOf(rpc.OnTopic(access.Get), rpc.OnGroup(access.Sub|access.Get)), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: a.timeSpan},
+		{Code: protocol.CodeGetBrokerConsumeStats, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: a.allProgress},
+		{Code: protocol.CodeQueryConsumeTimeSpan, Class: protocol.Admin, Needs: rpc.AllOf(rpc.OnTopic(access.Get), rpc.OnGroup(access.Sub|access.Get)),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: a.timeSpan},
 	}
 }
 
@@ -67,7 +71,8 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 	return r.SucceedWith(body)
 }
 
-// timeSpan responds with the store times, for each queue, of the first message, the last message, and the last one that the consumer group has consumed.
+// timeSpan responds with the store times, for each queue, of the first message, the last message, and the last one that
+// the consumer group has consumed.
 func (a *brokerStats) timeSpan(r *rpc.Request) error {
 	var h protocol.GroupTopicHeader
 	if err := h.Decode(r.Ext); err != nil {
@@ -96,7 +101,8 @@ func (a *brokerStats) timeSpan(r *rpc.Request) error {
 func (a *brokerStats) spanOf(times *storeTimes, group string, t *state.Topic, queue int32) protocol.QueueTimeSpan {
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	bounds := a.state.Range(k)
-	span := protocol.QueueTimeSpan{MessageQueue: protocol.MessageQueue{Topic: t.Name, BrokerName: a.brokerName, QueueID: queue}, MinTimeStamp: -1, MaxTimeStamp: -1, ConsumeTimeStamp: -1}
+	span := protocol.QueueTimeSpan{MessageQueue: protocol.MessageQueue{Topic: t.Name, BrokerName: a.brokerName, QueueID: queue},
+		MinTimeStamp: -1, MaxTimeStamp: -1, ConsumeTimeStamp: -1}
 	if bounds.Max == bounds.Min {
 		return span
 	}

@@ -13,8 +13,8 @@ import (
 
 // The offsets that consumers hold in memory: 223 INVOKE_BROKER_TO_GET_CONSUMER_STATUS.
 //
-// Source: Broker2Client#getConsumeStatus. The leader knows the clients of all members and asks each of them with 221. A client that does not respond in time is
-// omitted.
+// Source: Broker2Client#getConsumeStatus. The leader knows the clients of all members and asks each of them with 221. A
+// client that does not respond in time is omitted.
 
 // consumerStatusTimeout is how long a client may take to respond. Tools wait for 5 s.
 const consumerStatusTimeout = 3 * time.Second
@@ -25,7 +25,8 @@ type consumerStatus struct{ consumers clients.Consumers }
 func newConsumerStatus(d *Deps) *consumerStatus { return &consumerStatus{d.Consumers} }
 
 func (h *consumerStatus) Rules() []rpc.Rule {
-	return []rpc.Rule{{Code: protocol.CodeInvokeBrokerToGetConsumerStatus, Class: protocol.Admin, Needs: rpc.OnGroup(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.query,
+	return []rpc.Rule{{Code: protocol.CodeInvokeBrokerToGetConsumerStatus, Class: protocol.Admin, Needs: rpc.OnGroup(access.Get),
+		Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.query,
 		Note: "Returns 206 if no consumer is online"}}
 }
 

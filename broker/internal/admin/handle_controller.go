@@ -13,10 +13,11 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Requests to RocketMQ's Controller: 1005 CONTROLLER_GET_METADATA_INFO, 1006 CONTROLLER_GET_SYNC_STATE_DATA, 1002 CONTROLLER_ELECT_MASTER.
+// Requests to RocketMQ's Controller: 1005 CONTROLLER_GET_METADATA_INFO, 1006 CONTROLLER_GET_SYNC_STATE_DATA, 1002
+// CONTROLLER_ELECT_MASTER.
 //
-// Source: ControllerRequestProcessor, ReplicasInfoManager. A broker group elects its own leader, so tools can use any of its members as its Controller. The
-// broker ids are those of the route: 0 is the leader.
+// Source: ControllerRequestProcessor, ReplicasInfoManager. A broker group elects its own leader, so tools can use any
+// of its members as its Controller. The broker ids are those of the route: 0 is the leader.
 
 // electTimeout bounds a leadership transfer. Tools wait for 3 s.
 const electTimeout = 2500 * time.Millisecond
@@ -36,9 +37,12 @@ func newController(d *Deps) *controller {
 
 func (c *controller) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeControllerGetMetadataInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, Handle: c.metadata, Note: "Each member acts as the Controller of its broker group"},
-		{Code: protocol.CodeControllerGetSyncStateData, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, Handle: c.replicas, Note: "Covers only the member's own broker group"},
-		{Code: protocol.CodeControllerElectMaster, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: c.elect,
+		{Code: protocol.CodeControllerGetMetadataInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, Handle: c.metadata, Note: "Each member acts as the Controller of its broker group"},
+		{Code: protocol.CodeControllerGetSyncStateData, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, Handle: c.replicas, Note: "Covers only the member's own broker group"},
+		{Code: protocol.CodeControllerElectMaster, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: c.elect,
 			Note: "Transfers leadership to the member with this broker id in the route"},
 	}
 }
@@ -52,7 +56,8 @@ func (c *controller) metadata(r *rpc.Request) error {
 	for _, m := range s.Members {
 		peers = append(peers, m.ID.Name()+":"+c.address(m.ID))
 	}
-	h := protocol.ControllerResponseHeader{Group: c.config.Name, LeaderID: s.Self.Name(), LeaderAddress: c.config.Advertise, Leads: true, Peers: strings.Join(peers, ";")}
+	h := protocol.ControllerResponseHeader{Group: c.config.Name, LeaderID: s.Self.Name(), LeaderAddress: c.config.Advertise,
+		Leads: true, Peers: strings.Join(peers, ";")}
 	r.Succeed(h.AppendFields(nil), nil)
 	return nil
 }
@@ -75,7 +80,8 @@ func (c *controller) syncState() protocol.Replicas {
 	s, now := c.status(), time.Now()
 	all := protocol.Replicas{MasterAddress: c.config.Advertise, MasterEpoch: epochOf(s.Term), SyncStateSetEpoch: epochOf(s.Term)}
 	for _, m := range s.Members {
-		one := protocol.Replica{BrokerName: c.config.Name, BrokerID: replica.BrokerID(s.Members, s.Self, m.ID), BrokerAddress: c.address(m.ID), Alive: m.ID == s.Self || now.Sub(m.LastContact) <= replica.FollowerContactMax}
+		one := protocol.Replica{BrokerName: c.config.Name, BrokerID: replica.BrokerID(s.Members, s.Self, m.ID),
+			BrokerAddress: c.address(m.ID), Alive: m.ID == s.Self || now.Sub(m.LastContact) <= replica.FollowerContactMax}
 		if replica.InSync(&s, &m, now) {
 			all.InSyncReplicas = append(all.InSyncReplicas, one)
 		} else {
@@ -91,7 +97,8 @@ func (c *controller) elect(r *rpc.Request) error {
 		return err
 	}
 	if q.ClusterName != c.config.Cluster || q.BrokerName != c.config.Name {
-		return rpc.Refuse(rpc.ErrBadParameter, "this is broker %s of cluster %s, not %s of %s", c.config.Name, c.config.Cluster, rpc.Truncate(q.BrokerName), rpc.Truncate(q.ClusterName))
+		return rpc.Refuse(rpc.ErrBadParameter, "this is broker %s of cluster %s, not %s of %s",
+			c.config.Name, c.config.Cluster, rpc.Truncate(q.BrokerName), rpc.Truncate(q.ClusterName))
 	}
 	s := c.status()
 	var to raftlog.ServerID
@@ -121,7 +128,8 @@ func (c *controller) elect(r *rpc.Request) error {
 	return nil
 }
 
-// awaitLeader waits until this member knows the given one as leader, and returns its term. ok is false if ctx ends first.
+// awaitLeader waits until this member knows the given one as leader, and returns its term. ok is false if ctx ends
+// first.
 func (c *controller) awaitLeader(ctx context.Context, leader raftlog.ServerID) (term int32, ok bool) {
 	for {
 		role, changed := c.roles.Watch()

@@ -9,11 +9,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A drained member asks the leader whether the broker group keeps its quorum without it. It announces to the leader that it is leaving before it asks, and the
-// leader counts only the voters that confirm, after the question, that they are staying. So if several members are drained at once, the last one to ask takes
-// all the others into account.
+// A drained member asks the leader whether the broker group keeps its quorum without it. It announces to the leader
+// that it is leaving before it asks, and the leader counts only the voters that confirm, after the question, that they
+// are staying. So if several members are drained at once, the last one to ask takes all the others into account.
 
-// confirmStopTimeout bounds the leader's wait for the voters, so that the response arrives while the drained member is still waiting for it.
+// confirmStopTimeout bounds the leader's wait for the voters, so that the response arrives while the drained member is
+// still waiting for it.
 const confirmStopTimeout = clients.LeaderCallTimeout * 3 / 4
 
 // stopConfirmer answers drained members on the leader.

@@ -13,8 +13,9 @@ import (
 
 // The units of a consume queue: 321 QUERY_CONSUME_QUEUE.
 //
-// Source: AdminBrokerProcessor#queryConsumeQueue. Each member serves its own copy, which equals the others up to its applied index. Differences: the min and
-// max offsets are returned even for an index outside the queue, and every unit says whether the consumer group's filter matches it.
+// Source: AdminBrokerProcessor#queryConsumeQueue. Each member serves its own copy, which equals the others up to its
+// applied index. Differences: the min and max offsets are returned even for an index outside the queue, and every unit
+// says whether the consumer group's filter matches it.
 
 // unitsMax is the maximum number of units in one response.
 const unitsMax = 16_384
@@ -33,7 +34,8 @@ func newQueueInspection(d *Deps) *queueInspection {
 }
 
 func (h *queueInspection) Rules() []rpc.Rule {
-	return []rpc.Rule{{Code: protocol.CodeQueryConsumeQueue, Class: protocol.Admin, Needs: rpc.AllOf(rpc.OnTopic(access.Get), rpc.IfNamed(rpc.GroupResource, access.Sub|access.Get, "consumerGroup")), Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.query,
+	return []rpc.Rule{{Code: protocol.CodeQueryConsumeQueue, Class: protocol.Admin, Needs: rpc.AllOf(rpc.OnTopic(access.Get),
+		rpc.IfNamed(rpc.GroupResource, access.Sub|access.Get, "consumerGroup")), Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.query,
 		Note: "eval is correct for tag and SQL92 filters, even without a bloom filter"}}
 }
 

@@ -18,7 +18,8 @@ import (
 
 // Replication status: 907 GET_BROKER_HA_STATUS. The part of the log that each term wrote: 1007 GET_BROKER_EPOCH_CACHE.
 //
-// Source: DefaultHAService, AutoSwitchHAService, EpochFileCache. Raft followers are reported as RocketMQ's slaves, and terms as epochs.
+// Source: DefaultHAService, AutoSwitchHAService, EpochFileCache. Raft followers are reported as RocketMQ's slaves, and
+// terms as epochs.
 
 const (
 	// rateWindow is how long 907 measures the replication rate.
@@ -41,8 +42,10 @@ func newReplicaStatus(d *Deps) *replicaStatus {
 
 func (h *replicaStatus) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeGetBrokerHAStatus, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, Handle: h.haStatus, Note: "Takes one second, during which the transfer rate is measured"},
-		{Code: protocol.CodeGetBrokerEpochCache, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.epochs, Note: "Returns the last 64 Raft terms as epochs"},
+		{Code: protocol.CodeGetBrokerHAStatus, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes,
+			Handle: h.haStatus, Note: "Takes one second, during which the transfer rate is measured"},
+		{Code: protocol.CodeGetBrokerEpochCache, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.epochs, Note: "Returns the last 64 Raft terms as epochs"},
 	}
 }
 
@@ -62,7 +65,8 @@ func (h *replicaStatus) haStatus(r *rpc.Request) error {
 	return nil
 }
 
-// logEnds returns the physical offset at which each member's log ends. The leader knows it for all members, and a follower only for itself.
+// logEnds returns the physical offset at which each member's log ends. The leader knows it for all members, and a
+// follower only for itself.
 func (h *replicaStatus) logEnds(s raftlog.Status) map[raftlog.ServerID]offset.Physical {
 	ends := map[raftlog.ServerID]offset.Physical{s.Self: s.NextPosition}
 	for _, m := range s.Members {
@@ -95,7 +99,8 @@ func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.Server
 		}
 		end := int64(ends[m.ID])
 		follower := protocol.HAConnection{
-			Addr: h.live().Advertised[m.ID.Name()], SlaveAckOffset: end, TransferFromWhere: end, Diff: int64(s.NextPosition) - end, InSync: replica.InSync(s, &m, time.Now()),
+			Addr: h.live().Advertised[m.ID.Name()], SlaveAckOffset: end, TransferFromWhere: end, Diff: int64(s.NextPosition) - end,
+			InSync:                  replica.InSync(s, &m, time.Now()),
 			TransferredByteInSecond: rate(m.ID),
 		}
 		if follower.InSync {
@@ -108,7 +113,8 @@ func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.Server
 
 func (h *replicaStatus) epochs(r *rpc.Request) error {
 	s := h.status()
-	body := protocol.EpochCache{ClusterName: h.config.Cluster, BrokerName: h.config.Name, BrokerID: replica.BrokerID(s.Members, s.Leader, s.Self), MaxOffset: int64(s.NextPosition)}
+	body := protocol.EpochCache{ClusterName: h.config.Cluster, BrokerName: h.config.Name,
+		BrokerID: replica.BrokerID(s.Members, s.Leader, s.Self), MaxOffset: int64(s.NextPosition)}
 	end := s.NextPosition
 	for last := s.LastIndex; last > 0 && last >= s.FirstIndex && len(body.EpochList) < epochsMax; {
 		lastEntry, _, err := h.state.LogEntry(last)

@@ -20,8 +20,8 @@ import (
 
 // A broker's runtime statistics: 28 GET_BROKER_RUNTIME_INFO.
 //
-// Source: AdminBrokerProcessor#prepareRuntimeInfo, StoreStatsService. RocketMQ's exporter discards the whole response if one of its keys is missing or has a
-// value that it cannot parse.
+// Source: AdminBrokerProcessor#prepareRuntimeInfo, StoreStatsService. RocketMQ's exporter discards the whole response
+// if one of its keys is missing or has a value that it cannot parse.
 
 // runtimeInfo serves 28.
 type runtimeInfo struct {
@@ -37,13 +37,15 @@ type runtimeInfo struct {
 
 func newRuntimeInfo(d *Deps) *runtimeInfo {
 	return &runtimeInfo{
-		state: d.State, status: d.Node.Status, metrics: d.Metrics, longPolls: d.LongPollCount, longPollsMax: d.Config.PullsParkedMax, disk: d.DiskUsage, started: d.Started,
+		state: d.State, status: d.Node.Status, metrics: d.Metrics, longPolls: d.LongPollCount, longPollsMax: d.Config.PullsParkedMax,
+		disk: d.DiskUsage, started: d.Started,
 		adminAddress: d.Config.AdminAddress,
 	}
 }
 
 func (a *runtimeInfo) Rules() []rpc.Rule {
-	return []rpc.Rule{{Code: protocol.CodeGetBrokerRuntimeInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, Handle: a.get}}
+	return []rpc.Rule{{Code: protocol.CodeGetBrokerRuntimeInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+		Follower: rpc.FollowerServes, Handle: a.get}}
 }
 
 func (a *runtimeInfo) get(r *rpc.Request) error {
@@ -73,10 +75,12 @@ func (a *runtimeInfo) get(r *rpc.Request) error {
 	return r.SucceedWith(protocol.KVTable{Table: table})
 }
 
-// alwaysZero lists keys that tools parse but that have no counterpart here: no request waits in a thread pool, and an acknowledged message is already readable.
+// alwaysZero lists keys that tools parse but that have no counterpart here: no request waits in a thread pool, and an
+// acknowledged message is already readable.
 var alwaysZero = []string{
 	"sendThreadPoolQueueSize", "litePullThreadPoolQueueSize", "queryThreadPoolQueueSize", "ackThreadPoolQueueSize", "EndTransactionQueueSize",
-	"sendThreadPoolQueueCapacity", "litePullThreadPoolQueueCapacity", "queryThreadPoolQueueCapacity", "ackThreadPoolQueueCapacity", "EndTransactionThreadPoolQueueCapacity",
+	"sendThreadPoolQueueCapacity", "litePullThreadPoolQueueCapacity", "queryThreadPoolQueueCapacity", "ackThreadPoolQueueCapacity",
+	"EndTransactionThreadPoolQueueCapacity",
 	"sendThreadPoolQueueHeadWaitTimeMills", "pullThreadPoolQueueHeadWaitTimeMills", "litePullThreadPoolQueueHeadWaitTimeMills",
 	"queryThreadPoolQueueHeadWaitTimeMills", "ackThreadPoolQueueHeadWaitTimeMills",
 	"dispatchBehindBytes", "dispatchMaxBuffer", "pageCacheLockTimeMills", "startAcceptSendRequestTimeStamp",
@@ -123,8 +127,8 @@ func (a *runtimeInfo) addDelays(table map[string]string) {
 	}
 }
 
-// earliest returns the wall time, in Unix milliseconds, from which messages are retained: that of the oldest log boundary, or the start of this process if that
-// is earlier.
+// earliest returns the wall time, in Unix milliseconds, from which messages are retained: that of the oldest log
+// boundary, or the start of this process if that is earlier.
 func (a *runtimeInfo) earliest() int64 {
 	times := []int64{a.started.UnixMilli()}
 	for _, b := range a.state.Boundaries() {

@@ -16,8 +16,9 @@ import (
 
 // Static topics: 513 UPDATE_AND_CREATE_STATIC_TOPIC.
 //
-// Source: AdminBrokerProcessor#updateAndCreateStaticTopic. Differences: a logical queue never moves, so a remapping is refused, also with force. The broker
-// chooses the physical queues (package topicattr), whatever numbers the request has.
+// Source: AdminBrokerProcessor#updateAndCreateStaticTopic. Differences: a logical queue never moves, so a remapping is
+// refused, also with force. The broker chooses the physical queues (package topicattr), whatever numbers the request
+// has.
 
 func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	var h protocol.CreateTopicHeader

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The tables that RocketMQ's slaves and migration tools copy: 43 GET_ALL_CONSUMER_OFFSET, 45 GET_ALL_DELAY_OFFSET, 61 GET_TIMER_METRICS.
+// The tables that RocketMQ's slaves and migration tools copy: 43 GET_ALL_CONSUMER_OFFSET, 45 GET_ALL_DELAY_OFFSET, 61
+// GET_TIMER_METRICS.
 //
 // Source: AdminBrokerProcessor. Only tools send them here, since a RocketMQ slave cannot follow this broker.
 
@@ -31,9 +32,12 @@ func newTableExport(d *Deps) *tableExport {
 
 func (h *tableExport) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeGetAllConsumerOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: h.consumerOffsets},
-		{Code: protocol.CodeGetAllDelayOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.delayOffsets},
-		{Code: protocol.CodeGetTimerMetrics, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: h.timerMetrics,
+		{Code: protocol.CodeGetAllConsumerOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: h.consumerOffsets},
+		{Code: protocol.CodeGetAllDelayOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, Handle: h.delayOffsets},
+		{Code: protocol.CodeGetTimerMetrics, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, ReadsDisk: true, Handle: h.timerMetrics,
 			Note: "Returns 1 if more than 100,000 scheduled messages are pending"},
 	}
 }

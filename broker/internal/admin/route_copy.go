@@ -11,9 +11,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// routeCopies protects topics that a program creates by copying a route, as RocketMQ Streams does for its state topics. Such a program sends the queue
-// counts of each route entry to that entry's address. Follower aliases have no read queues, come last, and lead to the same leader, so their entries would
-// overwrite the real one. routeCopies is safe for concurrent use.
+// routeCopies protects topics that a program creates by copying a route, as RocketMQ Streams does for its state topics.
+// Such a program sends the queue counts of each route entry to that entry's address. Follower aliases have no read
+// queues, come last, and lead to the same leader, so their entries would overwrite the real one. routeCopies is safe
+// for concurrent use.
 type routeCopies struct {
 	hasAliases func() bool // reports whether routes list follower aliases
 
@@ -37,13 +38,14 @@ type topicUpdate struct {
 // recentUpdatesMax limits how many updates are remembered. The longest list of topics fits.
 const recentUpdatesMax = 2 * listMax
 
-// correct restores the read queues and the permission of c if c was copied from the entry of a follower alias. That is assumed if c has no read queues and
-// follows an update with read queues that
+// correct restores the read queues and the permission of c if c was copied from the entry of a follower alias. That is
+// assumed if c has no read queues and follows an update with read queues that
 //   - came from the same host, at most registrar.FanOutTimeout earlier,
 //   - had the same topic and number of write queues, and
 //   - arrived through another member.
 //
-// Requests of Go clients are never changed: raftmq's own client sees no aliases, and the stock admin client does not expose routes.
+// Requests of Go clients are never changed: raftmq's own client sees no aliases, and the stock admin client does not
+// expose routes.
 func (s *routeCopies) correct(r *rpc.Request, c *protocol.TopicConfig) {
 	if r.Language == protocol.Go || !s.hasAliases() {
 		return

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 )
 
-// storeTimesWait is how long statistics wait for the object store. They are more useful without the times of archived messages than too late.
+// storeTimesWait is how long statistics wait for the object store. They are more useful without the times of archived
+// messages than too late.
 const storeTimesWait = 1500 * time.Millisecond
 
 // storeTimes reads store timestamps for the statistics of one request.

@@ -10,10 +10,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// With protocol.SubscribersField, the body of UPDATE_AND_CREATE_TOPIC lists the consumer groups that subscribe to the topic in other broker groups. They
-// become subscribers here in the same Raft entry that creates the topic, and so read its queues from the first message.
+// With protocol.SubscribersField, the body of UPDATE_AND_CREATE_TOPIC lists the consumer groups that subscribe to the
+// topic in other broker groups. They become subscribers here in the same Raft entry that creates the topic, and so read
+// its queues from the first message.
 
-// subscribedGroups returns the consumer groups of this broker group that subscribe to a topic, including those that have no offset yet.
+// subscribedGroups returns the consumer groups of this broker group that subscribe to a topic, including those that
+// have no offset yet.
 func subscribedGroups(st *state.State, topic string) (names []string) {
 	groups, _ := st.Groups()
 	for _, g := range groups {

@@ -54,7 +54,8 @@ func validateQueueUpdate(s *state.State, r *rpc.Request, t *state.Topic, c *prot
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel", t.Name)
 	case c.ReadQueueNums == t.ReadQueues && c.WriteQueueNums == t.WriteQueues:
 	case is.Mapping.IsStatic() && (min(c.ReadQueueNums, c.WriteQueueNums) < is.Mapping.Queues || r.Language == protocol.Go):
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static, with %d logical queues; only mqadmin updateStaticTopic changes its queues", t.Name, is.Mapping.Queues)
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static, with %d logical queues; only mqadmin updateStaticTopic changes its queues",
+			t.Name, is.Mapping.Queues)
 	case t.Compacted() && (breaksLayout || topics.HasMessages(s, t)):
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", topicattr.RemarkCompactedQueues(t.Name))
 	case breaksLayout:

@@ -25,7 +25,8 @@ func refusef(format string, args ...any) error { return refusal(fmt.Sprintf(form
 
 const errNoTier = refusal("the broker group has no archive")
 
-// open returns the archive if this member's store has it. Without this check, a changed bucket would look like an archive whose objects are all lost.
+// open returns the archive if this member's store has it. Without this check, a changed bucket would look like an
+// archive whose objects are all lost.
 func (a *Archiver) open(ctx context.Context) (*state.Archive, error) {
 	archive := a.State.Archive()
 	switch {

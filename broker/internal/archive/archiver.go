@@ -96,7 +96,8 @@ func (a *Archiver) Lead(ctx context.Context) {
 	a.problems.forget(uploading, repairing, cleaning, sweeping)
 }
 
-// checkOwner returns nil if this history of the broker group may write and delete the objects of an archive (invariant 3).
+// checkOwner returns nil if this history of the broker group may write and delete the objects of an archive (invariant
+// 3).
 func (a *Archiver) checkOwner(ctx context.Context, t state.Tier) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -106,7 +107,8 @@ func (a *Archiver) checkOwner(ctx context.Context, t state.Tier) error {
 // errStale means that the state changed before a command was applied.
 var errStale = errors.New("the archive has changed meanwhile")
 
-// propose proposes one command and waits for it. It may use the disk reserve, because archiving is what frees a full disk.
+// propose proposes one command and waits for it. It may use the disk reserve, because archiving is what frees a full
+// disk.
 func (a *Archiver) propose(ctx context.Context, command []byte) error {
 	results, err := rpc.ProposeAndWait(ctx, a.Node.ProposeReserved, command, 1)
 	switch {

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// classesMax is the number of retention classes in an interval, besides tier.PendingClass. Each costs at least one object.
+	// classesMax is the number of retention classes in an interval, besides tier.PendingClass. Each costs at least one
+	// object.
 	classesMax = 8
 	// unlimited stands for the retention 0 where retentions are compared.
 	unlimited = time.Duration(math.MaxInt64)
@@ -27,8 +28,8 @@ func holdsPendingMessages(t *state.Topic) bool {
 	return t.Name == message.ScheduleTopic || t.Name == message.TimerTopic || t.Name == message.HalfTopic
 }
 
-// classLimits divides retentions into at most classesMax classes, and returns the longest of each in ascending order. It divides where the ratio between
-// neighbours is largest. It reorders retentions.
+// classLimits divides retentions into at most classesMax classes, and returns the longest of each in ascending order.
+// It divides where the ratio between neighbours is largest. It reorders retentions.
 func classLimits(retentions []time.Duration) []time.Duration {
 	slices.Sort(retentions)
 	retentions = slices.Compact(retentions)
@@ -50,8 +51,8 @@ func classLimits(retentions []time.Duration) []time.Duration {
 	return limits
 }
 
-// assignClasses sets the class of each queue that has messages, and sorts the queues as a tier.Writer needs them. It returns the longest retention of each
-// class, or 0 for unlimited.
+// assignClasses sets the class of each queue that has messages, and sorts the queues as a tier.Writer needs them. It
+// returns the longest retention of each class, or 0 for unlimited.
 func assignClasses(queues []queuePlan) []time.Duration {
 	var retentions []time.Duration
 	for _, q := range queues {

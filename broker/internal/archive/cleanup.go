@@ -18,7 +18,8 @@ const (
 	roundsPerDelay = 24 * 60
 	// classesPerCommand keeps a dropObjects or forgetObjects command below 10 KiB.
 	classesPerCommand = 1000
-	// indexCacheBytes is the cache for reading indexes. It is separate from that of the consumers, which it would only disturb.
+	// indexCacheBytes is the cache for reading indexes. It is separate from that of the consumers, which it would only
+	// disturb.
 	indexCacheBytes = 1 << 20
 )
 
@@ -108,13 +109,15 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 	c.problems.note(ctx, cleaning, errors.Join(c.deleteDropped(ctx, archive), c.dropExpired(ctx, archive)))
 }
 
-// isLive reports whether some of the witness's messages in its class have neither expired nor been deleted. Once false, it stays false.
+// isLive reports whether some of the witness's messages in its class have neither expired nor been deleted. Once false,
+// it stays false.
 func (c *cleaner) isLive(w witness) bool {
 	return c.State.TopicByID(w.queue.Topic) != nil && c.State.FirstOrdinal(w.queue) < w.next
 }
 
-// dropExpired drops the classes that have no live message. An interval with a damaged index does not hold up the others. A new leader has to read every
-// index, which may take longer than it leads, so what is found is dropped at least once in each roundInterval.
+// dropExpired drops the classes that have no live message. An interval with a damaged index does not hold up the
+// others. A new leader has to read every index, which may take longer than it leads, so what is found is dropped at
+// least once in each roundInterval.
 func (c *cleaner) dropExpired(ctx context.Context, archive *state.Archive) (failure error) {
 	var expired []state.ClassRef
 	lastDrop := time.Now()
@@ -180,8 +183,8 @@ func (c *cleaner) drop(ctx context.Context, classes []state.ClassRef) error {
 	return nil
 }
 
-// deleteDropped deletes the objects of the classes that were dropped DeleteDelay ago, and forgets the classes. The delay protects reads in progress, read-only
-// copies of the broker group and recent backups.
+// deleteDropped deletes the objects of the classes that were dropped DeleteDelay ago, and forgets the classes. The
+// delay protects reads in progress, read-only copies of the broker group and recent backups.
 func (c *cleaner) deleteDropped(ctx context.Context, archive *state.Archive) error {
 	var deleted []state.ClassRef
 	forget := func() error {

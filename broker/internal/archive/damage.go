@@ -13,8 +13,9 @@ import (
 // Those that can be repaired are always listed.
 const damagedMax = 100
 
-// damageList has the damaged or missing objects that a leader has met in its term. An object stays until nobody needs it any more, or Verify has read it intact.
-// Followers keep no list, because Verify runs on the leader and could not clear theirs.
+// damageList has the damaged or missing objects that a leader has met in its term. An object stays until nobody needs
+// it any more, or Verify has read it intact. Followers keep no list, because Verify runs on the leader and could not
+// clear theirs.
 type damageList struct {
 	mu      sync.Mutex
 	objects map[string]damagedObject // nil unless this member leads
@@ -45,7 +46,8 @@ func locate(archive *state.Archive, name string) (d damagedObject, ok bool) {
 	return d, ok && d.isNeeded(archive)
 }
 
-// NoteDamage makes the status show a damaged or missing object, and has it uploaded again if possible. It does not block.
+// NoteDamage makes the status show a damaged or missing object, and has it uploaded again if possible. It does not
+// block.
 func (a *Archiver) NoteDamage(name string) {
 	d, ok := locate(a.State.Archive(), name)
 	inLog := d.upload.Boundary > a.State.Retained()

@@ -2,8 +2,8 @@
 //
 // # What it is not
 //
-// It does not know the formats of the objects (internal/tier), read messages for clients (broker/state), expire messages or remove old log (retention), or
-// write backups.
+// It does not know the formats of the objects (internal/tier), read messages for clients (broker/state), expire
+// messages or remove old log (retention), or write backups.
 //
 // # Flow
 //
@@ -24,12 +24,16 @@
 //
 // # Invariants
 //
-//  1. A message within its retention is in the log, or in objects that a committed record names. A record is proposed only after all its objects are stored,
-//     Apply removes no log beyond the archive's end, and a class is dropped only when all its messages have expired.
-//  2. The archive has no gaps: each interval begins where the one before ends, and has all unexpired messages of every queue.
-//  3. Nothing is deleted unless the object store has just confirmed that this history of the broker group owns the archive. A read-only one writes nothing.
-//  4. No name is written with two different contents, because a write that has failed may still take effect later. So an upload never starts over within a term:
-//     it repeats the failed step. A repair takes a new name for each attempt.
+//  1. A message within its retention is in the log, or in objects that a committed record names. A record is proposed
+//     only after all its objects are stored, Apply removes no log beyond the archive's end, and a class is dropped only
+//     when all its messages have expired.
+//  2. The archive has no gaps: each interval begins where the one before ends, and has all unexpired messages of every
+//     queue.
+//  3. Nothing is deleted unless the object store has just confirmed that this history of the broker group owns the
+//     archive. A read-only one writes nothing.
+//  4. No name is written with two different contents, because a write that has failed may still take effect later. So
+//     an upload never starts over within a term: it repeats the failed step. A repair takes a new name for each
+//     attempt.
 //  5. An interval that is known to have lost an object stays in the log until it is repaired, or the object is skipped.
 //     Any other leaves the log only after a listing has shown its objects, or if the store is down and the disk short.
 //

@@ -17,8 +17,9 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// While the tier is off, each member that has a store probes it and writes a marker object. The leader deletes the markers, and turns the tier on when it
-// finds them all again. That proves that every member reaches the same bucket and prefix, and did so recently.
+// While the tier is off, each member that has a store probes it and writes a marker object. The leader deletes the
+// markers, and turns the tier on when it finds them all again. That proves that every member reaches the same bucket
+// and prefix, and did so recently.
 
 // startsPerCommand keeps a putArchiveStarts command below 32 KiB.
 const startsPerCommand = 2000
@@ -32,7 +33,8 @@ func markerName(member raftlog.ServerID) string {
 func (a *Archiver) Run(ctx context.Context) {
 	if a.Store == nil {
 		if archive := a.State.Archive(); archive != nil {
-			a.Logger.Error("this member cannot read archived messages, and as the leader would neither archive nor remove log", "archive", archive.Name, "error", errNotConfigured)
+			a.Logger.Error("this member cannot read archived messages, and as the leader would neither archive nor remove log",
+				"archive", archive.Name, "error", errNotConfigured)
 		}
 		return
 	}
@@ -138,7 +140,8 @@ func (u *uploader) findMarkers(ctx context.Context, members []raftlog.Member) er
 	return nil
 }
 
-// claim makes this history of the broker group the owner of the archive, with a number above after. That fences the history that has owned it so far.
+// claim makes this history of the broker group the owner of the archive, with a number above after. That fences the
+// history that has owned it so far.
 func (a *Archiver) claim(ctx context.Context, name tier.Archive, after uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

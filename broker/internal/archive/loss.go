@@ -41,7 +41,8 @@ func (a *Archiver) Loss(ctx context.Context, name string) (Loss, error) {
 	if loss.WholeInterval {
 		return loss, nil
 	}
-	// The gaps that a reader would meet are the loss. Other damaged objects of the class count as skipped, since they cannot be read either.
+	// The gaps that a reader would meet are the loss. Other damaged objects of the class count as skipped, since they
+	// cannot be read either.
 	in := iv.Interval
 	for name := range damaged {
 		_, o, _ := parseName(d.archive, name)
@@ -86,7 +87,8 @@ type oneInterval struct{ in *tier.Interval }
 func (oneInterval) Len() int                { return 1 }
 func (o oneInterval) At(int) *tier.Interval { return o.in }
 
-// confirmDamage returns the named object, its interval, and all damaged objects of that interval. It refuses an object that is intact or not needed.
+// confirmDamage returns the named object, its interval, and all damaged objects of that interval. It refuses an object
+// that is intact or not needed.
 func (a *Archiver) confirmDamage(ctx context.Context, name string) (d damagedObject, iv *state.ArchivedInterval, damaged map[string]string, err error) {
 	archive, err := a.openAsLeader(ctx)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// Reading and compressing an interval competes with sends for the leader's CPU. So an upload runs only a few times as fast as its log was written, unless
-// something waits for it.
+// Reading and compressing an interval competes with sends for the leader's CPU. So an upload runs only a few times as
+// fast as its log was written, unless something waits for it.
 const (
 	// speedup is how many times as fast as it was written an interval is uploaded.
 	speedup = 4
@@ -50,8 +50,8 @@ func (a *Archiver) rateFor(end state.Boundary) int64 {
 	return relaxedRate(a.State.Boundaries(), end, a.UploadRate)
 }
 
-// relaxedRate returns speedup times the rate at which the interval before end was written, within relaxedRateMin and limit. It returns limit if a later
-// interval is waiting, so that the archive never falls behind for this reason.
+// relaxedRate returns speedup times the rate at which the interval before end was written, within relaxedRateMin and
+// limit. It returns limit if a later interval is waiting, so that the archive never falls behind for this reason.
 func relaxedRate(all []state.Boundary, end state.Boundary, limit int64) int64 {
 	if len(all) == 0 || all[len(all)-1].Index != end.Index {
 		return limit

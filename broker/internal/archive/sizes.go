@@ -14,7 +14,8 @@ import (
 // indexesAtOnce is how many indexes BytesByTopic reads in parallel.
 const indexesAtOnce = 8
 
-// sizeTable sums the archived bytes by topic id. Any user may ask for them, so an index is read only when its interval is new or has lost a class.
+// sizeTable sums the archived bytes by topic id. Any user may ask for them, so an index is read only when its interval
+// is new or has lost a class.
 type sizeTable struct {
 	turn    turn // guards the rest
 	archive tier.Archive
@@ -35,7 +36,8 @@ type recount struct {
 	err      error
 }
 
-// BytesByTopic brings the sums up to date for one step, and returns them. complete is false if a further call has more to add.
+// BytesByTopic brings the sums up to date for one step, and returns them. complete is false if a further call has more
+// to add.
 func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, complete bool, err error) {
 	s := &a.sizes
 	if err := s.turn.enter(ctx); err != nil {

@@ -14,18 +14,20 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// resweepInterval is the time from the start of a term, a failed sweep or the first sweep of a new owner to the next sweep: 10 minutes by default. Other sweeps
-// are DeleteDelay apart.
+// resweepInterval is the time from the start of a term, a failed sweep or the first sweep of a new owner to the next
+// sweep: 10 minutes by default. Other sweeps are DeleteDelay apart.
 func (c *cleaner) resweepInterval() time.Duration { return 10 * c.roundInterval() }
 
-// isNewOwner reports whether the archive was claimed so recently that a deletion by its previous owner may still be under way.
+// isNewOwner reports whether the archive was claimed so recently that a deletion by its previous owner may still be
+// under way.
 func (c *cleaner) isNewOwner(archive *state.Archive) bool {
 	return archive.Owner > 1 && c.GroupTime()-archive.OwnedSince < c.resweepInterval().Milliseconds()
 }
 
-// checkCurrent makes the broker group read-only, and returns errStale, if it runs on an outdated copy of its disks. Such a copy has the lineage of the original,
-// so the owner's object does not tell them apart, and it would delete as orphans what the original has archived since. The backup does tell: a manifest is
-// written only after its snapshot point is archived, so no manifest of this owner is ahead of the true leader.
+// checkCurrent makes the broker group read-only, and returns errStale, if it runs on an outdated copy of its disks.
+// Such a copy has the lineage of the original, so the owner's object does not tell them apart, and it would delete as
+// orphans what the original has archived since. The backup does tell: a manifest is written only after its snapshot
+// point is archived, so no manifest of this owner is ahead of the true leader.
 func (c *cleaner) checkCurrent(ctx context.Context) error {
 	listing, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -58,7 +60,8 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 		if u.IsRepair() && u.Owner == archive.Owner && u.LeaderTerm() > c.term || c.keepsReplaced(archive, u) {
 			return nil // a deposed leader does not know the repairs of its successors
 		}
-		// An upload of this owner can no longer be committed once a later term has begun, or the archive has passed its snapshot point.
+		// An upload of this owner can no longer be committed once a later term has begun, or the archive has passed its
+		// snapshot point.
 		if u.Owner == archive.Owner && (u.Term < uint64(c.term) || u.Boundary <= archive.Boundary) || u.Owner < archive.Owner && earlierExpired {
 			orphans++
 			return c.delete(ctx, name)
@@ -98,18 +101,20 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 	return err
 }
 
-// earlierOwnersExpired reports whether all that earlier owners have uploaded is beyond every retention. Until then the objects that this history does not name
-// are kept: they may be the only copy of what was lost in the restore, and the earlier owner may yet take the archive back.
+// earlierOwnersExpired reports whether all that earlier owners have uploaded is beyond every retention. Until then the
+// objects that this history does not name are kept: they may be the only copy of what was lost in the restore, and the
+// earlier owner may yet take the archive back.
 func (c *cleaner) earlierOwnersExpired(archive *state.Archive) bool {
 	owned := time.Duration(c.GroupTime()-archive.OwnedSince)*time.Millisecond - c.DeleteDelay
 	topics, _ := c.State.Topics()
 	return !slices.ContainsFunc(topics, func(t *state.Topic) bool { return c.retentionOf(t) > owned })
 }
 
-// deletedByEarlierOwner returns the classes of an interval that a restored or recovered broker group still names although their absence is in order: they were
-// uploaded by an earlier owner, have no object left, and are beyond their retention by the wall clock. Group time would not tell, because it stood still
-// since the backup. If the index remains, it must also show no pending message and no retention that has been raised. Anything else that is missing is for
-// an operator to put back or skip.
+// deletedByEarlierOwner returns the classes of an interval that a restored or recovered broker group still names
+// although their absence is in order: they were uploaded by an earlier owner, have no object left, and are beyond their
+// retention by the wall clock. Group time would not tell, because it stood still since the backup. If the index
+// remains, it must also show no pending message and no retention that has been raised. Anything else that is missing is
+// for an operator to put back or skip.
 func (c *cleaner) deletedByEarlierOwner(ctx context.Context, archive *state.Archive, m missingObjects) (classes []state.ClassRef, err error) {
 	iv := m.interval
 	age := c.Now().Sub(time.UnixMilli(iv.LastStoreTime))
@@ -154,7 +159,8 @@ type missingObjects struct {
 	objects  []tier.DataObject
 }
 
-// compare lists the objects of the archive's intervals. It calls unnamed for each that no record names, and returns those that are missing.
+// compare lists the objects of the archive's intervals. It calls unnamed for each that no record names, and returns
+// those that are missing.
 func (a *Archiver) compare(ctx context.Context, archive *state.Archive, unnamed func(name string, u tier.Upload) error) (missing []missingObjects, err error) {
 	// A listing may be long, so the timeout is for each object.
 	listing, cancel := context.WithCancelCause(ctx)

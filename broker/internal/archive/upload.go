@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// putsMax is how many objects are written at once. Each takes up to 64 MiB of memory, and so does the one being filled.
+	// putsMax is how many objects are written at once. Each takes up to 64 MiB of memory, and so does the one being
+	// filled.
 	putsMax = 2
 	// putRateMin, in bytes per second, extends the timeout of a write by the size of its object.
 	putRateMin = 256 << 10
@@ -94,7 +95,8 @@ func (u *uploader) seal(ctx context.Context) error {
 
 // upload archives the log from the end of the archive to a snapshot point.
 func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.Boundary) error {
-	in := tier.Interval{Upload: tier.Upload{Owner: archive.Owner, Term: uint64(u.term), Boundary: to.Index}, After: archive.Boundary, Start: archive.End, End: to.End}
+	in := tier.Interval{Upload: tier.Upload{Owner: archive.Owner, Term: uint64(u.term), Boundary: to.Index},
+		After: archive.Boundary, Start: archive.End, End: to.End}
 	name := uploadName{archive.Name, in.Upload}
 	if name == u.failed {
 		return u.abandoned
@@ -127,8 +129,9 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 	return nil
 }
 
-// checkLogBegins returns nil if this member has the log after a snapshot point, or no other member can have it (invariant 2). A member lacks it if it has
-// joined while the leader's oldest snapshot was lost. Its upload would leave out messages, which the other members would then remove.
+// checkLogBegins returns nil if this member has the log after a snapshot point, or no other member can have it
+// (invariant 2). A member lacks it if it has joined while the leader's oldest snapshot was lost. Its upload would leave
+// out messages, which the other members would then remove.
 func (u *uploader) checkLogBegins(at offset.Index) error {
 	if s := u.Node.Status(); s.FirstIndex > max(at, 1) && len(s.Members) > 1 {
 		return fmt.Errorf("the log of this member begins at entry %d, but the archive needs it from entry %d; transfer the leadership to a member that has it", s.FirstIndex, at)
@@ -160,7 +163,8 @@ func (u *uploader) plan(in tier.Interval) (queues []queuePlan, err error) {
 	return queues, nil
 }
 
-// transfer is the one attempt at an upload. It repeats each step until that succeeds, the term ends, or the archive is discarded or gets another owner.
+// transfer is the one attempt at an upload. It repeats each step until that succeeds, the term ends, or the archive is
+// discarded or gets another owner.
 type transfer struct {
 	*uploader
 	tier  state.Tier
@@ -241,8 +245,8 @@ func (t *transfer) writeQueue(ctx context.Context, w *tier.Writer, q queuePlan) 
 	return w.EndQueue(q.key, q.ordinals.Max)
 }
 
-// salvage passes the first message of q to add although its log entry is corrupt. If the message itself is affected, it is archived as lost, with the given
-// store time. Otherwise one flipped bit would stop all uploads, and fill the disk.
+// salvage passes the first message of q to add although its log entry is corrupt. If the message itself is affected, it
+// is archived as lost, with the given store time. Otherwise one flipped bit would stop all uploads, and fill the disk.
 func (t *transfer) salvage(q queuePlan, storeTime int64, add func(tier.Message) bool) error {
 	at := q.ordinals.Min
 	corrupt := t.State.ExportMessages(q.key, offset.Range{Min: at, Max: at + 1}, false, func(m tier.Message) bool {
@@ -284,7 +288,8 @@ type backgroundStore struct {
 	fail     context.CancelCauseFunc
 }
 
-// Put returns before the object is stored, and keeps data until then. A write that cannot be completed ends the transfer's context.
+// Put returns before the object is stored, and keeps data until then. A write that cannot be completed ends the
+// transfer's context.
 func (s *backgroundStore) Put(ctx context.Context, name string, data []byte) error {
 	select {
 	case s.slots <- struct{}{}:

@@ -156,8 +156,10 @@ func listInterval(ctx context.Context, store objectstore.Store, archive tier.Arc
 	return missing, size == objectBytes(iv), nil
 }
 
-// findDamaged reads an interval, and adds its damaged objects to found. Each is left out of a further pass, so that it hides no other.
-func findDamaged(ctx context.Context, store objectstore.Store, archive tier.Archive, iv *state.ArchivedInterval, found map[string]string) (messages int64, err error) {
+// findDamaged reads an interval, and adds its damaged objects to found. Each is left out of a further pass, so that it
+// hides no other.
+func findDamaged(ctx context.Context, store objectstore.Store, archive tier.Archive, iv *state.ArchivedInterval,
+	found map[string]string) (messages int64, err error) {
 	for in := iv.Interval; ; {
 		messages, err := tier.Verify(ctx, store, archive, &in)
 		damage, isDamaged := errors.AsType[*tier.DamagedError](err)

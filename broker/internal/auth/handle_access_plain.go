@@ -12,8 +12,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The plain accounts of RocketMQ 4: 50 UPDATE_AND_CREATE_ACL_CONFIG, 51 DELETE_ACL_CONFIG, 52 GET_BROKER_CLUSTER_ACL_INFO, 53 UPDATE_GLOBAL_WHITE_ADDRS_CONFIG,
-// 54 GET_BROKER_CLUSTER_ACL_CONFIG. They are another view of the users and rules of handle_access.go.
+// The plain accounts of RocketMQ 4: 50 UPDATE_AND_CREATE_ACL_CONFIG, 51 DELETE_ACL_CONFIG, 52
+// GET_BROKER_CLUSTER_ACL_INFO, 53 UPDATE_GLOBAL_WHITE_ADDRS_CONFIG, 54 GET_BROKER_CLUSTER_ACL_CONFIG. They are another
+// view of the users and rules of handle_access.go.
 //
 // Source: PlainPermissionManager. Difference: there are no address whitelists.
 
@@ -27,15 +28,20 @@ func newPlainAdmin(d *Deps) *plainAdmin { return &plainAdmin{newAccessAdmin(d), 
 
 func (a *plainAdmin) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeUpdateAndCreateACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.put,
+		{Code: protocol.CodeUpdateAndCreateACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.put,
 			Note: "No address whitelist; a rule can name its source addresses instead. An administrator is not limited by its permissions. " +
 				"Permissions may be in lower case. An entry for a retry topic is stored as an entry for its consumer group"},
-		{Code: protocol.CodeDeleteACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.delete},
-		{Code: protocol.CodeGetBrokerClusterACLInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.version,
+		{Code: protocol.CodeDeleteACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.delete},
+		{Code: protocol.CodeGetBrokerClusterACLInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.version,
 			Note: "Returns one version for all accounts"},
-		{Code: protocol.CodeUpdateGlobalWhiteAddrsConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, Handle: a.updateWhitelist,
+		{Code: protocol.CodeUpdateGlobalWhiteAddrsConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, Handle: a.updateWhitelist,
 			Note: "Always refused: there is no global address whitelist"},
-		{Code: protocol.CodeGetBrokerClusterACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.list,
+		{Code: protocol.CodeGetBrokerClusterACLConfig, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.list,
 			Note: "Omits passwords, and rules that RocketMQ 4 cannot express"},
 	}
 }
@@ -80,12 +86,14 @@ func (a *plainAdmin) put(r *rpc.Request) error {
 	if err := a.update(r, &u, &info); err != nil {
 		return err
 	}
-	perms := access.PlainPerms{DefaultTopic: h.DefaultTopicPerm, DefaultGroup: h.DefaultGroupPerm, Topics: splitList(h.TopicPerms), Groups: splitList(h.GroupPerms)}
+	perms := access.PlainPerms{DefaultTopic: h.DefaultTopicPerm, DefaultGroup: h.DefaultGroupPerm, Topics: splitList(h.TopicPerms),
+		Groups: splitList(h.GroupPerms)}
 	rules, err := users.DecodeAccount(records, h.AccessKey).Rules.WithPlain(perms, a.config.Cluster)
 	if err != nil {
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", err)
 	}
-	return a.propose(r, records.Version, map[string]string{users.UserPrefix + h.AccessKey: users.EncodeText(u), users.RulesPrefix + h.AccessKey: users.EncodeRules(rules)})
+	return a.propose(r, records.Version, map[string]string{users.UserPrefix + h.AccessKey: users.EncodeText(u),
+		users.RulesPrefix + h.AccessKey: users.EncodeRules(rules)})
 }
 
 // splitList splits a comma-separated list. It returns nil for "", which means "not given", and an empty list for ",".

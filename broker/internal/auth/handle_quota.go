@@ -14,10 +14,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Quotas: SET_QUOTA, DELETE_QUOTA and LIST_QUOTAS, which RocketMQ does not have. They are replicated in the same table as users and rules.
+// Quotas: SET_QUOTA, DELETE_QUOTA and LIST_QUOTAS, which RocketMQ does not have. They are replicated in the same table
+// as users and rules.
 //
-// A quota does not depend on its subject. The subject may exist only in other broker groups, so the command checks for it, not the broker. Deleting the subject
-// keeps the quota, because a tenant could otherwise shed it by deleting and recreating a topic or a consumer group.
+// A quota does not depend on its subject. The subject may exist only in other broker groups, so the command checks for
+// it, not the broker. Deleting the subject keeps the quota, because a tenant could otherwise shed it by deleting and
+// recreating a topic or a consumer group.
 
 // quotaAdmin serves the administration of quotas.
 type quotaAdmin struct{ *accessAdmin }
@@ -26,9 +28,12 @@ func newQuotaAdmin(d *Deps) *quotaAdmin { return &quotaAdmin{newAccessAdmin(d)} 
 
 func (a *quotaAdmin) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: admin.CodeSetQuota, Name: "SET_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.setQuota},
-		{Code: admin.CodeDeleteQuota, Name: "DELETE_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.deleteQuota},
-		{Code: admin.CodeListQuotas, Name: "LIST_QUOTAS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.listQuotas},
+		{Code: admin.CodeSetQuota, Name: "SET_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.setQuota},
+		{Code: admin.CodeDeleteQuota, Name: "DELETE_QUOTA", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.deleteQuota},
+		{Code: admin.CodeListQuotas, Name: "LIST_QUOTAS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.listQuotas},
 	}
 }
 

@@ -13,10 +13,12 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/users"
 )
 
-// refusalKeysMax bounds the entries of a RefusalLog. The keys contain names that clients choose, so there can be any number of them.
+// refusalKeysMax bounds the entries of a RefusalLog. The keys contain names that clients choose, so there can be any
+// number of them.
 const refusalKeysMax = 1000
 
-// Refusal counts the violations that have the same client address, request code and reason. The fields are those of broker.Refusal.
+// Refusal counts the violations that have the same client address, request code and reason. The fields are those of
+// broker.Refusal.
 type Refusal struct {
 	User   string
 	Client string
@@ -27,8 +29,8 @@ type Refusal struct {
 	Last   time.Time
 }
 
-// RefusalLog aggregates the requests of the last 15 minutes that were refused, or would have been refused if the checks were enforced. It is local to the
-// member, and safe for concurrent use.
+// RefusalLog aggregates the requests of the last 15 minutes that were refused, or would have been refused if the checks
+// were enforced. It is local to the member, and safe for concurrent use.
 type RefusalLog struct {
 	logger  hclog.Logger
 	refused [len(users.DenialNames)]atomic.Int64 // requests that were actually refused, by reason
@@ -53,7 +55,8 @@ func newRefusalLog(logger hclog.Logger) *RefusalLog {
 const (
 	// refusalTTL is how long an entry is kept after its last occurrence.
 	refusalTTL = 15 * time.Minute
-	// expireInterval is the minimum time between two scans of a full log for expired entries. It keeps a flood of refusals cheap.
+	// expireInterval is the minimum time between two scans of a full log for expired entries. It keeps a flood of refusals
+	// cheap.
 	expireInterval = 10 * time.Second
 	// LogInterval is the minimum time between two log lines about refusals.
 	LogInterval = 5 * time.Second
@@ -85,7 +88,8 @@ func (l *RefusalLog) add(user string, r *rpc.Request, why users.Denial, refused 
 	entry.Last = now
 }
 
-// logRateLimited logs at most one refusal per LogInterval, with the number of refusals skipped since the last line. The reason includes the user name.
+// logRateLimited logs at most one refusal per LogInterval, with the number of refusals skipped since the last line. The
+// reason includes the user name.
 func (l *RefusalLog) logRateLimited(now time.Time, key *refusalKey) {
 	l.mu.Lock()
 	if now.Sub(l.lastLogged) < LogInterval {
@@ -120,7 +124,8 @@ func (l *RefusalLog) List() (all []Refusal, total int64) {
 	return all, l.total
 }
 
-// ByReason returns the number of refused requests since the start, keyed by the reason label of the metric (users.DenialNames).
+// ByReason returns the number of refused requests since the start, keyed by the reason label of the metric
+// (users.DenialNames).
 func (l *RefusalLog) ByReason() map[string]int64 {
 	counts := make(map[string]int64, len(users.DenialNames))
 	for reason, name := range users.DenialNames {

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// authenticate verifies the signature of r and returns the account that signed it. Otherwise it returns nil and the reason.
+// authenticate verifies the signature of r and returns the account that signed it. Otherwise it returns nil and the
+// reason.
 func authenticate(table *users.Table, r *remoting.Command) (*users.Account, users.Denial) {
 	name, _ := r.Ext.Get(protocol.FieldAccessKey)
 	if name == "" {
@@ -47,8 +48,8 @@ func authenticate(table *users.Table, r *remoting.Command) (*users.Account, user
 	return u, users.Denial{}
 }
 
-// isStreamRecheck reports whether r only asks if the signature of an open gRPC stream still matches the password. Such a request changes nothing and returns no
-// data, so the age of its signed date does not matter.
+// isStreamRecheck reports whether r only asks if the signature of an open gRPC stream still matches the password. Such
+// a request changes nothing and returns no data, so the age of its signed date does not matter.
 func isStreamRecheck(r *remoting.Command) bool {
 	_, open := r.Ext.Get(protocol.FieldOpenStream)
 	return open && r.Code == protocol.CodeCheckClientConfig
@@ -71,7 +72,8 @@ func CredentialsIn(ext protocol.Fields) (credentials protocol.Fields) {
 // DropCredentials removes the credentials from a request, so that no handler can pass them on.
 func DropCredentials(r *rpc.Request) { r.Ext = slices.DeleteFunc(r.Ext, isCredential) }
 
-// GRPCCodes are the requests that the gRPC proxy sends for its clients. A gRPC client signs only a date, so its signature is accepted for these alone.
+// GRPCCodes are the requests that the gRPC proxy sends for its clients. A gRPC client signs only a date, so its
+// signature is accepted for these alone.
 var GRPCCodes = []int32{
 	protocol.CodeSendMessageV2, protocol.CodePopMessage, protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodeChangeMessageInvisibleTime,
 	protocol.CodePullMessage, protocol.CodeEndTransaction, protocol.CodeRecallMessage, protocol.CodeHeartBeat, protocol.CodeUnregisterClient,
@@ -86,13 +88,15 @@ const (
 	// The Java, Go, Python and C# clients sign their local time, followed by a literal Z. It may be that of any time zone.
 	zoneBehindMax = 12 * time.Hour
 	zoneAheadMax  = 14 * time.Hour
-	// LocalDateLayout is the format in which those clients write the date. The Rust client writes RFC 3339, with its offset.
+	// LocalDateLayout is the format in which those clients write the date. The Rust client writes RFC 3339, with its
+	// offset.
 	LocalDateLayout = "20060102T150405Z"
 	// buddhistEra is added to the year by Java and .NET in the Thai locale.
 	buddhistEra = 543
 )
 
-// checkSignedDate returns the reason why a signature over date alone does not authenticate a request with this code at time now, or the zero Denial if it does.
+// checkSignedDate returns the reason why a signature over date alone does not authenticate a request with this code at
+// time now, or the zero Denial if it does.
 func checkSignedDate(code int32, date string, now time.Time) users.Denial {
 	if !slices.Contains(GRPCCodes, code) {
 		return users.Unauthenticated(users.WrongSecret, "a signature of the date alone is accepted only for the requests of gRPC clients, not for request code %d", code)

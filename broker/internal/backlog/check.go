@@ -67,7 +67,8 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 }
 
 // removedBy returns a function that tells below which queue offset q removes the messages of a queue.
-func (v *View) removedBy(ctx context.Context, messages state.MessageReader, q loss.Query, all []*state.Topic) (endOf func(consumequeue.Key) offset.Queue, err error) {
+func (v *View) removedBy(ctx context.Context, messages state.MessageReader, q loss.Query,
+	all []*state.Topic) (endOf func(consumequeue.Key) offset.Queue, err error) {
 	var due []state.Expiry
 	switch q.Scope {
 	case loss.All:

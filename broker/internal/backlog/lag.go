@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// QueueLag is how far a consumer group is behind in one queue. Metrics, the console and the answer to GET_CONSUME_STATS all use it.
+// QueueLag is how far a consumer group is behind in one queue. Metrics, the console and the answer to GET_CONSUME_STATS
+// all use it.
 type QueueLag struct {
 	Next     offset.Queue // the first message that the consumer group has not consumed
 	End      offset.Queue // the offset that the next stored message will get
@@ -21,8 +22,8 @@ type QueueLag struct {
 	Acked    int64        // messages after Next that are acknowledged
 }
 
-// QueueLag returns the lag of a consumer group in a queue. It is zero while the clients have yet to decide where the group starts, except in a retry topic, which is
-// always read from its first message.
+// QueueLag returns the lag of a consumer group in a queue. It is zero while the clients have yet to decide where the
+// group starts, except in a retry topic, which is always read from its first message.
 func (v *View) QueueLag(group string, t *state.Topic, queue int32) QueueLag {
 	if v.ReadsLight(group, t.Name) {
 		return v.lightLag(group, t, queue)
@@ -42,7 +43,8 @@ func (v *View) QueueLag(group string, t *state.Topic, queue int32) QueueLag {
 	return QueueLag{Next: next, End: retained.Max, Messages: messages, InFlight: int64(inFlight), Acked: int64(acked)}
 }
 
-// Next returns the offset at which a consumer group continues in a queue. ok is false if the topic does not exist, or if no offset is decided yet.
+// Next returns the offset at which a consumer group continues in a queue. ok is false if the topic does not exist, or
+// if no offset is decided yet.
 func Next(s *state.State, group, topic string, queue int32) (o offset.Queue, ok bool) {
 	t := s.Topic(topic)
 	if t == nil {
@@ -56,7 +58,8 @@ func Next(s *state.State, group, topic string, queue int32) (o offset.Queue, ok 
 	return s.SkipHole(k, first), !s.HasOffset(group, topic, queue) && s.Subscribed(group, topic)
 }
 
-// TopicsWithOffsets returns the topics in which a consumer group has offsets, sorted by name. The parent topic of a lite group is one of them.
+// TopicsWithOffsets returns the topics in which a consumer group has offsets, sorted by name. The parent topic of a
+// lite group is one of them.
 func TopicsWithOffsets(s *state.State, group string) (names []string) {
 	for _, c := range s.ConsumerOffsets(group) { // sorted by topic
 		if n := len(names); n == 0 || names[n-1] != c.Topic {

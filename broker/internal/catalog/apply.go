@@ -16,11 +16,13 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// applyOrder matters when a sync takes several entries: users exist before authentication is enabled, and a subscription is in place before its topic can
-// get a message. Unknown kinds come first.
-var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, catalogserver.KindConsumerGroup, catalogserver.KindSubscription, catalogserver.KindTopic}
+// applyOrder matters when a sync takes several entries: users exist before authentication is enabled, and a
+// subscription is in place before its topic can get a message. Unknown kinds come first.
+var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, catalogserver.KindConsumerGroup,
+	catalogserver.KindSubscription, catalogserver.KindTopic}
 
-// apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position that the fetch started at.
+// apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position
+// that the fetch started at.
 func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Response) error {
 	to := state.CatalogPosition{Epoch: fetched.Epoch, Lineage: s.deps.Node.Lineage(), Revision: fetched.Revision, Version: from.Version}
 	if to == from && !fetched.Complete {
@@ -92,7 +94,8 @@ func rank(rec *state.CatalogRecord) int {
 	return slices.Index(applyOrder, rec.Kind)
 }
 
-// differences returns the records and tombstones that the broker group has not applied yet, in the order in which to apply them.
+// differences returns the records and tombstones that the broker group has not applied yet, in the order in which to
+// apply them.
 func (u *update) differences(resp *catalogserver.Response) (records []*state.CatalogRecord) {
 	for _, rec := range resp.Records {
 		u.fetched[rec.CatalogKey] = rec
@@ -127,7 +130,8 @@ type commandList struct {
 
 func (l *commandList) add(command []byte) { l.bytes, l.count = append(l.bytes, command...), l.count+1 }
 
-// commands returns the commands that put records into effect. Records of unknown kinds and of other broker groups have none.
+// commands returns the commands that put records into effect. Records of unknown kinds and of other broker groups have
+// none.
 func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
 	var head, tail commandList // users and settings change in one command each, ahead of the rest
 	texts, values := map[string]string{}, map[string]string{}
@@ -164,7 +168,8 @@ func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
 	return commandList{append(head.bytes, tail.bytes...), head.count + tail.count}, nil
 }
 
-// consumerGroup keeps the offsets of a deleted consumer group. They belong to this broker group, which deletes them when it gets the request itself.
+// consumerGroup keeps the offsets of a deleted consumer group. They belong to this broker group, which deletes them
+// when it gets the request itself.
 func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 	if rec.Value == "" {
 		l.add(state.AppendDeleteGroup(nil, rec.Name, false))
@@ -184,8 +189,8 @@ func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 	return nil
 }
 
-// subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the subscription (invariant 3). For an
-// older topic the consumer group's own heartbeat decides where it starts.
+// subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the
+// subscription (invariant 3). For an older topic the consumer group's own heartbeat decides where it starts.
 func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 	if held := u.held(rec.CatalogKey); rec.Value == "" || held != nil && *held == *rec {
 		return nil
@@ -203,8 +208,8 @@ func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 	return nil
 }
 
-// topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A topic that was created on first use
-// is not in the copy, and keeps its messages.
+// topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A
+// topic that was created on first use is not in the copy, and keeps its messages.
 func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	held := u.held(rec.CatalogKey)
 	deleted := held != nil && held.Created != rec.Created && !u.keepTopics

@@ -35,12 +35,15 @@ func TestCommandsOfARecord(t *testing.T) {
 	}
 }
 
-// The values are part of the log format (docs/format/catalog.md), so renaming a field of state.Topic or state.Group must not change them.
+// The values are part of the log format (docs/format/catalog.md), so renaming a field of state.Topic or state.Group
+// must not change them.
 func TestValuesKeepTheirFormat(t *testing.T) {
-	topic := state.Topic{ID: 7, Name: "orders", ReadQueues: 8, WriteQueues: 4, Perm: 6, FilterType: "SINGLE_TAG", Order: true, Attributes: map[string]string{"k": "v"}}
+	topic := state.Topic{ID: 7, Name: "orders", ReadQueues: 8, WriteQueues: 4, Perm: 6, FilterType: "SINGLE_TAG",
+		Order: true, Attributes: map[string]string{"k": "v"}}
 	for got, want := range map[string]string{
 		topicRecord("g0", topic).Value: `{"ID":0,"Name":"orders","ReadQueues":8,"WriteQueues":4,"Perm":6,"FilterType":"SINGLE_TAG","SysFlag":0,"Order":true,"Attributes":{"k":"v"}}`,
-		consumerGroupRecord(state.DefaultGroup("billing")).Value: `{"Name":"billing","ConsumeEnable":true,"ConsumeFromMinEnable":true,"ConsumeBroadcastEnable":true,` +
+		consumerGroupRecord(
+			state.DefaultGroup("billing")).Value: `{"Name":"billing","ConsumeEnable":true,"ConsumeFromMinEnable":true,"ConsumeBroadcastEnable":true,` +
 			`"ConsumeMessageOrderly":false,"RetryQueueNums":1,"RetryMaxTimes":16,"BrokerID":0,"WhichBrokerWhenConsumeSlowly":1,"NotifyConsumerIDsChangedEnable":true,` +
 			`"GroupSysFlag":0,"ConsumeTimeoutMinute":15,"RetryPolicyJSON":"","Attributes":null}`,
 	} {

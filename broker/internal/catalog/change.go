@@ -16,8 +16,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// SyncFirst wraps the handler of a rule with ChangesCatalog. A broker group that follows the catalog syncs before the handler runs, so that the handler
-// validates against current data, and "it is so already" is true for the whole cluster.
+// SyncFirst wraps the handler of a rule with ChangesCatalog. A broker group that follows the catalog syncs before the
+// handler runs, so that the handler validates against current data, and "it is so already" is true for the whole
+// cluster.
 func (c *Catalog) SyncFirst(handle func(*rpc.Request) error) func(*rpc.Request) error {
 	return func(r *rpc.Request) error {
 		synced := r.CatalogSynced
@@ -38,8 +39,8 @@ func (c *Catalog) SyncFirst(handle func(*rpc.Request) error) func(*rpc.Request) 
 	}
 }
 
-// goLocked serves r on a goroutine of the session, with a context that ends with r's deadline or the term. It needs c.mu. The number of these goroutines is
-// bounded by the connections' in-flight limits.
+// goLocked serves r on a goroutine of the session, with a context that ends with r's deadline or the term. It needs
+// c.mu. The number of these goroutines is bounded by the connections' in-flight limits.
 func (c *Catalog) goLocked(r *rpc.Request, serve func(context.Context, *session)) {
 	s := c.session
 	if s == nil {
@@ -65,7 +66,8 @@ type Change struct {
 	DeleteGroup string
 	Reserved    bool // the change is accepted on a full disk
 
-	// Cleanup must be set for a deletion. It proposes to delete what the catalog does not know of, once the deletion has come back from the catalog.
+	// Cleanup must be set for a deletion. It proposes to delete what the catalog does not know of, once the deletion has
+	// come back from the catalog.
 	Cleanup func(done raftlog.Completion) error
 	// Succeeded, if set, is called before the answer.
 	Succeeded func()
@@ -76,7 +78,8 @@ type Change struct {
 	special       *catalogserver.Request // replaces the request that the other fields describe
 }
 
-// Submit makes a change on behalf of r, whose rule should have ChangesCatalog. It returns as a handler does: unless it returns an error, r gets its answer.
+// Submit makes a change on behalf of r, whose rule should have ChangesCatalog. It returns as a handler does: unless it
+// returns an error, r gets its answer.
 func (c *Catalog) Submit(r *rpc.Request, change Change) error {
 	// Every broker group will encode the change. If that is impossible, only this request must fail.
 	if _, _, err := c.effect(change.request(c.deps.Config.Name).Records); err != nil {
@@ -111,8 +114,9 @@ func costOf(r *rpc.Request) rpc.Cost {
 	return c
 }
 
-// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it, or Texts.Store. An empty text deletes its name. The
-// caller derived the texts from the given version of the table; if any text has changed since, anywhere in the cluster, r is served again.
+// PutAccess changes texts of the access table on behalf of r, as Submit does. Every writer of that table must use it,
+// or Texts.Store. An empty text deletes its name. The caller derived the texts from the given version of the table; if
+// any text has changed since, anywhere in the cluster, r is served again.
 func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]string) error {
 	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true})
 }
@@ -120,8 +124,9 @@ func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]str
 // Texts is the part of the catalog service that stores the NameServers' key-value entries.
 type Texts struct{ *Catalog }
 
-// Store writes texts of the access table that depend on no other text, and returns once this broker group has applied them. Unlike PutAccess it serves
-// no request. An empty text deletes its name. After an error the change may still take effect.
+// Store writes texts of the access table that depend on no other text, and returns once this broker group has applied
+// them. Unlike PutAccess it serves no request. An empty text deletes its name. After an error the change may still take
+// effect.
 func (c Texts) Store(ctx context.Context, texts map[string]string) error {
 	c.mu.RLock()
 	s := c.session
@@ -201,8 +206,9 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 	})
 }
 
-// write sends a change to the catalog, syncs, and runs its Cleanup if it has one. No other sync comes between the steps of a deletion: it would report the
-// subscriptions of a consumer group again that the catalog has deleted and this broker group still has.
+// write sends a change to the catalog, syncs, and runs its Cleanup if it has one. No other sync comes between the steps
+// of a deletion: it would report the subscriptions of a consumer group again that the catalog has deleted and this
+// broker group still has.
 func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Response, error) {
 	sync := s.sync
 	if change.Cleanup != nil || s.migration.IsStandalone() {
@@ -266,8 +272,8 @@ func (c *Catalog) effect(records []*state.CatalogRecord) ([]byte, int, error) {
 	return list.bytes, list.count, err
 }
 
-// cleanUp runs the Cleanup of a deletion. If the same sync has brought a new topic or consumer group of that name, Cleanup deletes that too, so its record is
-// put into effect again. The caller must have the turn.
+// cleanUp runs the Cleanup of a deletion. If the same sync has brought a new topic or consumer group of that name,
+// Cleanup deletes that too, so its record is put into effect again. The caller must have the turn.
 func (s *session) cleanUp(change *Change) error {
 	if _, err := rpc.ProposeAndWait(s.ctx, func(_ []byte, _ int, done raftlog.Completion) error { return change.Cleanup(done) }, nil, 0); err != nil {
 		return err

@@ -48,7 +48,8 @@ func (c *Catalog) isDetached() bool {
 	return c.origin() == identity.Copied || c.origin() == identity.Recovered && c.deps.State.CatalogCopy().Get(catalogserver.DetachedKey) != nil
 }
 
-// isRenamed reports whether the copy was made by a broker group of another name, whose backup this one was restored from.
+// isRenamed reports whether the copy was made by a broker group of another name, whose backup this one was restored
+// from.
 func (c *Catalog) isRenamed() bool {
 	held := c.deps.State.CatalogCopy()
 	if owner := held.Get(catalogserver.OwnerKey); owner != nil {

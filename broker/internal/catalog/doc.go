@@ -1,4 +1,5 @@
-// Package catalog keeps a broker group in step with the cluster catalog, and sends its admin changes there. docs/cluster.md describes it for operators.
+// Package catalog keeps a broker group in step with the cluster catalog, and sends its admin changes there.
+// docs/cluster.md describes it for operators.
 //
 // A new broker group creates its system topics only after its first sync, and until they exist no member registers or
 // serves. From then on it follows the catalog. One from before feature level 13 may have no copy yet: it is standalone,
@@ -6,8 +7,8 @@
 //
 // # What it is not
 //
-// Package catalogserver stores the catalog. Handlers validate their requests themselves. Consumer offsets, retry and dead-letter topics,
-// and consumer groups that are created on first use never pass through here.
+// Package catalogserver stores the catalog. Handlers validate their requests themselves. Consumer offsets, retry and
+// dead-letter topics, and consumer groups that are created on first use never pass through here.
 //
 // # Flow
 //
@@ -25,18 +26,20 @@
 //
 // # Invariants
 //
-//  1. A record enters the copy in the same log entry as the commands that put it into effect, and the copy's revision moves only with the last entry of a
-//     sync. So after a sync, the users, rules and settings of a broker group equal the catalog's at that revision, and it has the catalog's topics and
-//     consumer groups.
-//  2. A topic or consumer group is deleted only if the copy has its record. A topic is not deleted by the first sync after a restore, a recovery or a merge.
-//  3. A subscribed consumer group reads every queue that is added later from its first message. A subscription is reported with a revision that the catalog
-//     had reached before the subscription was made, and a broker group honours it for every topic that it got after that revision.
-//  4. A broker group with a copy makes admin changes only through the catalog. Nothing else that it does waits for the catalog, except for 2 s after an outage
-//     and for 1 s at a topic's first use.
+//  1. A record enters the copy in the same log entry as the commands that put it into effect, and the copy's revision
+//     moves only with the last entry of a sync. So after a sync, the users, rules and settings of a broker group equal
+//     the catalog's at that revision, and it has the catalog's topics and consumer groups.
+//  2. A topic or consumer group is deleted only if the copy has its record. A topic is not deleted by the first sync
+//     after a restore, a recovery or a merge.
+//  3. A subscribed consumer group reads every queue that is added later from its first message. A subscription is
+//     reported with a revision that the catalog had reached before the subscription was made, and a broker group
+//     honours it for every topic that it got after that revision.
+//  4. A broker group with a copy makes admin changes only through the catalog. Nothing else that it does waits for the
+//     catalog, except for 2 s after an outage and for 1 s at a topic's first use.
 //  5. A joining broker group neither registers nor serves.
 //
 // # Concurrency
 //
-// A session has one goroutine that watches the catalog, and one for each admin request that waits for it. Syncs, adoptions and standalone
-// changes take turns through session.turn.
+// A session has one goroutine that watches the catalog, and one for each admin request that waits for it. Syncs,
+// adoptions and standalone changes take turns through session.turn.
 package catalog

@@ -46,8 +46,8 @@ func (c Placements) AdmitFirstUse(t *state.Topic) error {
 	return nil
 }
 
-// Report has the catalog place t if that is unplaced, and else give it a selector. It does not block, and reports whether
-// a send should wait for the result, which is a new version of t.
+// Report has the catalog place t if that is unplaced, and else give it a selector. It does not block, and reports
+// whether a send should wait for the result, which is a new version of t.
 func (c Placements) Report(t *state.Topic, selector topicattr.Selector) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -78,7 +78,8 @@ func (s *session) report(t *state.Topic, selector topicattr.Selector) {
 		}
 		rec := topicRecord(s.deps.Config.Name, reported)
 		rec.Created = Placements{s.Catalog}.TopicCreated(t.Name)
-		if _, err := s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpFirstUse, Epoch: s.position().Epoch, Records: []*state.CatalogRecord{rec}}); err != nil {
+		if _, err := s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpFirstUse, Epoch: s.position().Epoch,
+			Records: []*state.CatalogRecord{rec}}); err != nil {
 			return err
 		}
 		return s.catchUp(s.ctx)

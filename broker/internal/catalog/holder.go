@@ -33,7 +33,8 @@ func (c *Catalog) serving(term context.Context) (*session, error) {
 	return c.session, nil
 }
 
-// Put writes a record to the catalog of an epoch, and waits until it is applied. Only a leader task may call it, with its context.
+// Put writes a record to the catalog of an epoch, and waits until it is applied. Only a leader task may call it, with
+// its context.
 func (c *Catalog) Put(term context.Context, epoch string, rec *state.CatalogRecord) error {
 	s, err := c.serving(term)
 	if err == nil {

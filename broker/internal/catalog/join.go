@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Joining reports whether the broker group is new and has yet to complete its first sync, as far as this member has applied.
+// Joining reports whether the broker group is new and has yet to complete its first sync, as far as this member has
+// applied.
 func (c *Catalog) Joining() bool {
 	if !c.joined.Load() && c.deps.State.Topic(message.SelfTestTopic) != nil {
 		c.joined.Store(true)

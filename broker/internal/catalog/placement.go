@@ -37,7 +37,8 @@ func (c Placements) Place(r *rpc.Request, change placement.Change, topic state.T
 	return c.submitPlacement(r, catalogserver.OpPlace, &catalogserver.Placement{Change: change, Topic: topic})
 }
 
-// FixLayout makes the write queues of a topic its fixed layout on behalf of r, as Submit does. alone is that change for a broker group that follows no catalog.
+// FixLayout makes the write queues of a topic its fixed layout on behalf of r, as Submit does. alone is that change for
+// a broker group that follows no catalog.
 func (c Placements) FixLayout(r *rpc.Request, alone placement.Change, topic state.Topic) error {
 	return c.submitPlacement(r, catalogserver.OpFixLayout, &catalogserver.Placement{Change: alone, Topic: topic})
 }
@@ -78,7 +79,8 @@ func (c Placements) OfferStream(ctx context.Context, term string, serve func(net
 	return err
 }
 
-// overwritesPlacement reports whether one of topics was derived from an earlier placement or static mapping than the present one.
+// overwritesPlacement reports whether one of topics was derived from an earlier placement or static mapping than the
+// present one.
 func overwritesPlacement(s *state.State, topics []state.Topic) bool {
 	return slices.ContainsFunc(topics, func(t state.Topic) bool {
 		now := s.Topic(t.Name)

@@ -20,7 +20,8 @@ func consumerGroupKey(name string) state.CatalogKey {
 	return state.CatalogKey{Kind: catalogserver.KindConsumerGroup, Name: name}
 }
 
-// validText replaces what is not UTF-8 without making s longer. JSON would take three bytes for each, and the result might not fit into a command.
+// validText replaces what is not UTF-8 without making s longer. JSON would take three bytes for each, and the result
+// might not fit into a command.
 func validText(s string) string { return strings.ToValidUTF8(s, "?") }
 
 func topicRecord(brokerGroup string, t state.Topic) *state.CatalogRecord {
@@ -46,8 +47,9 @@ func accessRecord(name, text string) *state.CatalogRecord {
 	return &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: catalogserver.KindAccess, Name: name}, Value: text}
 }
 
-// settingRecord scopes the broker settings to the broker group: a shorter retention that is meant for one full disk must not delete messages everywhere.
-// The access control switches and the request modes of consumer groups are cluster-wide.
+// settingRecord scopes the broker settings to the broker group: a shorter retention that is meant for one full disk
+// must not delete messages everywhere. The access control switches and the request modes of consumer groups are
+// cluster-wide.
 func settingRecord(brokerGroup, name, value string) *state.CatalogRecord {
 	k := state.CatalogKey{Kind: catalogserver.KindSetting, Name: name}
 	if settings.Settable[name] != nil && !catalogserver.IsAccessControl(k) || name == settings.KeyRetirement {
@@ -67,8 +69,8 @@ func textRecords(s *state.State, brokerGroup string) (records []*state.CatalogRe
 	return records
 }
 
-// ownRecords returns what a broker group brings into a catalog: its tables without system, retry and dead-letter topics, and the records of unknown kinds
-// that it has copied from an earlier catalog.
+// ownRecords returns what a broker group brings into a catalog: its tables without system, retry and dead-letter
+// topics, and the records of unknown kinds that it has copied from an earlier catalog.
 func ownRecords(s *state.State, config *settings.Config) []*state.CatalogRecord {
 	records := textRecords(s, config.Name)
 	groups, _ := s.Groups()

@@ -104,7 +104,8 @@ func (s *session) takeTurn(ctx context.Context) error {
 
 func (s *session) endTurn() { <-s.turn }
 
-// sync returns once the broker group has applied every change that the catalog had acknowledged before the call. Concurrent calls share one fetch.
+// sync returns once the broker group has applied every change that the catalog had acknowledged before the call.
+// Concurrent calls share one fetch.
 func (s *session) sync(ctx context.Context) error {
 	if err := s.migration.Probe(ctx); err != nil {
 		return err
@@ -183,7 +184,8 @@ func (s *session) fetch(ctx context.Context) error {
 	return nil
 }
 
-// reportSubscriptions writes the subscriptions that the copy lacks to the catalog, with the copy's revision as their value.
+// reportSubscriptions writes the subscriptions that the copy lacks to the catalog, with the copy's revision as their
+// value.
 func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPosition) error {
 	if !s.subscriptions.Swap(false) {
 		return nil

@@ -25,13 +25,14 @@ type Client struct {
 	closed bool
 }
 
-// NewClient returns a client of the catalog in group. addresses returns the Raft addresses of that group's members, and dial opens an authenticated stream.
+// NewClient returns a client of the catalog in group. addresses returns the Raft addresses of that group's members, and
+// dial opens an authenticated stream.
 func NewClient(group string, addresses func() []string, dial func(ctx context.Context, addr string) (net.Conn, error)) *Client {
 	return &Client{group: group, addresses: addresses, dial: dial}
 }
 
-// Call tries the members of the catalog group, each at most once, until the leader answers. Its errors are of type *Error. A change that may have reached a
-// leader is not sent again.
+// Call tries the members of the catalog group, each at most once, until the leader answers. Its errors are of type
+// *Error. A change that may have reached a leader is not sent again.
 func (c *Client) Call(ctx context.Context, req *Request) (*Response, error) {
 	c.mu.Lock()
 	queue := c.addresses()
@@ -135,7 +136,8 @@ func (c *Client) putIdle(addr string, conn *conn) {
 	c.idle = append(c.idle, conn)
 }
 
-// abandon makes later calls start with the next address, so that calls with little time do not all spend it on one dead member.
+// abandon makes later calls start with the next address, so that calls with little time do not all spend it on one dead
+// member.
 func (c *Client) abandon(addr string, next []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

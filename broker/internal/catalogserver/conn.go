@@ -19,8 +19,9 @@ const (
 	writeChunk = 64 << 10
 )
 
-// conn carries requests and responses as a gob stream, which keeps arbitrary bytes intact and ignores unknown fields. Both ends have proved that they know
-// the catalog group's secret. A timeout applies to each read and write, so that a large message may take as long as it makes progress.
+// conn carries requests and responses as a gob stream, which keeps arbitrary bytes intact and ignores unknown fields.
+// Both ends have proved that they know the catalog group's secret. A timeout applies to each read and write, so that a
+// large message may take as long as it makes progress.
 type conn struct {
 	raw       net.Conn
 	encoder   *gob.Encoder

@@ -1,8 +1,10 @@
-// Package catalogserver serves the cluster catalog on the leader of the broker group that holds it, and has the client with which other leaders reach it.
+// Package catalogserver serves the cluster catalog on the leader of the broker group that holds it, and has the client
+// with which other leaders reach it.
 //
 // # What it is not
 //
-// It stores records and hands them out. Package catalog gives them their effect in a broker group, and decides which admin request changes which record.
+// It stores records and hands them out. Package catalog gives them their effect in a broker group, and decides which
+// admin request changes which record.
 //
 // # Flow
 //
@@ -26,7 +28,8 @@
 // # Invariants
 //
 //  1. Changes are planned and proposed one at a time, each on the version of the catalog that it was planned on.
-//  2. A fetch is answered after a quorum has confirmed the leader, so it includes every change that was acknowledged before it.
+//  2. A fetch is answered after a quorum has confirmed the leader, so it includes every change that was acknowledged
+//     before it.
 //  3. A catalog is served only in the lineage in which it began, and only to a broker group whose copy is an earlier
 //     state of it. Any other copy is merged and replaced first.
 //  4. A broker group of another cluster, or one that conflicts with the catalog, gets in only with a permit. A lineage

@@ -28,7 +28,8 @@ func IsRetired(group *state.CatalogRecord) bool {
 	return group.Value == membershipIn(group.Name, placement.Retired).Value
 }
 
-// IsConfined reports whether no message may add a broker group to the topic in a record: it was placed, or it is not normal.
+// IsConfined reports whether no message may add a broker group to the topic in a record: it was placed, or it is not
+// normal.
 func IsConfined(topic *state.CatalogRecord) bool {
 	is := describe(topic)
 	return is.Version != 0 || is.Kind != topicattr.Normal

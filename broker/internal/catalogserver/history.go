@@ -76,7 +76,8 @@ func (p point) common(q point) (revision uint64) {
 	return revision
 }
 
-// timeOf dates a revision for a stamp, by the beginning of its branch. Issuing a revision takes more than a microsecond.
+// timeOf dates a revision for a stamp, by the beginning of its branch. Issuing a revision takes more than a
+// microsecond.
 func (h History) timeOf(revision uint64) int64 {
 	in := h.Branches[0]
 	for _, b := range h.Branches {

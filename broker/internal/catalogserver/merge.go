@@ -79,7 +79,8 @@ func lostChanges(catalog, copied *offer) (changes []*state.CatalogRecord) {
 	return changes
 }
 
-// mergeOrder puts each stamp behind its record, so that a merge which is interrupted between two entries can be repeated.
+// mergeOrder puts each stamp behind its record, so that a merge which is interrupted between two entries can be
+// repeated.
 func mergeOrder(a, b *state.CatalogRecord) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Scope, b.Scope), cmp.Compare(len(a.Kind), len(b.Kind)))
 }

@@ -127,7 +127,8 @@ func (s placements) checkLevel() error {
 	return nil
 }
 
-// planPlacement returns the records of all broker groups of a topic. They fit into one log entry, so they change together.
+// planPlacement returns the records of all broker groups of a topic. They fit into one log entry, so they change
+// together.
 func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord, _ error) {
 	if err := s.checkLevel(); err != nil {
 		return nil, err
@@ -167,8 +168,8 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	return records, nil
 }
 
-// planFixedLayout returns the records that fix the layout of a topic. The catalog knows the queues of broker groups that are down, which no route shows.
-// A broker group that is being retired loses its write queues.
+// planFixedLayout returns the records that fix the layout of a topic. The catalog knows the queues of broker groups
+// that are down, which no route shows. A broker group that is being retired loses its write queues.
 func (s placements) planFixedLayout(req *Request) ([]*state.CatalogRecord, error) {
 	p, layout := *req.Placement, topicattr.Layout{}
 	p.Groups = map[string]placement.Queues{}

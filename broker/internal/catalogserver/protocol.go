@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/namesrvkv"
 )
 
-// The kinds of records that this release gives a meaning. Records of other kinds are stored and copied like these. docs/format/catalog.md has the values.
+// The kinds of records that this release gives a meaning. Records of other kinds are stored and copied like these.
+// docs/format/catalog.md has the values.
 const (
 	KindAccess        = "access"
 	KindSetting       = "setting"
@@ -22,10 +23,11 @@ const (
 	KindBrokerGroup   = "brokerGroup"
 )
 
-// IsAccessControl reports whether a record takes part in access decisions. For these the absence of a record matters as much as its value, so the records
-// of two broker groups are never merged.
+// IsAccessControl reports whether a record takes part in access decisions. For these the absence of a record matters as
+// much as its value, so the records of two broker groups are never merged.
 func IsAccessControl(k state.CatalogKey) bool {
-	return k.Kind == KindAccess && !namesrvkv.IsRecord(k.Name) || k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
+	return k.Kind == KindAccess && !namesrvkv.IsRecord(k.Name) ||
+		k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
 }
 
 // Op is what a request asks for.
@@ -48,11 +50,13 @@ const (
 	OpChange Op = "change"
 	// OpPlace writes the Placement of a topic. It returns Conflict if the topic has another version than the expected one.
 	OpPlace Op = "place"
-	// OpFixLayout makes the write queues of a topic its fixed layout, unless it has one or is being resized. It reads only Topic and Version of the Placement.
+	// OpFixLayout makes the write queues of a topic its fixed layout, unless it has one or is being resized. It reads only
+	// Topic and Version of the Placement.
 	OpFixLayout Op = "fixLayout"
 	// OpFirstUse reports the topic in Records, which a message has created or given a selector. The first report counts.
 	OpFirstUse Op = "firstUse"
-	// OpSetState makes the StateChange of a broker group. It returns Conflict if that is in another state than the expected one.
+	// OpSetState makes the StateChange of a broker group. It returns Conflict if that is in another state than the
+	// expected one.
 	OpSetState Op = "setState"
 	// OpNodeReport passes Body from a node to package nodes, which may wait for WatchTime before it answers.
 	OpNodeReport Op = "nodeReport"
@@ -143,7 +147,8 @@ func BrokerGroupKey(group string) state.CatalogKey {
 	return state.CatalogKey{Kind: KindBrokerGroup, Scope: group, Name: group}
 }
 
-// SubscriptionKey identifies the record which says that a consumer group is subscribed to a topic. Topic names contain no slash.
+// SubscriptionKey identifies the record which says that a consumer group is subscribed to a topic. Topic names contain
+// no slash.
 func SubscriptionKey(topic, group string) state.CatalogKey {
 	return state.CatalogKey{Kind: KindSubscription, Name: topic + "/" + group}
 }
@@ -154,8 +159,8 @@ const (
 	batchBytesMax   = 256 << 10
 )
 
-// UserFirst moves a record that writes a user, if there is one, to the front. A broker group without users allows every request, so a change of several
-// entries must not delete the last old user before it has added a new one.
+// UserFirst moves a record that writes a user, if there is one, to the front. A broker group without users allows every
+// request, so a change of several entries must not delete the last old user before it has added a new one.
 func UserFirst(records []*state.CatalogRecord) {
 	at := slices.IndexFunc(records, isUser)
 	if at > 0 {

@@ -125,8 +125,8 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	return nil, &Error{Invalid, fmt.Sprintf("the catalog in broker group %s does not know the request %q; upgrade its nodes", s.group, req.Op)}
 }
 
-// Epoch returns the epoch of the catalog, or "" if there is none that may be served: it was never founded, its founding was interrupted, it has lost
-// changes, or the catalog group was restored or recovered since.
+// Epoch returns the epoch of the catalog, or "" if there is none that may be served: it was never founded, its founding
+// was interrupted, it has lost changes, or the catalog group was restored or recovered since.
 func (s *Server) Epoch() string {
 	if p := s.state.Catalog().Position(); p.Lineage == s.node.Lineage() && p.Epoch == s.state.CatalogCopy().Position().Epoch {
 		return p.Epoch
@@ -134,7 +134,8 @@ func (s *Server) Epoch() string {
 	return ""
 }
 
-// Invalidate ends the epoch of a catalog that has lost changes, and returns the error for the request that has shown it.
+// Invalidate ends the epoch of a catalog that has lost changes, and returns the error for the request that has shown
+// it.
 func (s *Server) Invalidate(ctx context.Context, epoch string) error {
 	_, err := s.write(ctx, &Request{Epoch: epoch}, func(*Request) ([]*state.CatalogRecord, error) {
 		return nil, s.invalidate() // which fails on a deposed leader, who may merely not know the changes

@@ -5,8 +5,8 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/placement"
 )
 
-// checkStaticTopic enforces invariant 4 of package topicattr for a topic's new record. Only the catalog sees all broker groups, and the changes of
-// concurrent tools in one order.
+// checkStaticTopic enforces invariant 4 of package topicattr for a topic's new record. Only the catalog sees all broker
+// groups, and the changes of concurrent tools in one order.
 func (s placements) checkStaticTopic(rec *state.CatalogRecord) error {
 	mapping := describe(rec).Mapping
 	for group, other := range s.topicRecords(rec.Name) {

@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-// limits bounds the cluster-wide records of a kind, so that every broker group can apply them. A broker group holds 100,000 access texts and 1,000
-// settings, of which some are its own.
+// limits bounds the cluster-wide records of a kind, so that every broker group can apply them. A broker group holds
+// 100,000 access texts and 1,000 settings, of which some are its own.
 var limits = map[string]int{KindAccess: 100_000, KindSetting: 980}
 
 var errBusy = &Error{Unavailable, "the catalog is busy, or its leader has changed"}
@@ -51,8 +51,8 @@ func (s *Server) write(ctx context.Context, req *Request, plan plan) (*Response,
 	return resp, nil
 }
 
-// changesNothing reports whether a record need not be written. A topic always is, because its broker group may have changed it without the catalog, as it
-// does with retry topics. A subscription keeps its first value.
+// changesNothing reports whether a record need not be written. A topic always is, because its broker group may have
+// changed it without the catalog, as it does with retry topics. A subscription keeps its first value.
 func (s *Server) changesNothing(rec *state.CatalogRecord) bool {
 	old := s.state.Catalog().Get(rec.CatalogKey)
 	if old == nil || rec.Value == "" {
@@ -175,8 +175,9 @@ func (s *Server) join(ctx context.Context, req *Request) (*Response, error) {
 	return resp, err
 }
 
-// planJoin gives a new broker group the settings of the catalog group, except brokerPermission, which takes a single broker group out of service. A broker
-// group that the catalog knows by name has lost its data, or asks again; it keeps its records.
+// planJoin gives a new broker group the settings of the catalog group, except brokerPermission, which takes a single
+// broker group out of service. A broker group that the catalog knows by name has lost its data, or asks again; it keeps
+// its records.
 func (s *Server) planJoin(req *Request) (records []*state.CatalogRecord, _ error) {
 	member := membership(req.Group)
 	if s.state.Catalog().Get(member.CatalogKey) != nil {
@@ -198,8 +199,8 @@ func OfferedMembership(req *Request) *state.CatalogRecord {
 	return membershipIn(req.Group, offeredState(req))
 }
 
-// Found replaces the catalog by a new one that has the catalog group's records, and returns its epoch. The catalog is served once the catalog group
-// has begun to copy it. From feature level 13 on, Resume does this.
+// Found replaces the catalog by a new one that has the catalog group's records, and returns its epoch. The catalog is
+// served once the catalog group has begun to copy it. From feature level 13 on, Resume does this.
 func (s *Server) Found(records []*state.CatalogRecord) (epoch string, err error) {
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()

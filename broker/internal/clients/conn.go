@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Conn sends requests to a client. It is either the client's connection to this member (*remoting.Conn) or a remoteConn.
+// Conn sends requests to a client. It is either the client's connection to this member (*remoting.Conn) or a
+// remoteConn.
 type Conn interface {
 	ID() uint64
 	RemoteAddr() netip.AddrPort
@@ -57,7 +58,8 @@ func ReportedTransport(ext protocol.Fields) Transport {
 	return TransportUnknown
 }
 
-// remoteConn reaches a client through the member that has its connection. It uses the stream on which that member reported the connection.
+// remoteConn reaches a client through the member that has its connection. It uses the stream on which that member
+// reported the connection.
 type remoteConn struct {
 	id         uint64 // the id on this member, with remoteBit set
 	peerConnID uint64 // the id of the connection on the other member
@@ -78,8 +80,8 @@ func (c *remoteConn) ID() uint64 { return c.id }
 
 func (c *remoteConn) RemoteAddr() netip.AddrPort { return c.addr }
 
-// ConnKey is the extField with a connection id. In a report the connection belongs to the sender; in a request to be relayed to a client it belongs to the
-// receiver.
+// ConnKey is the extField with a connection id. In a report the connection belongs to the sender; in a request to be
+// relayed to a client it belongs to the receiver.
 const ConnKey = "raftmq.line"
 
 func (c *remoteConn) withConnID(req *remoting.Command) *remoting.Command {
@@ -110,7 +112,8 @@ func (ch *Client) IsRemote() bool {
 	return remote
 }
 
-// Rank orders the connections of one client, best first: 0 for a local connection, 1 for a remote one and 2 for one that was lost.
+// Rank orders the connections of one client, best first: 0 for a local connection, 1 for a remote one and 2 for one
+// that was lost.
 func (ch *Client) Rank() int {
 	switch {
 	case !ch.lostAt.IsZero():
@@ -121,7 +124,8 @@ func (ch *Client) Rank() int {
 	return 0
 }
 
-// TakeConnID removes ConnKey from the extFields of r and returns its value. ok is false if the field is missing or is not a number.
+// TakeConnID removes ConnKey from the extFields of r and returns its value. ok is false if the field is missing or is
+// not a number.
 func TakeConnID(r *remoting.Request) (id uint64, ok bool) {
 	for i, f := range r.Ext {
 		if f.Key == ConnKey {

@@ -14,8 +14,8 @@ func (g *consumerGroup) subscriptionsOf(conn uint64) []protocol.SubscriptionData
 	return nil
 }
 
-// internSubscriptions returns a copy of subs, or the previous copy if that is equal. Most clients of a group have the same subscriptions, so they share
-// one slice.
+// internSubscriptions returns a copy of subs, or the previous copy if that is equal. Most clients of a group have the
+// same subscriptions, so they share one slice.
 func (g *consumerGroup) internSubscriptions(subs []protocol.SubscriptionData) []protocol.SubscriptionData {
 	if subs != nil && (g.interned == nil || !protocol.SameWishes(g.interned, subs)) {
 		g.interned = slices.Clip(slices.Clone(subs))
@@ -26,7 +26,8 @@ func (g *consumerGroup) internSubscriptions(subs []protocol.SubscriptionData) []
 	return g.interned
 }
 
-// contradictions returns the topics for which the group's clients have different subscriptions. Clients whose subscriptions are unknown are ignored.
+// contradictions returns the topics for which the group's clients have different subscriptions. Clients whose
+// subscriptions are unknown are ignored.
 func (g *consumerGroup) contradictions() []protocol.Contradiction {
 	if len(g.clients) < 2 {
 		return nil

@@ -20,7 +20,8 @@ type Info struct {
 	TLS       *bool
 }
 
-// List returns the clients of a consumer group, or all clients if group is "", sorted by id. A client with several connections is listed once.
+// List returns the clients of a consumer group, or all clients if group is "", sorted by id. A client with several
+// connections is listed once.
 func (c *Registry) List(group string) []Info {
 	c.mu.Lock()
 	defer c.mu.Unlock()

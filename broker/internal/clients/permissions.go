@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A connection belongs to the user who signed its latest heartbeat. Within a consumer group, a client id belongs to the user of the connection that uses
-// it.
+// A connection belongs to the user who signed its latest heartbeat. Within a consumer group, a client id belongs to the
+// user of the connection that uses it.
 
 // setAccountLocked makes u the user of a connection in all its groups, and reports whether the user's name has changed.
 func (c *table) setAccountLocked(conn uint64, u *users.Account) (changed bool) {
@@ -30,17 +30,19 @@ func (c *table) setAccountLocked(conn uint64, u *users.Account) (changed bool) {
 	return changed
 }
 
-// MayActAs returns an error if clientID belongs to a user other than that of r in the consumer group. A super user may use any client id.
+// MayActAs returns an error if clientID belongs to a user other than that of r in the consumer group. A super user may
+// use any client id.
 func (c *Registry) MayActAs(r *rpc.Request, group, clientID string) error {
 	user := r.Account.UserName()
 	if user == "" || r.Account.Super || !c.auth.AuthenticationEnabled() || !c.hasOtherUser(r, group, clientID) {
 		return nil
 	}
-	return c.auth.Deny(r, users.Denial{Reason: users.NoRule, Text: "User:" + user + " cannot act as client " + rpc.Truncate(clientID) + " of consumer group " + group + ": another user is connected with that client id"}, true)
+	return c.auth.Deny(r, users.Denial{Reason: users.NoRule, Text: "User:" + user + " cannot act as client " +
+		rpc.Truncate(clientID) + " of consumer group " + group + ": another user is connected with that client id"}, true)
 }
 
-// hasOtherUser reports whether a user other than that of r is connected with clientID in a consumer group. It is false if r comes from a connection that
-// already has the id, because a connection may change its user.
+// hasOtherUser reports whether a user other than that of r is connected with clientID in a consumer group. It is false
+// if r comes from a connection that already has the id, because a connection may change its user.
 func (c *Registry) hasOtherUser(r *rpc.Request, group, clientID string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,8 +60,8 @@ func (c *Registry) hasOtherUser(r *rpc.Request, group, clientID string) bool {
 	return slices.ContainsFunc(g.clients[clientID], foreign) && !slices.ContainsFunc(g.clients[clientID], own)
 }
 
-// MayJoin returns an error if the heartbeat r may not add its client to a consumer group. A heartbeat that omits its subscriptions joins with those of the
-// group, so it needs permission for the group's topics.
+// MayJoin returns an error if the heartbeat r may not add its client to a consumer group. A heartbeat that omits its
+// subscriptions joins with those of the group, so it needs permission for the group's topics.
 func (c *Registry) MayJoin(r *rpc.Request, h *protocol.HeartbeatData, group string) error {
 	if h.WithoutSub && r.Account != nil {
 		for _, topic := range c.topicsToJoin(r.Conn.ID(), group) {
@@ -71,7 +73,8 @@ func (c *Registry) MayJoin(r *rpc.Request, h *protocol.HeartbeatData, group stri
 	return c.MayActAs(r, group, h.ClientID)
 }
 
-// topicsToJoin returns the topics that a consumer group subscribes to, or nil if the connection is already in the group.
+// topicsToJoin returns the topics that a consumer group subscribes to, or nil if the connection is already in the
+// group.
 func (c *Registry) topicsToJoin(conn uint64, group string) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,8 +84,8 @@ func (c *Registry) topicsToJoin(conn uint64, group string) []string {
 	return nil
 }
 
-// Evict removes local connections from the groups that their user is no longer allowed in. A consumer whose pulls are denied must not keep its share of
-// the queues. Each member evicts its own connections.
+// Evict removes local connections from the groups that their user is no longer allowed in. A consumer whose pulls are
+// denied must not keep its share of the queues. Each member evicts its own connections.
 func (c *Registry) Evict() {
 	var notices []notice
 	var changed []uint64
@@ -113,8 +116,8 @@ func (c *Registry) Evict() {
 	c.send(notices)
 }
 
-// mayConsume reports whether the user of ch may consume in the group, and from every topic that the client subscribes to. The client's next heartbeat
-// would need the same permissions.
+// mayConsume reports whether the user of ch may consume in the group, and from every topic that the client subscribes
+// to. The client's next heartbeat would need the same permissions.
 func (c *Registry) mayConsume(ch *Client, group string) bool {
 	for i := range ch.subscriptions {
 		if !ch.MayReceive(c.auth, rpc.TopicResource(ch.subscriptions[i].Topic), access.Sub) {
@@ -124,8 +127,8 @@ func (c *Registry) mayConsume(ch *Client, group string) bool {
 	return ch.MayReceive(c.auth, rpc.GroupResource(group), access.Sub)
 }
 
-// MayReceive reports whether the client's user is allowed one of the actions on a resource. The broker checks this before it pushes anything to the
-// client.
+// MayReceive reports whether the client's user is allowed one of the actions on a resource. The broker checks this
+// before it pushes anything to the client.
 func (ch *Client) MayReceive(authorizer *auth.Authorizer, on access.Resource, actions access.Action) bool {
 	return !authorizer.Check(ch.Account, ch.Conn.RemoteAddr().Addr(), on, actions).Denied()
 }

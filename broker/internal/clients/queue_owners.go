@@ -9,8 +9,9 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 )
 
-// QueueOwners tracks which client of a consumer group pulls each queue, and since when. Clients divide the queues among themselves without telling the
-// broker, so the owner is inferred from pulls. A member knows only the pulls that it has served since it started.
+// QueueOwners tracks which client of a consumer group pulls each queue, and since when. Clients divide the queues among
+// themselves without telling the broker, so the owner is inferred from pulls. A member knows only the pulls that it has
+// served since it started.
 type QueueOwners struct {
 	consumers Consumers
 	mu        sync.RWMutex
@@ -29,7 +30,8 @@ type queueOwner struct {
 	lastPull atomic.Int64 // time of the latest pull, in Unix milliseconds
 }
 
-// ownerExpiry is how long a client counts as the owner after a pull. It must outlast a long poll, which may take a minute.
+// ownerExpiry is how long a client counts as the owner after a pull. It must outlast a long poll, which may take a
+// minute.
 const ownerExpiry = 90 * time.Second
 
 // NewQueueOwners returns an empty tracker that looks up client ids in c.
@@ -65,7 +67,8 @@ func (o *queueOwner) isActive(now time.Time) bool {
 	return now.Sub(time.UnixMilli(o.lastPull.Load())) < ownerExpiry
 }
 
-// Owner returns the id of the client that pulls a queue for a consumer group, and since when it does. client is "" if that is unknown.
+// Owner returns the id of the client that pulls a queue for a consumer group, and since when it does. client is "" if
+// that is unknown.
 func (q *QueueOwners) Owner(group string, queue consumequeue.Key) (client string, since time.Time) {
 	q.mu.RLock()
 	owner := q.owners[groupQueue{group, queue}]

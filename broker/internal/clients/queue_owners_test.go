@@ -13,7 +13,8 @@ import (
 func BenchmarkNoteAPull(b *testing.B) {
 	from := netip.MustParseAddrPort("10.0.0.1:1234")
 	c := NewRegistry(func(string) bool { return false }, openGuard())
-	c.Heartbeat(Client{Conn: newRemoteConn(nil, 1, from), ClientID: "c"}, &protocol.HeartbeatData{ClientID: "c", ConsumerDataSet: []protocol.ConsumerData{{GroupName: "g"}}})
+	c.Heartbeat(Client{Conn: newRemoteConn(nil, 1, from), ClientID: "c"},
+		&protocol.HeartbeatData{ClientID: "c", ConsumerDataSet: []protocol.ConsumerData{{GroupName: "g"}}})
 	h := NewQueueOwners(c.Consumers)
 	for b.Loop() {
 		h.Record("g", consumequeue.Key{Topic: 1, Queue: 2}, from)

@@ -12,18 +12,20 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// This file builds and applies the client reports that members exchange. Each member reports every connection that belongs to a producer or consumer group
-// to every other member. A client that is connected to one member is therefore known to all, even when they are behind a single load balancer.
+// This file builds and applies the client reports that members exchange. Each member reports every connection that
+// belongs to a producer or consumer group to every other member. A client that is connected to one member is therefore
+// known to all, even when they are behind a single load balancer.
 
-// ReconnectGrace is how long the consumers of a lost member stay in their groups without being heard from. They reconnect through another member, but some
-// identify themselves only with their next heartbeat, up to 30 s later. Without the grace period the other consumers would take over their queues and then
-// have to give them back.
+// ReconnectGrace is how long the consumers of a lost member stay in their groups without being heard from. They
+// reconnect through another member, but some identify themselves only with their next heartbeat, up to 30 s later.
+// Without the grace period the other consumers would take over their queues and then have to give them back.
 const ReconnectGrace = 35 * time.Second
 
 // remoteKey identifies a connection to another member by the stream that reported it and its id on that member.
 type remoteKey struct{ stream, peerConnID uint64 }
 
-// Report builds the request that tells other members which groups a local connection belongs to. An empty body means that it belongs to none.
+// Report builds the request that tells other members which groups a local connection belongs to. An empty body means
+// that it belongs to none.
 func (c *Registry) Report(conn uint64) *remoting.Command {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,7 +44,8 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 		data.ConsumerDataSet = append(data.ConsumerDataSet, consumer)
 	}
 	req.Ext = append(req.Ext, protocol.Field{Key: transportKey, Value: strconv.Itoa(int(ch.Transport))})
-	req.Ext, req.Body, req.Language, req.Version = rpc.WithUser(rpc.WithClient(req.Ext, ch.Conn.RemoteAddr()), ch.Account), data.Encode(), ch.Language, max(math.MinInt16, min(ch.Version, math.MaxInt16))
+	req.Ext, req.Body, req.Language, req.Version = rpc.WithUser(rpc.WithClient(req.Ext, ch.Conn.RemoteAddr()), ch.Account),
+		data.Encode(), ch.Language, max(math.MinInt16, min(ch.Version, math.MaxInt16))
 	return req
 }
 
@@ -91,10 +94,12 @@ type reportStream struct {
 	lastSeen time.Time // on table.clock
 }
 
-// reportStreamTimeout is how long a report stream may be idle before it is closed. A live peer sends a ping every peerPingInterval.
+// reportStreamTimeout is how long a report stream may be idle before it is closed. A live peer sends a ping every
+// peerPingInterval.
 const reportStreamTimeout = 4 * peerPingInterval
 
-// PeerSeen records that another member sent a report or a ping on stream. Run closes a stream that has been idle for too long.
+// PeerSeen records that another member sent a report or a ping on stream. Run closes a stream that has been idle for
+// too long.
 func (c *Registry) PeerSeen(stream *remoting.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,8 +119,8 @@ func (c *Registry) closeIdleStreams(now time.Time) {
 	}
 }
 
-// ApplyReport records another member's report, received on stream, of its connection peerConnID from addr. The connection joins the groups in data and
-// leaves all others.
+// ApplyReport records another member's report, received on stream, of its connection peerConnID from addr. The
+// connection joins the groups in data and leaves all others.
 func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr netip.AddrPort, ch Client, data *protocol.HeartbeatData) {
 	var notices []notice
 	key := remoteKey{stream.ID(), peerConnID}
@@ -163,8 +168,9 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 	}
 }
 
-// consumeRemoteLocked adds or refreshes a remote consumer, and reports whether the client is new or the group's set of topics changed. The reported
-// subscriptions replace the group's only if they are newer, none are known yet, or the group has no other client.
+// consumeRemoteLocked adds or refreshes a remote consumer, and reports whether the client is new or the group's set of
+// topics changed. The reported subscriptions replace the group's only if they are newer, none are known yet, or the
+// group has no other client.
 func (c *table) consumeRemoteLocked(ch Client, d *protocol.ConsumerData) (changed bool) {
 	g := c.groupLocked(d.GroupName)
 	known := g.has(ch.ClientID)
@@ -197,8 +203,8 @@ func (c *table) dropRemoteLocked(g *consumerGroup, id uint64) {
 	}
 }
 
-// StreamClosed must be called when a stream from another member has closed. The connections reported on it are removed, except that a consumer without
-// another live connection stays in its group for ReconnectGrace.
+// StreamClosed must be called when a stream from another member has closed. The connections reported on it are removed,
+// except that a consumer without another live connection stays in its group for ReconnectGrace.
 func (c *Registry) StreamClosed(stream uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -233,8 +239,8 @@ func (c *Registry) ConnectionLost(conn uint64) {
 	}
 }
 
-// markLostLocked records that a connection is lost, although its client may have reconnected elsewhere. The connection leaves its producer groups at once,
-// and stays in its consumer groups for ReconnectGrace.
+// markLostLocked records that a connection is lost, although its client may have reconnected elsewhere. The connection
+// leaves its producer groups at once, and stays in its consumer groups for ReconnectGrace.
 func (c *table) markLostLocked(conn uint64, now time.Time) {
 	of := c.groups[conn]
 	for _, group := range slices.Clone(of.producers) {

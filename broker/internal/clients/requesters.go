@@ -8,7 +8,8 @@ import (
 	"github.com/hashicorp/golang-lru"
 )
 
-// Requesters remembers the clients that recently sent request-reply messages through this leader. It is safe for concurrent use.
+// Requesters remembers the clients that recently sent request-reply messages through this leader. It is safe for
+// concurrent use.
 type Requesters struct{ ids *lru.Cache }
 
 // requestersMax is how many client ids are remembered. The least recently added is evicted first.
@@ -29,8 +30,8 @@ func (r Requesters) Add(clientID string) {
 // Has reports whether a client id is remembered.
 func (r Requesters) Has(clientID string) bool { return r.ids.Contains(clientID) }
 
-// producerIndex holds the producer connections by client id, in order of arrival, because a reply message names its recipient by client id. Clients of
-// different users may have the same id. It is guarded by table.mu.
+// producerIndex holds the producer connections by client id, in order of arrival, because a reply message names its
+// recipient by client id. Clients of different users may have the same id. It is guarded by table.mu.
 type producerIndex map[string][]*Client
 
 func (c producerIndex) add(ch *Client) {

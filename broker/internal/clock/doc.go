@@ -2,11 +2,12 @@
 //
 // # Clocks
 //
-// [Wall] is the system clock without its short-lived jumps. [Store] derives the store timestamps of messages from it. [Group] is group time, which is
-// replicated with the log and advances only while the broker group has a leader. These three are in clock.go.
+// [Wall] is the system clock without its short-lived jumps. [Store] derives the store timestamps of messages from it.
+// [Group] is group time, which is replicated with the log and advances only while the broker group has a leader. These
+// three are in clock.go.
 //
-// [Timeline] tells how much real time has passed since a message was stored, even if a leader's clock was wrong (timeline.go). A member that has just started
-// gets the timeline of the past from its peers (timeline_sync.go).
+// [Timeline] tells how much real time has passed since a message was stored, even if a leader's clock was wrong
+// (timeline.go). A member that has just started gets the timeline of the past from its peers (timeline_sync.go).
 //
 // # Invariants
 //
@@ -16,6 +17,6 @@
 //
 // # Concurrency
 //
-// All types are safe for concurrent use. [Store.Propose] holds Store.mu while its callback runs, so the callback must not call Propose or Raise. [Timeline.Run]
-// is the only background loop.
+// All types are safe for concurrent use. [Store.Propose] holds Store.mu while its callback runs, so the callback must
+// not call Propose or Raise. [Timeline.Run] is the only background loop.
 package clock

@@ -14,16 +14,20 @@ import (
 
 const (
 	sampleInterval = 500 * time.Millisecond // between two samples
-	// TimelineSlack is the error that a follower may make in judging when the newest message was stored. A wall clock that is ahead by less is not noticed.
+	// TimelineSlack is the error that a follower may make in judging when the newest message was stored. A wall clock that
+	// is ahead by less is not noticed.
 	TimelineSlack = 2 * time.Second
-	// marksMax bounds the number of marks. Beyond it the oldest is dropped, and the messages that it covered are due by the wall clock alone.
+	// marksMax bounds the number of marks. Beyond it the oldest is dropped, and the messages that it covered are due by
+	// the wall clock alone.
 	marksMax = 256
 )
 
-// Timeline knows how much real time has passed since a message was stored, for the period in which this member or a peer has observed the broker group.
+// Timeline knows how much real time has passed since a message was stored, for the period in which this member or a
+// peer has observed the broker group.
 //
-// Store timestamps come from the wall clocks of the leaders, each of which may be wrong or may jump. So the timeline maps store timestamps to local monotonic
-// time. It adds a mark whenever the newest timestamp differs from what the previous mark predicts.
+// Store timestamps come from the wall clocks of the leaders, each of which may be wrong or may jump. So the timeline
+// maps store timestamps to local monotonic time. It adds a mark whenever the newest timestamp differs from what the
+// previous mark predicts.
 type Timeline struct {
 	start        time.Time
 	suspended    func() time.Duration // how long the machine has been suspended since it started
@@ -75,7 +79,8 @@ func (t *Timeline) Run(ctx context.Context) {
 	}
 }
 
-// isCaughtUp reports whether this member is a follower that has just heard from its leader and has applied everything that the leader has committed.
+// isCaughtUp reports whether this member is a follower that has just heard from its leader and has applied everything
+// that the leader has committed.
 func (t *Timeline) isCaughtUp() bool {
 	if !t.roles.Load().HasRemoteLeader() {
 		return false
@@ -90,8 +95,8 @@ func (t *Timeline) MarkNow() {
 	t.mark(stamp, stamp)
 }
 
-// mark records that stamp is the newest store timestamp now, unless the last mark already predicts that. If this is the first mark, it
-// covers the timestamps from since on.
+// mark records that stamp is the newest store timestamp now, unless the last mark already predicts that. If this is the
+// first mark, it covers the timestamps from since on.
 func (t *Timeline) mark(stamp, since int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,8 +117,9 @@ func (t *Timeline) mark(stamp, since int64) {
 	t.marks = append(t.marks, now)
 }
 
-// Remaining returns how many ms of its delay a message still has to wait in real time. stamp is its store timestamp and due its delivery time, both by the
-// clock of the leader that stored it. The result is 0 if at most TimelineSlack remains or if the timeline does not cover stamp: then the wall clock decides.
+// Remaining returns how many ms of its delay a message still has to wait in real time. stamp is its store timestamp and
+// due its delivery time, both by the clock of the leader that stored it. The result is 0 if at most TimelineSlack
+// remains or if the timeline does not cover stamp: then the wall clock decides.
 func (t *Timeline) Remaining(stamp, due int64) int64 {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

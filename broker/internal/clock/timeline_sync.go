@@ -8,16 +8,19 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A member that has just started has no timeline of the past, and its clock may be wrong. So each member adds the oldest timestamp that its timeline covers to
-// the probes that it sends to its peers (clients.PeerSync). A peer whose timeline reaches further back returns it in the response.
+// A member that has just started has no timeline of the past, and its clock may be wrong. So each member adds the
+// oldest timestamp that its timeline covers to the probes that it sends to its peers (clients.PeerSync). A peer whose
+// timeline reaches further back returns it in the response.
 
 const (
 	timelineSinceKey = "timelineSince" // the oldest timestamp that the requester's timeline covers, in ms
-	// timelineKey holds the responder's timeline: the oldest timestamp that it covers, then the marks as stamp:age, all in ms.
+	// timelineKey holds the responder's timeline: the oldest timestamp that it covers, then the marks as stamp:age, all in
+	// ms.
 	timelineKey = "timeline"
 )
 
-// SyncRequest returns the fields with which this member asks a peer for a timeline that reaches further back than its own.
+// SyncRequest returns the fields with which this member asks a peer for a timeline that reaches further back than its
+// own.
 func (t *Timeline) SyncRequest() protocol.Fields {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -28,7 +31,8 @@ func (t *Timeline) SyncRequest() protocol.Fields {
 	return protocol.Fields{{Key: timelineSinceKey, Value: strconv.FormatInt(since, 10)}}
 }
 
-// SyncResponse returns the fields that answer a peer's SyncRequest, or nil if this member's timeline reaches no further back than the peer's.
+// SyncResponse returns the fields that answer a peer's SyncRequest, or nil if this member's timeline reaches no further
+// back than the peer's.
 func (t *Timeline) SyncResponse(request protocol.Fields) protocol.Fields {
 	text, _ := request.Get(timelineSinceKey)
 	since, err := strconv.ParseInt(text, 10, 64)
@@ -45,8 +49,8 @@ func (t *Timeline) SyncResponse(request protocol.Fields) protocol.Fields {
 	return protocol.Fields{{Key: timelineKey, Value: all}}
 }
 
-// Merge takes a peer's SyncResponse, which must have just arrived. A timeline that reaches further back also covers the time until now, so it replaces this
-// one. A malformed response is ignored.
+// Merge takes a peer's SyncResponse, which must have just arrived. A timeline that reaches further back also covers the
+// time until now, so it replaces this one. A malformed response is ignored.
 func (t *Timeline) Merge(response protocol.Fields) {
 	text, ok := response.Get(timelineKey)
 	if !ok {

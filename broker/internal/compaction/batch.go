@@ -50,7 +50,8 @@ func (b *batch) flush() error {
 	if count == 0 {
 		return nil
 	}
-	// Each command spans the next one (invariant 4). This one has no effect, and keeps the last from spanning another proposal in the same entry.
+	// Each command spans the next one (invariant 4). This one has no effect, and keeps the last from spanning another
+	// proposal in the same entry.
 	records := append(b.records, ingest.Record{Command: state.AppendFeatureLevel(nil, state.LevelTopicKinds)})
 	b.records, b.bytes = records[:0], 0
 	results, err := rpc.ProposeAndWait(b.ctx, func(_ []byte, _ int, done raftlog.Completion) error { return b.writer.PutCopies(records, done) }, nil, 0)

@@ -20,7 +20,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// TombstoneLife is how long a tombstone stays readable at least, after retention has passed. A consumer that has read the old value has this long to reach it.
+// TombstoneLife is how long a tombstone stays readable at least, after retention has passed. A consumer that has read
+// the old value has this long to reach it.
 const TombstoneLife = 24 * time.Hour
 
 // Compactor implements retention.Compactor. All exported fields must be set.
@@ -81,7 +82,8 @@ func (c *Compactor) CompactQueues(ctx context.Context, to map[consumequeue.Key]o
 	return b.flush()
 }
 
-// needsLogBefore reports whether the broker group retains log before the entry first, which is a snapshot point, and a compacted queue needs some of it.
+// needsLogBefore reports whether the broker group retains log before the entry first, which is a snapshot point, and a
+// compacted queue needs some of it.
 func (c *Compactor) needsLogBefore(first offset.Index) bool {
 	return first > c.State.Retained() && slices.ContainsFunc(c.State.Boundaries(), func(b state.Boundary) bool {
 		return b.Index == first && c.State.Survivors().Needs(b.End)
@@ -106,7 +108,8 @@ func (c *Compactor) move(b *batch, k consumequeue.Key, s compacted.Survivor) err
 	return b.copy(&moved, s.Position)
 }
 
-// giveUp drops a survivor, or the message at the horizon, whose read has failed with cause. It returns cause unless the message is lost for good.
+// giveUp drops a survivor, or the message at the horizon, whose read has failed with cause. It returns cause unless the
+// message is lost for good.
 func (c *Compactor) giveUp(b *batch, k consumequeue.Key, ordinal offset.Queue, cause error) error {
 	status := c.Status() // before the survivor, so that one which has just moved is not taken for lost
 	switch s, ok := c.State.Survivors().Next(k, ordinal); {
@@ -131,7 +134,8 @@ func (c *Compactor) explain(k consumequeue.Key, err error) error {
 	return fmt.Errorf("queue %d of topic %s: %w", k.Queue, t.Name, err)
 }
 
-// BytesBefore returns the disk space that CompactLog needs for the log before end if no message is superseded. It reads the consume queues, but not the log.
+// BytesBefore returns the disk space that CompactLog needs for the log before end if no message is superseded. It reads
+// the consume queues, but not the log.
 func (c *Compactor) BytesBefore(end offset.Physical) (total int64, err error) {
 	table := c.State.Survivors()
 	for k := range table.Backlog(math.MaxInt64) {

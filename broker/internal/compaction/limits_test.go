@@ -38,7 +38,8 @@ func TestWindowIsBoundedByItsKeysAlone(t *testing.T) {
 func TestCopyOverheadIsThatOfTheCommand(t *testing.T) {
 	m := &message.Message{Topic: "t", Body: []byte("body")}
 	original := state.AppendMessage(nil, 1, 0, []uint32{1, 2}, m)
-	if size := len(state.AppendCopySurvivor(nil, &state.SurvivorCopy{IndexHashes: []uint32{1, 2}, Stored: message.AppendStored(nil, m)})); size != len(original)+copyOverhead {
+	if size := len(state.AppendCopySurvivor(nil,
+		&state.SurvivorCopy{IndexHashes: []uint32{1, 2}, Stored: message.AppendStored(nil, m)})); size != len(original)+copyOverhead {
 		t.Errorf("the copy has %d bytes, the original %d", size, len(original))
 	}
 }

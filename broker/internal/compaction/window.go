@@ -14,8 +14,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// A window ends when its keys take windowBytesMax, counting keyOverhead for each. More keys only take more windows. The price is that a key which occurs in
-// several of them is copied in each.
+// A window ends when its keys take windowBytesMax, counting keyOverhead for each. More keys only take more windows. The
+// price is that a key which occurs in several of them is copied in each.
 const (
 	windowBytesMax = 32 << 20
 	keyOverhead    = 128
@@ -33,7 +33,8 @@ func newWindow(horizon offset.Queue) *window {
 	return &window{ordinals: offset.Range{Min: horizon, Max: horizon}, last: map[string]offset.Queue{}, replaces: map[offset.Queue]offset.Queue{}}
 }
 
-// add extends the window by the next message, and reports whether there is room for more. A message without a key never survives.
+// add extends the window by the next message, and reports whether there is room for more. A message without a key never
+// survives.
 func (w *window) add(key string) (more bool) {
 	if key != "" {
 		if _, known := w.last[key]; !known {
@@ -45,7 +46,8 @@ func (w *window) add(key string) (more bool) {
 	return w.bytes < windowBytesMax
 }
 
-// compactWindow adds to b the commands that raise the horizon from ordinals.Min towards ordinals.Max, and returns where it will be.
+// compactWindow adds to b the commands that raise the horizon from ordinals.Min towards ordinals.Max, and returns where
+// it will be.
 func (c *Compactor) compactWindow(b *batch, k consumequeue.Key, ordinals offset.Range) (reached offset.Queue, err error) {
 	present, err := c.State.OrdinalsIn(k, 0, 0)
 	if err != nil {

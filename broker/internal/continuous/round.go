@@ -66,8 +66,8 @@ func (w *writer) due() bool {
 
 func (w *writer) needsManifest() bool { return !w.hasManifest || w.point > w.snapshot }
 
-// restorePoint returns the newest snapshot point before which a restore needs no log. That is the end of the archive, unless compacted topics need older log:
-// the archive has no copies of survivors.
+// restorePoint returns the newest snapshot point before which a restore needs no log. That is the end of the archive,
+// unless compacted topics need older log: the archive has no copies of survivors.
 func (w *writer) restorePoint(a *state.Archive) offset.Index {
 	survivors := w.deps.State.Survivors()
 	if !survivors.InUse() {
@@ -85,7 +85,8 @@ func (w *writer) restorePoint(a *state.Archive) offset.Index {
 
 // round brings the backup up to the last committed entry, unless it is better to wait for the archive.
 func (w *writer) round(ctx context.Context, a *state.Archive) error {
-	// a and w.point were read before the commit index, so the state at that entry has archived and compacted at least as much.
+	// a and w.point were read before the commit index, so the state at that entry has archived and compacted at least as
+	// much.
 	at, status := w.deps.Now(), w.deps.Node.Status()
 	through := status.CommitIndex
 	if !w.listed || time.Since(w.listedAt) >= relistInterval {
@@ -113,15 +114,17 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 	return nil
 }
 
-// canContinue reports whether the chunks should go on without a gap although the archive has overtaken them, given the first entry of the log. An unbroken
-// chain lets a restore fall back on an older snapshot without a loss. That is worth uploading a part of the newest interval again, but not more.
+// canContinue reports whether the chunks should go on without a gap although the archive has overtaken them, given the
+// first entry of the log. An unbroken chain lets a restore fall back on an older snapshot without a loss. That is worth
+// uploading a part of the newest interval again, but not more.
 func (w *writer) canContinue(a *state.Archive, first offset.Index) bool {
 	newest := a.Record(w.point)
 	return w.uploadsLog() && !w.starts && newest != nil && w.uploaded >= newest.After && w.uploaded >= first
 }
 
-// archiveLags reports whether more than one interval waits to be archived, as after an outage or in an old broker group whose tier is new. Chunks would then
-// have to repeat all that log before the backup became usable, and would only slow the archive down.
+// archiveLags reports whether more than one interval waits to be archived, as after an outage or in an old broker group
+// whose tier is new. Chunks would then have to repeat all that log before the backup became usable, and would only slow
+// the archive down.
 func (w *writer) archiveLags(a *state.Archive) bool {
 	boundaries := w.deps.State.Boundaries()
 	return len(boundaries) > 1 && boundaries[len(boundaries)-2].Index > a.Boundary

@@ -23,8 +23,8 @@ const (
 	checkInterval = time.Second // how often the leader checks whether a round is due
 	// logInterval is the time between two rounds with Deps.Log, and after a failed round.
 	logInterval = 10 * time.Second
-	// quietInterval is the longest time between two rounds without Deps.Log. A short Deps.KeepFor lowers it, or the newest backup of a broker
-	// group without new messages could name archived objects that are deleted.
+	// quietInterval is the longest time between two rounds without Deps.Log. A short Deps.KeepFor lowers it, or the newest
+	// backup of a broker group without new messages could name archived objects that are deleted.
 	quietInterval = time.Hour
 	// relistInterval is for how long a listing counts. The next round after that looks for lost objects.
 	relistInterval = 10 * time.Minute
@@ -63,7 +63,8 @@ type Task struct {
 // New returns a Task. If there is a store, call its Lead for each term in which this member is the leader.
 func New(d Deps) *Task { return &Task{deps: d} }
 
-// Last returns the time of the broker group's newest backup of any kind, or the zero time. On the leader it is exact; other members know only the events.
+// Last returns the time of the broker group's newest backup of any kind, or the zero time. On the leader it is exact;
+// other members know only the events.
 func (t *Task) Last() time.Time {
 	recorded := t.deps.Events.LastBackup()
 	if own := t.last.Load(); own > 0 && own > recorded.UnixMilli() {
@@ -98,7 +99,8 @@ func (t *Task) Lead(ctx context.Context) {
 	}
 }
 
-// uploadsLog reports whether the whole log is uploaded. Compacted topics need that, because their survivors are nowhere else.
+// uploadsLog reports whether the whole log is uploaded. Compacted topics need that, because their survivors are nowhere
+// else.
 func (t *Task) uploadsLog() bool { return t.deps.Log || t.deps.State.Survivors().InUse() }
 
 // owned returns the archive and its backup, if the log says that this broker group owns them.
@@ -117,7 +119,8 @@ func (t *Task) checkOwner(ctx context.Context, h backup.History) error {
 	return tier.CheckOwner(ctx, h.Store, h.Archive, h.Owner, t.deps.Node.Lineage())
 }
 
-// noteComplete records that a restore from h reaches the entry through, which was the last committed one at the given time.
+// noteComplete records that a restore from h reaches the entry through, which was the last committed one at the given
+// time.
 func (t *Task) noteComplete(h backup.History, through offset.Index, at time.Time) {
 	t.last.Store(at.UnixMilli())
 	if t.deps.Now().Sub(t.deps.Events.LastBackup()) >= eventInterval {
@@ -125,8 +128,9 @@ func (t *Task) noteComplete(h backup.History, through offset.Index, at time.Time
 	}
 }
 
-// keepReplacedFor is how long a restore that is under way can still read a backup that has been replaced. Without Deps.Log it is an hour by default: the chunks
-// repeat all that was sent during uploads, and a day of them would add to the bucket what tier.backup = false is meant to save.
+// keepReplacedFor is how long a restore that is under way can still read a backup that has been replaced. Without
+// Deps.Log it is an hour by default: the chunks repeat all that was sent during uploads, and a day of them would add to
+// the bucket what tier.backup = false is meant to save.
 func (t *Task) keepReplacedFor() time.Duration {
 	if t.deps.Log {
 		return t.deps.KeepFor
@@ -134,7 +138,8 @@ func (t *Task) keepReplacedFor() time.Duration {
 	return min(t.deps.KeepFor, max(t.deps.KeepFor/24, firstPruneDelay))
 }
 
-// prune deletes replaced objects every pruneInterval until ctx ends. A run that does not finish in that time is continued by the next.
+// prune deletes replaced objects every pruneInterval until ctx ends. A run that does not finish in that time is
+// continued by the next.
 func (t *Task) prune(ctx context.Context) {
 	for pause := firstPruneDelay; ; pause = min(pruneInterval, t.keepReplacedFor()) {
 		select {

@@ -24,7 +24,8 @@ func TestAdmission(t *testing.T) {
 	}
 }
 
-// TestClientsOnTheBrokersMachine: a client there dials the address that the route names, so that both ends have the same one.
+// TestClientsOnTheBrokersMachine: a client there dials the address that the route names, so that both ends have the
+// same one.
 func TestClientsOnTheBrokersMachine(t *testing.T) {
 	for _, tt := range []struct {
 		client, local string

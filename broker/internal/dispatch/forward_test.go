@@ -23,8 +23,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestWhatFindsTheStreamFullWaits: a leader that stalls has a hundred times as many requests waiting as may be under way at a time. Each reaches it once, in
-// order, or is told that it did not.
+// TestWhatFindsTheStreamFullWaits: a leader that stalls has a hundred times as many requests waiting as may be under
+// way at a time. Each reaches it once, in order, or is told that it did not.
 func TestWhatFindsTheStreamFullWaits(t *testing.T) {
 	for name, tt := range map[string]struct {
 		stall  time.Duration
@@ -57,7 +57,8 @@ func stalledLeader(t *testing.T, stall time.Duration, served bool) {
 	}
 }
 
-// TestARequestWithLittleTimeLeft ends alone: it has waited for an election, and the new leader needs longer for its first answer.
+// TestARequestWithLittleTimeLeft ends alone: it has waited for an election, and the new leader needs longer for its
+// first answer.
 func TestARequestWithLittleTimeLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := func(n int) time.Duration { return time.Duration(n+1) * 20 * time.Millisecond }
@@ -70,9 +71,9 @@ func TestARequestWithLittleTimeLeft(t *testing.T) {
 	})
 }
 
-// TestForwardedSendsKeepTheirBodies checks that the memory of a send is not reused before its last attempt. The leader refuses the first attempt of every
-// other send, and the successful sends in between are recycled. The sizes cover bodies that the stream copies, that it borrows, and that have a read
-// buffer of their own.
+// TestForwardedSendsKeepTheirBodies checks that the memory of a send is not reused before its last attempt. The leader
+// refuses the first attempt of every other send, and the successful sends in between are recycled. The sizes cover
+// bodies that the stream copies, that it borrows, and that have a read buffer of their own.
 func TestForwardedSendsKeepTheirBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requests = 90
@@ -101,8 +102,8 @@ func TestForwardedSendsKeepTheirBodies(t *testing.T) {
 	})
 }
 
-// forwarded has a follower hand requests to a leader, request n with so much time left, and counts the codes of the answers. If body is not nil, the
-// requests are sends with those bodies.
+// forwarded has a follower hand requests to a leader, request n with so much time left, and counts the codes of the
+// answers. If body is not nil, the requests are sends with those bodies.
 func forwarded(t *testing.T, room, requests int, body func(n int) []byte, left func(n int) time.Duration, leads remoting.HandlerFunc) map[int32]int {
 	network := netsim.New()
 	ln, err := network.Host("leader").Listen(":1")
@@ -159,7 +160,8 @@ func forwarded(t *testing.T, room, requests int, body func(n int) []byte, left f
 	return codes
 }
 
-// TestASilentLeaderHoldsNobodyUp: what waits for the way to a leader that does not answer goes to the next one as soon as that is known.
+// TestASilentLeaderHoldsNobodyUp: what waits for the way to a leader that does not answer goes to the next one as soon
+// as that is known.
 func TestASilentLeaderHoldsNobodyUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, ctx, roles := netsim.New(), t.Context(), replica.NewRoles()

@@ -34,12 +34,12 @@ func (n networkHosts) forClient(client netip.Addr) rpc.HostMap {
 	return nil
 }
 
-// resolveInterval is how often host names are resolved again. A name may resolve only while its member runs, and to a different address after each
-// restart.
+// resolveInterval is how often host names are resolved again. A name may resolve only while its member runs, and to a
+// different address after each restart.
 const resolveInterval = time.Minute
 
-// ResolveClientViews keeps the member addresses for each network of config.ClientViews up to date until ctx ends. Requests never wait for it, because a
-// DNS server may not respond.
+// ResolveClientViews keeps the member addresses for each network of config.ClientViews up to date until ctx ends.
+// Requests never wait for it, because a DNS server may not respond.
 func (d *Dispatcher) ResolveClientViews(ctx context.Context, config func() *settings.Config) {
 	if len(config().ClientViews) == 0 {
 		return
@@ -56,9 +56,9 @@ func (d *Dispatcher) ResolveClientViews(ctx context.Context, config func() *sett
 	}
 }
 
-// resolveViews resolves the member addresses for all networks and returns them merged with known. Old entries are kept because stored messages keep the
-// address that their member had at the time. An address that does not resolve on this member is skipped, and message ids then contain the default
-// advertised address.
+// resolveViews resolves the member addresses for all networks and returns them merged with known. Old entries are kept
+// because stored messages keep the address that their member had at the time. An address that does not resolve on this
+// member is skipped, and message ids then contain the default advertised address.
 func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, known networkHosts) networkHosts {
 	log := d.logger.Debug
 	if known == nil { // warn only the first time
@@ -97,7 +97,8 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 // lookupTimeout bounds a DNS lookup.
 const lookupTimeout = 5 * time.Second
 
-// ResolveAddress resolves "host:port" to the IP address and port that message ids contain. It prefers IPv4, and may block for a DNS lookup.
+// ResolveAddress resolves "host:port" to the IP address and port that message ids contain. It prefers IPv4, and may
+// block for a DNS lookup.
 func ResolveAddress(ctx context.Context, address string) (netip.AddrPort, error) {
 	if addr, err := netip.ParseAddrPort(address); err == nil {
 		return addr, nil

@@ -31,8 +31,8 @@ func (rec *Recorder) LastBackup() time.Time {
 	return time.Time{}
 }
 
-// RecordChange records c in the audit log, unless it equals the previous change and follows it within 5 s. Tools repeat some requests for each queue or member,
-// and those count as one change.
+// RecordChange records c in the audit log, unless it equals the previous change and follows it within 5 s. Tools repeat
+// some requests for each queue or member, and those count as one change.
 func (rec *Recorder) RecordChange(c Change) {
 	now := rec.now()
 	rec.mu.Lock()
@@ -44,8 +44,8 @@ func (rec *Recorder) RecordChange(c Change) {
 	}
 }
 
-// Audit sets r.OnSuccess to record r in the audit log, if r is an administrative change. A request counts as one if it requires Create, Update or Delete
-// permission. Rules with NoEffect or AuditsItself are skipped.
+// Audit sets r.OnSuccess to record r in the audit log, if r is an administrative change. A request counts as one if it
+// requires Create, Update or Delete permission. Rules with NoEffect or AuditsItself are skipped.
 func (rec *Recorder) Audit(r *rpc.Request) {
 	if r.Rule.Class != protocol.Admin || r.Rule.NoEffect || r.Rule.AuditsItself {
 		return
@@ -63,7 +63,8 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if !changes {
 		return
 	}
-	c := Change{Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))), On: strings.Join(on, " "), With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r)), From: r.Origin()}
+	c := Change{Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))), On: strings.Join(on, " "),
+		With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r)), From: r.Origin()}
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}
@@ -71,12 +72,15 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	r.OnSuccess = func() { rec.RecordChange(c) }
 }
 
-// auditedResourcesMax is how many topics or consumer groups of one request are listed. More would not fit into a field of an event.
+// auditedResourcesMax is how many topics or consumer groups of one request are listed. More would not fit into a field
+// of an event.
 const auditedResourcesMax = 20
 
-// auditedFields are the extFields that describe what a request changed. No other field is recorded, since some hold secrets.
+// auditedFields are the extFields that describe what a request changed. No other field is recorded, since some hold
+// secrets.
 var auditedFields = []string{
-	"username", "accessKey", "subject", "resource", "policyType", "srcGroup", "destGroup", "readQueueNums", "writeQueueNums", "perm", "order", "attributes", "timestamp", "msgId", "brokerId",
+	"username", "accessKey", "subject", "resource", "policyType", "srcGroup", "destGroup", "readQueueNums", "writeQueueNums",
+	"perm", "order", "attributes", "timestamp", "msgId", "brokerId",
 	admin.LimitSendMessages, admin.LimitSendBytes, admin.LimitConsumeMessages, admin.LimitConsumeBytes,
 	lightadmin.GroupField,
 }

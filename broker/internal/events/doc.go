@@ -1,17 +1,18 @@
-// Package events records the replicated event and audit log of a broker group: elections, starts and stops, disk trouble, membership changes and the changes
-// that administrators make.
+// Package events records the replicated event and audit log of a broker group: elections, starts and stops, disk
+// trouble, membership changes and the changes that administrators make.
 //
 // # What it is not
 //
-// It does not store events (broker/state does), and it is not the process log. Recording is best effort: events that are not yet replicated are lost in a
-// crash, and no request waits for its event.
+// It does not store events (broker/state does), and it is not the process log. Recording is best effort: events that
+// are not yet replicated are lost in a crash, and no request waits for its event.
 //
 // # Flow
 //
-// [Recorder.Record] (recorder.go) queues an event of one of the kinds in kinds.go. audit.go derives events from administrative requests, and settings.go from
-// changes of settings. [Recorder.Run] proposes the queue on the leader. A follower forwards it to the leader's handler (handle_events.go), which also records
-// elections. At a planned stop, events that are still queued are saved for the next start (spool.go). For display, [History] (history.go) combines related
-// events of different members.
+// [Recorder.Record] (recorder.go) queues an event of one of the kinds in kinds.go. audit.go derives events from
+// administrative requests, and settings.go from changes of settings. [Recorder.Run] proposes the queue on the leader. A
+// follower forwards it to the leader's handler (handle_events.go), which also records elections. At a planned stop,
+// events that are still queued are saved for the next start (spool.go). For display, [History] (history.go) combines
+// related events of different members.
 //
 // # Invariants
 //
@@ -21,5 +22,6 @@
 //
 // # Concurrency
 //
-// Any goroutine may record events. Recorder.mu guards the queue and is never held during I/O or a proposal. Only the goroutine of Run replicates the queue.
+// Any goroutine may record events. Recorder.mu guards the queue and is never held during I/O or a proposal. Only the
+// goroutine of Run replicates the queue.
 package events

@@ -16,13 +16,15 @@ import (
 )
 
 const (
-	// lastSendAgeMax is how recently before a leader's term a client must have sent a message for the gap since then to count as an outage.
+	// lastSendAgeMax is how recently before a leader's term a client must have sent a message for the gap since then to
+	// count as an outage.
 	lastSendAgeMax = time.Minute
 	// lastSendScanMax is how many log entries are searched for that message.
 	lastSendScanMax = 1000
 )
 
-// leaderHandler is the leader's part of the event log. It replicates the events that followers forward, and records the election of this member.
+// leaderHandler is the leader's part of the event log. It replicates the events that followers forward, and records the
+// election of this member.
 type leaderHandler struct {
 	rpc.Replicated
 	events *Recorder
@@ -52,8 +54,8 @@ func (h *leaderHandler) receive(r *rpc.Request) error {
 	}))
 }
 
-// Lead records the election that made this member leader. If clients were sending shortly before, it then waits for the first acknowledged send of the term and
-// records that too, so that History can compute the length of the outage.
+// Lead records the election that made this member leader. If clients were sending shortly before, it then waits for the
+// first acknowledged send of the term and records that too, so that History can compute the length of the outage.
 func (h *leaderHandler) Lead(ctx context.Context) {
 	first := h.events.firstSend.arm()
 	defer h.events.firstSend.disarm()
@@ -77,8 +79,8 @@ func (h *leaderHandler) Lead(ctx context.Context) {
 	}
 }
 
-// lastSend returns the wall time, in Unix milliseconds, of the newest client message that a leader of an earlier term stored. ok is false if there is no recent
-// one.
+// lastSend returns the wall time, in Unix milliseconds, of the newest client message that a leader of an earlier term
+// stored. ok is false if there is no recent one.
 func (h *leaderHandler) lastSend(term offset.Term) (at int64, ok bool) {
 	began := h.events.now()
 	for index, scanned := h.State.Applied(), 0; index > 0 && scanned < lastSendScanMax; index, scanned = index-1, scanned+1 {
@@ -116,7 +118,8 @@ func (f *firstSend) disarm() {
 	}
 }
 
-// signal reports the current time if f is armed, and disarms it. It is called for every send, and normally costs one atomic load.
+// signal reports the current time if f is armed, and disarms it. It is called for every send, and normally costs one
+// atomic load.
 func (f *firstSend) signal(now func() time.Time) {
 	if f.armed.Load() && f.armed.CompareAndSwap(true, false) {
 		select {
@@ -126,5 +129,6 @@ func (f *firstSend) signal(now func() time.Time) {
 	}
 }
 
-// SendAnswered is called after every acknowledged send, so that the first one of a term can be recorded. It costs one atomic load.
+// SendAnswered is called after every acknowledged send, so that the first one of a term can be recorded. It costs one
+// atomic load.
 func (rec *Recorder) SendAnswered() { rec.firstSend.signal(rec.now) }

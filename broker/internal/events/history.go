@@ -7,7 +7,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-// Causes of an election that History derives from the former leader's own events. They replace the raftlog.Cause that the new leader observed.
+// Causes of an election that History derives from the former leader's own events. They replace the raftlog.Cause that
+// the new leader observed.
 const (
 	CauseStopped     = "stopped"
 	CauseDrained     = "drained"
@@ -16,9 +17,10 @@ const (
 	CauseStalled     = "disk stalled"
 )
 
-// History returns copies of the events for display, each completed from related events. An election gets the reason why the former leader left and the time for
-// which no send was acknowledged. A start gets how the previous process ended, and a disk stall its duration. Events that only complete others are omitted.
-// Both all and the result are ordered by event number.
+// History returns copies of the events for display, each completed from related events. An election gets the reason why
+// the former leader left and the time for which no send was acknowledged. A start gets how the previous process ended,
+// and a disk stall its duration. Events that only complete others are omitted. Both all and the result are ordered by
+// event number.
 func History(all []*state.Event) []state.Event {
 	c := correlator{
 		ends: map[leaderTerm][]*state.Event{}, firstSends: map[string]*state.Event{}, hidden: map[*state.Event]bool{},
@@ -104,15 +106,16 @@ func (c *correlator) complete(e, full *state.Event) {
 	}
 }
 
-// refinedCauses maps the raftlog.Cause that the new leader observed, and the kind of an event of the former leader, to a more precise cause.
+// refinedCauses maps the raftlog.Cause that the new leader observed, and the kind of an event of the former leader, to
+// a more precise cause.
 var refinedCauses = map[string]map[string]string{
 	"handed over": {Stopped: CauseStopped, Drained: CauseDrained, Transferred: CauseTransferred, Damaged: CauseDamaged},
 	"died":        {Stopped: CauseStopped, Damaged: CauseDamaged},
 	"silent":      {Stopped: CauseStopped, Stalled: CauseStalled, Damaged: CauseDamaged},
 }
 
-// refineCause sets the cause of election e from the former leader's last event that is consistent with what the new leader observed. A disk stall that had
-// ended before the election is not its cause.
+// refineCause sets the cause of election e from the former leader's last event that is consistent with what the new
+// leader observed. A disk stall that had ended before the election is not its cause.
 func (c *correlator) refineCause(e, full *state.Event) {
 	for _, former := range c.ends[leaderTerm{e.Fields["former"], e.Fields["former_term"]}] {
 		cause := refinedCauses[e.Fields["cause"]][former.Kind]

@@ -43,7 +43,8 @@ const (
 const (
 	// objectDamagePause is how long the same damaged object is not reported again. Clients retry their reads without end.
 	objectDamagePause = time.Hour
-	// objectsReportedMax bounds the objects that are reported in that time, so that the loss of a bucket does not push out all other events.
+	// objectsReportedMax bounds the objects that are reported in that time, so that the loss of a bucket does not push out
+	// all other events.
 	objectsReportedMax = 20
 )
 
@@ -66,7 +67,8 @@ func (rec *Recorder) RecordObjectDamage(object string, why error) {
 	}
 }
 
-// RecordNotice records a notice from this member's Raft log as an event. For damage it also calls Flush, and so may block briefly.
+// RecordNotice records a notice from this member's Raft log as an event. For damage it also calls Flush, and so may
+// block briefly.
 func (rec *Recorder) RecordNotice(n raftlog.Notice) {
 	took := strconv.FormatInt(n.Took.Milliseconds(), 10)
 	switch n.Kind {

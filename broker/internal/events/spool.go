@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// SpoolFile is the name of the file that holds the events that could not be replicated before a planned stop. That happens to the last members to stop when a
-// whole broker group is shut down.
+// SpoolFile is the name of the file that holds the events that could not be replicated before a planned stop. That
+// happens to the last members to stop when a whole broker group is shut down.
 const SpoolFile = "untold-events"
 
 // Save writes the pending events to SpoolFile for the next start. Nothing depends on them, so a failure is only logged.
@@ -44,7 +44,8 @@ func (rec *Recorder) writeSpool(content []byte) error {
 	return errors.Join(err, f.Sync(), f.Close(), rec.fs.SyncDir(rec.dir))
 }
 
-// loadSpool queues the events that the previous process saved, ahead of newer ones, and removes the file. A partly written file does not decode and is dropped.
+// loadSpool queues the events that the previous process saved, ahead of newer ones, and removes the file. A partly
+// written file does not decode and is dropped.
 func (rec *Recorder) loadSpool() {
 	name := path.Join(rec.dir, SpoolFile)
 	content, err := readSpool(rec.fs, name)

@@ -10,18 +10,20 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// Headroom keeps pending messages from filling the disk permanently. A delayed, scheduled or half message holds its part of the log until a copy of it is
-// appended, and so does the last message of a key in a compacted topic. So freeing space first takes space.
-// The front of the log is the part that must be free of pending messages before the oldest segment file can be removed. These rules guarantee progress:
+// Headroom keeps pending messages from filling the disk permanently. A delayed, scheduled or half message holds its
+// part of the log until a copy of it is appended, and so does the last message of a key in a compacted topic. So
+// freeing space first takes space. The front of the log is the part that must be free of pending messages before the
+// oldest segment file can be removed. These rules guarantee progress:
 //
-//  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the front. The disk is checked once a
-//     second, and in between new messages take no more than was spare at the last check.
+//  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the
+//     front. The disk is checked once a second, and in between new messages take no more than was spare at the last
+//     check.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
 //  3. Retention moves scheduled messages out of the front while a copy is being refused.
 //
-// So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs no more room than was freed, because
-// of intervalLimiter (see frontEnd in package retention). If something else fills the disk, copies stop short of the last bytes, which retention and
-// elections need for their entries.
+// So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs
+// no more room than was freed, because of intervalLimiter (see frontEnd in package retention). If something else fills
+// the disk, copies stop short of the last bytes, which retention and elections need for their entries.
 //
 // Its methods are safe for concurrent use.
 type Headroom struct {
@@ -32,8 +34,8 @@ type Headroom struct {
 	refused bool      // a copy was refused since the last call of HasRefused
 }
 
-// MessageOverhead is the disk space that is set aside for a message or its copy beyond its stored size: for the commands around it, its consume queue unit
-// and two entries of the key index.
+// MessageOverhead is the disk space that is set aside for a message or its copy beyond its stored size: for the
+// commands around it, its consume queue unit and two entries of the key index.
 const MessageOverhead = 128
 
 // LogFront describes the front of the log, the range [Begin, End). See [Headroom].
@@ -47,7 +49,8 @@ type DiskCheck struct {
 	Front      LogFront
 	Low        bool   // free space is below the limit of rule 1
 	FullRemark string // raftlog.Status.SendsRefused
-	// With FreeKnown and HasPending, new messages may take only SpareBytes until the next check. Copies beyond that are checked one by one.
+	// With FreeKnown and HasPending, new messages may take only SpareBytes until the next check. Copies beyond that are
+	// checked one by one.
 	FreeKnown  bool
 	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
 	SpareBytes int64
@@ -71,8 +74,8 @@ func (h *Headroom) Update(check DiskCheck) {
 	h.check = check
 }
 
-// admit returns an error that wraps raftlog.ErrDiskFull if new messages that take size bytes of the disk are refused. mayNeedCopy says that they add to the
-// pending messages.
+// admit returns an error that wraps raftlog.ErrDiskFull if new messages that take size bytes of the disk are refused.
+// mayNeedCopy says that they add to the pending messages.
 func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -107,13 +110,15 @@ func (h *Headroom) useSpare(size int) {
 	h.check.SpareBytes -= int64(size)
 }
 
-// fits reports whether copies of size bytes in total may be stored on a tight disk. newest is the highest position among their originals.
+// fits reports whether copies of size bytes in total may be stored on a tight disk. newest is the highest position
+// among their originals.
 func (h *Headroom) fits(newest offset.Physical, size int) bool {
 	space := h.space()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	// Part of the reserve stays free for other files, and half as much again for log entries that are in flight or must never fail. Copies from the front may
-	// use more of both. The difference is the margin for everything else that is written until the front is removed.
+	// Part of the reserve stays free for other files, and half as much again for log entries that are in flight or must
+	// never fail. Copies from the front may use more of both. The difference is the margin for everything else that is
+	// written until the front is removed.
 	leaving := func(keep int64) int64 { return space.Room(keep) - keep/2 }
 	var room int64
 	switch {
@@ -126,8 +131,9 @@ func (h *Headroom) fits(newest offset.Physical, size int) bool {
 	return int64(size) <= room
 }
 
-// Allows reports whether [Writer.PutCopies] would find room for copies of size bytes, whose newest original is at the given position. Callers use it to choose
-// what to copy. It reserves nothing, but a refusal shows in [Headroom.HasRefused].
+// Allows reports whether [Writer.PutCopies] would find room for copies of size bytes, whose newest original is at the
+// given position. Callers use it to choose what to copy. It reserves nothing, but a refusal shows in
+// [Headroom.HasRefused].
 func (h *Headroom) Allows(newest offset.Physical, size int) bool {
 	return !h.isTight(size) || h.fits(newest, size)
 }

@@ -29,7 +29,8 @@ func (p *fullDisk) ProposeReserved(subs []byte, _ int, _ raftlog.Completion) err
 	return nil
 }
 
-// What waits leaves a full disk, but not to the last byte, and messages behind the front of the log leave room for those in it.
+// What waits leaves a full disk, but not to the last byte, and messages behind the front of the log leave room for
+// those in it.
 func TestWhatWaitsLeavesTheReserveOfAFullDisk(t *testing.T) {
 	const room, front = 10 << 20, 4 << 20
 	disk := &fullDisk{}

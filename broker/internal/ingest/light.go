@@ -14,8 +14,9 @@ import (
 // broker removes it from every send and every release, so it exists only in staging topics.
 const PropertyReserved = "__RESERVED_LIGHT_QUEUES"
 
-// NewRelease is [NewRecord] for a delayed, scheduled or half message that becomes visible in topic. It lists the message in its light queues, beyond their
-// limits if need be, because its producer was told that it is stored. No other copy of a stored message is listed.
+// NewRelease is [NewRecord] for a delayed, scheduled or half message that becomes visible in topic. It lists the
+// message in its light queues, beyond their limits if need be, because its producer was told that it is stored. No
+// other copy of a stored message is listed.
 func NewRelease(s *state.State, topic *state.Topic, m message.Message) Record {
 	r := NewRecord(topic, m)
 	if msginfo.IsStagingTopic(topic.Name) || msginfo.IsGroupTopic(topic.Name) || s.FeatureLevel() < state.LevelTopicKinds {

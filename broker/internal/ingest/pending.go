@@ -20,9 +20,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Pending gives access to the pending messages of one kind: half messages or scheduled messages. A message is pending, or open, from when it is stored in its
-// staging topic until it is ended (state.Waiting). One log entry both ends a message and stores its replacement, so this happens exactly once, whichever member
-// leads and however often it is proposed (design D15).
+// Pending gives access to the pending messages of one kind: half messages or scheduled messages. A message is pending,
+// or open, from when it is stored in its staging topic until it is ended (state.Waiting). One log entry both ends a
+// message and stores its replacement, so this happens exactly once, whichever member leads and however often it is
+// proposed (design D15).
 //
 // A Pending has no mutable state but DueTimes, which its copies share. It may be copied and used concurrently.
 type Pending struct {
@@ -60,7 +61,8 @@ func (p *Pending) Queue() (k consumequeue.Key, ok bool) {
 	return consumequeue.Key{Topic: topic.ID}, true
 }
 
-// Read returns the message at a queue offset of k, whether it is still pending or not. For a damaged message the error wraps commitlog.ErrCorrupt.
+// Read returns the message at a queue offset of k, whether it is still pending or not. For a damaged message the error
+// wraps commitlog.ErrCorrupt.
 func (p *Pending) Read(k consumequeue.Key, at offset.Queue) (m message.Message, err error) {
 	units, err := p.Messages.Units(nil, k, at, 1)
 	if err != nil {
@@ -79,19 +81,21 @@ func (p *Pending) Read(k consumequeue.Key, at offset.Queue) (m message.Message, 
 	return m, err
 }
 
-// keyMatchesMax bounds how many messages with the same key hash are read for one request. A request that needs more is refused with errTooManyKeyMatches. The
-// messages themselves stay pending until their delivery time or their checks.
+// keyMatchesMax bounds how many messages with the same key hash are read for one request. A request that needs more is
+// refused with errTooManyKeyMatches. The messages themselves stay pending until their delivery time or their checks.
 const keyMatchesMax = 4096
 
-var errTooManyKeyMatches = rpc.Refuse(rpc.ErrIllegal, "more than %d stored messages have this message id or key, give each message an id of its own", keyMatchesMax)
+var errTooManyKeyMatches = rpc.Refuse(rpc.ErrIllegal,
+	"more than %d stored messages have this message id or key, give each message an id of its own", keyMatchesMax)
 
 // ErrKeyIndexIncomplete refuses a search by message id while the key index is being rebuilt.
 var ErrKeyIndexIncomplete = rpc.Refuse(rpc.ErrUnavailable, "the keys of older messages are being indexed again, try again later")
 
-// FindByID calls matches for the messages of the staging topic in the log that have the given unique key, newest first, until it returns true. These include ended
-// messages, and every copy of a message that was moved.
+// FindByID calls matches for the messages of the staging topic in the log that have the given unique key, newest first,
+// until it returns true. These include ended messages, and every copy of a message that was moved.
 //
-// If none matches and the search was incomplete, because the key index is being rebuilt or too many messages have the key, it returns an error for the client.
+// If none matches and the search was incomplete, because the key index is being rebuilt or too many messages have the
+// key, it returns an error for the client.
 func (p *Pending) FindByID(unique string, matches func(m *message.Message) bool) (found bool, err error) {
 	positions, complete, err := p.FindByKey(msginfo.KeyHash(p.topic, unique), keyMatchesMax+1)
 	if err != nil {
@@ -109,7 +113,8 @@ func (p *Pending) FindByID(unique string, matches func(m *message.Message) bool)
 	return false, nil
 }
 
-// FindByIDSince is [Pending.FindByID] that also searches the archive, back to a store time (ms). It does not wait for the object store.
+// FindByIDSince is [Pending.FindByID] that also searches the archive, back to a store time (ms). It does not wait for
+// the object store.
 func (p *Pending) FindByIDSince(unique string, since int64, matches func(m *message.Message) bool) (found bool, err error) {
 	if found, err = p.FindByID(unique, matches); found || err != nil || p.State.Archive() == nil {
 		return found, err
@@ -124,7 +129,8 @@ func (p *Pending) FindByIDSince(unique string, since int64, matches func(m *mess
 	return false, searchErr
 }
 
-// matchAt calls matches for the messages at positions that are in the staging topic and have the given unique key, until it returns true.
+// matchAt calls matches for the messages at positions that are in the staging topic and have the given unique key,
+// until it returns true.
 func (p *Pending) matchAt(positions []offset.Physical, unique string, matches func(m *message.Message) bool) (found bool, err error) {
 	for i, position := range positions {
 		if i > 0 && position == positions[i-1] { // the index lists a message once for each of its keys with this hash
@@ -144,11 +150,12 @@ func (p *Pending) matchAt(positions []offset.Physical, unique string, matches fu
 	return false, nil
 }
 
-// UnitsPerRead is how many consume queue units are read with one call. It only bounds memory: readers continue until they are done.
+// UnitsPerRead is how many consume queue units are read with one call. It only bounds memory: readers continue until
+// they are done.
 const UnitsPerRead = 4096
 
-// ForEach calls visit for each pending message in the range [from, end) of k, in order, until visit returns false. next is the offset from which to resume:
-// that of the message for which visit returned false or reading failed, or end.
+// ForEach calls visit for each pending message in the range [from, end) of k, in order, until visit returns false. next
+// is the offset from which to resume: that of the message for which visit returned false or reading failed, or end.
 func (p *Pending) ForEach(k consumequeue.Key, from, end offset.Queue, visit func(at offset.Queue, u consumequeue.Unit) bool) (next offset.Queue, err error) {
 	var open []offset.Queue
 	var units []consumequeue.Unit
@@ -177,8 +184,9 @@ func (p *Pending) ForEach(k consumequeue.Key, from, end offset.Queue, visit func
 	return end, nil
 }
 
-// End proposes one entry that ends the given messages and stores their replacements. For each, done gets the result of ending it, followed by the result of its
-// replacement if it has one. state.Stale means that the message had already ended. If End returns an error, done is not called.
+// End proposes one entry that ends the given messages and stores their replacements. For each, done gets the result of
+// ending it, followed by the result of its replacement if it has one. state.Stale means that the message had already
+// ended. If End returns an error, done is not called.
 func (p *Pending) End(all []Replacement, done raftlog.Completion) error {
 	records := make([]Record, len(all))
 	for i := range all {
@@ -193,11 +201,11 @@ func (p *Pending) End(all []Replacement, done raftlog.Completion) error {
 	return p.Writer.PutCopies(records, done)
 }
 
-// EndAndWait is [Pending.End] for background tasks: it blocks until the outcome is known. It splits all into entries of about ReleaseBytesMax and proposes them
-// without waiting in between.
+// EndAndWait is [Pending.End] for background tasks: it blocks until the outcome is known. It splits all into entries of
+// about ReleaseBytesMax and proposes them without waiting in between.
 //
-// It returns the replacements that could not be stored because their topic or queue was removed meanwhile. Their originals stay pending. After an error, any of
-// the replacements may or may not have been stored.
+// It returns the replacements that could not be stored because their topic or queue was removed meanwhile. Their
+// originals stay pending. After an error, any of the replacements may or may not have been stored.
 func (p *Pending) EndAndWait(ctx context.Context, all []Replacement) (notStored []Replacement, err error) {
 	type entry struct {
 		all  []Replacement
@@ -252,13 +260,14 @@ func (p *Pending) collectResults(notStored, all []Replacement, results []raftlog
 	return notStored
 }
 
-// EndRemoved ends the pending messages below the queue offset first, which retention has removed because the disk was full, or which were discarded with the
-// archive. It blocks until none is left.
+// EndRemoved ends the pending messages below the queue offset first, which retention has removed because the disk was
+// full, or which were discarded with the archive. It blocks until none is left.
 func (p *Pending) EndRemoved(ctx context.Context, first offset.Queue) error {
 	return p.endLost(ctx, 0, first, "pending messages lost: retention removed their part of the log")
 }
 
-// endLost ends the pending messages in [from, end), and logs why. One command ends at most state.WaitsEndedMax messages, so it may propose several.
+// endLost ends the pending messages in [from, end), and logs why. One command ends at most state.WaitsEndedMax
+// messages, so it may propose several.
 func (p *Pending) endLost(ctx context.Context, from, end offset.Queue, why string) error {
 	for {
 		lost := p.State.OpenWaits(nil, p.Kind, from, end, 1)
@@ -291,7 +300,8 @@ func (p *Pending) Oldest() (offset.Physical, error) {
 	return units[0].Position, nil
 }
 
-// ReleaseBytesMax is the size at which an entry of released messages is closed. An entry always takes at least one message, whatever its size.
+// ReleaseBytesMax is the size at which an entry of released messages is closed. An entry always takes at least one
+// message, whatever its size.
 const ReleaseBytesMax = 512 << 10
 
 // BytesBefore returns the disk space that copies of the pending messages before the position end take.
@@ -310,8 +320,8 @@ func (p *Pending) BytesBefore(end offset.Physical) (total int64, err error) {
 	return total, err
 }
 
-// EndResponder is the completion of [Pending.End] that answers a request to end a transaction. Ending a transaction that has already ended succeeds too,
-// because stock clients repeat the outcome when they get a check.
+// EndResponder is the completion of [Pending.End] that answers a request to end a transaction. Ending a transaction
+// that has already ended succeeds too, because stock clients repeat the outcome when they get a check.
 type EndResponder struct {
 	Request *rpc.Request
 	Gate    *rpc.Gate
@@ -333,7 +343,8 @@ func (e *EndResponder) Done(o raftlog.Outcome) {
 	e.Request.Succeed(nil, nil)
 }
 
-// ClockWasAhead reports whether the log has store timestamps that are still in the future at now (wall clock, ms), by more than clock.TimelineSlack.
+// ClockWasAhead reports whether the log has store timestamps that are still in the future at now (wall clock, ms), by
+// more than clock.TimelineSlack.
 func (p *Pending) ClockWasAhead(now int64) bool {
 	return p.State.WallTime() > now+clock.TimelineSlack.Milliseconds()
 }

@@ -15,8 +15,9 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 )
 
-// With a tier, pending messages do not hold the log. They stay in the archive instead, where they cannot expire (broker/state). A read of one may fail with
-// a miss, an outage or damage (tier.IsReadFailure), none of which ends the message: only an operator gives it up (state.GivenUpError).
+// With a tier, pending messages do not hold the log. They stay in the archive instead, where they cannot expire
+// (broker/state). A read of one may fail with a miss, an outage or damage (tier.IsReadFailure), none of which ends the
+// message: only an operator gives it up (state.GivenUpError).
 
 // Blocking returns a copy of p whose reads wait for the object store until ctx ends.
 func (p *Pending) Blocking(ctx context.Context) Pending {
@@ -25,7 +26,8 @@ func (p *Pending) Blocking(ctx context.Context) Pending {
 	return blocking
 }
 
-// FirstInLog returns the queue offset from which the messages of k, whose range is bounds, are in the log. Those before it are only in the archive.
+// FirstInLog returns the queue offset from which the messages of k, whose range is bounds, are in the log. Those before
+// it are only in the archive.
 func (p *Pending) FirstInLog(k consumequeue.Key, bounds offset.Range) offset.Queue {
 	if !p.State.IsOnlyArchived(k, bounds.Min) {
 		return bounds.Min
@@ -33,8 +35,9 @@ func (p *Pending) FirstInLog(k consumequeue.Key, bounds offset.Range) offset.Que
 	return bounds.Min + offset.Queue(sort.Search(int(bounds.Max-bounds.Min), func(i int) bool { return !p.State.IsOnlyArchived(k, bounds.Min+offset.Queue(i)) }))
 }
 
-// SkipUnreadable decides how a scan of the archive continues after reading the message at a queue offset has failed with err. It ends the messages that an
-// operator has given up, and passes over a damaged one, which stays pending. For any other error it returns at and that error.
+// SkipUnreadable decides how a scan of the archive continues after reading the message at a queue offset has failed
+// with err. It ends the messages that an operator has given up, and passes over a damaged one, which stays pending. For
+// any other error it returns at and that error.
 func (p *Pending) SkipUnreadable(ctx context.Context, at offset.Queue, err error) (next offset.Queue, _ error) {
 	if givenUp, ok := errors.AsType[*state.GivenUpError](err); ok {
 		if err = p.endLost(ctx, at, givenUp.Next, "pending messages lost: their archived object was given up"); err == nil {
@@ -47,8 +50,9 @@ func (p *Pending) SkipUnreadable(ctx context.Context, at offset.Queue, err error
 	return at, err
 }
 
-// DueTimes finds scheduled messages by their delivery time, so that a recall or a prefetch need not search the whole archive. The leader's timer task fills it
-// while the broker group has an archive. It is safe for concurrent use, and its zero value is empty.
+// DueTimes finds scheduled messages by their delivery time, so that a recall or a prefetch need not search the whole
+// archive. The leader's timer task fills it while the broker group has an archive. It is safe for concurrent use, and
+// its zero value is empty.
 type DueTimes struct {
 	mu       sync.Mutex
 	bySecond map[int64][]DueMessage // may have ended messages, and duplicates
@@ -95,8 +99,8 @@ func (d *DueTimes) BeginLoad() (end func()) {
 	}
 }
 
-// Cover notes that all pending messages before a queue offset were added or are being loaded. It also removes ended messages whenever the count has doubled.
-// isOpen is called with the lock held.
+// Cover notes that all pending messages before a queue offset were added or are being loaded. It also removes ended
+// messages whenever the count has doubled. isOpen is called with the lock held.
 func (d *DueTimes) Cover(end offset.Queue, isOpen func(offset.Queue) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -113,7 +117,8 @@ func (d *DueTimes) Cover(end offset.Queue, isOpen func(offset.Queue) bool) {
 	d.bySecond, d.pruneAt = kept, 2*d.count+UnitsPerRead
 }
 
-// Between returns the messages before the queue offset end that are due in the seconds [first, last] since 1970. complete is false if some may be missing.
+// Between returns the messages before the queue offset end that are due in the seconds [first, last] since 1970.
+// complete is false if some may be missing.
 func (d *DueTimes) Between(first, last int64, end offset.Queue) (all []DueMessage, complete bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -127,13 +132,15 @@ func (d *DueTimes) Between(first, last int64, end offset.Queue) (all []DueMessag
 	return all, d.loads == 0 && d.covered >= end
 }
 
-// dueTolerance is how far the time in a scheduled message's unit may be from the one that a client names. The two come from successive readings of the clock.
+// dueTolerance is how far the time in a scheduled message's unit may be from the one that a client names. The two come
+// from successive readings of the clock.
 const dueTolerance = 10 * time.Second
 
 var errDueTimesIncomplete = rpc.Refuse(rpc.ErrUnavailable, "the leader has not yet read the delivery times of all archived messages, try again later")
 
-// findArchivedDue returns the positions of the pending scheduled messages with a key hash that are only in the archive and are due at about the given time
-// (ms). It searches only the intervals that have a message with that time, and does not wait for the object store. With an error it returns what it has found.
+// findArchivedDue returns the positions of the pending scheduled messages with a key hash that are only in the archive
+// and are due at about the given time (ms). It searches only the intervals that have a message with that time, and does
+// not wait for the object store. With an error it returns what it has found.
 func (p *Pending) findArchivedDue(hash uint32, due int64) (found []offset.Physical, err error) {
 	k, ok := p.Queue()
 	archive := p.State.Archive()

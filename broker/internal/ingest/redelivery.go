@@ -10,8 +10,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Redeliver turns the stored message m into its next delivery through target, a retry or dead-letter topic. It records the original topic and message id, picks
-// a queue, increments the reconsume count, and removes the delay level and the transaction state. host becomes the store host.
+// Redeliver turns the stored message m into its next delivery through target, a retry or dead-letter topic. It records
+// the original topic and message id, picks a queue, increments the reconsume count, and removes the delay level and the
+// transaction state. host becomes the store host.
 func Redeliver(m *message.Message, target *state.Topic, host netip.AddrPort) {
 	p := message.RemoveProperty(m.Properties, message.PropertyDelay)
 	p = message.SetProperty(p, message.PropertyRetryTopic, msginfo.OriginTopic(m))
@@ -29,7 +30,8 @@ func Redeliver(m *message.Message, target *state.Topic, host netip.AddrPort) {
 	m.StoreHost = host
 }
 
-// ToDeadLetter rewrites the popped message m for the dead-letter topic. The properties that the broker adds are dropped if they would exceed message.PropertiesMax.
+// ToDeadLetter rewrites the popped message m for the dead-letter topic. The properties that the broker adds are dropped
+// if they would exceed message.PropertiesMax.
 func ToDeadLetter(m *message.Message, target *state.Topic, host netip.AddrPort, deliveries int) {
 	origin := msginfo.OriginTopic(m)
 	id, ok := message.Property(m.Properties, message.PropertyUniqueKey)
@@ -39,7 +41,8 @@ func ToDeadLetter(m *message.Message, target *state.Topic, host netip.AddrPort, 
 	original := msginfo.WithoutClaimedOrigin(m)
 	Redeliver(m, target, host)
 	m.ReconsumeTimes += int32(max(deliveries, 1)) - 1
-	withOrigin := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin}, message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
+	withOrigin := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin},
+		message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
 	choices := []string{withOrigin, m.Properties, original}
 	m.Properties = choices[slices.IndexFunc(choices, func(p string) bool { return len(p) <= message.PropertiesMax })]
 }

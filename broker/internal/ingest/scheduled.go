@@ -16,19 +16,20 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// ScheduledCopy is one stored copy of a scheduled message. A message id can have several: an application may use it for several delivery times, a producer's
-// retry stores a second message with the same id, and retention moves messages.
+// ScheduledCopy is one stored copy of a scheduled message. A message id can have several: an application may use it for
+// several delivery times, a producer's retry stores a second message with the same id, and retention moves messages.
 type ScheduledCopy struct {
 	Offset   offset.Queue
 	Position offset.Physical
 	Due      int64 // TIMER_OUT_MS, which stays the same when the message is moved
 }
 
-// ScheduledCopies returns the scheduled messages for topic that have the given message id, newest first: all in the log, and of those that are only in the
-// archive the pending ones that are due at about the given time (ms). Messages for other topics are never included: permission to send to one topic must not
-// cancel messages of another.
+// ScheduledCopies returns the scheduled messages for topic that have the given message id, newest first: all in the
+// log, and of those that are only in the archive the pending ones that are due at about the given time (ms). Messages
+// for other topics are never included: permission to send to one topic must not cancel messages of another.
 //
-// With an error, it also returns the copies found until then. With a miss (tier.IsMiss) it returns none, because the next attempt may find more.
+// With an error, it also returns the copies found until then. With a miss (tier.IsMiss) it returns none, because the
+// next attempt may find more.
 func (p *Pending) ScheduledCopies(topic, unique string, due int64) (all []ScheduledCopy, err error) {
 	collect := func(m *message.Message) bool {
 		if msginfo.OwningTopic(m) == topic {
@@ -48,8 +49,8 @@ func (p *Pending) ScheduledCopies(topic, unique string, due int64) (all []Schedu
 	return slices.Compact(all), cmp.Or(err, readErr, searchErr)
 }
 
-// Cancellations selects the copies that are pending and satisfy matches. It returns the arguments for [Pending.End] that cancel them, and the last of them in
-// all, which is the oldest.
+// Cancellations selects the copies that are pending and satisfy matches. It returns the arguments for [Pending.End]
+// that cancel them, and the last of them in all, which is the oldest.
 func (p *Pending) Cancellations(all []ScheduledCopy, matches func(ScheduledCopy) bool) (ends []Replacement, first ScheduledCopy) {
 	for _, c := range all {
 		if _, open := p.State.Waits(p.Kind, c.Offset); open && matches(c) {
@@ -59,8 +60,8 @@ func (p *Pending) Cancellations(all []ScheduledCopy, matches func(ScheduledCopy)
 	return ends, first
 }
 
-// CancelResponder is the completion of [Pending.End] for cancelled scheduled messages. It calls Succeed if all were cancelled. If one was moved or delivered
-// meanwhile, the request is served again.
+// CancelResponder is the completion of [Pending.End] for cancelled scheduled messages. It calls Succeed if all were
+// cancelled. If one was moved or delivered meanwhile, the request is served again.
 type CancelResponder struct {
 	EndResponder
 	Succeed func()
@@ -82,7 +83,8 @@ func (c *CancelResponder) Done(o raftlog.Outcome) {
 	c.Succeed()
 }
 
-// RecallHandle returns the handle with which a producer can recall a scheduled message. due is its TIMER_OUT_MS and unique its message id.
+// RecallHandle returns the handle with which a producer can recall a scheduled message. due is its TIMER_OUT_MS and
+// unique its message id.
 func RecallHandle(topic, broker, due, unique string) string {
 	return base64.URLEncoding.EncodeToString(fmt.Appendf(nil, "v1 %s %s %s %s", topic, broker, due, unique))
 }

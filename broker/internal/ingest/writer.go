@@ -15,7 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Every message becomes a log command here, whether a producer sends it, a consumer sends it back, or the broker releases it.
+// Every message becomes a log command here, whether a producer sends it, a consumer sends it back, or the broker
+// releases it.
 
 // Record is a message, or a batch of messages, to be appended to the log.
 type Record struct {
@@ -31,7 +32,8 @@ type Record struct {
 	Dispatches []*light.Dispatch // for each message its light queues, or nil; nil if no message has any
 }
 
-// NewRecord returns the record for m, whose properties, topic and queue must be final. It computes the tags code and the key hashes.
+// NewRecord returns the record for m, whose properties, topic and queue must be final. It computes the tags code and
+// the key hashes.
 func NewRecord(topic *state.Topic, m message.Message) Record {
 	return Record{Topic: topic, Msg: m, TagsCode: msginfo.TagsCode(m.Properties), KeyHashes: msginfo.AppendKeyHashes(nil, m.Topic, m.Properties)}
 }
@@ -44,7 +46,8 @@ func (r *Record) Count() int {
 	return max(1, len(r.Batch))
 }
 
-// Message returns message i. For a batch it overwrites and returns r.Msg, so the result is valid only until the next call.
+// Message returns message i. For a batch it overwrites and returns r.Msg, so the result is valid only until the next
+// call.
 func (r *Record) Message(i int) *message.Message {
 	if r.Batch != nil {
 		r.Msg.Flag, r.Msg.Properties, r.Msg.Body = r.Batch[i].Flag, r.Batch[i].Properties, r.Batch[i].Body
@@ -103,8 +106,8 @@ type Writer struct {
 	encoder func(dst []byte) []byte
 }
 
-// NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log, and intervalRoom how many
-// bytes may still be appended until a snapshot point is due.
+// NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log,
+// and intervalRoom how many bytes may still be appended until a snapshot point is due.
 func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space, intervalRoom func() int64) *Writer {
 	w := &Writer{proposer: p, clock: c, interval: intervalLimiter{proposer: p, room: intervalRoom}, Headroom: &Headroom{space: space}}
 	w.encoder = w.encode // bound once, because each use of a method value allocates
@@ -118,10 +121,11 @@ func (w *Writer) encode(dst []byte) []byte {
 	return dst
 }
 
-// Put sets the store timestamps of records and proposes them in one entry. They are encoded before Put returns, so the caller may reuse them. done gets one
-// result for each Command and each message, in order.
+// Put sets the store timestamps of records and proposes them in one entry. They are encoded before Put returns, so the
+// caller may reuse them. done gets one result for each Command and each message, in order.
 //
-// If Put returns an error, nothing was proposed and done is not called. The error wraps raftlog.ErrDiskFull if there is no room for new messages.
+// If Put returns an error, nothing was proposed and done is not called. The error wraps raftlog.ErrDiskFull if there is
+// no room for new messages.
 func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 	err := w.clock.Propose(func(timestamp int64) error {
 		size, count, mayNeedCopy := w.stamp(records, timestamp)
@@ -146,9 +150,9 @@ func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 // errNoRoom is returned for a copy that has to wait until retention has freed space.
 var errNoRoom = fmt.Errorf("%w: no room for a copy of the waiting message until older log is removed", raftlog.ErrDiskFull)
 
-// PutCopies is [Writer.Put] for copies of stored messages, such as a committed half message or a dead letter. Each Msg.PhysicalOffset must still be the
-// position of the original. Retention cannot remove an original until it is copied, so the copies may use the reserve of a full disk, as far as [Headroom]
-// allows.
+// PutCopies is [Writer.Put] for copies of stored messages, such as a committed half message or a dead letter. Each
+// Msg.PhysicalOffset must still be the position of the original. Retention cannot remove an original until it is
+// copied, so the copies may use the reserve of a full disk, as far as [Headroom] allows.
 func (w *Writer) PutCopies(records []Record, done raftlog.Completion) error {
 	return w.clock.Propose(func(timestamp int64) error {
 		size, count, mayNeedCopy := w.stamp(records, timestamp)
@@ -182,8 +186,8 @@ func (w *Writer) proposeCopies(size, count int, done raftlog.Completion) error {
 	return w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
 }
 
-// stamp sets the timestamps of records and hands them to encode. It returns an upper bound on their encoded size, the number of their commands, and
-// whether retention may have to copy any of them.
+// stamp sets the timestamps of records and hands them to encode. It returns an upper bound on their encoded size, the
+// number of their commands, and whether retention may have to copy any of them.
 func (w *Writer) stamp(records []Record, timestamp int64) (size, count int, mayNeedCopy bool) {
 	w.records = records
 	for i := range records {

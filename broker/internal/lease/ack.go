@@ -113,8 +113,8 @@ func (m *Manager) isSettled(p Popped) bool {
 	return settled
 }
 
-// Change serves CHANGE_MESSAGE_INVISIBLETIME. Unless the request only renews the lease, the lease gets a new token, which
-// invalidates the old receipt.
+// Change serves CHANGE_MESSAGE_INVISIBLETIME. Unless the request only renews the lease, the lease gets a new token,
+// which invalidates the old receipt.
 func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	var h protocol.ChangeInvisibleTimeHeader
 	if err := h.Decode(r.Ext); err != nil {

@@ -20,17 +20,19 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// A message is exhausted when it has been delivered as often as its consumer group allows. When its last lease expires, the leader moves it to the
-// dead-letter queue, even if no consumer is popping.
+// A message is exhausted when it has been delivered as often as its consumer group allows. When its last lease expires,
+// the leader moves it to the dead-letter queue, even if no consumer is popping.
 
 const (
 	// exhaustedCheckInterval is how often the leader checks for exhausted messages.
 	exhaustedCheckInterval = time.Second
 	// scanPauseFactor times the duration of a scan of the light queues passes before the next one.
 	scanPauseFactor = 50
-	// deadLettersInFlightMax is how many dead letters are proposed at once. The next ones follow when these have been applied or have failed.
+	// deadLettersInFlightMax is how many dead letters are proposed at once. The next ones follow when these have been
+	// applied or have failed.
 	deadLettersInFlightMax = 256
-	// archiveWaitMax is how long one check waits for the object store. A message that cannot be read keeps its lease until a later check.
+	// archiveWaitMax is how long one check waits for the object store. A message that cannot be read keeps its lease until
+	// a later check.
 	archiveWaitMax = 2 * time.Second
 )
 
@@ -74,7 +76,8 @@ func (m *Manager) exhaustedInLightQueues() (all []Popped) {
 	return all
 }
 
-// NoteConsumer makes the user of the pop r pay for the dead letters of a consumer group from a topic or its light queues.
+// NoteConsumer makes the user of the pop r pay for the dead letters of a consumer group from a topic or its light
+// queues.
 func (m *Manager) NoteConsumer(r *rpc.Request, g *state.Group, topicID uint32) {
 	if user := r.Account.UserName(); user != "" && user != m.consumerOf(g.Name, topicID) && m.State.Group(g.Name) != nil {
 		m.consumers.Store(stats.GroupTopic{Group: g.Name, Topic: topicID}, user)
@@ -151,8 +154,9 @@ func (m *Manager) startMove(ctx context.Context, payer rpc.Payer, messages state
 	return done, nil
 }
 
-// move settles a message and stores a copy in the dead-letter topic (invariant 2). A message that no member can read any
-// more is only settled. On a full disk the copy uses the disk reserve, because the message blocks others and retention.
+// move settles a message and stores a copy in the dead-letter topic (invariant 2). A message that no member can read
+// any more is only settled. On a full disk the copy uses the disk reserve, because the message blocks others and
+// retention.
 func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, done raftlog.Completion) error {
 	q := p.queue
 	stored, err := p.read(messages)

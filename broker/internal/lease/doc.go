@@ -5,8 +5,8 @@
 //
 // # What it is not
 //
-// It selects no messages and stores nothing. Packages pop, lite and lightqueue grant leases, and broker/state replicates
-// them in two formats, which [Queue] hides.
+// It selects no messages and stores nothing. Packages pop, lite and lightqueue grant leases, and broker/state
+// replicates them in two formats, which [Queue] hides.
 //
 // # Flow
 //

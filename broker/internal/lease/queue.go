@@ -75,8 +75,8 @@ func (p Popped) appendChange(dst []byte, token int64, d time.Duration, uncounted
 	})
 }
 
-// GiveBack ends leases in a light queue whose messages were not sent, without counting the delivery. If that fails, they
-// expire.
+// GiveBack ends leases in a light queue whose messages were not sent, without counting the delivery. If that fails,
+// they expire.
 func GiveBack(payer rpc.Payer, take *light.Take) {
 	end := light.Renewal{Queue: take.Queue, Group: take.Group, Suspend: true}
 	for _, at := range take.Messages {
@@ -107,7 +107,8 @@ func (p Popped) read(messages state.MessageReader) (stored []byte, err error) {
 	return stored, err
 }
 
-// topicQueues returns the queues of existing consumer groups and topics that have a lease that expires by groupTime (ms).
+// topicQueues returns the queues of existing consumer groups and topics that have a lease that expires by groupTime
+// (ms).
 func topicQueues(s *state.State, groupTime int64) (all []Queue) {
 	for _, q := range s.QueuesWithEndedLeases(groupTime) {
 		if t := s.Topic(q.Topic); t != nil && s.Group(q.Group) != nil {

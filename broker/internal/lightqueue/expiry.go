@@ -16,7 +16,8 @@ import (
 const (
 	// sweepInterval is the time between two passes over all light queues.
 	sweepInterval = 30 * time.Second
-	// sweepPause follows each step of a pass, which examines about a thousand queues. A pass over a million takes 20 s longer for it.
+	// sweepPause follows each step of a pass, which examines about a thousand queues. A pass over a million takes 20 s
+	// longer for it.
 	sweepPause = 20 * time.Millisecond
 )
 

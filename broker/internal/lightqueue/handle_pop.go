@@ -27,9 +27,11 @@ import (
 
 // Pops of light queues: 200050 POP_MESSAGE.
 //
-// Source: PopMessageProcessor. The differences and the limits are those of package pop. An ordered pop blocks the whole light queue.
+// Source: PopMessageProcessor. The differences and the limits are those of package pop. An ordered pop blocks the whole
+// light queue.
 
-// archiveWaitMax is how long one attempt of a pop waits for the object store, and how long a pop without a poll time waits for its turn.
+// archiveWaitMax is how long one attempt of a pop waits for the object store, and how long a pop without a poll time
+// waits for its turn.
 const archiveWaitMax = 2 * time.Second
 
 type popHandler struct {
@@ -51,9 +53,10 @@ func (h *popHandler) Rules() []rpc.Rule {
 		ErrorFields: func(*rpc.Request) protocol.Fields { return (&protocol.PopMessageResponseHeader{}).AppendFields(nil) },
 	}}
 	for _, code := range []int32{protocol.CodePeekMessage, protocol.CodeNotification, protocol.CodePollingInfo} {
-		rules = append(rules, rpc.Rule{Code: code, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: func(r *rpc.Request) error {
-			return rpc.Refuse(rpc.ErrNotSupported, "request type %d is not supported for light queues; use a pull or a pop", r.Code)
-		}})
+		rules = append(rules, rpc.Rule{Code: code, Claims: h.claims, Class: protocol.Consume, Needs: needs,
+			Follower: rpc.FollowerForwards, Handle: func(r *rpc.Request) error {
+				return rpc.Refuse(rpc.ErrNotSupported, "request type %d is not supported for light queues; use a pull or a pop", r.Code)
+			}})
 	}
 	return rules
 }
@@ -113,7 +116,8 @@ func checkPopHeader(h *protocol.PopMessageHeader) error {
 	case h.MaxMsgNums < 1 || h.MaxMsgNums > lease.MessagesMax:
 		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", h.MaxMsgNums, lease.MessagesMax)
 	case h.InitMode != protocol.InitFromFirst && h.InitMode != protocol.InitFromLast:
-		return rpc.Refuse(rpc.ErrBadParameter, "initMode is %d, it has to be %d (from the first message) or %d (from the last)", h.InitMode, protocol.InitFromFirst, protocol.InitFromLast)
+		return rpc.Refuse(rpc.ErrBadParameter, "initMode is %d, it has to be %d (from the first message) or %d (from the last)",
+			h.InitMode, protocol.InitFromFirst, protocol.InitFromLast)
 	}
 	if h.QueueID == protocol.AnyQueue {
 		h.QueueID = 0
@@ -223,7 +227,8 @@ func (h *popHandler) attemptInTurn(ctx context.Context, p *pop, w *watch) (pause
 	return h.attempt(h.State.Blocking(reading), p)
 }
 
-// attempt takes one step: it gives the consumer group an offset, removes a dead letter, or leases messages. It returns when to make the next attempt.
+// attempt takes one step: it gives the consumer group an offset, removes a dead letter, or leases messages. It returns
+// when to make the next attempt.
 func (h *popHandler) attempt(messages state.MessageReader, p *pop) (pause time.Duration, err error) {
 	now := h.groupTime()
 	q, c, started := h.State.Light().Consumer(p.queue.Name, p.group.Name)
@@ -259,8 +264,9 @@ func (p *pop) attemptHash() uint64 {
 	return max(hash.Sum64(), 1)
 }
 
-// setInitialOffset makes a consumer group begin at the first message, even if it asks for the end, as stock consumers do by default. The group may have lost
-// its offset when an earlier queue of the name expired, and nothing tells it from a new one.
+// setInitialOffset makes a consumer group begin at the first message, even if it asks for the end, as stock consumers
+// do by default. The group may have lost its offset when an earlier queue of the name expired, and nothing tells it
+// from a new one.
 func (h *popHandler) setInitialOffset(p *pop) error {
 	command, err := h.commitCommand(p.r, &p.queue, p.group.Name, light.Start, h.State.LightRange(p.queue.Name).Min)
 	if err != nil {
@@ -284,7 +290,8 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	}
 	take, batch, err := messages.PlanLightPop(state.LightPop{
 		LightRead: state.LightRead{
-			Queue: p.queue.Name, Count: grant.Messages(int(p.header.MaxMsgNums)), BytesMax: grant.Bytes(lease.ResponseBytesMax), WantsTag: p.filter.MayMatch, Wants: p.filter.StoredFilter(),
+			Queue: p.queue.Name, Count: grant.Messages(int(p.header.MaxMsgNums)), BytesMax: grant.Bytes(lease.ResponseBytesMax),
+			WantsTag: p.filter.MayMatch, Wants: p.filter.StoredFilter(),
 		},
 		Group: p.group.Name, Ordered: p.ordered, Attempt: p.attemptHash(), GroupTime: now,
 	})
@@ -326,7 +333,8 @@ func (h *popHandler) admit(p *pop) (*quota.Grant, bool) {
 	})
 }
 
-// deliver sends leased messages. If the client is gone or has lost its permission meanwhile, the leases end and do not count.
+// deliver sends leased messages. If the client is gone or has lost its permission meanwhile, the leases end and do not
+// count.
 func (h *popHandler) deliver(p *pop, take *light.Take, batch *state.LightBatch, leases []light.Lease) error {
 	err := h.validate(p)
 	if err == nil && p.queue.IsParentOf(batch) && !p.r.Conn.Closed() {
@@ -339,7 +347,8 @@ func (h *popHandler) deliver(p *pop, take *light.Take, batch *state.LightBatch, 
 	return err
 }
 
-// respond gives each message its receipt as a property, because the Java client cannot make that of a redelivered message itself.
+// respond gives each message its receipt as a property, because the Java client cannot make that of a redelivered
+// message itself.
 func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, leases []light.Lease) (err error) {
 	header := p.responseHeader()
 	header.PopTime, header.Rest = fence, int64(max(batch.Queue.Next-batch.Next, 0))

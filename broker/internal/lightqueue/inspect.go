@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// Inspector answers the queries of package lightadmin from the applied state. It checks no permissions. The limit of a request must be positive.
+// Inspector answers the queries of package lightadmin from the applied state. It checks no permissions. The limit of a
+// request must be positive.
 type Inspector struct{ queues *Queues }
 
 // Inspector returns the queries of the light queues.
@@ -90,7 +91,8 @@ func (i Inspector) Describe(req lightadmin.Request, visible func(group string) b
 	return d, true
 }
 
-// addLiteGroups adds the consumer groups that are bound to the parent of a lite topic, and their subscribers. Such a group has lag even without an offset.
+// addLiteGroups adds the consumer groups that are bound to the parent of a lite topic, and their subscribers. Such a
+// group has lag even without an offset.
 func (i Inspector) addLiteGroups(d *lightadmin.Details, after string, visible func(group string) bool) {
 	s := i.queues.State
 	for _, g := range topics.LiteGroups(s)[d.Parent] {

@@ -34,12 +34,14 @@ func NewQueues(replicated rpc.Replicated, a *auth.Authorizer, s *settings.Settin
 	return &Queues{Replicated: replicated, auth: a, settings: s, metrics: metrics, groupTime: groupTime}
 }
 
-// IsLight reports whether the topic of a request stands for a light queue. An ordinary topic of that name, which an earlier release created, takes precedence.
+// IsLight reports whether the topic of a request stands for a light queue. An ordinary topic of that name, which an
+// earlier release created, takes precedence.
 func IsLight(s *state.State, topic string) bool {
 	return strings.HasPrefix(topic, msginfo.LightPrefix) && s.Topic(topic) == nil
 }
 
-// claims is the Claims of the rules of this package. s is nil while the member starts; the rule is chosen again afterwards.
+// claims is the Claims of the rules of this package. s is nil while the member starts; the rule is chosen again
+// afterwards.
 func (s *Queues) claims(ext protocol.Fields) bool {
 	topic, _ := ext.Get("topic")
 	if s == nil || !IsLight(s.State, topic) {
@@ -57,8 +59,8 @@ type Queue struct {
 	exists bool
 }
 
-// Open validates the name and the queue id of a request, and checks that its client may do one of the actions on the parent topic (invariant 1). The rule of
-// the request checks the permission for the name.
+// Open validates the name and the queue id of a request, and checks that its client may do one of the actions on the
+// parent topic (invariant 1). The rule of the request checks the permission for the name.
 func (s *Queues) Open(r *rpc.Request, name string, queueID int32, actions access.Action) (q Queue, err error) {
 	if err := s.requireEnabled(); err != nil {
 		return q, err
@@ -85,7 +87,8 @@ func (s *Queues) MayReceive(r *rpc.Request, q *Queue) error {
 	return s.auth.May(r, rpc.TopicResource(q.Topic.Name), access.Sub)
 }
 
-// IsParentOf reports whether q has the parent of a queue that was read afterwards. If not, the client's permission has to be checked again.
+// IsParentOf reports whether q has the parent of a queue that was read afterwards. If not, the client's permission has
+// to be checked again.
 func (q *Queue) IsParentOf(read *state.LightBatch) bool {
 	return read.Queue.Parent == 0 || q.Topic != nil && q.Topic.ID == read.Queue.Parent
 }
@@ -93,8 +96,9 @@ func (q *Queue) IsParentOf(read *state.LightBatch) bool {
 // Group is topics.LightReader.
 func (s *Queues) Group(name string) *state.Group { return topics.LightReader(s.State, name) }
 
-// Commit proposes a commit to which the client expects no response, unless it changes nothing. Like one for a topic, it only raises the offset if it came
-// through another member, and so may be late, or if the consumer group has leases. The client repeats a commit that is lost.
+// Commit proposes a commit to which the client expects no response, unless it changes nothing. Like one for a topic, it
+// only raises the offset if it came through another member, and so may be late, or if the consumer group has leases.
+// The client repeats a commit that is lost.
 func (s *Queues) Commit(r *rpc.Request, q *Queue, group string, at offset.Queue) {
 	if !q.exists { // invariant 5
 		return
@@ -151,7 +155,8 @@ func (s *Queues) resultError(result raftlog.Result) error {
 	return rpc.ResultError(result)
 }
 
-// proposeFor proposes one command, and calls answer with its result. It retries or fails r if the proposal fails or answer returns an error.
+// proposeFor proposes one command, and calls answer with its result. It retries or fails r if the proposal fails or
+// answer returns an error.
 func (s *Queues) proposeFor(r *rpc.Request, payer rpc.Payer, command []byte, answer func(raftlog.Result) error) error {
 	if err := s.requireEnabled(); err != nil {
 		return err
@@ -166,7 +171,8 @@ func (s *Queues) proposeFor(r *rpc.Request, payer rpc.Payer, command []byte, ans
 	}))
 }
 
-// RecordDelivery counts a response with messages for the parent topic. Consumer groups that were never created share one counter.
+// RecordDelivery counts a response with messages for the parent topic. Consumer groups that were never created share
+// one counter.
 func (s *Queues) RecordDelivery(r *rpc.Request, q *Queue, group string, messages, bytes int) {
 	if g := s.State.Group(group); g != nil {
 		s.metrics.RecordDelivery(stats.GroupTopic{Group: g.Name, Topic: q.Topic.ID}, messages, bytes, time.Since(r.Received))
@@ -175,8 +181,9 @@ func (s *Queues) RecordDelivery(r *rpc.Request, q *Queue, group string, messages
 	}
 }
 
-// AppendMessage appends a message as a reader of its light queue gets it: in queue 0, at its offset in the light queue. RocketMQ leaves the parent's queue
-// offset there, which push consumers then commit for the light queue. change may be nil.
+// AppendMessage appends a message as a reader of its light queue gets it: in queue 0, at its offset in the light queue.
+// RocketMQ leaves the parent's queue offset there, which push consumers then commit for the light queue. change may be
+// nil.
 func AppendMessage(dst []byte, read state.LightMessage, change func(m *message.Message)) ([]byte, error) {
 	m, _, err := message.DecodeStored(read.Stored)
 	if err != nil {

@@ -57,7 +57,8 @@ func (ws *watches) leave(w *watch) {
 	}
 }
 
-// next returns a channel that is closed at the next change. Get it before reading the state, so that no change falls in between.
+// next returns a channel that is closed at the next change. Get it before reading the state, so that no change falls in
+// between.
 func (ws *watches) next(w *watch) <-chan struct{} {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()

@@ -31,7 +31,8 @@ type batch struct {
 	fence        int64
 }
 
-// part is what a batch takes from one lite topic. It may have no messages, and only pass over some that retention has removed.
+// part is what a batch takes from one lite topic. It may have no messages, and only pass over some that retention has
+// removed.
 type part struct {
 	liteTopic string
 	take      light.Take
@@ -41,7 +42,8 @@ type part struct {
 	result    int              // the index of take among the proposal's commands
 }
 
-// collect selects and reads messages. Ready lite topics get equal shares of the batch, so that a long one does not fill the client's room.
+// collect selects and reads messages. Ready lite topics get equal shares of the batch, so that a long one does not fill
+// the client's room.
 func (b *batch) collect(grant *quota.Grant) {
 	p := b.poll
 	repeated, room, prefetch := p.begin(grant.Messages(int(p.header.MaxMsgNum)))
@@ -68,8 +70,9 @@ func (b *batch) collect(grant *quota.Grant) {
 	}
 }
 
-// limitRetries returns how many of the wanted messages a ready lite topic may give. A message whose delivery has failed comes again alone: if it keeps failing,
-// it must not use up the retries of those behind it. After its last retry it is moved to the dead-letter queue, and the result is 0.
+// limitRetries returns how many of the wanted messages a ready lite topic may give. A message whose delivery has failed
+// comes again alone: if it keeps failing, it must not use up the retries of those behind it. After its last retry it is
+// moved to the dead-letter queue, and the result is 0.
 func (b *batch) limitRetries(name string, q light.Queue, expired []light.Lease, wanted int) int {
 	bound := &b.poll.binding
 	failed := slices.IndexFunc(expired, func(l light.Lease) bool { return !l.Suspended })
@@ -86,7 +89,8 @@ func (b *batch) limitRetries(name string, q light.Queue, expired []light.Lease, 
 	return 0
 }
 
-// read adds up to count messages of a reserved lite topic. If the first cannot be read now, it leaves the lite topic to a job.
+// read adds up to count messages of a reserved lite topic. If the first cannot be read now, it leaves the lite topic to
+// a job.
 func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 	p := b.poll
 	pop := state.LightPop{
@@ -111,8 +115,9 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 	}
 }
 
-// propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every earlier delivery of these messages. Expired
-// leases behind them get the new fence too. Their previous holder could otherwise renew one, and the lite topic would have two holders.
+// propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every
+// earlier delivery of these messages. Expired leases behind them get the new fence too. Their previous holder could
+// otherwise renew one, and the lite topic would have two holders.
 func (b *batch) propose() {
 	if err := b.takeShares(); len(b.parts) == 0 {
 		b.poll.leave()
@@ -219,7 +224,8 @@ func (b *batch) respond(granted []part) {
 	p.rpc.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
 }
 
-// appendLiteMessage appends a message with its place in the lite topic instead of that in the parent topic, and with its earlier deliveries.
+// appendLiteMessage appends a message with its place in the lite topic instead of that in the parent topic, and with
+// its earlier deliveries.
 func appendLiteMessage(dst []byte, from state.LightMessage, liteTopic string, earlier int32) []byte {
 	m, _, err := message.DecodeStored(from.Stored)
 	if err != nil {

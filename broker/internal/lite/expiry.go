@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// SilenceMax is how long subscriptions last without a request of their client. A new leader begins to count anew. Clients sync every 30 s.
+	// SilenceMax is how long subscriptions last without a request of their client. A new leader begins to count anew.
+	// Clients sync every 30 s.
 	SilenceMax = 3 * time.Minute
 	// ExpiryInterval is how often the leader looks for silent clients.
 	ExpiryInterval = 10 * time.Second
@@ -28,8 +29,8 @@ type syncTimes struct {
 	ending map[litesub.Client]bool // the end of its subscriptions is being proposed
 }
 
-// touch notes a request of c. It reports false if that comes too late, and must wait until the subscriptions have ended: it might otherwise find nothing to
-// change, and be answered with success just before they end.
+// touch notes a request of c. It reports false if that comes too late, and must wait until the subscriptions have
+// ended: it might otherwise find nothing to change, and be answered with success just before they end.
 func (t *syncTimes) touch(c litesub.Client) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -37,7 +38,8 @@ func (t *syncTimes) touch(c litesub.Client) bool {
 	return !t.ending[c]
 }
 
-// markSilent marks up to expiriesPerEntry of the clients as ending, and returns them and the clients that it has not looked at.
+// markSilent marks up to expiriesPerEntry of the clients as ending, and returns them and the clients that it has not
+// looked at.
 func (t *syncTimes) markSilent(clients []litesub.Client) (silent, rest []litesub.Client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +66,8 @@ func (t *syncTimes) forgetOld() {
 	maps.DeleteFunc(t.last, func(_ litesub.Client, last time.Time) bool { return time.Since(last) >= 2*SilenceMax })
 }
 
-// expire ends the subscriptions of silent clients, drops what the index no longer needs, and returns the time until the next call.
+// expire ends the subscriptions of silent clients, drops what the index no longer needs, and returns the time until the
+// next call.
 func (ix *index) expire(ctx context.Context) time.Duration {
 	var clients, silent []litesub.Client
 	ix.State.ReadLiteSubscriptions(func(t *litesub.Table) { clients = t.Clients() })

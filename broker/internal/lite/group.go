@@ -90,8 +90,8 @@ func newGroup(ix *index, b *binding) *group {
 	return g
 }
 
-// matches reports whether g was built for this version of the consumer group. Equal attributes are not enough: a group that was deleted and created again
-// has lost its offsets and leases, and no light.Change reports that.
+// matches reports whether g was built for this version of the consumer group. Equal attributes are not enough: a group
+// that was deleted and created again has lost its offsets and leases, and no light.Change reports that.
 func (g *group) matches(b *binding) bool {
 	return g.parent == b.parent.ID && g.config == b.group
 }
@@ -102,7 +102,8 @@ func (g *group) session(clientID string) *session {
 	if s != nil {
 		return s
 	}
-	s = &session{Client: litesub.Client{Group: g.name, ID: strings.Clone(clientID)}, inbox: g.shared, holder: g.holder(hash32(clientID)), polls: map[uint64]*poll{}}
+	s = &session{Client: litesub.Client{Group: g.name, ID: strings.Clone(clientID)}, inbox: g.shared,
+		holder: g.holder(hash32(clientID)), polls: map[uint64]*poll{}}
 	g.sessions[s.ID] = s
 	s.holder.sessions++
 	if s.inbox == nil {
@@ -166,7 +167,8 @@ func (g *group) refresh(name string) {
 	}
 }
 
-// inspect reads the leases of a lite topic from the state, brings its holder's count and its timer up to date, and reports whether it is ready and not reserved.
+// inspect reads the leases of a lite topic from the state, brings its holder's count and its timer up to date, and
+// reports whether it is ready and not reserved.
 func (g *group) inspect(name string) (ready bool) {
 	q, c, _ := g.ix.State.Light().Consumer(g.prefix+name, g.name)
 	now := g.ix.GroupClock.Now()
@@ -189,7 +191,8 @@ func (g *group) inspect(name string) (ready bool) {
 	return q.Parent == g.parent && c.Lag(q) > 0
 }
 
-// runningLeases returns the hold of the leases that have not expired, and the group time at which the first of them will, or 0 if there are none.
+// runningLeases returns the hold of the leases that have not expired, and the group time at which the first of them
+// will, or 0 if there are none.
 func runningLeases(leases []light.Lease, now int64) (h hold, firstEnd int64) {
 	for _, l := range leases {
 		if l.End <= now {

@@ -10,8 +10,8 @@ import (
 
 // 200051 ACK_MESSAGE and 200053 CHANGE_MESSAGE_INVISIBLETIME with liteTopic.
 //
-// Source: AckMessageProcessor, ChangeInvisibleTimeProcessor. A client that has lost a lite topic may still finish the messages that it holds. The new subscriber
-// gets nothing until it has, or until their leases have expired.
+// Source: AckMessageProcessor, ChangeInvisibleTimeProcessor. A client that has lost a lite topic may still finish the
+// messages that it holds. The new subscriber gets nothing until it has, or until their leases have expired.
 
 func (h *handler) ack(r *rpc.Request) error { return h.Leases.Ack(r, h.resolve) }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// The requests of mqadmin's lite commands: 200074 GET_BROKER_LITE_INFO, 200075 GET_PARENT_TOPIC_INFO, 200076 GET_LITE_TOPIC_INFO, 200077 GET_LITE_CLIENT_INFO,
-// 200078 GET_LITE_GROUP_INFO, 200079 TRIGGER_LITE_DISPATCH.
+// The requests of mqadmin's lite commands: 200074 GET_BROKER_LITE_INFO, 200075 GET_PARENT_TOPIC_INFO, 200076
+// GET_LITE_TOPIC_INFO, 200077 GET_LITE_CLIENT_INFO, 200078 GET_LITE_GROUP_INFO, 200079 TRIGGER_LITE_DISPATCH.
 //
 // Source: LiteManagerProcessor.
 
@@ -89,7 +89,8 @@ func (h infoHandler) parent(r *rpc.Request) error {
 		return err
 	}
 	return r.SucceedWith(protocol.ParentTopicInfo{
-		Topic: t.Name, Expiration: expirationMinutes(t), Groups: namesOf(h.visibleGroups(r, t)), LiteTopics: h.State.Light().Count(t.ID), LightQueues: h.State.Light().Usage().Queues,
+		Topic: t.Name, Expiration: expirationMinutes(t), Groups: namesOf(h.visibleGroups(r, t)), LiteTopics: h.State.Light().Count(t.ID),
+		LightQueues: h.State.Light().Usage().Queues,
 	})
 }
 
@@ -122,7 +123,8 @@ func (h infoHandler) liteTopic(r *rpc.Request) error {
 	return r.SucceedWith(info)
 }
 
-// storeTime returns the store time (ms) of a message, or unknown if it cannot be read. Its only error is a miss, for which the dispatcher fetches the message.
+// storeTime returns the store time (ms) of a message, or unknown if it cannot be read. Its only error is a miss, for
+// which the dispatcher fetches the message.
 func storeTime(messages state.MessageReader, queue string, at offset.Queue, unknown int64) (int64, error) {
 	stored, err := messages.LightStoreTime(queue, at)
 	switch {

@@ -14,7 +14,8 @@ import (
 // Source: PopLiteMessageProcessor. Differences from RocketMQ:
 //   - A consumer group without an offset starts at the first message of a lite topic.
 //   - A pop that repeats an attempt id gets the same messages.
-//   - A client at its limit of unacknowledged messages is not refused, but gets one message of each lite topic at a time.
+//   - A client at its limit of unacknowledged messages is not refused, but gets one message of each lite topic at a
+//     time.
 //   - A client of a wildcard group needs no subscription.
 
 func (h *handler) pop(r *rpc.Request) error {
@@ -39,7 +40,8 @@ func (h *handler) notify(r *rpc.Request) error {
 	if header.Expression != "" && header.Expression != "*" {
 		return rpc.Refuse(rpc.ErrBadParameter, "a lite consumer cannot filter messages")
 	}
-	return h.admit(&poll{rpc: r, notify: true, header: protocol.PopLiteMessageHeader{ClientID: header.ClientID, ConsumerGroup: header.ConsumerGroup, Topic: header.Topic}})
+	return h.admit(&poll{rpc: r, notify: true, header: protocol.PopLiteMessageHeader{ClientID: header.ClientID,
+		ConsumerGroup: header.ConsumerGroup, Topic: header.Topic}})
 }
 
 // admit validates a decoded poll and adds it to the index.

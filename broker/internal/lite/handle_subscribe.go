@@ -39,7 +39,8 @@ func subscriptionPermissions(r *rpc.Request, need rpc.Require) {
 	}
 }
 
-// subscriptionsOf returns the lite topics that a client receives and those that it has lost. The lists are sorted, and must not be changed.
+// subscriptionsOf returns the lite topics that a client receives and those that it has lost. The lists are sorted, and
+// must not be changed.
 func subscriptionsOf(s *state.State, c litesub.Client) (subscribed, evicted []string) {
 	s.ReadLiteSubscriptions(func(t *litesub.Table) { subscribed, evicted = t.Of(c) })
 	return subscribed, evicted
@@ -126,7 +127,8 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	}
 	switch o, _ := results[0].Detail.(litesub.Outcome); {
 	case o.OverQuota:
-		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "a client of consumer group %s may subscribe to %d lite topics (attribute %s)", s.Group, s.binding.Quota, topicattr.AttributeLiteQuota)
+		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "a client of consumer group %s may subscribe to %d lite topics (attribute %s)",
+			s.Group, s.binding.Quota, topicattr.AttributeLiteQuota)
 	case o.TableFull:
 		return rpc.Refuse(rpc.ErrLiteSubscriptionQuota, "this broker group has reached its limit of %d lite subscriptions", litesub.SubscriptionsMax)
 	}
@@ -152,8 +154,8 @@ func (s *subscription) takeShares(r *rpc.Request, c *litesub.Change, resets []li
 	return err
 }
 
-// propose updates the index when the change is applied, even if the request no longer waits. It looks the index up then, because this member may have been
-// elected again since the request arrived.
+// propose updates the index when the change is applied, even if the request no longer waits. It looks the index up
+// then, because this member may have been elected again since the request arrived.
 func (s *subscription) propose(commands []byte, count int, done raftlog.Completion) error {
 	return s.payer.ProposeReserved(commands, count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		if ix := s.handler.index.Load(); ix != nil && o.Err == nil {
@@ -228,7 +230,8 @@ func (s *subscription) plan() *litesub.Change {
 	return c
 }
 
-// resets returns the changes of offsets that go with c: those of the offset option, or else those that the consumer group's attributes ask for.
+// resets returns the changes of offsets that go with c: those of the offset option, or else those that the consumer
+// group's attributes ask for.
 func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (all []light.Commit, err error) {
 	st, names, option := s.handler.State, s.LiteTopics, s.OffsetOption
 	if option == nil {
@@ -251,7 +254,8 @@ func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (
 	return all, nil
 }
 
-// rewound returns the lite topics that the consumer group's attributes send back to their first message when c is applied.
+// rewound returns the lite topics that the consumer group's attributes send back to their first message when c is
+// applied.
 func (s *subscription) rewound(c *litesub.Change) (names []string) {
 	s.handler.State.ReadLiteSubscriptions(func(t *litesub.Table) {
 		switch {

@@ -32,23 +32,32 @@ func (h *handler) Rules() []rpc.Rule {
 		{Code: protocol.CodePopLiteMessage, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.pop,
 			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.PopLiteMessageResponseHeader{}),
 			Note: "Leases and delivery counts are replicated. The response field unsubscribed takes the place of request 200073"},
-		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions, Follower: rpc.FollowerForwards, ConfirmLeader: true, MayPropose: true, SearchesArchive: true, Handle: h.subscribe,
+		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions,
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, MayPropose: true, SearchesArchive: true, Handle: h.subscribe,
 			Note: "Subscriptions are replicated. A full sync never takes a lite topic from another client"},
 
-		{Code: protocol.CodeNotification, Claims: isLiteNotification, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.notify,
+		{Code: protocol.CodeNotification, Claims: isLiteNotification, Class: protocol.Consume, Needs: consume,
+			Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.notify,
 			PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.NotificationResponseHeader{})},
 		{Code: protocol.CodeAckMessage, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.ack},
-		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime,
+		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume,
+			Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime,
 			ErrorFields: emptyFields(&protocol.ChangeInvisibleTimeResponseHeader{})},
 
-		{Code: protocol.CodeGetBrokerLiteInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.broker,
+		{Code: protocol.CodeGetBrokerLiteInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, Handle: info.broker,
 			Note: "offsetTableSize is always 0. eventMapSize counts the polling clients"},
-		{Code: protocol.CodeGetParentTopicInfo, Class: protocol.Admin, Needs: rpc.OnTopic(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.parent},
-		{Code: protocol.CodeGetLiteTopicInfo, Class: protocol.Admin, Needs: onParent, Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: info.liteTopic,
+		{Code: protocol.CodeGetParentTopicInfo, Class: protocol.Admin, Needs: rpc.OnTopic(access.Get), Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, Handle: info.parent},
+		{Code: protocol.CodeGetLiteTopicInfo, Class: protocol.Admin, Needs: onParent, Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, ReadsDisk: true, Handle: info.liteTopic,
 			Note: "shardingToBroker says whether this broker group has the lite topic"},
-		{Code: protocol.CodeGetLiteClientInfo, Class: protocol.Admin, Needs: rpc.AllOf(onParent, rpc.OnGroup(access.Get)), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.client},
-		{Code: protocol.CodeGetLiteGroupInfo, Class: protocol.Admin, Needs: rpc.OnGroup(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, SearchesArchive: true, Handle: info.group},
-		{Code: protocol.CodeTriggerLiteDispatch, Class: protocol.Admin, Needs: rpc.OnGroup(access.Update), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.dispatch,
+		{Code: protocol.CodeGetLiteClientInfo, Class: protocol.Admin, Needs: rpc.AllOf(onParent, rpc.OnGroup(access.Get)),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.client},
+		{Code: protocol.CodeGetLiteGroupInfo, Class: protocol.Admin, Needs: rpc.OnGroup(access.Get), Follower: rpc.FollowerForwards,
+			ConfirmLeader: true, ReadsDisk: true, SearchesArchive: true, Handle: info.group},
+		{Code: protocol.CodeTriggerLiteDispatch, Class: protocol.Admin, Needs: rpc.OnGroup(access.Update),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.dispatch,
 			Note: "Never needed, because what can be delivered is derived from the replicated state. Applies to all clients of the consumer group"},
 	}
 }
@@ -67,7 +76,8 @@ func isLiteNotification(ext protocol.Fields) bool {
 	return strings.EqualFold(value, "true")
 }
 
-// Lead keeps the index up to date and expires subscriptions while this member is the leader. At the end it hands the parked polls to the next leader.
+// Lead keeps the index up to date and expires subscriptions while this member is the leader. At the end it hands the
+// parked polls to the next leader.
 func (h *handler) Lead(ctx context.Context) {
 	ix := newIndex(ctx, h.Deps, h.resume)
 	h.index.Store(ix)
@@ -139,7 +149,8 @@ func bind(s *state.State, group, topic string) (b binding, err error) {
 	case topic == "":
 		b.parent, err = parentTopic(s, b.Parent)
 	case topic != b.Parent:
-		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is not bound to topic %s: its attribute %s names another", group, topic, topicattr.AttributeLiteParent)
+		err = rpc.Refuse(rpc.ErrBadParameter, "consumer group %s is not bound to topic %s: its attribute %s names another",
+			group, topic, topicattr.AttributeLiteParent)
 	}
 	return b, err
 }

@@ -37,7 +37,8 @@ type index struct {
 
 func newIndex(term context.Context, d *Deps, serve func(*poll)) *index {
 	return &index{
-		Deps: d, term: term, serve: serve, changes: changeList{bell: wait.NewBell()}, syncs: syncTimes{last: map[litesub.Client]time.Time{}, ending: map[litesub.Client]bool{}},
+		Deps: d, term: term, serve: serve, changes: changeList{bell: wait.NewBell()},
+		syncs:  syncTimes{last: map[litesub.Client]time.Time{}, ending: map[litesub.Client]bool{}},
 		groups: map[string]*group{}, byParent: map[uint32][]*group{},
 	}
 }
@@ -85,7 +86,8 @@ func (ix *index) locked(do func()) {
 	do()
 }
 
-// catchUpLocked inspects the lite topics that have changed. A poll calls it too, and so sees everything that was acknowledged before it arrived.
+// catchUpLocked inspects the lite topics that have changed. A poll calls it too, and so sees everything that was
+// acknowledged before it arrived.
 func (ix *index) catchUpLocked() {
 	for _, c := range ix.changes.take() {
 		if c.Kind == light.Consumed {
@@ -121,7 +123,8 @@ func (ix *index) subscriptionsChanged(c litesub.Client, o *litesub.Outcome) {
 	}
 }
 
-// groupLocked returns the index of a lite group. It starts a new one if there is none, or if the group has changed since.
+// groupLocked returns the index of a lite group. It starts a new one if there is none, or if the group has changed
+// since.
 func (ix *index) groupLocked(b *binding) *group {
 	g := ix.groups[b.group.Name]
 	if g != nil && g.matches(b) {
@@ -139,7 +142,8 @@ func (ix *index) groupLocked(b *binding) *group {
 	return g
 }
 
-// load lists the unread lite topics of a wildcard group. Its polls wait for the end, because any lite topic may have a lease that counts against their client.
+// load lists the unread lite topics of a wildcard group. Its polls wait for the end, because any lite topic may have a
+// lease that counts against their client.
 func (ix *index) load(g *group) {
 	dropped := false
 	for p := range ix.State.Light().Progress(light.Filter{Parent: g.parent, Prefix: g.prefix}, g.name, true) {

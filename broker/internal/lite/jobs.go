@@ -12,14 +12,16 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// A pop never waits for the object store or for a dead letter. It leaves such a lite topic to a job, and goes on with the others.
+// A pop never waits for the object store or for a dead letter. It leaves such a lite topic to a job, and goes on with
+// the others.
 
 const (
 	// jobsMax bounds the jobs of an inbox. Further lite topics wait in inbox.deferred.
 	jobsMax = 16
 	// jobTimeMax ends a job. The next pop starts another.
 	jobTimeMax = 10 * time.Second
-	// jobPause follows a failed job. The job counts meanwhile, which limits the rate of attempts during an outage of the object store.
+	// jobPause follows a failed job. The job counts meanwhile, which limits the rate of attempts during an outage of the
+	// object store.
 	jobPause = time.Second
 	// fetchedWaitMax is how long a job keeps what it has fetched in the cache for the next pop.
 	fetchedWaitMax = time.Second
@@ -76,7 +78,8 @@ func (j *job) run(work func(ctx context.Context, j *job) error) {
 		j.inbox.resumeDeferred()
 	})
 	if warn {
-		j.Logger.Warn("a lite topic is held up by a message that cannot be read or moved to the dead-letter queue", "group", g.name, "liteTopic", j.liteTopic, "error", err)
+		j.Logger.Warn("a lite topic is held up by a message that cannot be read or moved to the dead-letter queue",
+			"group", g.name, "liteTopic", j.liteTopic, "error", err)
 	}
 }
 
@@ -93,7 +96,8 @@ func fetchJob(pop state.LightPop) func(context.Context, *job) error {
 	}
 }
 
-// offerFetched releases the lite topic and waits until a pop has read it. Until it returns, State.Await keeps the messages in the cache.
+// offerFetched releases the lite topic and waits until a pop has read it. Until it returns, State.Await keeps the
+// messages in the cache.
 func (j *job) offerFetched(ctx context.Context) {
 	j.read = make(chan struct{})
 	j.group.ix.locked(func() {

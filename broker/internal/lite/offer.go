@@ -7,12 +7,12 @@ import (
 	"github.com/raftmq/raftmq/broker/state/litesub"
 )
 
-// notifyNextAfter is how long a notified client has to pop a lite topic before the next one is notified. Notifying all would make the work for a message grow
-// with the number of clients.
+// notifyNextAfter is how long a notified client has to pop a lite topic before the next one is notified. Notifying all
+// would make the work for a message grow with the number of clients.
 const notifyNextAfter = 50 * time.Millisecond
 
-// inbox has the lite topics that may be ready for one client, or for all clients of a wildcard group, and the polls that wait for one. An entry that has become
-// stale stays until a poll reaches it.
+// inbox has the lite topics that may be ready for one client, or for all clients of a wildcard group, and the polls
+// that wait for one. An entry that has become stale stays until a poll reaches it.
 type inbox struct {
 	ready         fifo[string]
 	deferred      fifo[string] // those that need a job while jobsMax are running
@@ -23,8 +23,9 @@ type inbox struct {
 
 // offer brings a ready lite topic to its subscribers.
 //
-// For a lite topic with several subscribers, g.unlisted has those whose inbox does not list it. They are asked in turn until one has a parked poll. Each of the
-// others leaves g.unlisted until it polls again, so an offer costs no more than the polls that preceded it.
+// For a lite topic with several subscribers, g.unlisted has those whose inbox does not list it. They are asked in turn
+// until one has a parked poll. Each of the others leaves g.unlisted until it polls again, so an offer costs no more
+// than the polls that preceded it.
 func (g *group) offer(name string) {
 	if g.shared != nil {
 		g.offerTo(g.shared, name)
@@ -53,7 +54,8 @@ func (g *group) offer(name string) {
 	}
 }
 
-// offerTo reserves a lite topic for the longest waiting pop of an inbox. If there is none, it lists the lite topic and wakes a notification.
+// offerTo reserves a lite topic for the longest waiting pop of an inbox. If there is none, it lists the lite topic and
+// wakes a notification.
 func (g *group) offerTo(in *inbox, name string) (woken, listed bool) {
 	if in.deferred.has(name) {
 		return false, true
@@ -102,7 +104,8 @@ func (g *group) markUnlisted(s *session, name string) {
 	}
 }
 
-// nextReady drops stale entries from the front of the inbox of s, and returns the list that then begins with a ready lite topic, or nil.
+// nextReady drops stale entries from the front of the inbox of s, and returns the list that then begins with a ready
+// lite topic, or nil.
 func (g *group) nextReady(s *session) *fifo[string] {
 	for {
 		names := &s.inbox.ready

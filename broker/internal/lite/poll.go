@@ -12,13 +12,15 @@ import (
 )
 
 const (
-	// searchTimeMin is how long a pop may go on to other lite topics, even if its poll time is shorter, when those that it has tried gave it nothing.
+	// searchTimeMin is how long a pop may go on to other lite topics, even if its poll time is shorter, when those that it
+	// has tried gave it nothing.
 	searchTimeMin = time.Second
 	// noticesMax bounds the lost lite topics that one response names. The next poll gets the others at once.
 	noticesMax = 256
 )
 
-// poll is a POP_LITE_MESSAGE, or the NOTIFICATION of a lite consumer. After enter, exactly one call of leave or leaveLocked precedes its response.
+// poll is a POP_LITE_MESSAGE, or the NOTIFICATION of a lite consumer. After enter, exactly one call of leave or
+// leaveLocked precedes its response.
 type poll struct {
 	rpc      *rpc.Request
 	header   protocol.PopLiteMessageHeader
@@ -147,7 +149,8 @@ func (p *poll) leaveLocked() {
 	}
 }
 
-// lostLocked returns the lite topics that the client has lost and has not been told of. The next poll does not get them again.
+// lostLocked returns the lite topics that the client has lost and has not been told of. The next poll does not get them
+// again.
 func (p *poll) lostLocked() string {
 	var names []string
 	for lost := &p.session.lost; lost.len() > 0 && len(names) < noticesMax && p.successor == nil; {
@@ -259,5 +262,6 @@ func (p *poll) respondEmpty(resp *emptyResponse) {
 }
 
 func (p *poll) responseHeader(fence int64, lost string) *protocol.PopLiteMessageResponseHeader {
-	return &protocol.PopLiteMessageResponseHeader{PopTime: fence, InvisibleTime: p.header.InvisibleTime, ReviveQueue: protocol.OrderedReviveQueue, Unsubscribed: lost}
+	return &protocol.PopLiteMessageResponseHeader{PopTime: fence, InvisibleTime: p.header.InvisibleTime,
+		ReviveQueue: protocol.OrderedReviveQueue, Unsubscribed: lost}
 }

@@ -31,8 +31,8 @@ func (t *topK) add(l lagging) {
 	}
 }
 
-// describeLag completes info for all lite topics of a consumer group. It reads only the messages that may be among the k oldest: in a queue of the parent topic,
-// those are the ones with the lowest ordinals.
+// describeLag completes info for all lite topics of a consumer group. It reads only the messages that may be among the
+// k oldest: in a queue of the parent topic, those are the ones with the lowest ordinals.
 func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.MessageReader, b *binding, k int) (err error) {
 	longest := topK{k: k, compare: func(a, b lagging) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.queue, b.queue)) }}
 	oldest := map[int32]*topK{}

@@ -84,7 +84,8 @@ func (t *Term) inventory(ctx context.Context, req *admin.AdoptRequest) (any, err
 	return inv, nil
 }
 
-// adopt makes the catalog group found a catalog if it has no valid one, and permit the adoption of the others. Any other broker group hands in its records.
+// adopt makes the catalog group found a catalog if it has no valid one, and permit the adoption of the others. Any
+// other broker group hands in its records.
 func (t *Term) adopt(_ context.Context, req *admin.AdoptRequest) (any, error) {
 	if t.Server != nil {
 		err := t.importTables(func() bool { return t.Server.Epoch() == "" && !t.isUpgraded() }, t.Server.Found)

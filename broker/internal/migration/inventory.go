@@ -16,7 +16,8 @@ import (
 // inventoryPage is the number of items in one response, which keeps it well below the frame limit.
 const inventoryPage = 20_000
 
-// compared returns the records on which all broker groups must agree. A switch that is off equals one that was never set.
+// compared returns the records on which all broker groups must agree. A switch that is off equals one that was never
+// set.
 func compared(records []*state.CatalogRecord) []*state.CatalogRecord {
 	return slices.DeleteFunc(slices.Clone(records), func(rec *state.CatalogRecord) bool {
 		return rec.Scope != "" || rec.Kind == catalogserver.KindSetting && rec.Value == "false"

@@ -88,8 +88,9 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 	return l, next != nil || d.Stored == nil && own.Cached != nil, err // an adoption may have dropped the layout
 }
 
-// currentLayout returns the layout that commands start from: the stored one, or else the cached one of the reporting node, merged with that node's cluster file.
-// unverified are the broker groups whose members the stored layout does not vouch for.
+// currentLayout returns the layout that commands start from: the stored one, or else the cached one of the reporting
+// node, merged with that node's cluster file. unverified are the broker groups whose members the stored layout does not
+// vouch for.
 func currentLayout(stored *layout.Layout, own *layout.Report) (l *layout.Layout, unverified []string) {
 	l = cmp.Or(stored, own.Cached, &layout.Layout{}).Clone()
 	if unverified = l.Merge(own.File); stored == nil {
@@ -104,8 +105,9 @@ func currentLayout(stored *layout.Layout, own *layout.Report) (l *layout.Layout,
 	return l, unverified
 }
 
-// newestLayout returns the newest layout that a running node has cached, or nil. It replaces the one that an adoption has dropped: the catalog's leader, whose
-// report is own, may have missed changes. Only the nodes that the leader knows count.
+// newestLayout returns the newest layout that a running node has cached, or nil. It replaces the one that an adoption
+// has dropped: the catalog's leader, whose report is own, may have missed changes. Only the nodes that the leader knows
+// count.
 func newestLayout(own *layout.Report, o *layout.Observed) (*layout.Layout, error) {
 	known, _ := currentLayout(nil, own)
 	newest := own
@@ -120,7 +122,8 @@ func newestLayout(own *layout.Report, o *layout.Observed) (*layout.Layout, error
 	return newest.Cached, nil
 }
 
-// CheckNotBehind returns an error if a node has a later version of the stored layout l. Changing l would then give one version two meanings.
+// CheckNotBehind returns an error if a node has a later version of the stored layout l. Changing l would then give one
+// version two meanings.
 func CheckNotBehind(l *layout.Layout, reports ...*layout.Report) error {
 	for _, r := range reports {
 		if l != nil && r.ID == l.ID && r.Version > l.Version {
@@ -130,7 +133,8 @@ func CheckNotBehind(l *layout.Layout, reports ...*layout.Report) error {
 	return nil
 }
 
-// verifyLayout checks that the layout has all broker groups of the cluster, and that the unverified ones have the members that it lists.
+// verifyLayout checks that the layout has all broker groups of the cluster, and that the unverified ones have the
+// members that it lists.
 func verifyLayout(l *layout.Layout, unverified []string, o *layout.Observed) error {
 	for _, name := range slices.Sorted(maps.Keys(o.Retired)) {
 		if l.Group(name) == nil && !o.Retired[name] {

@@ -38,8 +38,8 @@ func (t *Term) Check(epoch string, req *catalogserver.Request) error {
 	return nil
 }
 
-// isBehind reports whether the sender of req has copied a revision or a topic that the catalog has never had, as after a
-// power failure with asynchronous flushing. The catalog would issue those revisions again, and the broker group would
+// isBehind reports whether the sender of req has copied a revision or a topic that the catalog has never had, as after
+// a power failure with asynchronous flushing. The catalog would issue those revisions again, and the broker group would
 // take an updated topic for a re-created one.
 func (t *Term) isBehind(req *catalogserver.Request) bool {
 	catalog := t.State.Catalog()
@@ -70,7 +70,8 @@ func (t *Term) CheckConflicts(req *catalogserver.Request) error {
 	return nil
 }
 
-// permit lets groups be adopted during this term, and withdraws earlier permits. The records of preferred, if it is one of them, replace the catalog's.
+// permit lets groups be adopted during this term, and withdraws earlier permits. The records of preferred, if it is one
+// of them, replace the catalog's.
 func (t *Term) permit(groups []string, preferred string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,8 +81,9 @@ func (t *Term) permit(groups []string, preferred string) {
 	}
 }
 
-// PlanAdoption merges the records of a broker group into the catalog. Its own records replace those of its scope. Of the cluster-wide ones it adds those
-// that the catalog lacks, except for access control. If the group is the preferred one, its values win and its access control replaces the catalog's.
+// PlanAdoption merges the records of a broker group into the catalog. Its own records replace those of its scope. Of
+// the cluster-wide ones it adds those that the catalog lacks, except for access control. If the group is the preferred
+// one, its values win and its access control replaces the catalog's.
 func (t *Term) PlanAdoption(req *catalogserver.Request) (records []*state.CatalogRecord, _ error) {
 	t.mu.Lock()
 	preferred, permitted := t.permits[req.Group]

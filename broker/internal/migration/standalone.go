@@ -10,8 +10,8 @@ import (
 )
 
 // WriteAlone takes the catalog's place for a standalone broker group: it makes the change that req describes in the
-// broker group's own log, and waits until it is applied. It needs the turn. Deleting a topic or a consumer group is left
-// to the caller. The errors are those of package rpc, or a catalogserver.Conflict.
+// broker group's own log, and waits until it is applied. It needs the turn. Deleting a topic or a consumer group is
+// left to the caller. The errors are those of package rpc, or a catalogserver.Conflict.
 func (t *Term) WriteAlone(req *catalogserver.Request) error {
 	commands, count, err := t.commands(req)
 	if err != nil || count == 0 {

@@ -15,7 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// LightPrefix begins the name of every light queue, and of the consumer groups that read light queues without being created.
+// LightPrefix begins the name of every light queue, and of the consumer groups that read light queues without being
+// created.
 const LightPrefix = "%LMQ%"
 
 var (
@@ -23,8 +24,8 @@ var (
 	errLitePrefix = errors.New("names that begin with " + topicattr.LiteQueuePrefix + " are reserved for lite topics")
 )
 
-// CheckLightName returns an error that states the rule for names unless name is that of a light queue, which may be a lite topic. Names are freer than those of
-// topics, because rocketmq-mqtt makes them from MQTT topic filters.
+// CheckLightName returns an error that states the rule for names unless name is that of a light queue, which may be a
+// lite topic. Names are freer than those of topics, because rocketmq-mqtt makes them from MQTT topic filters.
 func CheckLightName(name string) error {
 	illegal := func(c rune) bool { return c == '/' || c == ',' || unicode.IsControl(c) }
 	rest, ok := strings.CutPrefix(name, LightPrefix)
@@ -80,8 +81,9 @@ func checkParent(t *state.Topic) error {
 	return nil
 }
 
-// appendDispatched appends the names in the value of INNER_MULTI_DISPATCH to own, which is empty or has the message's lite topic. The list may repeat that
-// name, as in a message that was read from the lite topic, but no other lite topic.
+// appendDispatched appends the names in the value of INNER_MULTI_DISPATCH to own, which is empty or has the message's
+// lite topic. The list may repeat that name, as in a message that was read from the lite topic, but no other lite
+// topic.
 func appendDispatched(own []string, t *state.Topic, list string) ([]string, error) {
 	if err := checkParent(t); err != nil {
 		return nil, err

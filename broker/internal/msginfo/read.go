@@ -21,7 +21,8 @@ type MessageSource interface {
 	MessageAt(offset.Physical) ([]byte, error)
 }
 
-// Read reads and decodes the message at a physical offset. The error wraps commitlog.ErrNotFound if there is no message.
+// Read reads and decodes the message at a physical offset. The error wraps commitlog.ErrNotFound if there is no
+// message.
 func Read(s MessageSource, at offset.Physical) (message.Message, error) {
 	stored, err := s.MessageAt(at)
 	if err != nil {

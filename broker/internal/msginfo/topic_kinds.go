@@ -14,13 +14,15 @@ func IsSharedTopic(topic string) bool {
 	return message.IsSystemTopic(topic) || strings.HasSuffix(topic, message.ReplyTopicPostfix)
 }
 
-// IsStagingTopic reports whether a topic is one in which the broker keeps delayed, scheduled or half messages of other topics. No client can send to it.
+// IsStagingTopic reports whether a topic is one in which the broker keeps delayed, scheduled or half messages of other
+// topics. No client can send to it.
 func IsStagingTopic(topic string) bool {
 	return topic == message.ScheduleTopic || topic == message.TimerTopic || topic == message.HalfTopic || topic == message.CheckMaxTimeTopic
 }
 
-// OwningTopic returns the topic whose permissions apply to a stored message: its real topic if it is in a staging topic, else the topic in which it is stored.
-// REAL_TOPIC is trusted only in a staging topic: elsewhere a producer may have set it.
+// OwningTopic returns the topic whose permissions apply to a stored message: its real topic if it is in a staging
+// topic, else the topic in which it is stored. REAL_TOPIC is trusted only in a staging topic: elsewhere a producer may
+// have set it.
 func OwningTopic(m *message.Message) string {
 	if topic, _ := message.Property(m.Properties, message.PropertyRealTopic); topic != "" && IsStagingTopic(m.Topic) {
 		return topic

@@ -63,7 +63,8 @@ func newCoordinator(term context.Context, d *Deps) *coordinator {
 	}
 }
 
-// run advances the layout after reports, until the term ends. The leader's own node reports, too, so no timer is needed to notice a silent node.
+// run advances the layout after reports, until the term ends. The leader's own node reports, too, so no timer is needed
+// to notice a silent node.
 func (c *coordinator) run() {
 	heard := time.After(firstReportsTime)
 	for {

@@ -2,7 +2,8 @@
 //
 // # What it is not
 //
-// Package internal/nodes/layout decides what a command or a report changes, and package cmd/internal/agent moves the members.
+// Package internal/nodes/layout decides what a command or a report changes, and package cmd/internal/agent moves the
+// members.
 //
 // # Flow
 //
@@ -12,7 +13,8 @@
 //
 // # Invariants
 //
-//  1. The layout is one catalog record, so each change is atomic. No broker group copies it, and a new catalog gets it from the nodes.
+//  1. The layout is one catalog record, so each change is atomic. No broker group copies it, and a new catalog gets it
+//     from the nodes.
 //  2. A layout is handed out, and a step answered, only after a quorum has confirmed the leader.
 //  3. Reports are kept in memory only. The nodes repeat them to the next leader.
 //

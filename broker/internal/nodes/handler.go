@@ -21,7 +21,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// firstReportsTime is how long the nodes may take to find a new leader. Until then the status would show running nodes as down.
+// firstReportsTime is how long the nodes may take to find a new leader. Until then the status would show running nodes
+// as down.
 const firstReportsTime = 3 * time.Second
 
 // Deps holds what this package needs from the member.
@@ -57,8 +58,10 @@ func newHandler(d *Deps) *handler {
 // Rules implements rpc.Handler.
 func (h *handler) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: layout.CodeShow, Name: "LAYOUT_SHOW", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.serveCommand},
-		{Code: layout.CodeChange, Name: "LAYOUT_CHANGE", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ConfirmLeader: true, AuditsItself: true, Handle: h.serveCommand},
+		{Code: layout.CodeShow, Name: "LAYOUT_SHOW", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.serveCommand},
+		{Code: layout.CodeChange, Name: "LAYOUT_CHANGE", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, AuditsItself: true, Handle: h.serveCommand},
 	}
 }
 
@@ -193,7 +196,8 @@ func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Sta
 	return layout.Describe(cmp.Or(next, l), observed), nil
 }
 
-// executeOnDemand is execute below layout.ReconcileLevel, where the first command that changes something stores the layout.
+// executeOnDemand is execute below layout.ReconcileLevel, where the first command that changes something stores the
+// layout.
 func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, observed *layout.Observed) (*layout.Status, error) {
 	d, err := c.onDemand(observed)
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package offsets manages consumer offsets: commits, resets, the initial offsets of new consumer groups, and consumer lag.
+// Package offsets manages consumer offsets: commits, resets, the initial offsets of new consumer groups, and consumer
+// lag.
 //
 // # What it is not
 //
@@ -7,8 +8,8 @@
 //
 // # Flow
 //
-//   - Commits and queries arrive in handle_offset.go, and copies between consumer groups in handle_clone.go. [Committer] (offsets.go) proposes a two-way
-//     commit at once, and buffers one-way commits to propose them together.
+//   - Commits and queries arrive in handle_offset.go, and copies between consumer groups in handle_clone.go.
+//     [Committer] (offsets.go) proposes a two-way commit at once, and buffers one-way commits to propose them together.
 //   - handle_reset.go proposes resets, and handle_light.go those of lite topics and light queues.
 //   - handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
 //   - [Initial] (initial.go) records where a consumer group starts when its first heartbeat with a topic arrives.
@@ -17,14 +18,17 @@
 //
 // # Invariants
 //
-//  1. A two-way commit is answered only after it is applied (invariant 1 of package broker), unless invariant 3 voids it.
+//  1. A two-way commit is answered only after it is applied (invariant 1 of package broker), unless invariant 3 voids
+//     it.
 //  2. A one-way commit that may be older than the consumer's latest commit never lowers an offset.
-//  3. A commit has no effect while its consumer group has yet to learn of a reset, or is being deleted with its offsets.
-//  4. A consumer group that leaves its initial offset to the broker gets every message of a topic that is acknowledged after its first heartbeat with
-//     that topic was answered.
+//  3. A commit has no effect while its consumer group has yet to learn of a reset, or is being deleted with its
+//     offsets.
+//  4. A consumer group that leaves its initial offset to the broker gets every message of a topic that is acknowledged
+//     after its first heartbeat with that topic was answered.
 //
 // # Concurrency
 //
-// Committer.mu is held while proposing, so that commits reach the log in order of arrival. Committer, LagMonitor and LagHistory each have one goroutine, their
-// Run, and their other exported methods may be called from any goroutine. Requests that may read from disk run on rpc.Workers.
+// Committer.mu is held while proposing, so that commits reach the log in order of arrival. Committer, LagMonitor and
+// LagHistory each have one goroutine, their Run, and their other exported methods may be called from any goroutine.
+// Requests that may read from disk run on rpc.Workers.
 package offsets

@@ -23,8 +23,9 @@ import (
 
 // Copying and comparing the offsets of consumer groups: 314 CLONE_GROUP_OFFSET, 308 QUERY_CORRECTION_OFFSET.
 //
-// Source: AdminBrokerProcessor, ConsumerOffsetManager. Differences: without a topic, 314 copies the offsets of all topics, where RocketMQ copies none. The
-// destination group must exist, as for a commit. Each offset is committed as if a consumer had sent it, and the response follows when all are applied.
+// Source: AdminBrokerProcessor, ConsumerOffsetManager. Differences: without a topic, 314 copies the offsets of all
+// topics, where RocketMQ copies none. The destination group must exist, as for a commit. Each offset is committed as if
+// a consumer had sent it, and the response follows when all are applied.
 
 // cloneHandler serves 314 and 308.
 type cloneHandler struct {
@@ -41,9 +42,11 @@ func newCloneHandler(d *Deps) *cloneHandler {
 
 func (h *cloneHandler) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeCloneGroupOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.clone,
+		{Code: protocol.CodeCloneGroupOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.clone,
 			Note: "Without a topic, copies the offsets of all topics (RocketMQ copies none). Returns 26 if destGroup does not exist"},
-		{Code: protocol.CodeQueryCorrectionOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.correction},
+		{Code: protocol.CodeQueryCorrectionOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.correction},
 	}
 }
 
@@ -104,8 +107,8 @@ func (h *cloneHandler) cloneQueues(r *rpc.Request, q *protocol.CloneOffsetHeader
 	}
 }
 
-// cloneCompletion is the shared completion of the commits of one 314. It responds after the last one: with the first failure if all failed, and with a general
-// error if only some did.
+// cloneCompletion is the shared completion of the commits of one 314. It responds after the last one: with the first
+// failure if all failed, and with a general error if only some did.
 type cloneCompletion struct {
 	rpc.Responder
 
@@ -137,8 +140,8 @@ func (c *cloneCompletion) Done(o raftlog.Outcome) {
 	}
 }
 
-// correction responds with the lowest offset in each queue among the topic's consumer groups, other than filterGroups. The value is math.MaxInt64 for a queue
-// in which compareGroup is behind that offset.
+// correction responds with the lowest offset in each queue among the topic's consumer groups, other than filterGroups.
+// The value is math.MaxInt64 for a queue in which compareGroup is behind that offset.
 func (h *cloneHandler) correction(r *rpc.Request) error {
 	var q protocol.CorrectionOffsetHeader
 	if err := q.Decode(r.Ext); err != nil {

@@ -18,8 +18,8 @@ import (
 )
 
 // 222 INVOKE_BROKER_TO_RESET_OFFSET for lite topics and light queues. If its topic is one of those, it moves the
-// consumer group's offset there. If it is their parent topic, it moves the offsets in all that the group reads; RocketMQ
-// changes those in the parent's queues, which such a group does not use.
+// consumer group's offset there. If it is their parent topic, it moves the offsets in all that the group reads;
+// RocketMQ changes those in the parent's queues, which such a group does not use.
 
 const (
 	// resetsPerEntry bounds the time for which one entry holds up Apply.

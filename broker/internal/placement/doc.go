@@ -2,8 +2,8 @@
 //
 // # What it is not
 //
-// It does not know the steps: internal/admin/placement has them. Package catalog stores the steps, package produce refuses the sends, and
-// package registrar tells the NameServers.
+// It does not know the steps: internal/admin/placement has them. Package catalog stores the steps, package produce
+// refuses the sends, and package registrar tells the NameServers.
 //
 // # Flow
 //

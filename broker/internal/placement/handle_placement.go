@@ -54,13 +54,19 @@ func newHandler(d *Deps) *handler { return &handler{Deps: *d, system: topics.Sys
 
 func (h *handler) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		// The status has the lag of other users' consumer groups, which only a resize needs. The permission to read the topic is not enough.
-		{Code: placement.CodeStatus, Name: "PLACEMENT_STATUS", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update), Follower: rpc.FollowerForwards, ConfirmLeader: true, ChangesCatalog: true, Handle: h.status,
+		// The status has the lag of other users' consumer groups, which only a resize needs. The permission to read the topic
+		// is not enough.
+		{Code: placement.CodeStatus, Name: "PLACEMENT_STATUS", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, ChangesCatalog: true, Handle: h.status,
 			AuditsItself: true}, // it changes nothing
-		{Code: placement.CodeChange, Name: "PLACEMENT_CHANGE", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.change},
-		{Code: placement.CodeFixLayout, Name: "PLACEMENT_FIX_LAYOUT", Class: protocol.Produce, Needs: rpc.OnTopic(access.Pub), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.fixLayout},
-		{Code: placement.CodeHoldings, Name: "BROKER_GROUP_HOLDINGS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.holdings},
-		{Code: placement.CodeSetState, Name: "BROKER_GROUP_SET_STATE", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update), Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.setState},
+		{Code: placement.CodeChange, Name: "PLACEMENT_CHANGE", Class: protocol.Admin, Needs: rpc.OnTopic(access.Create | access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.change},
+		{Code: placement.CodeFixLayout, Name: "PLACEMENT_FIX_LAYOUT", Class: protocol.Produce, Needs: rpc.OnTopic(access.Pub),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.fixLayout},
+		{Code: placement.CodeHoldings, Name: "BROKER_GROUP_HOLDINGS", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.holdings},
+		{Code: placement.CodeSetState, Name: "BROKER_GROUP_SET_STATE", Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
+			Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: h.setState},
 	}
 }
 
@@ -181,8 +187,9 @@ func (h *handler) change(r *rpc.Request) error {
 	return h.Catalog.Place(r, change, *t)
 }
 
-// fixLayout gives a LITE topic a fixed layout, so that no lite topic moves to another broker group while its own is down. RocketMQ's tools create a topic in one
-// broker group after the other, so the layout is known only when the first message comes.
+// fixLayout gives a LITE topic a fixed layout, so that no lite topic moves to another broker group while its own is
+// down. RocketMQ's tools create a topic in one broker group after the other, so the layout is known only when the first
+// message comes.
 func (h *handler) fixLayout(r *rpc.Request) error {
 	t := h.State.Topic(topicOf(r))
 	brokerGroups, _ := r.Ext.Get(placement.FieldBrokerGroups)
@@ -235,7 +242,8 @@ func validateChange(c *placement.Change) error {
 		}
 	}
 	if rs := c.Resize; rs != nil {
-		if _, err := topicattr.ParseLayout(rs.Previous); err != nil || !slices.Contains([]string{placement.Pausing, placement.Switching, placement.Reverting}, rs.Phase) {
+		if _, err := topicattr.ParseLayout(rs.Previous); err != nil ||
+			!slices.Contains([]string{placement.Pausing, placement.Switching, placement.Reverting}, rs.Phase) {
 			return rpc.Refuse(rpc.ErrBadParameter, "a resize cannot have the phase %.64q and the previous layout %.64q", rs.Phase, rs.Previous)
 		}
 		for _, queues := range slices.AppendSeq(slices.Collect(maps.Values(rs.From)), maps.Values(rs.To)) {

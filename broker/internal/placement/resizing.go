@@ -22,7 +22,8 @@ func Unfinished(s *state.State, epoch string) []*placement.Operation {
 	return all
 }
 
-// Resizing finds the topics that are being resized. It scans the topics only if they have changed. The zero value is ready to use.
+// Resizing finds the topics that are being resized. It scans the topics only if they have changed. The zero value is
+// ready to use.
 type Resizing struct{ last atomic.Pointer[resizingAt] }
 
 type resizingAt struct {

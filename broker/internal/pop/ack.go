@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// batchAckMax is the maximum number of messages in one BATCH_ACK_MESSAGE. A larger request is refused as a whole; its messages are redelivered unless
-// smaller requests acknowledge them.
+// batchAckMax is the maximum number of messages in one BATCH_ACK_MESSAGE. A larger request is refused as a whole; its
+// messages are redelivered unless smaller requests acknowledge them.
 const batchAckMax = state.PassedMax
 
 // ackHandler serves batch acknowledgements, and resolves the other requests on leases for package lease.
@@ -24,15 +24,16 @@ type ackHandler struct {
 	polls      *longPolls
 }
 
-// ackTarget is the set of deliveries from one queue that an acknowledgement or a change of the invisibility timeout refers to.
+// ackTarget is the set of deliveries from one queue that an acknowledgement or a change of the invisibility timeout
+// refers to.
 type ackTarget struct {
 	queue       *queue
 	deliveries  []state.Delivery
 	laneEntries []candidate // the entries to remove from the queue's lane index once the messages are acknowledged
 }
 
-// resolveTarget validates the queue and the offsets that a request names. mark comes from the receipt: any value other than protocol.MarkTopic selects the
-// consumer group's retry topic instead of topic.
+// resolveTarget validates the queue and the offsets that a request names. mark comes from the receipt: any value other
+// than protocol.MarkTopic selects the consumer group's retry topic instead of topic.
 func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, deliveries []state.Delivery) (target ackTarget, err error) {
 	g := a.State.Group(group)
 	if g == nil {
@@ -90,7 +91,8 @@ func (h *handler) Settled(q state.GroupQueue, l state.Lease) {
 	h.polls.onSettled(q, []candidate{{offset: l.Message, lane: l.Lane}})
 }
 
-// onSettled removes settled messages from the queue's lane index and wakes its long polls, because the next messages of those lanes can now be popped.
+// onSettled removes settled messages from the queue's lane index and wakes its long polls, because the next messages of
+// those lanes can now be popped.
 func (lp *longPolls) onSettled(groupQueue state.GroupQueue, acked []candidate) {
 	if len(acked) == 0 {
 		return
@@ -113,8 +115,8 @@ func (lp *longPolls) onSettled(groupQueue state.GroupQueue, acked []candidate) {
 	lp.wakeQueue(groupQueue)
 }
 
-// finishAck processes the result of an applied acknowledgement and returns the offsets of the messages that have been popped again in the meantime. A
-// message that was already acknowledged does not count as lost.
+// finishAck processes the result of an applied acknowledgement and returns the offsets of the messages that have been
+// popped again in the meantime. A message that was already acknowledged does not count as lost.
 func (a *ackHandler) finishAck(target ackTarget, result raftlog.Result) (lost []int64) {
 	if result.Code != state.OK {
 		for _, d := range target.deliveries {

@@ -9,12 +9,13 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 )
 
-// A scan never waits for the object store. It passes over a queue whose next message is not in the cache, leases nothing in its place, and starts a fetch for
-// the queue. The request is served from the other queues or parked as usual, and the fetch wakes it. In an unordered queue, new messages overtake
-// a redelivery that has to be fetched.
+// A scan never waits for the object store. It passes over a queue whose next message is not in the cache, leases
+// nothing in its place, and starts a fetch for the queue. The request is served from the other queues or parked as
+// usual, and the fetch wakes it. In an unordered queue, new messages overtake a redelivery that has to be fetched.
 
 const (
-	// fetchesPerWaitQueueMax bounds the queues that are fetched at once for a consumer group and topic. Scans rotate over the queues, so each gets its turn.
+	// fetchesPerWaitQueueMax bounds the queues that are fetched at once for a consumer group and topic. Scans rotate over
+	// the queues, so each gets its turn.
 	fetchesPerWaitQueueMax = 4
 	// fetchTimeMax ends a fetch. The next scan starts another.
 	fetchTimeMax = 10 * time.Second

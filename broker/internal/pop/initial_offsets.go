@@ -9,16 +9,17 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// ensureOffsets makes sure that the consumer group has a valid offset in each of the queues. If any is missing, it proposes the offsets and reports
-// true; req is served again once they are applied. Concurrent requests wait for that proposal instead of making their own, whose offsets could bring
-// back messages that have been acknowledged by then.
+// ensureOffsets makes sure that the consumer group has a valid offset in each of the queues. If any is missing, it
+// proposes the offsets and reports true; req is served again once they are applied. Concurrent requests wait for that
+// proposal instead of making their own, whose offsets could bring back messages that have been acknowledged by then.
 func (h *handler) ensureOffsets(req *request, queues []*queue) (handled bool, err error) {
 	if _, count, err := h.offsetCommands(req, queues); count == 0 {
 		return false, err
 	}
 	again := &rpc.Responder{Request: req.rpc, Gate: h.Gate, ServeAgain: true, AlsoOK: state.Stale}
 	if !req.waitQueue.initializing.CompareAndSwap(false, true) {
-		return true, h.ChargedTo(req.rpc).ProposeReserved(state.AppendCommitOffsets(nil, nil), 1, again) // an empty command, applied after the other request's offsets
+		// an empty command, applied after the other request's offsets
+		return true, h.ChargedTo(req.rpc).ProposeReserved(state.AppendCommitOffsets(nil, nil), 1, again)
 	}
 	commands, count, err := h.offsetCommands(req, queues)
 	if count > 0 {
@@ -41,7 +42,8 @@ func (b initCompletion) Done(o raftlog.Outcome) {
 	b.Completion.Done(o)
 }
 
-// offsetCommands returns the encoded commands that give the consumer group a valid offset in each of the queues, and their number.
+// offsetCommands returns the encoded commands that give the consumer group a valid offset in each of the queues, and
+// their number.
 func (h *handler) offsetCommands(req *request, queues []*queue) (commands []byte, count int, err error) {
 	for _, q := range queues {
 		command, err := h.offsetCommand(req, q)

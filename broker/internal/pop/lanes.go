@@ -11,9 +11,10 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// laneIndex groups the unsettled messages of a queue by lane, as far as the leader has scanned the queue. In an ordered queue, a lane is a message
-// group: none of its messages is delivered while an earlier one is leased. In a retry topic, a lane is the topic that the messages came from. A lane is
-// identified by the hash of that name. The index is guarded by queue.mu.
+// laneIndex groups the unsettled messages of a queue by lane, as far as the leader has scanned the queue. In an ordered
+// queue, a lane is a message group: none of its messages is delivered while an earlier one is leased. In a retry topic,
+// a lane is the topic that the messages came from. A lane is identified by the hash of that name. The index is guarded
+// by queue.mu.
 type laneIndex struct {
 	next           offset.Queue              // the first offset that has not been scanned
 	consumerOffset offset.Queue              // as of the last call of lanesOf
@@ -33,17 +34,18 @@ type laneIndex struct {
 }
 
 const (
-	// lookAheadMax is how many messages of an ordered queue may be in the lane index before the leader stops scanning. Scanning resumes as soon as one
-	// of them is settled, and the first message of a lane is settled at the latest when it becomes a dead letter. A retry topic has no such limit,
-	// because the messages of a topic that nobody pops would block those of the other topics forever.
+	// lookAheadMax is how many messages of an ordered queue may be in the lane index before the leader stops scanning.
+	// Scanning resumes as soon as one of them is settled, and the first message of a lane is settled at the latest when it
+	// becomes a dead letter. A retry topic has no such limit, because the messages of a topic that nobody pops would block
+	// those of the other topics forever.
 	lookAheadMax = 1 << 16
-	// OrderRecheckInterval is how often an ordered pop checks all lanes, including those not marked ready, because a client may have committed an
-	// offset. Finished attempts are dropped at the same time.
+	// OrderRecheckInterval is how often an ordered pop checks all lanes, including those not marked ready, because a
+	// client may have committed an offset. Finished attempts are dropped at the same time.
 	OrderRecheckInterval = 5 * time.Second
 )
 
-// lanesOf returns the lane index of q. It rebuilds the index from the leases if there is none, if it is outdated, or if the consumer offset was reset or
-// moved back. q.mu must be held.
+// lanesOf returns the lane index of q. It rebuilds the index from the leases if there is none, if it is outdated, or if
+// the consumer offset was reset or moved back. q.mu must be held.
 func (sc *scanner) lanesOf(q *queue) *laneIndex {
 	returned := sc.state.Returned(q.GroupQueue)
 	floor, generation, _ := sc.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
@@ -51,7 +53,8 @@ func (sc *scanner) lanesOf(q *queue) *laneIndex {
 		l.next, l.consumerOffset = max(l.next, floor), floor
 		return l
 	}
-	l := &laneIndex{next: floor, consumerOffset: floor, generation: generation, returned: returned, byLane: map[uint32][]offset.Queue{}, isReady: map[uint32]bool{}, attempts: map[uint32][]uint32{}, assigned: map[offset.Queue]uint32{}, lastRecheck: time.Now()}
+	l := &laneIndex{next: floor, consumerOffset: floor, generation: generation, returned: returned, byLane: map[uint32][]offset.Queue{},
+		isReady: map[uint32]bool{}, attempts: map[uint32][]uint32{}, assigned: map[offset.Queue]uint32{}, lastRecheck: time.Now()}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, math.MaxInt64, math.MaxInt, nil) {
 		if lease.Lane == 0 && !q.isRetry() {
 			l.unassigned = append(l.unassigned, lease.Message)
@@ -127,8 +130,8 @@ func (sc *scanner) pruneAttempts(q *queue) {
 	})
 }
 
-// reserveOrdered reserves up to limit messages of an ordered queue. A repeated attempt gets the messages that it already holds. Otherwise each unblocked
-// lane contributes its first perLane messages.
+// reserveOrdered reserves up to limit messages of an ordered queue. A repeated attempt gets the messages that it
+// already holds. Otherwise each unblocked lane contributes its first perLane messages.
 func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, perLane int) (candidates []candidate, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -180,11 +183,13 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 	return b.sortAndTrim(q, candidates), nil
 }
 
-// reserveLaneHead reserves up to limit messages from the head of a lane and appends them to dst. It stops at the first message that is reserved,
-// exhausted or leased to another attempt. With ownOnly, it reserves only messages that b's attempt already holds. q.mu must be held.
+// reserveLaneHead reserves up to limit messages from the head of a lane and appends them to dst. It stops at the first
+// message that is reserved, exhausted or leased to another attempt. With ownOnly, it reserves only messages that b's
+// attempt already holds. q.mu must be held.
 //
-// A message that was never delivered is not batched with a redelivery. Otherwise a consumer that keeps failing on the first message of its batch and
-// acknowledges the rest would work through the whole message group ahead of that message.
+// A message that was never delivered is not batched with a redelivery. Otherwise a consumer that keeps failing on the
+// first message of its batch and acknowledges the rest would work through the whole message group ahead of that
+// message.
 func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, ownOnly bool, dst []candidate) []candidate {
 	redelivers := false
 	for next := 0; next < len(q.lanes.byLane[lane]); next++ {
@@ -213,7 +218,8 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 	return dst
 }
 
-// sortAndTrim sorts candidates by queue offset and releases those more than OffsetSpanMax after the first. q.mu must be held.
+// sortAndTrim sorts candidates by queue offset and releases those more than OffsetSpanMax after the first. q.mu must be
+// held.
 func (b *batch) sortAndTrim(q *queue, candidates []candidate) []candidate {
 	slices.SortFunc(candidates, func(a, b candidate) int { return int(a.offset - b.offset) })
 	for i, cand := range candidates {

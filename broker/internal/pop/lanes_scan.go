@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// lookAhead adds the next never-delivered messages to the lane index. It reports whether the index may have changed, so that the caller should check it
-// again. q.mu must be held. It is released while the log is read, so q.lanes may be a different index afterwards.
+// lookAhead adds the next never-delivered messages to the lane index. It reports whether the index may have changed, so
+// that the caller should check it again. q.mu must be held. It is released while the log is read, so q.lanes may be a
+// different index afterwards.
 func (sc *scanner) lookAhead(q *queue, end offset.Queue, laneOf func(properties string) uint32) (more bool, err error) {
 	l, from := q.lanes, q.lanes.next
 	q.unlocked(q.lookAheadLock.Lock)
@@ -39,8 +40,9 @@ func (sc *scanner) lookAhead(q *queue, end offset.Queue, laneOf func(properties 
 	return len(lanes) > 0, err
 }
 
-// orderedLanesOf is like lanesOf, but also assigns every leased message to the lane of its message group, so that messages that were in flight when the
-// consumer group became ordered block their successors. q.mu must be held; it is released while the log is read.
+// orderedLanesOf is like lanesOf, but also assigns every leased message to the lane of its message group, so that
+// messages that were in flight when the consumer group became ordered block their successors. q.mu must be held; it is
+// released while the log is read.
 func (sc *scanner) orderedLanesOf(q *queue) (*laneIndex, error) {
 	for {
 		l := sc.lanesOf(q)
@@ -68,8 +70,9 @@ func (sc *scanner) orderedLanesOf(q *queue) (*laneIndex, error) {
 	}
 }
 
-// readLanes reads up to count messages, starting at from, and returns their lanes. It returns fewer if retention has removed messages; the next pop then
-// advances the consumer offset. With an error, it returns the lanes of the messages before. Messages that were given up get lane 0, from which a scan skips them.
+// readLanes reads up to count messages, starting at from, and returns their lanes. It returns fewer if retention has
+// removed messages; the next pop then advances the consumer offset. With an error, it returns the lanes of the messages
+// before. Messages that were given up get lane 0, from which a scan skips them.
 func (sc *scanner) readLanes(q *queue, from offset.Queue, count int, laneOf func(properties string) uint32) (lanes []uint32, err error) {
 	units, unreadable := sc.state.Units(nil, q.key, from, count)
 	if len(units) > 0 {
@@ -88,7 +91,8 @@ func (sc *scanner) readLanes(q *queue, from offset.Queue, count int, laneOf func
 	return lanes, err
 }
 
-// groupLane returns the lane of a message in an ordered queue: the hash of its message group. All messages without a message group share lane 0.
+// groupLane returns the lane of a message in an ordered queue: the hash of its message group. All messages without a
+// message group share lane 0.
 func groupLane(properties string) uint32 {
 	if key, _ := message.Property(properties, message.PropertyShardingKey); key != "" {
 		return nameHash(key)

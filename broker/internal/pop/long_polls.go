@@ -43,8 +43,8 @@ type longPolls struct {
 	woken      []*waitQueue
 }
 
-// waitQueue holds the parked requests of one consumer group for one topic. Requests with the same waitKey are served in arrival order, so one message
-// wakes only one of them.
+// waitQueue holds the parked requests of one consumer group for one topic. Requests with the same waitKey are served in
+// arrival order, so one message wakes only one of them.
 type waitQueue struct {
 	groupTopic
 	version   atomic.Uint64 // incremented by every event that may have made a message available
@@ -74,7 +74,8 @@ func (req *request) waitKey() waitKey {
 	return waitKey{req.header.QueueID, req.header.ExpressionType, req.header.Expression, req.ordered, req.notify}
 }
 
-// waitQueueOf returns the wait queue for name, creating it if necessary. It returns nil if this member is not the leader.
+// waitQueueOf returns the wait queue for name, creating it if necessary. It returns nil if this member is not the
+// leader.
 func (lp *longPolls) waitQueueOf(name groupTopic) *waitQueue {
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
@@ -89,7 +90,8 @@ func (lp *longPolls) waitQueueOf(name groupTopic) *waitQueue {
 	return wq
 }
 
-// reset drops all wait queues and all per-queue state, which another leader's leases would make stale. lp.mu must be held once lp is in use.
+// reset drops all wait queues and all per-queue state, which another leader's leases would make stale. lp.mu must be
+// held once lp is in use.
 func (lp *longPolls) reset() {
 	lp.waitQueues, lp.byTopic, lp.woken = map[groupTopic]*waitQueue{}, map[string][]*waitQueue{}, nil
 	lp.queueTable.mu.Lock()
@@ -105,7 +107,8 @@ func (lp *longPolls) start(term context.Context) {
 	lp.term, lp.isLeader = term, true
 }
 
-// run serves the parked requests until ctx ends. It then waits for tasks and hands the remaining requests over to the next leader.
+// run serves the parked requests until ctx ends. It then waits for tasks and hands the remaining requests over to the
+// next leader.
 func (lp *longPolls) run(ctx context.Context, tasks *sync.WaitGroup) {
 	tasks.Go(func() { wait.Repeat(ctx, nil, lp.sweep) })
 	for {
@@ -210,9 +213,10 @@ func (lp *longPolls) wakeQueue(groupQueue state.GroupQueue) {
 	}
 }
 
-// park adds req to its wait queue, or responds at once if its poll time has run out. seen is the wait queue's version from before req's scan; if it has
-// changed, the wait queue is woken so that no message is missed. When PullsParkedMax requests are parked, req gets PollingFull and its client polls
-// again. Since req has already scanned the queues, the limit never withholds a message from it.
+// park adds req to its wait queue, or responds at once if its poll time has run out. seen is the wait queue's version
+// from before req's scan; if it has changed, the wait queue is woken so that no message is missed. When PullsParkedMax
+// requests are parked, req gets PollingFull and its client polls again. Since req has already scanned the queues, the
+// limit never withholds a message from it.
 func (lp *longPolls) park(req *request, seen uint64) {
 	left := time.Until(req.deadline)
 	if left <= 0 || req.priorityOrder.leavesMessages() {
@@ -236,8 +240,8 @@ func (lp *longPolls) park(req *request, seen uint64) {
 	lp.armLeaseTimer(wq)
 }
 
-// enqueue adds req to wq and makes it expire after left. It reports false if wq has been dropped, because the term ended or the consumer group or topic
-// was deleted.
+// enqueue adds req to wq and makes it expire after left. It reports false if wq has been dropped, because the term
+// ended or the consumer group or topic was deleted.
 func (lp *longPolls) enqueue(wq *waitQueue, req *request, left time.Duration) bool {
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
@@ -318,7 +322,8 @@ func (wq *waitQueue) first(key waitKey) *request {
 	return nil
 }
 
-// serveWaiter authorizes, validates and scans again for a parked request. It reports false if there was no message for the request.
+// serveWaiter authorizes, validates and scans again for a parked request. It reports false if there was no message for
+// the request.
 func (lp *longPolls) serveWaiter(req *request) (served bool) {
 	served = true // after a panic, Recover has responded
 	defer req.rpc.Recover()
@@ -367,11 +372,12 @@ func (lp *longPolls) parkAtFront(req *request, seen uint64) {
 	}
 }
 
-// leaseRecheckInterval is how often a wait queue is woken while there is an expired lease whose message none of its requests can pop. Such a lease hides
-// the expiry of later leases for at most this long.
+// leaseRecheckInterval is how often a wait queue is woken while there is an expired lease whose message none of its
+// requests can pop. Such a lease hides the expiry of later leases for at most this long.
 const leaseRecheckInterval = time.Second
 
-// armLeaseTimer arranges for wq to be woken when the next lease in its queues expires. It does nothing if no request is parked.
+// armLeaseTimer arranges for wq to be woken when the next lease in its queues expires. It does nothing if no request is
+// parked.
 func (lp *longPolls) armLeaseTimer(wq *waitQueue) {
 	wq.mu.Lock()
 	defer wq.mu.Unlock()

@@ -9,11 +9,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// SweepInterval is how often the wait queues and per-queue state of deleted consumer groups and topics are dropped. All others are kept for the whole
-// term, so there is no capacity limit that a pop could hit.
+// SweepInterval is how often the wait queues and per-queue state of deleted consumer groups and topics are dropped. All
+// others are kept for the whole term, so there is no capacity limit that a pop could hit.
 const SweepInterval = time.Minute
 
-// sweep drops the idle wait queues and per-queue state of deleted consumer groups and topics, and returns the time until the next sweep.
+// sweep drops the idle wait queues and per-queue state of deleted consumer groups and topics, and returns the time
+// until the next sweep.
 func (lp *longPolls) sweep(context.Context) time.Duration {
 	gone := func(group, topic string) bool { return lp.state.Group(group) == nil || lp.state.Topic(topic) == nil }
 	lp.mu.Lock()
@@ -33,8 +34,8 @@ func (lp *longPolls) sweep(context.Context) time.Duration {
 	return SweepInterval
 }
 
-// hasWaitQueueLocked reports whether a wait queue reads the given queue. If so, the queue's state must be kept: a wait queue caches its pointers to it,
-// even if the consumer group is created again. lp.mu must be held.
+// hasWaitQueueLocked reports whether a wait queue reads the given queue. If so, the queue's state must be kept: a wait
+// queue caches its pointers to it, even if the consumer group is created again. lp.mu must be held.
 func (lp *longPolls) hasWaitQueueLocked(groupQueue state.GroupQueue) bool {
 	return slices.ContainsFunc(lp.byTopic[groupQueue.Topic], func(wq *waitQueue) bool { return wq.group == groupQueue.Group })
 }

@@ -39,7 +39,8 @@ func lineOfReceives(most int) (*longPolls, *waitQueue) {
 	return &longPolls{settings: settings.New(&config, nil), waitQueues: map[groupTopic]*waitQueue{l.groupTopic: l}}, l
 }
 
-// The time of a receive may be over before it stands in its line: nobody else would answer it, and the next message would be taken for a client that has gone.
+// The time of a receive may be over before it stands in its line: nobody else would answer it, and the next message
+// would be taken for a client that has gone.
 func TestAReceiveEndsThatHasNextToNoTime(t *testing.T) {
 	p, l := lineOfReceives(1)
 	came := make(chan *rpc.Request, 1)

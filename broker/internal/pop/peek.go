@@ -27,9 +27,9 @@ func (h *handler) notify(r *rpc.Request) error {
 	}})
 }
 
-// nothingMatches reports whether q certainly has no message for a notification with this filter. A notification must not skip messages permanently,
-// because the pop that follows may use another filter. The check is therefore limited to unitsPerRead new messages. If there are more, the client is
-// told to pop, which moves the consumer group past them.
+// nothingMatches reports whether q certainly has no message for a notification with this filter. A notification must
+// not skip messages permanently, because the pop that follows may use another filter. The check is therefore limited to
+// unitsPerRead new messages. If there are more, the client is told to pop, which moves the consumer group past them.
 func (sc *scanner) nothingMatches(b *batch, q *queue, filter selector.Selector) bool {
 	if until, ok := sc.state.NextLeaseEnd(q.GroupQueue); q.isRetry() || ok && until <= b.now {
 		return false
@@ -59,7 +59,8 @@ func (h *handler) peek(r *rpc.Request) error {
 	if err := in.Decode(r.Ext); err != nil {
 		return err
 	}
-	req := &request{rpc: r, header: protocol.PopMessageHeader{ConsumerGroup: in.ConsumerGroup, Topic: in.Topic, QueueID: in.QueueID, MaxMsgNums: in.MaxMsgNums, InvisibleTime: 1}}
+	req := &request{rpc: r, header: protocol.PopMessageHeader{ConsumerGroup: in.ConsumerGroup, Topic: in.Topic,
+		QueueID: in.QueueID, MaxMsgNums: in.MaxMsgNums, InvisibleTime: 1}}
 	if err := h.validate(req); err != nil {
 		return topics.RefuseMissingGroup(err)
 	}
@@ -95,7 +96,8 @@ func (h *handler) peek(r *rpc.Request) error {
 	return nil
 }
 
-// peekRange adds the first messages in r to part, and returns the offset at which it stopped. The holes of a compacted queue do not count.
+// peekRange adds the first messages in r to part, and returns the offset at which it stopped. The holes of a compacted
+// queue do not count.
 func (sc *scanner) peekRange(b *batch, part *batchPart, r offset.Range) (next offset.Queue, err error) {
 	for next = r.Min; ; {
 		from := sc.state.SkipHole(part.queue.key, next)

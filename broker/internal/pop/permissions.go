@@ -16,8 +16,8 @@ func ackPermissions(r *rpc.Request, need rpc.Require) {
 	requireAckAccess(topic, group, receipt.Mark, need)
 }
 
-// requireAckAccess requires access to the resources that ackHandler.resolve will use. A receipt with a retry mark refers to the consumer group's own
-// retry topic, whatever name the client uses for it.
+// requireAckAccess requires access to the resources that ackHandler.resolve will use. A receipt with a retry mark
+// refers to the consumer group's own retry topic, whatever name the client uses for it.
 func requireAckAccess(topic, group, mark string, need rpc.Require) {
 	need(rpc.GroupResource(group), access.Sub)
 	if mark == protocol.MarkTopic || !message.IsRetryTopic(topic) {

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Source: PopMessageProcessor#processRequest. Differences: redeliveries keep their priority, and ordered pops follow priorities too.
+// Source: PopMessageProcessor#processRequest. Differences: redeliveries keep their priority, and ordered pops follow
+// priorities too.
 
 // priorityOrder is what a request asks for with topicattr.PriorityFloorField.
 type priorityOrder struct {
@@ -29,12 +30,14 @@ func decodePriorityOrder(ext protocol.Fields) (priorityOrder, error) {
 	}
 	floor, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || int32(floor) < topicattr.NoPriorityOrder {
-		return priorityOrder{}, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a priority or %d", topicattr.PriorityFloorField, rpc.Truncate(text), topicattr.NoPriorityOrder)
+		return priorityOrder{}, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a priority or %d",
+			topicattr.PriorityFloorField, rpc.Truncate(text), topicattr.NoPriorityOrder)
 	}
 	return priorityOrder{given: true, floor: int32(floor)}, nil
 }
 
-// leavesMessages reports whether the request passes over available messages. It is never parked, because it would hold up the requests behind it.
+// leavesMessages reports whether the request passes over available messages. It is never parked, because it would hold
+// up the requests behind it.
 func (o priorityOrder) leavesMessages() bool { return o.floor > topicattr.LowestPriority }
 
 // followsPriorities decides whether the next scan for req is in priority order.
@@ -48,8 +51,8 @@ func (req *request) followsPriorities() bool {
 	return topicattr.DrawPriority(topicattr.PriorityFactor(req.group.Attributes))
 }
 
-// orderByPriority sorts queues for b, the most urgent first, and removes those below its floor. A retry queue precedes the topic's queue of its level,
-// because its messages are older.
+// orderByPriority sorts queues for b, the most urgent first, and removes those below its floor. A retry queue precedes
+// the topic's queue of its level, because its messages are older.
 func (h *handler) orderByPriority(b *batch, queues []*queue) []*queue {
 	for _, q := range queues {
 		if q.isRetry() {
@@ -71,9 +74,10 @@ func (b *batch) levelOf(q *queue) int32 {
 	return q.Queue
 }
 
-// rankRetryQueue gives a queue of the retry topic the level of the most urgent among its next lease.MessagesMax messages for b's topic. The queue mixes priorities
-// and is read in order, so an urgent message lends its priority to those before it. If the messages cannot be read, the queue gets the highest level: its
-// scan then meets the same error, and fetches or reports.
+// rankRetryQueue gives a queue of the retry topic the level of the most urgent among its next lease.MessagesMax
+// messages for b's topic. The queue mixes priorities and is read in order, so an urgent message lends its priority to
+// those before it. If the messages cannot be read, the queue gets the highest level: its scan then meets the same
+// error, and fetches or reports.
 func (b *batch) rankRetryQueue(h *handler, q *queue) {
 	end := h.State.Range(q.key).Max
 	if floor, _, _ := h.State.ConsumerOffset(q.Group, q.Topic, q.Queue); end <= floor {
@@ -106,7 +110,8 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 	}
 }
 
-// indexAhead extends the lane index of a retry queue before b's lane runs empty, which is when other scans extend it. An error is left to those.
+// indexAhead extends the lane index of a retry queue before b's lane runs empty, which is when other scans extend it.
+// An error is left to those.
 func (sc *scanner) indexAhead(b *batch, q *queue, end offset.Queue) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -22,8 +22,8 @@ type queueTable struct {
 	queues map[state.GroupQueue]*queue
 }
 
-// queue is the leader's in-memory state for one consumer group and message queue. It holds what the replicated state lacks: reservations of messages
-// whose leases are not applied yet, and indexes derived from the log.
+// queue is the leader's in-memory state for one consumer group and message queue. It holds what the replicated state
+// lacks: reservations of messages whose leases are not applied yet, and indexes derived from the log.
 type queue struct {
 	state.GroupQueue
 	key         consumequeue.Key
@@ -50,8 +50,8 @@ func (q *queue) unlocked(do func()) {
 	do()
 }
 
-// queuesToScan returns the queues that req reads, including those of the consumer group's retry topic. The starting queue rotates from one call to the
-// next.
+// queuesToScan returns the queues that req reads, including those of the consumer group's retry topic. The starting
+// queue rotates from one call to the next.
 func (h *handler) queuesToScan(req *request) []*queue {
 	wq := req.waitQueue
 	wq.mu.Lock()
@@ -59,7 +59,8 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	req.hasPriorities = topics.HasPriorities(h.State, req.topic)
 	retry := h.State.Topic(message.RetryTopic(req.group.Name))
 	count, ids := int(req.topic.ReadQueues), [2]uint32{req.topic.ID}
-	if retry != nil && retry.ID != req.topic.ID && h.consumers.Subscription(req.group.Name, retry.Name).Subscription == nil { // a subscribed retry topic is pulled instead
+	// a subscribed retry topic is pulled instead
+	if retry != nil && retry.ID != req.topic.ID && h.consumers.Subscription(req.group.Name, retry.Name).Subscription == nil {
 		count, ids[1] = count+int(retry.ReadQueues), retry.ID
 	}
 	if count == 0 {
@@ -82,7 +83,8 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	return all
 }
 
-// undoRotation takes back the step of a queuesToScan whose queues are not scanned. If every pop took two steps, half of an even number of queues would never come first.
+// undoRotation takes back the step of a queuesToScan whose queues are not scanned. If every pop took two steps, half of
+// an even number of queues would never come first.
 func (wq *waitQueue) undoRotation() { wq.nextQueue.Add(^uint32(0)) }
 
 func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, mark string) *queue {
@@ -91,14 +93,15 @@ func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, m
 	defer qt.mu.Unlock()
 	q := qt.queues[name]
 	if q == nil || q.key.Topic != t.ID {
-		q = &queue{lookAheadLock: wait.NewLock(), GroupQueue: name, key: consumequeue.Key{Topic: t.ID, Queue: queueID}, receiptMark: mark, reservedOffsets: map[offset.Queue]bool{}, origins: map[offset.Queue]string{}}
+		q = &queue{lookAheadLock: wait.NewLock(), GroupQueue: name, key: consumequeue.Key{Topic: t.ID, Queue: queueID},
+			receiptMark: mark, reservedOffsets: map[offset.Queue]bool{}, origins: map[offset.Queue]string{}}
 		qt.queues[name] = q
 	}
 	return q
 }
 
-// reserve reserves the first range of at most limit messages in [from, end) that are neither delivered nor reserved. It returns the zero range if there
-// is none. q.mu must be held.
+// reserve reserves the first range of at most limit messages in [from, end) that are neither delivered nor reserved. It
+// returns the zero range if there is none. q.mu must be held.
 func (q *queue) reserve(s *state.State, from, end offset.Queue, limit int) offset.Range {
 	for at := from; at < end; {
 		fresh := s.FreshMessages(q.GroupQueue, at)

@@ -6,8 +6,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// deferForQuota reports whether a pop is over quota. If so, it is served again when its turn comes. Otherwise grant limits the scan that follows. A notification
-// returns no messages and is exempt.
+// deferForQuota reports whether a pop is over quota. If so, it is served again when its turn comes. Otherwise grant
+// limits the scan that follows. A notification returns no messages and is exempt.
 func (lp *longPolls) deferForQuota(req *request) (grant *quota.Grant, deferred bool) {
 	if !lp.quotas.Active() || req.notify {
 		return nil, false

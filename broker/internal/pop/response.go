@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// proposeLeases proposes leases for the messages of b. The response is sent when the proposal has been applied. The fence, which the client sees as
-// popTime, is the current time, raised if necessary above the fence of every earlier delivery of these messages.
+// proposeLeases proposes leases for the messages of b. The response is sent when the proposal has been applied. The
+// fence, which the client sees as popTime, is the current time, raised if necessary above the fence of every earlier
+// delivery of these messages.
 func (h *handler) proposeLeases(b *batch) error {
 	var commands []byte
 	fence := h.now().UnixMilli()
@@ -140,7 +141,8 @@ func (part *batchPart) addReconsumeTimes(stored []byte) {
 	})
 }
 
-// addOrderCounts adds the number of prior deliveries of each redelivered message to the header of an ordered pop's response.
+// addOrderCounts adds the number of prior deliveries of each redelivered message to the header of an ordered pop's
+// response.
 func (part *batchPart) addOrderCounts(header *protocol.PopMessageResponseHeader) {
 	skipped := len(part.Messages) - len(part.priorDeliveries)
 	for i, times := range part.priorDeliveries {
@@ -150,8 +152,8 @@ func (part *batchPart) addOrderCounts(header *protocol.PopMessageResponseHeader)
 	}
 }
 
-// restoreTopic rewrites messages from the retry topic so that they carry the topic that the client asked for. Clients cannot build the receipts of such
-// messages themselves, so each gets its receipt as a property.
+// restoreTopic rewrites messages from the retry topic so that they carry the topic that the client asked for. Clients
+// cannot build the receipts of such messages themselves, so each gets its receipt as a property.
 func (h *handler) restoreTopic(b *batch, part *batchPart, stored []byte, header *protocol.PopMessageResponseHeader) (all []byte) {
 	receipt := protocol.Receipt{
 		StartOffset: int64(part.Messages[0].Message), PopTime: header.PopTime, InvisibleTime: header.InvisibleTime, ReviveQueue: header.ReviveQueue,
@@ -190,7 +192,8 @@ func (h *handler) cancelLeases(r *rpc.Request, taken []*batchPart) {
 	}))
 }
 
-// proposeSkips proposes a batch that only skips messages. Unless it returns an error, it calls then when the proposal has ended, whatever the outcome.
+// proposeSkips proposes a batch that only skips messages. Unless it returns an error, it calls then when the proposal
+// has ended, whatever the outcome.
 func (h *handler) proposeSkips(payer rpc.Payer, b *batch, then func()) error {
 	var commands []byte
 	for _, part := range b.parts {

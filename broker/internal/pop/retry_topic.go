@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// reserveFromRetryTopic reserves messages in a queue of the retry topic that came from b's topic. Topics with equal hashes share a lane, so the topic name in
-// each message is checked as well.
+// reserveFromRetryTopic reserves messages in a queue of the retry topic that came from b's topic. Topics with equal
+// hashes share a lane, so the topic name in each message is checked as well.
 func (sc *scanner) reserveFromRetryTopic(b *batch, q *queue, end offset.Queue) ([]candidate, error) {
 	for {
 		candidates, err := sc.reserveRetryLane(b, q, end)
@@ -28,8 +28,8 @@ func (sc *scanner) reserveFromRetryTopic(b *batch, q *queue, end offset.Queue) (
 	}
 }
 
-// releaseForeign releases the candidates that came from a topic other than b's, and returns the rest. It records their original topic so that they are
-// not reserved for b's topic again.
+// releaseForeign releases the candidates that came from a topic other than b's, and returns the rest. It records their
+// original topic so that they are not reserved for b's topic again.
 func (sc *scanner) releaseForeign(b *batch, q *queue, candidates []candidate) (own []candidate, err error) {
 	origins := map[offset.Queue]string{}
 	for _, cand := range candidates {
@@ -59,13 +59,15 @@ func (sc *scanner) releaseForeign(b *batch, q *queue, candidates []candidate) (o
 	return own, nil
 }
 
-// isFromOtherTopic reports whether a message in a retry topic is known to come from a topic other than b's. q.mu must be held.
+// isFromOtherTopic reports whether a message in a retry topic is known to come from a topic other than b's. q.mu must
+// be held.
 func (q *queue) isFromOtherTopic(at offset.Queue, b *batch) bool {
 	topic, known := q.origins[at]
 	return known && topic != b.topic.Name
 }
 
-// reserveRetryLane reserves messages in the lane of b's topic: those with an expired lease if there are any, otherwise never-delivered ones.
+// reserveRetryLane reserves messages in the lane of b's topic: those with an expired lease if there are any, otherwise
+// never-delivered ones.
 func (sc *scanner) reserveRetryLane(b *batch, q *queue, end offset.Queue) (candidates []candidate, err error) {
 	if candidates = sc.reserveExpired(b, q); len(candidates) > 0 {
 		return candidates, nil

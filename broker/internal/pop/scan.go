@@ -23,17 +23,19 @@ const (
 	unitsPerRead = 128
 	// scanTimeSlice is how long one scan may run before it yields to other requests.
 	scanTimeSlice = 10 * time.Millisecond
-	// OffsetSpanMax is the maximum distance between the offsets of one queue in one response, because clients acknowledge them with a bit set that
-	// starts at the first offset. Messages beyond it are released, which wakes the next parked request.
+	// OffsetSpanMax is the maximum distance between the offsets of one queue in one response, because clients acknowledge
+	// them with a bit set that starts at the first offset. Messages beyond it are released, which wakes the next parked
+	// request.
 	OffsetSpanMax = 1 << 14
-	// OrderedScanMax is how many messages of an ordered queue one scan tests against its filter. If the filter rejects all of them, they are recorded as
-	// skipped and the request scans again.
+	// OrderedScanMax is how many messages of an ordered queue one scan tests against its filter. If the filter rejects all
+	// of them, they are recorded as skipped and the request scans again.
 	OrderedScanMax = 1 << 12
-	// sparseSpanMax is how far beyond the consumer offset the survivors of a compacted queue are popped. The state has a bit for each offset in between, and
-	// holes have no limit. Pops go on when the first message is acknowledged or becomes a dead letter.
+	// sparseSpanMax is how far beyond the consumer offset the survivors of a compacted queue are popped. The state has a
+	// bit for each offset in between, and holes have no limit. Pops go on when the first message is acknowledged or
+	// becomes a dead letter.
 	sparseSpanMax = 1 << 22
-	// scanTimeMin is how long a request may keep scanning even if its poll time is shorter. It then gets an empty response, and the next pop starts
-	// after the skipped messages.
+	// scanTimeMin is how long a request may keep scanning even if its poll time is shorter. It then gets an empty
+	// response, and the next pop starts after the skipped messages.
 	scanTimeMin = time.Second
 )
 
@@ -80,7 +82,8 @@ type batchPart struct {
 	from, to        int            // the byte range of its messages in batch.body
 }
 
-// candidate is a message that is reserved individually rather than as part of a range: a redelivery, or a message from a lane.
+// candidate is a message that is reserved individually rather than as part of a range: a redelivery, or a message from
+// a lane.
 type candidate struct {
 	offset          offset.Queue
 	lane            uint32
@@ -100,8 +103,8 @@ func (b *batch) messageCount() (count int) {
 // timeSliceOver reports whether the scan has used up scanTimeSlice.
 func (b *batch) timeSliceOver() bool { return time.Since(b.started) > scanTimeSlice }
 
-// tryPop scans the queues for req. It reports true if req has been taken care of: it has been or will be answered, or it will be served again. If it
-// returns false and no error, no message is available and the caller parks req.
+// tryPop scans the queues for req. It reports true if req has been taken care of: it has been or will be answered, or
+// it will be served again. If it returns false and no error, no message is available and the caller parks req.
 func (h *handler) tryPop(req *request) (handled bool, err error) {
 	queues := h.queuesToScan(req)
 	if handled, err = h.ensureOffsets(req, queues); handled || err != nil {
@@ -112,7 +115,8 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		req.waitQueue.undoRotation()
 		return true, nil
 	}
-	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.groupTime(), retryLane: nameHash(req.topic.Name), grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
+	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.groupTime(), retryLane: nameHash(req.topic.Name),
+		grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
 	filter := req.filter
 	if req.notify {
 		req.filter, _ = selector.Parse("", "") // see nothingMatches
@@ -181,7 +185,8 @@ func (req *request) mayRescan() bool {
 	return time.Now().Before(req.deadline) || time.Since(req.rpc.Received) < scanTimeMin
 }
 
-// unblocksLane reports whether part has candidates and skips messages. The messages after them can be selected only once part has been applied.
+// unblocksLane reports whether part has candidates and skips messages. The messages after them can be selected only
+// once part has been applied.
 func (part *batchPart) unblocksLane() bool { return len(part.candidates) > 0 && len(part.Passed) > 0 }
 
 // scanQueue adds the available messages of q to b. In an unordered queue, redeliveries come before new messages.
@@ -220,8 +225,8 @@ func (sc *scanner) scanQueue(b *batch, q *queue) (err error) {
 	return err
 }
 
-// addOrdered adds the first messages of q's message groups to b. As long as the filter rejects all candidates, it starts over with eight times as many,
-// so that one command skips a long run of them.
+// addOrdered adds the first messages of q's message groups to b. As long as the filter rejects all candidates, it
+// starts over with eight times as many, so that one command skips a long run of them.
 func (sc *scanner) addOrdered(b *batch, q *queue, end offset.Queue) error {
 	limit, perLane := b.remaining, b.remaining
 	if b.header.OnePerMessageGroup {
@@ -342,7 +347,8 @@ func (b *batch) add(part *batchPart) {
 	}
 }
 
-// skip records that count messages, starting at from, are to be settled without delivery, because the filter rejects them or the log no longer has them.
+// skip records that count messages, starting at from, are to be settled without delivery, because the filter rejects
+// them or the log no longer has them.
 func (part *batchPart) skip(from offset.Queue, count int) {
 	if count == 0 {
 		return
@@ -362,8 +368,8 @@ func (part *batchPart) skippedCount() (count int) {
 	return count
 }
 
-// read adds up to count consecutive messages, starting at first, to part, and returns the offset at which it stopped. candidates is nil for a reserved
-// range; otherwise it describes the same messages.
+// read adds up to count consecutive messages, starting at first, to part, and returns the offset at which it stopped.
+// candidates is nil for a reserved range; otherwise it describes the same messages.
 func (sc *scanner) read(b *batch, part *batchPart, first offset.Queue, count int, candidates []candidate) (next offset.Queue, err error) {
 	for {
 		next, err = sc.readToHole(b, part, first, count, candidates)
@@ -423,7 +429,8 @@ func (sc *scanner) readToHole(b *batch, part *batchPart, first offset.Queue, cou
 	return next, err
 }
 
-// readRun reads consecutive messages whose tags code may match the filter, and returns how many of them it has added or skipped.
+// readRun reads consecutive messages whose tags code may match the filter, and returns how many of them it has added or
+// skipped.
 func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []consumequeue.Unit, candidates []candidate) (n int, err error) {
 	var rejected []bool
 	var accept func(stored []byte) bool
@@ -502,7 +509,8 @@ func (part *batchPart) release() {
 	}
 }
 
-// releaseParts ends the reservations of parts that were not applied, and wakes the requests that may now pop their messages.
+// releaseParts ends the reservations of parts that were not applied, and wakes the requests that may now pop their
+// messages.
 func (h *handler) releaseParts(parts []*batchPart) {
 	for _, part := range parts {
 		part.release()
@@ -510,7 +518,8 @@ func (h *handler) releaseParts(parts []*batchPart) {
 	}
 }
 
-// partApplied ends the reservations of an applied part, whose leases are now in the replicated state, and updates the lane index.
+// partApplied ends the reservations of an applied part, whose leases are now in the replicated state, and updates the
+// lane index.
 func (h *handler) partApplied(part *batchPart) {
 	part.release()
 	if part.unblocksLane() {

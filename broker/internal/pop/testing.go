@@ -5,7 +5,8 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-// Some tests of package broker run a whole broker group and must reach a limit that takes too long to reach by requests. Nothing else uses this file.
+// Some tests of package broker run a whole broker group and must reach a limit that takes too long to reach by
+// requests. Nothing else uses this file.
 
 // Probe gives tests access to the internal state of the pop handler.
 type Probe struct{ p *handler }

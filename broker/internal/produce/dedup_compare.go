@@ -18,10 +18,11 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// A fingerprint only finds a candidate. A send is dropped as a duplicate only if the stored message has been read, is equal, is within the window, and has been
-// or will be delivered. When in doubt, the send is stored.
+// A fingerprint only finds a candidate. A send is dropped as a duplicate only if the stored message has been read, is
+// equal, is within the window, and has been or will be delivered. When in doubt, the send is stored.
 
-// answerAsDuplicate compares d with the message stored at the given position. If d is a duplicate, it answers with the offsets of that message.
+// answerAsDuplicate compares d with the message stored at the given position. If d is a duplicate, it answers with the
+// offsets of that message.
 func (s *sender) answerAsDuplicate(d *draft, at offset.Physical) (answered bool, err error) {
 	first, err := msginfo.Read(s.State, at)
 	if errors.Is(err, commitlog.ErrNotFound) || tier.IsReadFailure(err) {
@@ -59,14 +60,15 @@ func (s *sender) answerAsDuplicate(d *draft, at offset.Physical) (answered bool,
 	return true, nil
 }
 
-// isWithin reports whether m was stored within the window by both the wall clock and group time. Neither is enough alone: the wall clock may have been set
-// back, and group time stands still while the broker group has no leader.
+// isWithin reports whether m was stored within the window by both the wall clock and group time. Neither is enough
+// alone: the wall clock may have been set back, and group time stands still while the broker group has no leader.
 func (s *sender) isWithin(window time.Duration, m *message.Message) bool {
 	storedAt, err := s.State.GroupTimeAt(m.PhysicalOffset)
 	return err == nil && max(s.groupTime()-storedAt, s.now().UnixMilli()-m.StoreTimestamp) <= window.Milliseconds()
 }
 
-// matchStored compares the messages of d with first and the messages that follow it in its queue. It returns their offsets if all are equal, else nil.
+// matchStored compares the messages of d with first and the messages that follow it in its queue. It returns their
+// offsets if all are equal, else nil.
 func (s *sender) matchStored(d *draft, first *message.Message) ([]raftlog.Result, error) {
 	results := make([]raftlog.Result, 0, d.Count())
 	k := consumequeue.Key{Topic: d.Topic.ID, Queue: first.QueueID}
@@ -96,13 +98,15 @@ func (s *sender) matchStored(d *draft, first *message.Message) ([]raftlog.Result
 	return nil, nil
 }
 
-// sameMessage reports whether two messages have the same topic and content, apart from the properties that the broker sets. Message ids are compared only if
-// compareIDs is set: otherwise the broker has generated a different id for each attempt.
+// sameMessage reports whether two messages have the same topic and content, apart from the properties that the broker
+// sets. Message ids are compared only if compareIDs is set: otherwise the broker has generated a different id for each
+// attempt.
 func sameMessage(a, b *message.Message, compareIDs bool) bool {
 	const hosts = message.FlagBornHostV6 | message.FlagStoreHostV6
 	content := func(m *message.Message) map[string]string {
 		p := message.ParseProperties(m.Properties)
-		for _, name := range []string{message.PropertyCluster, message.PropertyRegion, message.PropertyTraceOn, message.PropertyRealQueueID, message.PropertyTimerOutMillis} {
+		for _, name := range []string{message.PropertyCluster, message.PropertyRegion, message.PropertyTraceOn,
+			message.PropertyRealQueueID, message.PropertyTimerOutMillis} {
 			delete(p, name)
 		}
 		if !compareIDs {
@@ -114,11 +118,11 @@ func sameMessage(a, b *message.Message, compareIDs bool) bool {
 		bytes.Equal(a.Body, b.Body) && maps.Equal(content(a), content(b))
 }
 
-// isDeliverable reports whether a stored message has been or may still be delivered, so that a duplicate of it can be dropped. That is not so for a message
-// that was recalled, rolled back or discarded.
+// isDeliverable reports whether a stored message has been or may still be delivered, so that a duplicate of it can be
+// dropped. That is not so for a message that was recalled, rolled back or discarded.
 //
-// An open transaction does not qualify if its rollback may be on the way. That is possible once its producer has been sent a check, or if the transaction
-// belongs to an earlier call, which sameCall rules out.
+// An open transaction does not qualify if its rollback may be on the way. That is possible once its producer has been
+// sent a check, or if the transaction belongs to an earlier call, which sameCall rules out.
 func (s *sender) isDeliverable(m *message.Message, sameCall bool) bool {
 	switch m.Topic {
 	case message.HalfTopic:
@@ -136,16 +140,18 @@ func (s *sender) isDeliverable(m *message.Message, sameCall bool) bool {
 			_, open := s.State.Waits(state.TimedMessages, m.QueueOffset)
 			return open
 		}
-		return isPending(m) || s.hasSuccessor(m, message.TimerTopic, func(moved *message.Message) bool { return same(moved) && isPending(moved) }) || s.hasSuccessor(m, msginfo.OwningTopic(m), same)
+		return isPending(m) || s.hasSuccessor(m, message.TimerTopic, func(moved *message.Message) bool { return same(moved) && isPending(moved) }) ||
+			s.hasSuccessor(m, msginfo.OwningTopic(m), same)
 	}
 	return true
 }
 
-// SuccessorLookupMax bounds how many messages with the same key hash are read to find the committed, delivered or moved copy of a message. If the copy is not among
-// them, the send is stored rather than dropped as a duplicate.
+// SuccessorLookupMax bounds how many messages with the same key hash are read to find the committed, delivered or moved
+// copy of a message. If the copy is not among them, the send is stored rather than dropped as a duplicate.
 const SuccessorLookupMax = 64
 
-// hasSuccessor reports whether topic has a later message that has the id of m and satisfies matches: the copy that replaced m.
+// hasSuccessor reports whether topic has a later message that has the id of m and satisfies matches: the copy that
+// replaced m.
 func (s *sender) hasSuccessor(m *message.Message, topic string, matches func(next *message.Message) bool) bool {
 	id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
 	positions, _ := s.State.FindByKey(msginfo.KeyHash(topic, id), m.StoreTimestamp, math.MaxInt64, SuccessorLookupMax)

@@ -18,11 +18,12 @@ import (
 
 // Request and reply: 324 SEND_REPLY_MESSAGE, 325 SEND_REPLY_MESSAGE_V2, 326 PUSH_REPLY_MESSAGE_TO_CLIENT.
 //
-// Source: ReplyMessageProcessor. A request is an ordinary message that names the requester, the client that waits for the reply. Its consumer sends the reply,
-// and the leader pushes it to the requester through whichever member holds the connection.
+// Source: ReplyMessageProcessor. A request is an ordinary message that names the requester, the client that waits for
+// the reply. Its consumer sends the reply, and the leader pushes it to the requester through whichever member holds the
+// connection.
 //
-// Differences: the leader waits for a requester that is not connected, because it may be reconnecting after a fail-over or may have just started. A reply is
-// stored only after it was delivered.
+// Differences: the leader waits for a requester that is not connected, because it may be reconnecting after a fail-over
+// or may have just started. A reply is stored only after it was delivered.
 
 // replier serves replies.
 type replier struct {
@@ -34,7 +35,8 @@ type replier struct {
 	quotas     *sendQuotas
 }
 
-// RequesterGrace is how long after the start of its term a leader also waits for unknown requesters, which may have sent their request to the previous leader.
+// RequesterGrace is how long after the start of its term a leader also waits for unknown requesters, which may have
+// sent their request to the previous leader.
 const RequesterGrace = 10 * time.Second
 
 func newReplier(d *Deps) *replier {
@@ -46,8 +48,10 @@ func newReplier(d *Deps) *replier {
 func (h *replier) Rules() []rpc.Rule {
 	const note = "Waits up to 2 s for a requester that sent its request here and is not connected. The reply is stored in the reply topic after delivery"
 	return []rpc.Rule{
-		{Code: protocol.CodeSendReplyMessage, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards, Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
-		{Code: protocol.CodeSendReplyMessageV2, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards, Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
+		{Code: protocol.CodeSendReplyMessage, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards,
+			Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
+		{Code: protocol.CodeSendReplyMessageV2, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards,
+			Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
 	}
 }
 
@@ -91,8 +95,8 @@ func (h *replier) serve(r *rpc.Request) error {
 	return nil
 }
 
-// expects reports whether a requester that is not connected may still connect. A client that sent no request here is connected to another broker group, which
-// the replying client tries next.
+// expects reports whether a requester that is not connected may still connect. A client that sent no request here is
+// connected to another broker group, which the replying client tries next.
 func (h *replier) expects(clientID string) bool {
 	return h.producers.Requesters.Has(clientID) || h.groupClock.Now()-h.groupClock.TermStart() < RequesterGrace.Milliseconds()
 }
@@ -112,7 +116,8 @@ func newReplyPush(d *draft) *remoting.Command {
 	}
 }
 
-// store stores a reply that was delivered, and answers its sender. The response is a success even if the reply cannot be stored.
+// store stores a reply that was delivered, and answers its sender. The response is a success even if the reply cannot
+// be stored.
 func (h *replier) store(d *draft) {
 	done := &storedReply{r: d.r, host: d.Msg.StoreHost}
 	done.header = protocol.SendMessageResponseHeader{MsgID: "0", QueueID: d.header.QueueID, TransactionID: d.props.UniqueKey, Region: defaultRegion, TraceOn: true}

@@ -10,11 +10,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// An instruction from a client is honoured or refused, never ignored. This file refuses the message properties on which RocketMQ acts
-// and this broker does not. Package admin does the same for topic attributes and consumer group settings. docs/instructions.md lists
-// them all, and a test compares that page with the code.
+// An instruction from a client is honoured or refused, never ignored. This file refuses the message properties on which
+// RocketMQ acts and this broker does not. Package admin does the same for topic attributes and consumer group settings.
+// docs/instructions.md lists them all, and a test compares that page with the code.
 
-// checkInstructions refuses a message that asks for an unsupported feature. A copy is never refused, and its sent.CancelID is cleared.
+// checkInstructions refuses a message that asks for an unsupported feature. A copy is never refused, and its
+// sent.CancelID is cleared.
 func checkInstructions(purpose intent, properties string, sent *ingest.Properties, hasPriorities bool) error {
 	if !sent.HasInstructions {
 		return nil
@@ -34,7 +35,8 @@ func checkInstructions(purpose intent, properties string, sent *ingest.Propertie
 	return nil
 }
 
-// unsupportedProperty returns the reason to refuse a property, or "". ingest.ScanProperties must set HasInstructions for each of these names.
+// unsupportedProperty returns the reason to refuse a property, or "". ingest.ScanProperties must set HasInstructions
+// for each of these names.
 func unsupportedProperty(name, value, properties string, sent *ingest.Properties) string {
 	if strings.TrimSpace(value) == "" {
 		return ""

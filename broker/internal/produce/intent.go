@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// intent says what a send is for. It is decided once, by decideIntent, and nothing else looks at what the client claims.
+// intent says what a send is for. It is decided once, by decideIntent, and nothing else looks at what the client
+// claims.
 type intent uint8
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// isOutdated reports whether a send says that its queue was chosen by another layout or selector than that of t. Only the
-// gRPC proxy says so.
+// isOutdated reports whether a send says that its queue was chosen by another layout or selector than that of t. Only
+// the gRPC proxy says so.
 func isOutdated(r *rpc.Request, t *state.Topic) bool {
 	is := t.Described()
 	if is.Version == 0 {
@@ -63,8 +63,8 @@ func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
 	return topicattr.Enforced, nil
 }
 
-// awaitCatalog reports what a send decides about its topic t. It parks the send and returns true if the catalog's answer
-// matters to it: another send may have decided otherwise, or the route would show a part of the queues.
+// awaitCatalog reports what a send decides about its topic t. It parks the send and returns true if the catalog's
+// answer matters to it: another send may have decided otherwise, or the route would show a part of the queues.
 func (d *draft) awaitCatalog(s *sender, t *state.Topic, selector topicattr.Selector) bool {
 	is := t.Described()
 	if !is.Unplaced && selector == is.Selector || !s.placements.Report(t, selector) {
@@ -77,7 +77,8 @@ func (d *draft) awaitCatalog(s *sender, t *state.Topic, selector topicattr.Selec
 	return true
 }
 
-// keysOf returns the compaction keys of a send. A batch that does not decode and a missing key are left for fill to refuse.
+// keysOf returns the compaction keys of a send. A batch that does not decode and a missing key are left for fill to
+// refuse.
 func keysOf(s *sender, d *draft) (keys []string) {
 	parts := []message.BatchPart{{Properties: d.header.Properties}}
 	if d.header.Batch {

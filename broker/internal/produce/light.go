@@ -17,13 +17,15 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Sends to light queues and lite topics. Source: LmqDispatch, SendMessageProcessor. Differences: an invalid name is refused and not left out, batches are
-// listed too, and the sender needs permission for each light queue.
+// Sends to light queues and lite topics. Source: LmqDispatch, SendMessageProcessor. Differences: an invalid name is
+// refused and not left out, batches are listed too, and the sender needs permission for each light queue.
 
-// laterPropertyBytes is room for the properties that a listed message gains in a staging topic and in the response to a pop.
+// laterPropertyBytes is room for the properties that a listed message gains in a staging topic and in the response to a
+// pop.
 const laterPropertyBytes = 512
 
-// listMessage decides in which light queues a single message is listed. It must be called before d is redirected to a staging topic.
+// listMessage decides in which light queues a single message is listed. It must be called before d is redirected to a
+// staging topic.
 func (d *draft) listMessage(s *sender) error {
 	if !d.props.HasInstructions {
 		return nil
@@ -61,7 +63,8 @@ func (d *draft) takeShares(s *sender, names []string, references int) (queuesMax
 	return uint32(limit), s.metrics.CountLightRefusal(err)
 }
 
-// listBatch is listMessage for a batch. The first message is admitted for all, so the batch is stored as a whole or not at all.
+// listBatch is listMessage for a batch. The first message is admitted for all, so the batch is stored as a whole or not
+// at all.
 func (d *draft) listBatch(s *sender) error {
 	if err := d.checkBatchHeader(); err != nil || !d.props.HasInstructions {
 		return err
@@ -96,8 +99,9 @@ func (d *draft) listBatch(s *sender) error {
 	return nil
 }
 
-// checkBatchHeader refuses light queues in the header of a batch, which is not stored, unless each message has the same property. The header
-// of resent messages is exempt: `raftmq migrate` repeats the properties of the first message there.
+// checkBatchHeader refuses light queues in the header of a batch, which is not stored, unless each message has the same
+// property. The header of resent messages is exempt: `raftmq migrate` repeats the properties of the first message
+// there.
 func (d *draft) checkBatchHeader() error {
 	for name, value := range message.Properties(d.header.Properties) {
 		if name != message.PropertyMultiDispatch && name != message.PropertyLiteTopic || strings.TrimSpace(value) == "" {
@@ -115,7 +119,8 @@ func (d *draft) checkBatchHeader() error {
 	return nil
 }
 
-// lightQueuesOf returns the light queues of one message, if its sender may list it there. It then removes the offsets that the sender has claimed.
+// lightQueuesOf returns the light queues of one message, if its sender may list it there. It then removes the offsets
+// that the sender has claimed.
 func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	*properties = message.RemoveProperty(*properties, ingest.PropertyReserved)
 	// The light queues of a retry or a resend have had the message. A resend does join its lite topic, because lite
@@ -153,7 +158,8 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	list, _ := message.Property(*properties, message.PropertyMultiDispatch)
 	stamp := state.LightStampSize(names[0]) + len("-1,")*strings.Count(list, ",") // only the first name may be missing from the properties
 	if limit := message.PropertiesMax - laterPropertyBytes - stamp; len(*properties) > limit {
-		return nil, rpc.Refuse(rpc.ErrIllegalMessage, "the message is illegal, it has %d bytes of properties, the limit with its light queues is %d", len(*properties), limit)
+		return nil, rpc.Refuse(rpc.ErrIllegalMessage,
+			"the message is illegal, it has %d bytes of properties, the limit with its light queues is %d", len(*properties), limit)
 	}
 	return names, nil
 }
@@ -201,8 +207,9 @@ func (d *draft) reserveQueues(s *sender, delay int64) error {
 
 // admitUnreserved makes the checks of Apply for a pending message while a member does not know reservations.
 //
-// It also bounds what releases can add beyond the limits. Any pending message may name pendingNamesMax queues that do not exist by then, so one more is admitted
-// only while all of them together could create fewer queues than the limit. Apart from sends in flight, there are thus at most twice as many queues as the limit.
+// It also bounds what releases can add beyond the limits. Any pending message may name pendingNamesMax queues that do
+// not exist by then, so one more is admitted only while all of them together could create fewer queues than the limit.
+// Apart from sends in flight, there are thus at most twice as many queues as the limit.
 func (d *draft) admitUnreserved(s *sender, names []string) error {
 	pending := pendingMessages(s.State) // before the queues, so that a message that is released meanwhile is not missed by both counts
 	view, created := s.State.Light(), 0
@@ -246,7 +253,8 @@ func otherParent(name string) error {
 	return rpc.Refuse(rpc.ErrIllegalMessage, "light queue %s holds messages of another topic; delete it first, or use another name", rpc.Truncate(name))
 }
 
-// lightRefusal returns the error for the result of a message that its light queues have refused, and nil for any other result.
+// lightRefusal returns the error for the result of a message that its light queues have refused, and nil for any other
+// result.
 func lightRefusal(s *sender, code int32, detail any) error {
 	if names, _ := detail.([]string); code == light.OtherParent && len(names) > 0 {
 		return otherParent(names[0])

@@ -8,11 +8,11 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Source: SendMessageProcessor#sendMessage. Differences: a message without a priority gets the lowest, an invalid priority is refused, and batches and
-// delayed, scheduled and half messages keep their priority.
+// Source: SendMessageProcessor#sendMessage. Differences: a message without a priority gets the lowest, an invalid
+// priority is refused, and batches and delayed, scheduled and half messages keep their priority.
 
-// chooseQueueByPriority replaces the queue that the producer chose, if d goes to a priority topic. It must be called before d is redirected to a staging
-// topic, which records the queue.
+// chooseQueueByPriority replaces the queue that the producer chose, if d goes to a priority topic. It must be called
+// before d is redirected to a staging topic, which records the queue.
 func (d *draft) chooseQueueByPriority() error {
 	h := &d.header
 	if !d.hasPriorities || d.intent == migration {
@@ -41,8 +41,8 @@ func (d *draft) chooseQueueByPriority() error {
 	return nil
 }
 
-// priorityOf returns the priority of a message for a priority topic, or otherwise if it has none. A resent message is never refused: an invalid priority
-// counts as the lowest.
+// priorityOf returns the priority of a message for a priority topic, or otherwise if it has none. A resent message is
+// never refused: an invalid priority counts as the lowest.
 func priorityOf(purpose intent, properties string, otherwise int32) (int32, error) {
 	text, _ := message.Property(properties, message.PropertyPriority)
 	if strings.TrimSpace(text) == "" {

@@ -20,7 +20,8 @@ func newSendQuotas(s *sender, limiter *quota.Limiter, serve func(*rpc.Request) e
 	return q
 }
 
-// charge charges a valid send or reply to its quotas. done means that the send was answered, or will be served again later.
+// charge charges a valid send or reply to its quotas. done means that the send was answered, or will be served again
+// later.
 //
 // The retry of a send that is already proposed or stored is neither charged nor refused.
 func (q *sendQuotas) charge(d *draft) (done bool, err error) {

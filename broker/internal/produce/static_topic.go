@@ -5,8 +5,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// checkStaticQueue refuses a send to a queue of a static topic that this broker group does not host, and chooses a queue if the send names none. It also
-// enforces the write permissions, which producers of a static topic do not take from the route.
+// checkStaticQueue refuses a send to a queue of a static topic that this broker group does not host, and chooses a
+// queue if the send names none. It also enforces the write permissions, which producers of a static topic do not take
+// from the route.
 func (d *draft) checkStaticQueue(s *sender) error {
 	h, t := &d.header, d.Topic
 	mapping := &t.Described().Mapping

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A pull waits for the object store as long as its suspend time, but within these limits. Clients wait 3 s or more for any pull. The upper limit lets them
-// follow a change of leader soon.
+// A pull waits for the object store as long as its suspend time, but within these limits. Clients wait 3 s or more for
+// any pull. The upper limit lets them follow a change of leader soon.
 const (
 	archiveWaitMin = 2500 * time.Millisecond
 	archiveWaitMax = 5 * time.Second
@@ -22,8 +22,9 @@ func (res *pullResult) needsArchive() bool {
 	return res.err != nil && (tier.IsMiss(res.err) || errors.Is(res.err, tier.ErrUnavailable))
 }
 
-// awaitArchive serves a pull again when the object store has delivered. If it does not in time, the client gets "no new message" and keeps its offset. A pull
-// is held even if the store fails at once, so that the client does not spin. A follower passes the pull to the leader, which may be able to reach the store.
+// awaitArchive serves a pull again when the object store has delivered. If it does not in time, the client gets "no new
+// message" and keeps its offset. A pull is held even if the store fails at once, so that the client does not spin. A
+// follower passes the pull to the leader, which may be able to reach the store.
 func awaitArchive(p *puller, r *rpc.Request, q *pull) {
 	p.workers.Go(r, r.WaitUntil(min(max(q.suspendTime(), archiveWaitMin), archiveWaitMax)), func(ctx context.Context) {
 		for {

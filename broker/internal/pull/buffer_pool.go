@@ -5,11 +5,12 @@ import (
 	"sync"
 )
 
-// bufferSizes are the size classes of response buffers. A buffer that a slow client holds on to is at most four times as large as its content.
+// bufferSizes are the size classes of response buffers. A buffer that a slow client holds on to is at most four times
+// as large as its content.
 var bufferSizes = [...]int{64 << 10, BytesMax}
 
-// bufferPool recycles the buffers of pull responses once they have been written to the socket. Allocating and zeroing a new buffer for each response
-// took a tenth of the time.
+// bufferPool recycles the buffers of pull responses once they have been written to the socket. Allocating and zeroing a
+// new buffer for each response took a tenth of the time.
 type bufferPool [len(bufferSizes)]sync.Pool
 
 // get returns an empty buffer with a capacity of at least size bytes.

@@ -18,15 +18,17 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A pull of a light queue differs from that of a topic in where its messages and offsets are, and in two rules. A pull below the first message continues
-// there, without code 21, because the offsets of a new light queue need not begin at 0. And a light queue that does not exist is an empty one.
+// A pull of a light queue differs from that of a topic in where its messages and offsets are, and in two rules. A pull
+// below the first message continues there, without code 21, because the offsets of a new light queue need not begin at
+// 0. And a light queue that does not exist is an empty one.
 
 // noParent stands for the parent topic of a light queue that has never had a message.
 var noParent = &state.Topic{Perm: protocol.PermRead}
 
 var lightSeed = maphash.MakeSeed()
 
-// lightKey returns the key under which the pulls of a light queue are parked. No topic has id 0. Names with equal hashes only wake each other's pulls.
+// lightKey returns the key under which the pulls of a light queue are parked. No topic has id 0. Names with equal
+// hashes only wake each other's pulls.
 func lightKey(name string) consumequeue.Key {
 	return consumequeue.Key{Queue: int32(maphash.String(lightSeed, name))}
 }
@@ -43,7 +45,8 @@ func (h *LongPolls) LightChanged(changes []light.Change) {
 	}
 }
 
-// held returns the offsets of the messages in the queue of q. For a light queue, any goroutine may call it on a parked pull.
+// held returns the offsets of the messages in the queue of q. For a light queue, any goroutine may call it on a parked
+// pull.
 func (q *pull) held(s *state.State) offset.Range {
 	if q.lightName != "" {
 		return s.LightRange(q.lightName)
@@ -51,7 +54,8 @@ func (q *pull) held(s *state.State) offset.Range {
 	return s.Range(q.key)
 }
 
-// hasFrom reports whether the queue of q has a message at or after an offset. The end of an empty light queue may rise without a message.
+// hasFrom reports whether the queue of q has a message at or after an offset. The end of an empty light queue may rise
+// without a message.
 func (q *pull) hasFrom(s *state.State, from offset.Queue) bool {
 	held := q.held(s)
 	return held.Max > from && (q.lightName == "" || held.Max > held.Min)

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// deferForQuota reports whether the pull is over quota and has messages to read. If so, it is served again when its turn comes. Otherwise q.grant limits the read
-// that follows.
+// deferForQuota reports whether the pull is over quota and has messages to read. If so, it is served again when its
+// turn comes. Otherwise q.grant limits the read that follows.
 func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	if q.grant = nil; !p.quotas.Active() {
 		return false
@@ -29,7 +29,8 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	return !admitted
 }
 
-// hasMessages reports whether a read for q can return messages. Any other pull must not wait for a quota: a follower forwards or redirects it on arrival only.
+// hasMessages reports whether a read for q can return messages. Any other pull must not wait for a quota: a follower
+// forwards or redirects it on arrival only.
 func (p *puller) hasMessages(q *pull) bool {
 	held := q.held(p.State)
 	return held.Min <= q.from && q.from < held.Max && (q.leads || !p.replicas.View().Stale)
@@ -42,7 +43,8 @@ func (p *puller) resumeAfterQuota(r *rpc.Request, q *pull) {
 	}
 }
 
-// overQuotaResult tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole queue.
+// overQuotaResult tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole
+// queue.
 func overQuotaResult(q *pull, held offset.Range, remark string) pullResult {
 	return pullResult{status: pullStatus{remark: remark, code: protocol.PullRetryImmediately, corrects: true}, next: q.from, held: held}
 }

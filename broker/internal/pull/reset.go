@@ -7,12 +7,14 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// redirect delivers an offset reset to a pull and reports whether it has taken over the request. The response is code 21 (PULL_OFFSET_MOVED) with the
-// new offset, sent once the delivery of the reset has been replicated. A follower leaves the pull to the leader, because a client that still takes the
-// follower for broker id 0 would pull from it again at once.
+// redirect delivers an offset reset to a pull and reports whether it has taken over the request. The response is code
+// 21 (PULL_OFFSET_MOVED) with the new offset, sent once the delivery of the reset has been replicated. A follower
+// leaves the pull to the leader, because a client that still takes the follower for broker id 0 would pull from it
+// again at once.
 //
-// A new pull that already asks for the new offset is served normally, but also only after that replication. Otherwise the client's next pull could
-// arrive first and be sent back to the new offset. A parked pull at the new offset is left as it is, because serving it again would repeat its commit.
+// A new pull that already asks for the new offset is served normally, but also only after that replication. Otherwise
+// the client's next pull could arrive first and be sent back to the new offset. A parked pull at the new offset is left
+// as it is, because serving it again would repeat its commit.
 func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	if q.light != nil {
 		return false
@@ -77,8 +79,9 @@ func (p *puller) resetResult(q *pull, to offset.Queue) pullResult {
 	return pullResult{status: statusReset, next: to, held: p.State.Range(q.key)}
 }
 
-// alreadyDelivered reports whether the same reset has been delivered to another pull. That happens when pulls of the queue's previous and current
-// consumer were both parked at the time of the reset. This pull must be redirected too, because any offset that it carries predates the reset.
+// alreadyDelivered reports whether the same reset has been delivered to another pull. That happens when pulls of the
+// queue's previous and current consumer were both parked at the time of the reset. This pull must be redirected too,
+// because any offset that it carries predates the reset.
 func (c *resetCompletion) alreadyDelivered() bool {
 	_, generation, _ := c.puller.State.ConsumerOffset(c.q.group.Name, c.q.topic.Name, c.q.key.Queue)
 	return generation == c.generation+1

@@ -24,8 +24,9 @@ func (b *bucket) refill(now time.Time) {
 	b.updated = now
 }
 
-// setRate changes the limit. A bucket that had no limit starts full; any other keeps its balance. A debt shrinks with the rate, because the
-// half second that waiting sends owe at a high rate would shut a tenant out for minutes at a low one.
+// setRate changes the limit. A bucket that had no limit starts full; any other keeps its balance. A debt shrinks with
+// the rate, because the half second that waiting sends owe at a high rate would shut a tenant out for minutes at a low
+// one.
 func (b *bucket) setRate(now time.Time, rate float64) {
 	if b.rate == 0 {
 		b.balance, b.updated = math.Inf(1), now
@@ -56,7 +57,8 @@ func (b *bucket) take(now time.Time, n int) {
 	}
 }
 
-// share returns how many tokens one of several readers may take, at least one: an equal part of the balance, or of what the bucket gains in readRound if that is more.
+// share returns how many tokens one of several readers may take, at least one: an equal part of the balance, or of what
+// the bucket gains in readRound if that is more.
 func (b *bucket) share(now time.Time, readers int) int {
 	if b.rate == 0 {
 		return math.MaxInt32

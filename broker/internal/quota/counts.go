@@ -8,7 +8,8 @@ const countedMax = 1000
 // counts are the requests that a meter has throttled.
 type counts struct{ delayed, refused int64 }
 
-// countsLocked returns the counts of m. Meters beyond countedMax, and meters that were removed, share the counts of their direction.
+// countsLocked returns the counts of m. Meters beyond countedMax, and meters that were removed, share the counts of
+// their direction.
 func (l *Limiter) countsLocked(m *meter) *counts {
 	key := m.meterKey
 	if l.counts[key] == nil && (len(l.counts) >= countedMax || l.meters[key] == nil) {

@@ -85,10 +85,12 @@ func (m *meter) charge(now time.Time, messages, bytes int) {
 	m.bytes.take(now, bytes)
 }
 
-// Subjects names what a request is charged to. User is empty for a client that did not authenticate, and Group is empty for a send.
+// Subjects names what a request is charged to. User is empty for a client that did not authenticate, and Group is empty
+// for a send.
 type Subjects struct{ User, Topic, Group string }
 
-// meterSet holds the meters of a request's user, topic and consumer group. An element is nil if that subject has no limit.
+// meterSet holds the meters of a request's user, topic and consumer group. An element is nil if that subject has no
+// limit.
 type meterSet [3]*meter
 
 func (s *meterSet) charge(now time.Time, messages, bytes int) {
@@ -183,7 +185,8 @@ func (l *Limiter) Close() {
 	l.ReleaseReads()
 }
 
-// Run closes the Limiter when ctx ends, and returns once no waiting request can be served any more. That takes at most SendWaitMax.
+// Run closes the Limiter when ctx ends, and returns once no waiting request can be served any more. That takes at most
+// SendWaitMax.
 func (l *Limiter) Run(ctx context.Context) {
 	<-ctx.Done()
 	l.Close()

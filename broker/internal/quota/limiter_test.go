@@ -23,7 +23,8 @@ func TestSendThatWaitsOnADeposedLeaderIsRefused(t *testing.T) {
 		l.Reload()
 		store := func(r *rpc.Request) { r.Succeed(nil, nil) }
 		server := remoting.NewServer(remoting.ServerOptions{Handler: remoting.HandlerFunc(func(received *remoting.Request) {
-			if r := (&rpc.Request{Request: received, Rule: &rpc.Rule{}, Deadline: received.Received.Add(SendWaitMax)}); l.AdmitSend(r, Send{Topic: "T", Messages: 10, Resume: store}) {
+			if r := (&rpc.Request{Request: received, Rule: &rpc.Rule{}, Deadline: received.Received.Add(SendWaitMax)}); l.AdmitSend(r,
+				Send{Topic: "T", Messages: 10, Resume: store}) {
 				store(r)
 			}
 		})})

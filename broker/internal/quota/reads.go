@@ -8,21 +8,24 @@ import (
 )
 
 const (
-	// readWaitMin is how long a read over quota may wait even if it is no long poll. Its client would otherwise ask again in a busy loop.
+	// readWaitMin is how long a read over quota may wait even if it is no long poll. Its client would otherwise ask again
+	// in a busy loop.
 	readWaitMin = 500 * time.Millisecond
-	// readRound is the amount of quota, as a time, that the waiting reads of a meter share. It is below readWaitMin, so every read gets its turn in time, unless
-	// one message for each of them is already more.
+	// readRound is the amount of quota, as a time, that the waiting reads of a meter share. It is below readWaitMin, so
+	// every read gets its turn in time, unless one message for each of them is already more.
 	readRound = 250 * time.Millisecond
 )
 
-// Read describes a pull or a pop to AdmitRead. The Limiter calls at most one of its functions, and neither if the connection closes.
+// Read describes a pull or a pop to AdmitRead. The Limiter calls at most one of its functions, and neither if the
+// connection closes.
 type Read struct {
 	Subjects
 	Messages, Bytes int           // the most that the request would return without a quota
 	Pull            bool          // the messages earn credit for offset commits, not for leases
 	Idle            bool          // there seems to be nothing to read, so the request need not wait
 	PollTime        time.Duration // how long the client allows the request to wait, from its arrival
-	// Resume serves the request again, which includes calling AdmitRead. It should settle the Grant before it returns, because the next read is resumed then.
+	// Resume serves the request again, which includes calling AdmitRead. It should settle the Grant before it returns,
+	// because the next read is resumed then.
 	Resume func()
 	// Expire responds without messages. remark names the quota.
 	Expire func(remark string)
@@ -37,9 +40,11 @@ type waitingRead struct {
 	turnOf uint8       // the meter's bit in rpc.Request.QuotaTurns
 }
 
-// AdmitRead reports whether the caller may read now, and how much. Otherwise the Limiter has taken over r. The Grant is nil if no quota applies.
+// AdmitRead reports whether the caller may read now, and how much. Otherwise the Limiter has taken over r. The Grant is
+// nil if no quota applies.
 //
-// A read waits for each of its meters at most once. If it had to find all of them out of debt at the same moment, reads that have only one could starve it.
+// A read waits for each of its meters at most once. If it had to find all of them out of debt at the same moment, reads
+// that have only one could starve it.
 func (l *Limiter) AdmitRead(r *rpc.Request, read Read) (g *Grant, admitted bool) {
 	l.mu.Lock()
 	g, admitted, err := l.admitReadLocked(r, read)
@@ -80,7 +85,8 @@ func (l *Limiter) admitReadLocked(r *rpc.Request, read Read) (g *Grant, admitted
 	return l.grantLocked(now, meters, &read), true, nil
 }
 
-// hasPlaceLocked reports whether another read may wait for m. A meter gets a place only while it has fewer than are free, which leaves places for the others.
+// hasPlaceLocked reports whether another read may wait for m. A meter gets a place only while it has fewer than are
+// free, which leaves places for the others.
 func (l *Limiter) hasPlaceLocked(m *meter) bool { return len(m.readers) < l.readsMax-l.reads }
 
 // expire ends the wait of w, unless it has left the queue of its meter.
@@ -140,7 +146,8 @@ func (l *Limiter) serveReaders(m *meter) {
 	}
 }
 
-// nextReader removes and returns the read whose turn it is, or else returns the time until then. It returns neither if no read waits.
+// nextReader removes and returns the read whose turn it is, or else returns the time until then. It returns neither if
+// no read waits.
 func (l *Limiter) nextReader(m *meter) (*waitingRead, time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,9 +175,11 @@ func (l *Limiter) ReleaseReads() {
 	}
 }
 
-// Grant says how much one read may return. The first message may be larger than the bytes allow. A nil Grant allows everything and charges nothing.
+// Grant says how much one read may return. The first message may be larger than the bytes allow. A nil Grant allows
+// everything and charges nothing.
 //
-// The amount is taken from the buckets at once, so that concurrent reads cannot all get the same balance. Settle corrects it.
+// The amount is taken from the buckets at once, so that concurrent reads cannot all get the same balance. Settle
+// corrects it.
 type Grant struct {
 	limiter         *Limiter
 	meters          meterSet
@@ -225,7 +234,8 @@ func (g *Grant) Bytes(wanted int) int {
 	return min(wanted, g.bytes)
 }
 
-// Settle charges what the read has returned in place of what was granted. Call it exactly once, also if the read has found nothing.
+// Settle charges what the read has returned in place of what was granted. Call it exactly once, also if the read has
+// found nothing.
 func (g *Grant) Settle(messages, bytes int) {
 	if g == nil {
 		return

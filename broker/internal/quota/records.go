@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 )
 
-// recordPrefix begins the name of a quota in state.Access. The subject follows, and the text is a JSON object of admin.QuotaLimits.
+// recordPrefix begins the name of a quota in state.Access. The subject follows, and the text is a JSON object of
+// admin.QuotaLimits.
 const recordPrefix = "Quota:"
 
 // RecordName returns the name of a subject's quota in state.Access.

@@ -14,14 +14,15 @@ import (
 // SendWaitMax is how long a send over quota may wait. Stock clients time out after 3 s.
 const SendWaitMax = 500 * time.Millisecond
 
-// SendTick is the step in which waits end. A send that is resumed alone takes a Raft entry, an fsync and several wake-ups on every member. The sends of one tick
-// share those, and their refusals share a write.
+// SendTick is the step in which waits end. A send that is resumed alone takes a Raft entry, an fsync and several
+// wake-ups on every member. The sends of one tick share those, and their refusals share a write.
 const SendTick = 20 * time.Millisecond
 
 // lastTick returns the latest tick that is not after t.
 func lastTick(t time.Time) time.Time { return t.Add(-time.Duration(t.UnixNano()) % SendTick) }
 
-// errLeaderChanged is the response to a send that waited beyond the end of its term. Forwarding it instead could store it after later sends of its connection.
+// errLeaderChanged is the response to a send that waited beyond the end of its term. Forwarding it instead could store
+// it after later sends of its connection.
 var errLeaderChanged = rpc.Refuse(rpc.ErrUnavailable, "the leader of the broker group changed while the send waited for its quota, try again")
 
 // Send describes a send to AdmitSend.
@@ -30,17 +31,20 @@ type Send struct {
 	Queue           consumequeue.Key
 	Messages, Bytes int
 	Overhead        int // what the log takes beyond Bytes, for headers and later copies; only the user pays for it
-	// Resume serves the request again after it has waited. It must propose the send before it returns, or later sends may overtake it.
+	// Resume serves the request again after it has waited. It must propose the send before it returns, or later sends may
+	// overtake it.
 	Resume func(*rpc.Request)
 }
 
-// laneKey identifies the sends whose order must be kept. The address is that of the client, also if another member forwarded the send.
+// laneKey identifies the sends whose order must be kept. The address is that of the client, also if another member
+// forwarded the send.
 type laneKey struct {
 	client netip.AddrPort
 	queue  consumequeue.Key
 }
 
-// lane holds the waiting sends of one client connection to one queue, in arrival order. A send stays in it until it has been proposed.
+// lane holds the waiting sends of one client connection to one queue, in arrival order. A send stays in it until it has
+// been proposed.
 type lane struct{ sends []*waitingSend }
 
 // waitingSend is a send that is stored or refused when it is due.
@@ -55,8 +59,9 @@ type waitingSend struct {
 	bytes  int64          // as counted against the sendBounds
 }
 
-// AdmitSend charges a send to its user and its topic, and reports whether the caller may store it now. Otherwise the Limiter has taken over r, and will either
-// resume or refuse it. It sets r.QuotaCharged, and must not be called again once that is set.
+// AdmitSend charges a send to its user and its topic, and reports whether the caller may store it now. Otherwise the
+// Limiter has taken over r, and will either resume or refuse it. It sets r.QuotaCharged, and must not be called again
+// once that is set.
 func (l *Limiter) AdmitSend(r *rpc.Request, s Send) bool {
 	l.mu.Lock()
 	admitted, err := l.admitSendLocked(r, s)
@@ -90,7 +95,8 @@ func (l *Limiter) admitSendLocked(r *rpc.Request, s Send) (admitted bool, err er
 	if slowest == nil {
 		slowest = ahead.sends[0].meter
 	}
-	w := &waitingSend{r: r, resume: s.Resume, due: lastTick(now.Add(delay)), term: l.leaderTerm(), meter: slowest, client: r.Client, bytes: max(int64(s.Bytes), l.bounds.sendMin)}
+	w := &waitingSend{r: r, resume: s.Resume, due: lastTick(now.Add(delay)), term: l.leaderTerm(), meter: slowest,
+		client: r.Client, bytes: max(int64(s.Bytes), l.bounds.sendMin)}
 	patience := max(min(SendWaitMax, r.Deadline.Sub(now)), 0)
 	inTime := delay <= patience
 	if l.closed || !l.waiting.reserve(w, l.bounds, inTime) {
@@ -150,7 +156,8 @@ func (l *Limiter) resumeSend(w *waitingSend) {
 	}
 }
 
-// advanceLane removes the first send of a lane and returns the next. If there is none, it removes the lane and returns nil.
+// advanceLane removes the first send of a lane and returns the next. If there is none, it removes the lane and returns
+// nil.
 func (l *Limiter) advanceLane(key laneKey) *waitingSend {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,8 +172,9 @@ func (l *Limiter) advanceLane(key laneKey) *waitingSend {
 	return nil
 }
 
-// sendBounds limits the bytes of waiting sends. They count against the in-flight limits of their connection, on the leader and on a follower that forwarded
-// them, and a connection that reaches those limits is no longer read. A send that finds no room is refused at once.
+// sendBounds limits the bytes of waiting sends. They count against the in-flight limits of their connection, on the
+// leader and on a follower that forwarded them, and a connection that reaches those limits is no longer read. A send
+// that finds no room is refused at once.
 type sendBounds struct {
 	sendMin   int64 // a send counts as at least this large, so that the bounds also limit the number of sends
 	perTenant int64 // for each client connection, and for each meter
@@ -185,8 +193,8 @@ type sendMemory struct {
 	byClient map[netip.AddrPort]int64
 }
 
-// reserve counts w, or reports false if it does not fit. A send that only waits to be refused may use half of each bound, which leaves room for those that will
-// be stored.
+// reserve counts w, or reports false if it does not fit. A send that only waits to be refused may use half of each
+// bound, which leaves room for those that will be stored.
 func (s *sendMemory) reserve(w *waitingSend, b sendBounds, willBeStored bool) bool {
 	if !willBeStored {
 		b.perTenant, b.total = b.perTenant/2, b.total/2

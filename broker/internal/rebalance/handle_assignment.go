@@ -21,12 +21,14 @@ import (
 
 // Broker-side queue assignment: 400 QUERY_ASSIGNMENT, 401 SET_MESSAGE_REQUEST_MODE, 402 GET_ALL_MESSAGE_REQUEST_MODE.
 //
-// Source: QueryAssignmentProcessor. Difference: the request mode (pull or pop) of a consumer group and topic is part of the replicated state.
+// Source: QueryAssignmentProcessor. Difference: the request mode (pull or pop) of a consumer group and topic is part of
+// the replicated state.
 
 // routeTimeout is how long one NameServer may take to return the route of a topic.
 const routeTimeout = time.Second
 
-// assignments serves these three requests. Java clients query their assignment when they leave rebalancing to the broker.
+// assignments serves these three requests. Java clients query their assignment when they leave rebalancing to the
+// broker.
 type assignments struct {
 	rpc.Replicated
 	consumers      clients.Consumers
@@ -37,14 +39,17 @@ type assignments struct {
 }
 
 func newAssignments(d *Deps) *assignments {
-	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, brokerName: d.Config.Name, nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
+	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, brokerName: d.Config.Name,
+		nameServers: d.Config.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
 }
 
 func (a *assignments) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeQueryAssignment, Class: protocol.Consume, Needs: assignmentPermissions, Follower: rpc.FollowerForwards, Handle: a.query},
-		{Code: protocol.CodeSetMessageRequestMode, Class: protocol.Admin, Needs: modePermissions, Follower: rpc.FollowerForwards, ChangesCatalog: true, Handle: a.setMode, Note: "The mode is replicated"},
-		{Code: protocol.CodeGetAllMessageRequestMode, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.modes},
+		{Code: protocol.CodeSetMessageRequestMode, Class: protocol.Admin, Needs: modePermissions, Follower: rpc.FollowerForwards,
+			ChangesCatalog: true, Handle: a.setMode, Note: "The mode is replicated"},
+		{Code: protocol.CodeGetAllMessageRequestMode, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.modes},
 	}
 }
 
@@ -112,7 +117,8 @@ func (a *assignments) query(r *rpc.Request) error {
 	return nil
 }
 
-// queryLight assigns a light queue, which has no route. It is queue 0 of each broker group of its parent topic, or of this one while the parent is unknown.
+// queryLight assigns a light queue, which has no route. It is queue 0 of each broker group of its parent topic, or of
+// this one while the parent is unknown.
 func (a *assignments) queryLight(r *rpc.Request, q *protocol.QueryAssignmentRequest) error {
 	answer := func(queues []protocol.MessageQueue) error {
 		return r.SucceedWith(protocol.QueryAssignmentResponse{Assignments: a.assign(q, queues)})
@@ -128,7 +134,8 @@ func (a *assignments) queryLight(r *rpc.Request, q *protocol.QueryAssignmentRequ
 	return nil
 }
 
-// fetchRoute asks the NameServers in turn for the route of a topic and passes it to then. If none has it, r is answered without assignments.
+// fetchRoute asks the NameServers in turn for the route of a topic and passes it to then. If none has it, r is answered
+// without assignments.
 func (a *assignments) fetchRoute(r *rpc.Request, topic string, servers []string, then func(*protocol.TopicRouteData)) {
 	if len(servers) == 0 {
 		_ = r.SucceedWith(protocol.QueryAssignmentResponse{})
@@ -160,8 +167,8 @@ func readableQueues(topic string, route *protocol.TopicRouteData) (all []protoco
 	return all
 }
 
-// assign returns the requesting client's share of the queues. It depends only on the sorted queues and client ids, so clients that ask separately get
-// consistent answers.
+// assign returns the requesting client's share of the queues. It depends only on the sorted queues and client ids, so
+// clients that ask separately get consistent answers.
 func (a *assignments) assign(q *protocol.QueryAssignmentRequest, queues []protocol.MessageQueue) (all []protocol.QueueAssignment) {
 	mode := a.mode(q.Topic, q.ConsumerGroup)
 	if a.popsByPriority(q.Topic, q.ConsumerGroup) { // a client with a share of the queues would have a share of the priorities
@@ -187,8 +194,8 @@ func (a *assignments) popsByPriority(topic, group string) bool {
 	return t != nil && topics.HasPriorities(a.State, t) && (g == nil || topicattr.PriorityFactor(g.Attributes) > 0)
 }
 
-// queuesForClient returns the queues of the client at index among count clients. In pop mode a client also gets the queues of the next mode.ShareQueues
-// clients, or all queues if that number is not positive or covers all clients.
+// queuesForClient returns the queues of the client at index among count clients. In pop mode a client also gets the
+// queues of the next mode.ShareQueues clients, or all queues if that number is not positive or covers all clients.
 func queuesForClient(strategy string, mode *protocol.RequestMode, queues []protocol.MessageQueue, index, count int) (own []protocol.MessageQueue) {
 	share := int(mode.ShareQueues)
 	switch {
@@ -213,8 +220,8 @@ func queuesForClient(strategy string, mode *protocol.RequestMode, queues []proto
 	return own
 }
 
-// allocate returns the queues that AllocateMessageQueueAveragely or AllocateMessageQueueAveragelyByCircle gives to the client at index among count
-// clients.
+// allocate returns the queues that AllocateMessageQueueAveragely or AllocateMessageQueueAveragelyByCircle gives to the
+// client at index among count clients.
 func allocate(strategy string, queues []protocol.MessageQueue, index, count int) (own []protocol.MessageQueue) {
 	if strategy == "AVG_BY_CIRCLE" {
 		for i := index; i < len(queues); i += count {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// report applies another member's report of one client connection. As with a heartbeat, the leader answers only after it has created what the client's
-// consumer groups need.
+// report applies another member's report of one client connection. As with a heartbeat, the leader answers only after
+// it has created what the client's consumer groups need.
 func (h *heartbeats) report(r *rpc.Request) error {
 	data := &protocol.HeartbeatData{}
 	if len(r.Body) > 0 {
@@ -26,7 +26,8 @@ func (h *heartbeats) report(r *rpc.Request) error {
 			return nil
 		}
 		r.HeartbeatResponse = &protocol.HeartbeatResponseHeader{}
-		ch := clients.Client{ClientID: data.ClientID, Account: r.Account, Transport: clients.ReportedTransport(r.Ext), Language: r.Language, Version: r.Version, LastHeartbeat: time.Now()}
+		ch := clients.Client{ClientID: data.ClientID, Account: r.Account, Transport: clients.ReportedTransport(r.Ext),
+			Language: r.Language, Version: r.Version, LastHeartbeat: time.Now()}
 		h.clients.ApplyReport(r.Conn, peerConnID, r.Client, ch, data)
 	}
 	if h.isLeader() {
@@ -41,9 +42,10 @@ func (h *heartbeats) report(r *rpc.Request) error {
 	return nil
 }
 
-// reportToLeader reports a heartbeat with new information to the leader, and answers r when the leader has responded or the call has failed. The client
-// asks for the consumer lists of its groups next, and those groups must get every message that is sent from now on. It reports false if there is nothing
-// to report or no leader to report to; the caller then answers r.
+// reportToLeader reports a heartbeat with new information to the leader, and answers r when the leader has responded or
+// the call has failed. The client asks for the consumer lists of its groups next, and those groups must get every
+// message that is sent from now on. It reports false if there is nothing to report or no leader to report to; the
+// caller then answers r.
 func (h *heartbeats) reportToLeader(r *rpc.Request, data *protocol.HeartbeatData) bool {
 	leader := h.roles.Load()
 	if !leader.HasRemoteLeader() || r.Forwarded || !r.MustReport && !h.needsSetup(data) {
@@ -64,7 +66,8 @@ func (h *heartbeats) reportToLeader(r *rpc.Request, data *protocol.HeartbeatData
 	return true
 }
 
-// needsSetup reports whether a heartbeat has consumer groups, retry topics or initial offsets that the leader still has to create.
+// needsSetup reports whether a heartbeat has consumer groups, retry topics or initial offsets that the leader still has
+// to create.
 func (h *heartbeats) needsSetup(d *protocol.HeartbeatData) bool {
 	topics, groups := h.missing(d)
 	return len(topics)+len(groups) > 0 || !h.initialOffsets.EachUnrecorded(d.ConsumerDataSet, func(*protocol.ConsumerData, string) bool { return false })

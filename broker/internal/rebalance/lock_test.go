@@ -13,8 +13,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Java clients wait 1 s for a lock and close their connection then; the request may still be waiting for a leader. What was noted for a connection
-// that has closed would stay, and the client's locks would not be freed when its next one closes.
+// Java clients wait 1 s for a lock and close their connection then; the request may still be waiting for a leader. What
+// was noted for a connection that has closed would stay, and the client's locks would not be freed when its next one
+// closes.
 func TestALockOfAClosedConnectionIsNotNoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()

@@ -2,7 +2,8 @@ package rebalance
 
 import "sync/atomic"
 
-// CountLeaseChecks counts from now on how often the leases of disconnected clients are checked. Only a test of package broker uses it.
+// CountLeaseChecks counts from now on how often the leases of disconnected clients are checked. Only a test of package
+// broker uses it.
 func (h *Locks) CountLeaseChecks() *atomic.Int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

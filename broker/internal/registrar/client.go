@@ -44,7 +44,8 @@ func (c *Client) invoke(ctx context.Context, addr string, code int32, ext protoc
 	return resp, err
 }
 
-// Client sends this member's requests to NameServers. It signs the registration requests and adds the fields that identify the member.
+// Client sends this member's requests to NameServers. It signs the registration requests and adds the fields that
+// identify the member.
 type Client struct {
 	// Contact is the value of protocol.RegisterContactField. Set it before the first request.
 	Contact string
@@ -55,10 +56,12 @@ type Client struct {
 	kvWrites  chan *remoting.Request // from NameServers, for KV.run
 }
 
-// NewClient returns a client that connects with dial, or over TCP if dial is nil. With an empty secret nothing is signed.
+// NewClient returns a client that connects with dial, or over TCP if dial is nil. With an empty secret nothing is
+// signed.
 func NewClient(o *settings.Config, dial func(ctx context.Context, addr string) (net.Conn, error), secret []byte, logger hclog.Logger) *Client {
 	c := &Client{options: o, signer: newSigner(secret), kvWrites: make(chan *remoting.Request, kvWritesMax)}
-	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: dial, Handler: remoting.HandlerFunc(c.serve), Language: protocol.Java, Version: protocol.Version, Logger: logger})
+	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: dial, Handler: remoting.HandlerFunc(c.serve),
+		Language: protocol.Java, Version: protocol.Version, Logger: logger})
 	return c
 }
 
@@ -80,8 +83,8 @@ func (c *Client) Go(addr string, req *remoting.Command, timeout time.Duration, d
 	c.transport.Go(addr, req, timeout, done)
 }
 
-// withMemberFields adds the node name to ext if the members share one advertised address. To a registration it also adds this member's addresses for
-// particular client networks.
+// withMemberFields adds the node name to ext if the members share one advertised address. To a registration it also
+// adds this member's addresses for particular client networks.
 func (c *Client) withMemberFields(code int32, ext protocol.Fields) protocol.Fields {
 	if c.options.SharesAddress() {
 		ext = ext.Set(protocol.RegisterNodeField, c.options.Node)
@@ -99,8 +102,8 @@ func (c *Client) withMemberFields(code int32, ext protocol.Fields) protocol.Fiel
 	return ext
 }
 
-// defersToLeader reports whether this member is a follower that must not register at ns, because the members share one address and ns cannot tell them
-// apart. Such a NameServer would list the shared address as a follower.
+// defersToLeader reports whether this member is a follower that must not register at ns, because the members share one
+// address and ns cannot tell them apart. Such a NameServer would list the shared address as a follower.
 func (c *Client) defersToLeader(ns *nameServer, id int64) bool {
 	return id != 0 && !ns.knowsNodes && c.options.SharesAddress()
 }

@@ -4,16 +4,18 @@
 //
 // # Flow
 //
-// [Registrar.Run] registers at each NameServer, sends heartbeats in between, and unregisters at shutdown (register.go). The leader registers as
-// broker id 0. It sends a raftmq NameServer only the topics that changed, and any other NameServer the whole table (register_send.go,
-// register_table.go). [Client] adds the member's identity to each request and signs it (client.go, signer.go).
+// [Registrar.Run] registers at each NameServer, sends heartbeats in between, and unregisters at shutdown (register.go).
+// The leader registers as broker id 0. It sends a raftmq NameServer only the topics that changed, and any other
+// NameServer the whole table (register_send.go, register_table.go). [Client] adds the member's identity to each request
+// and signs it (client.go, signer.go).
 //
-// [Registrar.AfterRegistered] delays a response until the NameServers have a topic change, so that the client finds the new route (barrier.go).
+// [Registrar.AfterRegistered] delays a response until the NameServers have a topic change, so that the client finds the
+// new route (barrier.go).
 //
 // The leader of the catalog group also stores the NameServers' key-value configuration, and sends it to them (kv.go).
 //
-// With follower aliases, a tool that sends a request to every broker name in a route reaches the same leader several times. [FanOuts] recognizes
-// those copies (fanout.go).
+// With follower aliases, a tool that sends a request to every broker name in a route reaches the same leader several
+// times. [FanOuts] recognizes those copies (fanout.go).
 //
 // # Invariants
 //
@@ -23,6 +25,7 @@
 //
 // # Concurrency
 //
-// Each NameServer has its own goroutine, which owns its nameServer value, so one that hangs delays no other. The exported methods may be called
-// from any goroutine. [Registrar.TopicsChanged] and [Registrar.TableReplaced] never block, so the Apply goroutine can call them.
+// Each NameServer has its own goroutine, which owns its nameServer value, so one that hangs delays no other. The
+// exported methods may be called from any goroutine. [Registrar.TopicsChanged] and [Registrar.TableReplaced] never
+// block, so the Apply goroutine can call them.
 package registrar

@@ -18,10 +18,12 @@ const (
 	fanOutSpread = 200 * time.Millisecond
 )
 
-// FanOuts lets the leader recognize copies of one request. Some tools send the same request to every broker name in a topic's route, to merge the
-// responses or to make each broker act. Follower aliases lead to different members of one broker group, so the leader gets the request once directly and
-// once through each follower. A request that arrives by the same path again starts a new fan-out. So does every request from raftmq's own client, which
-// sees only the broker group's real name, and may reach a different member under it after a leadership transfer. FanOuts is safe for concurrent use.
+// FanOuts lets the leader recognize copies of one request. Some tools send the same request to every broker name in a
+// topic's route, to merge the responses or to make each broker act. Follower aliases lead to different members of one
+// broker group, so the leader gets the request once directly and once through each follower. A request that arrives by
+// the same path again starts a new fan-out. So does every request from raftmq's own client, which sees only the broker
+// group's real name, and may reach a different member under it after a leadership transfer. FanOuts is safe for
+// concurrent use.
 type FanOuts struct {
 	hasAliases func() bool // reports whether the routes list follower aliases
 
@@ -49,9 +51,9 @@ type arrival struct {
 	client netip.AddrPort // the address of the tool's connection
 }
 
-// includes reports whether a request that arrives by path r, elapsed after the start of the fan-out, belongs to it. A second request through the same
-// member belongs to it only within repeatWindow and from the same client connection. That happens because the aliases of members that are down also lead
-// to the follower with the lowest id.
+// includes reports whether a request that arrives by path r, elapsed after the start of the fan-out, belongs to it. A
+// second request through the same member belongs to it only within repeatWindow and from the same client connection.
+// That happens because the aliases of members that are down also lead to the follower with the lowest id.
 func (f *FanOut) includes(r arrival, elapsed, repeatWindow time.Duration) bool {
 	return elapsed < FanOutTimeout && !slices.ContainsFunc(f.arrivals, func(was arrival) bool {
 		return was.stream == r.stream && (elapsed >= repeatWindow || was.client != r.client)
@@ -65,8 +67,9 @@ type requestKey struct {
 	header string
 }
 
-// Join returns the fan-out that r belongs to. header is the decoded header of r, by which copies are recognized. repeatWindow is how long further copies
-// may arrive through the same member. first is true if r starts the fan-out and should be served in full.
+// Join returns the fan-out that r belongs to. header is the decoded header of r, by which copies are recognized.
+// repeatWindow is how long further copies may arrive through the same member. first is true if r starts the fan-out and
+// should be served in full.
 func (f *FanOuts) Join(r *rpc.Request, header any, repeatWindow time.Duration) (fanOut *FanOut, first bool) {
 	fresh := &FanOut{began: time.Now(), arrivals: []arrival{{client: r.Client}}}
 	if r.Forwarded {
@@ -90,9 +93,9 @@ func (f *FanOuts) Join(r *rpc.Request, header any, repeatWindow time.Duration) (
 	return fresh, true
 }
 
-// ServeOnce calls serve for one copy of a fanned-out request and skip for the others. A copy that came directly is always served, so that two tools that
-// send the same request at once each get a result. If no copy comes directly within fanOutSpread, the first forwarded one is served; its callback then
-// runs on another goroutine.
+// ServeOnce calls serve for one copy of a fanned-out request and skip for the others. A copy that came directly is
+// always served, so that two tools that send the same request at once each get a result. If no copy comes directly
+// within fanOutSpread, the first forwarded one is served; its callback then runs on another goroutine.
 func (f *FanOuts) ServeOnce(r *rpc.Request, header any, serve, skip func()) {
 	fanOut, first := f.Join(r, header, fanOutSpread)
 	switch {

@@ -21,7 +21,8 @@ const (
 	kvWriteTimeout = 5 * time.Second
 )
 
-// KV stores the NameServers' key-value configuration on the leader of the catalog group, and sends it to them. See package namesrvkv.
+// KV stores the NameServers' key-value configuration on the leader of the catalog group, and sends it to them. See
+// package namesrvkv.
 type KV struct {
 	// CatalogGroup is the broker group that holds the cluster catalog, or would hold it. Set it before Run.
 	CatalogGroup string
@@ -32,7 +33,8 @@ type KV struct {
 	state     *state.State
 }
 
-// group returns the value of namesrvkv.GroupField. It is empty while a member of an older release may become the leader.
+// group returns the value of namesrvkv.GroupField. It is empty while a member of an older release may become the
+// leader.
 func (kv *KV) group() string {
 	if kv.state.FeatureLevel() < state.LevelTopicKinds {
 		return ""
@@ -97,7 +99,8 @@ func (kv *KV) serve(ctx context.Context, r *remoting.Request) {
 	g.AfterRegistered(func() { r.Reply(&remoting.Command{Ext: ext}) })
 }
 
-// plan validates a write and returns the texts that it changes. There are none if it deletes a key that is too long to exist.
+// plan validates a write and returns the texts that it changes. There are none if it deletes a key that is too long to
+// exist.
 func (kv *KV) plan(r *remoting.Request) (texts map[string]string, _ error) {
 	written, err := namesrvkv.Decode(r.Body)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// jsonTopicsMax is the largest number of topics that is sent as JSON to a NameServer that may be RocketMQ's. More would not fit into its 16 MiB frames.
-// JSON is preferred there because RocketMQ's compressed form lacks the unit mode flags.
+// jsonTopicsMax is the largest number of topics that is sent as JSON to a NameServer that may be RocketMQ's. More would
+// not fit into its 16 MiB frames. JSON is preferred there because RocketMQ's compressed form lacks the unit mode flags.
 const jsonTopicsMax = 30_000
 
 // nameServer is what this member knows of one NameServer. It is owned by the goroutine that registers there.
@@ -44,8 +44,8 @@ type nameServer struct {
 
 func (n *nameServer) reset() { *n = nameServer{addr: n.addr, lastContact: n.lastContact} }
 
-// register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since the version it has, whichever leader
-// sent that, and a follower sends none. Any other NameServer gets all topics.
+// register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since
+// the version it has, whichever leader sent that, and a follower sends none. Any other NameServer gets all topics.
 func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term uint64) error {
 	ns.kvGroup, ns.claim = g.KV.group(), g.Claims.Own()
 	if ns.term != term {
@@ -75,8 +75,8 @@ func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term
 	return g.send(ctx, ns, id, term, protocol.RegisterFull, topics, version)
 }
 
-// queryVersion asks which version of the topic table the NameServer has, and which extensions it supports. RocketMQ's brokers send the same request before
-// they register; RocketMQ's NameServers return no table label.
+// queryVersion asks which version of the topic table the NameServer has, and which extensions it supports. RocketMQ's
+// brokers send the same request before they register; RocketMQ's NameServers return no table label.
 func (g *Registrar) queryVersion(ctx context.Context, ns *nameServer, id int64, term uint64) error {
 	version := topics.DataVersion(g.Topics.Version(), term)
 	resp, err := g.client.invoke(ctx, ns.addr, protocol.CodeQueryDataVersion, g.client.identityHeader(id).AppendFields(nil), version.Encode())
@@ -92,8 +92,10 @@ func (g *Registrar) queryVersion(ctx context.Context, ns *nameServer, id int64, 
 	return nil
 }
 
-// send sends one registration. The term is its stateVersion, so that the leader of an older term cannot take over an address (design D19).
-func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uint64, scope string, configs []protocol.TopicConfig, version state.DataVersion) error {
+// send sends one registration. The term is its stateVersion, so that the leader of an older term cannot take over an
+// address (design D19).
+func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uint64, scope string,
+	configs []protocol.TopicConfig, version state.DataVersion) error {
 	o := g.options
 	table := protocol.RegisterBrokerBody{DataVersion: topics.DataVersion(version, term), Topics: configs}
 	compressed := scope == protocol.RegisterFull && (ns.incremental || len(configs) > jsonTopicsMax)
@@ -190,8 +192,9 @@ func (g *Registrar) unregister() {
 	wg.Wait()
 }
 
-// withdraw unregisters the member from one NameServer, once for each connection. It returns errWithdrawn on success, and otherwise the reason for the
-// failure. An unreachable NameServer counts as a success once the registration has expired there.
+// withdraw unregisters the member from one NameServer, once for each connection. It returns errWithdrawn on success,
+// and otherwise the reason for the failure. An unreachable NameServer counts as a success once the registration has
+// expired there.
 func (g *Registrar) withdraw(ctx context.Context, ns *nameServer) error {
 	g.mu.Lock()
 	id := g.lastID

@@ -14,11 +14,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// changesMax is how many changed topic names are remembered. A NameServer that is further behind gets the whole table, which costs about as much.
+// changesMax is how many changed topic names are remembered. A NameServer that is further behind gets the whole table,
+// which costs about as much.
 const changesMax = 8192
 
-// topicLog remembers which topics the latest changes of the topic table affected. The table is replicated and its versions are the same on all members, so
-// a new leader can continue from the version that the old leader sent to a NameServer.
+// topicLog remembers which topics the latest changes of the topic table affected. The table is replicated and its
+// versions are the same on all members, so a new leader can continue from the version that the old leader sent to a
+// NameServer.
 type topicLog struct {
 	state    *state.State
 	settings *settings.Settings // they limit the permissions of topics, so a change of them resets the log
@@ -42,8 +44,8 @@ func NewTopicLog(st *state.State, settings *settings.Settings) *topicLog {
 	return &topicLog{state: st, settings: settings, NamesMax: changesMax, begin: st.TopicsVersion()}
 }
 
-// Record is called on the Apply goroutine after the named topics were created, changed or deleted. Each of them raises the version by one. If the version
-// has moved by any other amount, something else changed too, and the log is reset.
+// Record is called on the Apply goroutine after the named topics were created, changed or deleted. Each of them raises
+// the version by one. If the version has moved by any other amount, something else changed too, and the log is reset.
 func (l *topicLog) Record(names []string) {
 	version := l.state.TopicsVersion()
 	l.mu.Lock()
@@ -89,7 +91,8 @@ func (l *topicLog) Version() state.DataVersion {
 // VersionLabel returns the string that identifies a version of the topic table to NameServers.
 func VersionLabel(v state.DataVersion) string { return fmt.Sprintf("%d.%d", v.Counter, v.Timestamp) }
 
-// Whole returns all topics and the version of the table. The topics may include changes after that version, which are then sent again later.
+// Whole returns all topics and the version of the table. The topics may include changes after that version, which are
+// then sent again later.
 func (l *topicLog) Whole() ([]protocol.TopicConfig, state.DataVersion) {
 	version := l.Version()
 	topics, _ := l.state.Topics()
@@ -101,8 +104,8 @@ func (l *topicLog) Whole() ([]protocol.TopicConfig, state.DataVersion) {
 	return configs, version
 }
 
-// Since returns the topics that changed after the version with a label, and the current version. A deleted topic has protocol.TopicDeleted as its
-// ReadQueueNums. ok is false if the log does not have that version.
+// Since returns the topics that changed after the version with a label, and the current version. A deleted topic has
+// protocol.TopicDeleted as its ReadQueueNums. ok is false if the log does not have that version.
 func (l *topicLog) Since(label string) (configs []protocol.TopicConfig, now state.DataVersion, ok bool) {
 	names, now, ok := l.changedSince(label)
 	slices.Sort(names)
@@ -140,8 +143,8 @@ func (l *topicLog) changedSince(label string) (names []string, now state.DataVer
 	return names, now, true
 }
 
-// AsRegistered returns a topic as it is sent to NameServers, with its permissions limited by the broker's. The template topic has PermInherit only while
-// autoTopics lets a send create topics from it.
+// AsRegistered returns a topic as it is sent to NameServers, with its permissions limited by the broker's. The template
+// topic has PermInherit only while autoTopics lets a send create topics from it.
 func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.TopicConfig {
 	c := topics.TopicConfig(t)
 	if placed := t.Attributes[topicattr.AttributeLayout]; placed != "" {
@@ -151,7 +154,8 @@ func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.To
 		}
 	}
 	if mapping := t.Described().Mapping; mapping.IsStatic() {
-		// A logical queue is bound to one broker name, so its clients cannot use follower aliases. Other producers must see only hosted queues.
+		// A logical queue is bound to one broker name, so its clients cannot use follower aliases. Other producers must see
+		// only hosted queues.
 		c.Attributes[topicattr.AttributeStatic], c.Attributes[protocol.AttributeAliases] = t.Attributes[topicattr.AttributeStatic], protocol.AliasesOff
 		c.WriteQueueNums = mapping.LeadingHosted()
 	}

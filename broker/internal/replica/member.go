@@ -19,8 +19,8 @@ func NewMember(roles *Roles, node *raftlog.Node) *Member {
 // IsLeader reports whether this member is the leader and has applied its LeaderStart entry, so that it may propose.
 func (m *Member) IsLeader() bool { return m.LeaderTerm() > 0 }
 
-// HasLease is IsLeader with a valid leader lease: a quorum has answered recently. Only then may a client be told that something does not exist (invariant
-// 4 of package broker).
+// HasLease is IsLeader with a valid leader lease: a quorum has answered recently. Only then may a client be told that
+// something does not exist (invariant 4 of package broker).
 func (m *Member) HasLease() bool { return m.roles.Load().Ready && m.node.LeaseValid() }
 
 // LeaderTerm returns the current term while IsLeader is true, and 0 otherwise.
@@ -43,8 +43,8 @@ func (m *Member) DiskFull() bool { return m.node.Status().SendsRefused != "" }
 // servingLag is how many committed entries a follower may lack and still count as serving.
 const servingLag = 1024
 
-// IsServing reports whether the member is ready for clients: as the leader it has applied LeaderStart; as a follower it knows the leader and has nearly
-// caught up.
+// IsServing reports whether the member is ready for clients: as the leader it has applied LeaderStart; as a follower it
+// knows the leader and has nearly caught up.
 func (m *Member) IsServing() bool {
 	now := m.roles.Load()
 	if now.IsLeader {

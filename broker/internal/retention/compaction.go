@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// Compactor copies the last message of each key of the compacted topics to the end of the log. Until it has, Apply refuses to remove the originals.
+// Compactor copies the last message of each key of the compacted topics to the end of the log. Until it has, Apply
+// refuses to remove the originals.
 type Compactor interface {
 	// BytesBefore returns the disk space that CompactLog may need.
 	BytesBefore(end offset.Physical) (int64, error)
@@ -21,14 +22,17 @@ type Compactor interface {
 	PassCosts(boundaries []state.Boundary) (copyBytes, snapshotGrowth []int64, err error)
 	// CompactLog copies what is needed of the log before end, the end of a snapshot point.
 	CompactLog(ctx context.Context, end offset.Physical) error
-	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not compacted.
+	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not
+	// compacted.
 	CompactQueues(ctx context.Context, below map[consumequeue.Key]offset.Queue) error
 }
 
-// worthCopying reports whether the oldest interval, which is due, should be emptied although kept bytes of the log must be copied again and again.
+// worthCopying reports whether the oldest interval, which is due, should be emptied although kept bytes of the log must
+// be copied again and again.
 //
-// Age always justifies that, because it asks for one copy of each message per retention time. The size limit justifies it while at least half of the log can
-// be freed, and a full disk while an eighth can. A pass over the log frees all of that, so without new messages the copying ends.
+// Age always justifies that, because it asks for one copy of each message per retention time. The size limit justifies
+// it while at least half of the log can be freed, and a full disk while an eighth can. A pass over the log frees all of
+// that, so without new messages the copying ends.
 func (l Limits) worthCopying(v LogView, kept int64) bool {
 	if _, tooOld := (Limits{age: l.age, at: l.at}).retainFrom(v); tooOld {
 		return true
@@ -40,14 +44,15 @@ func (l Limits) worthCopying(v LogView, kept int64) bool {
 	return kept <= size/2
 }
 
-// compact copies what compacted topics need of the oldest interval, if that is due. It reports whether it is due and can now be removed.
+// compact copies what compacted topics need of the oldest interval, if that is due. It reports whether it is due and
+// can now be removed.
 func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due bool) bool {
 	survivors := t.state.Survivors()
 	if !survivors.InUse() {
 		return due
 	}
-	// What lies before the start of the log is needed only by a topic that had messages before it was compacted, or after a recovery from a member that was
-	// catching up. The old offsets cannot be read until this is done.
+	// What lies before the start of the log is needed only by a topic that had messages before it was compacted, or after
+	// a recovery from a member that was catching up. The old offsets cannot be read until this is done.
 	end := state.Boundary{}
 	for i := 0; i < len(v.Boundaries) && v.Boundaries[i].Position <= v.first; i++ {
 		end = v.Boundaries[i]

@@ -23,10 +23,12 @@ import (
 const (
 	// ExpiryCheckInterval is how often the leader checks whether a round of expiry is due.
 	ExpiryCheckInterval = 5 * time.Second
-	// LeaseHoldMax is how long leased messages may delay retention before they become dead letters. It exceeds the longest default retry delay, two hours.
+	// LeaseHoldMax is how long leased messages may delay retention before they become dead letters. It exceeds the longest
+	// default retry delay, two hours.
 	LeaseHoldMax = 3 * time.Hour
 
-	// Topics get roundsPerRetention rounds within their retention, and at least one in roundIntervalMax. A message expires at most one round late.
+	// Topics get roundsPerRetention rounds within their retention, and at least one in roundIntervalMax. A message expires
+	// at most one round late.
 	roundsPerRetention = 8
 	roundIntervalMax   = time.Hour
 	// failurePause is the time from a failed round to the next attempt, unless the next round is due earlier.
@@ -35,7 +37,8 @@ const (
 	queuesPerCommand = 16_000
 )
 
-// expirer raises the first ordinals of queues whose messages are older than the retention of their topic. It keeps nothing that a new leader needs.
+// expirer raises the first ordinals of queues whose messages are older than the retention of their topic. It keeps
+// nothing that a new leader needs.
 type expirer struct {
 	state     *state.State
 	settings  *settings.Settings
@@ -140,8 +143,8 @@ func (e *expirer) serve(ctx context.Context, c class, topics []*state.Topic, now
 	return min(pause, failurePause)
 }
 
-// defaultRetention returns the retention that the expirer applies to topics without their own, or 0 if it applies none. Without an archive, their messages
-// end with the log.
+// defaultRetention returns the retention that the expirer applies to topics without their own, or 0 if it applies none.
+// Without an archive, their messages end with the log.
 func (e *expirer) defaultRetention() time.Duration {
 	if e.state.Archive() == nil {
 		return 0
@@ -170,7 +173,8 @@ func (e *expirer) refresh(plan *classPlan) {
 	}
 }
 
-// round expires the messages of a class that were appended at the group time cutoff or before. A queue that fails does not hold up the others.
+// round expires the messages of a class that were appended at the group time cutoff or before. A queue that fails does
+// not hold up the others.
 func (e *expirer) round(ctx context.Context, c class, topics []*state.Topic, cutoff int64) error {
 	if cutoff < 0 {
 		return nil

@@ -13,13 +13,14 @@ import (
 	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
-// recountPauseFactor limits the cost of counting the pending messages in the front of the log: the pause after a count is at least this many times as
-// long as the count took. The previous result is used in the meantime.
+// recountPauseFactor limits the cost of counting the pending messages in the front of the log: the pause after a count
+// is at least this many times as long as the count took. The previous result is used in the meantime.
 const recountPauseFactor = 10
 
-// frontEnd returns the end of the front of the log (see ingest.Headroom). The front extends to the first boundary after the oldest segment, and covers
-// at least one segment plus one interval, so that the next front needs no more space than removing this one frees. A later interval may be longer, but
-// ingest.Writer keeps its pending messages within its first intervalBytes.
+// frontEnd returns the end of the front of the log (see ingest.Headroom). The front extends to the first boundary after
+// the oldest segment, and covers at least one segment plus one interval, so that the next front needs no more space
+// than removing this one frees. A later interval may be longer, but ingest.Writer keeps its pending messages within its
+// first intervalBytes.
 func frontEnd(space commitlog.Space, boundaries []state.Boundary, intervalBytes int64) offset.Physical {
 	segmentEnd := space.Oldest + offset.Physical(space.SegmentBytes)
 	end := segmentEnd + offset.Physical(intervalBytes)
@@ -133,13 +134,14 @@ func (t *Cleaner) bytesToSetAside(l Limits, v *LogView, all []stretch) (needed i
 	return needed, err
 }
 
-// spareBytes returns how much of room new messages may take. The log still lacks unwritten bytes to the end of the front. Messages that land there count
-// twice, because they need room for their copies too.
+// spareBytes returns how much of room new messages may take. The log still lacks unwritten bytes to the end of the
+// front. Messages that land there count twice, because they need room for their copies too.
 func spareBytes(room, unwritten int64) int64 {
 	return max(room/2, room-unwritten)
 }
 
-// IntervalRoom returns how many bytes may be appended until a message that may need a copy must be followed by a snapshot point. See ingest.NewWriter.
+// IntervalRoom returns how many bytes may be appended until a message that may need a copy must be followed by a
+// snapshot point. See ingest.NewWriter.
 func IntervalRoom(s *settings.Settings, st *state.State) int64 {
 	if st.Archive() != nil && !st.Survivors().InUse() {
 		return math.MaxInt64 // pending messages are read from the archive, so nothing is copied before log is removed

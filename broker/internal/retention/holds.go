@@ -7,10 +7,11 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Hold keeps retention from removing messages that are still needed, such as pending or popped messages. It is not asked while the broker
-// group has an archive, where messages stay readable.
+// Hold keeps retention from removing messages that are still needed, such as pending or popped messages. It is not
+// asked while the broker group has an archive, where messages stay readable.
 type Hold interface {
-	// Oldest returns the physical offset of the oldest such message, or 0 if there is none. No message is stored at offset 0.
+	// Oldest returns the physical offset of the oldest such message, or 0 if there is none. No message is stored at offset
+	// 0.
 	Oldest() (offset.Physical, error)
 }
 
@@ -21,7 +22,8 @@ type Pending interface {
 	BytesBefore(end offset.Physical) (int64, error)
 }
 
-// Movable is a set of pending messages that can be copied to the end of the log, so that the originals are no longer needed.
+// Movable is a set of pending messages that can be copied to the end of the log, so that the originals are no longer
+// needed.
 type Movable interface {
 	Pending
 	// Move moves as many as it can of the pending messages before the given physical offset.
@@ -59,8 +61,9 @@ func pendingBytesBefore(all []Pending, end offset.Physical) (total int64, err er
 
 // Evicter is a Hold that can give up its messages so that retention can proceed.
 type Evicter interface {
-	// PermitRemoval is called at least once in every round of the Cleaner, on its goroutine, and may block. due says whether the oldest interval of v is about to be
-	// removed. The result says whether it may be, and must be false if due is false.
+	// PermitRemoval is called at least once in every round of the Cleaner, on its goroutine, and may block. due says
+	// whether the oldest interval of v is about to be removed. The result says whether it may be, and must be false if due
+	// is false.
 	PermitRemoval(ctx context.Context, limits Limits, v LogView, due bool) bool
 }
 
@@ -74,7 +77,8 @@ func (hs holds) PermitRemoval(ctx context.Context, limits Limits, v LogView, due
 	return due
 }
 
-// IgnoringHolds reports whether the oldest interval would be removed if there were no holds, and whether lack of disk space alone would cause that.
+// IgnoringHolds reports whether the oldest interval would be removed if there were no holds, and whether lack of disk
+// space alone would cause that.
 func (l Limits) IgnoringHolds(v LogView) (due, diskShort bool) {
 	v.waiting = 0
 	_, due = l.retainFrom(v)
@@ -84,7 +88,8 @@ func (l Limits) IgnoringHolds(v LogView) (due, diskShort bool) {
 
 // LeaseEvicter is a Hold that can give up the leased messages of single queues, so that they can expire.
 type LeaseEvicter interface {
-	// EvictLeases moves the leased messages below the given queue offsets to their dead-letter queues. It blocks, and may run beside PermitRemoval.
+	// EvictLeases moves the leased messages below the given queue offsets to their dead-letter queues. It blocks, and may
+	// run beside PermitRemoval.
 	EvictLeases(ctx context.Context, below map[consumequeue.Key]offset.Queue)
 }
 

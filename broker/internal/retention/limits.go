@@ -11,14 +11,17 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// The log is cut only at boundary entries, and only through a replicated Retain entry (design D13), so all members keep the same
-// messages. The leader decides when. The age of a boundary is measured in group time, which a wrong wall clock cannot advance. Time during which the
-// broker group had no leader does not count, so consumers have the full retention time to read a message.
+// The log is cut only at boundary entries, and only through a replicated Retain entry (design D13), so all members keep
+// the same messages. The leader decides when. The age of a boundary is measured in group time, which a wrong wall clock
+// cannot advance. Time during which the broker group had no leader does not count, so consumers have the full retention
+// time to read a message.
 
 const (
-	// BoundariesPerRetention is how many boundaries a slowly growing log gets within the retention time. Without them its age could not be limited.
+	// BoundariesPerRetention is how many boundaries a slowly growing log gets within the retention time. Without them its
+	// age could not be limited.
 	BoundariesPerRetention = 8
-	// voterSilence is how long a voter may be out of reach, or take none of the entries that it lacks, before the log is no longer kept for it.
+	// voterSilence is how long a voter may be out of reach, or take none of the entries that it lacks, before the log is
+	// no longer kept for it.
 	voterSilence = 10 * time.Minute
 	// On a small disk, intervals are shortened so that intervalsPerDisk of them fit, but not below intervalBytesMin.
 	intervalsPerDisk = 8
@@ -44,8 +47,9 @@ func limitsOf(s *settings.Settings) Limits {
 	return l
 }
 
-// logLimits returns a function, for one goroutine, that returns the limits of the log. With an archive, the log need not keep messages for their whole
-// retention. While a tier is configured but not on, the log stands in for it, because topics are already granted any retention.
+// logLimits returns a function, for one goroutine, that returns the limits of the log. With an archive, the log need
+// not keep messages for their whole retention. While a tier is configured but not on, the log stands in for it, because
+// topics are already granted any retention.
 func logLimits(s *settings.Settings, st *state.State) func() Limits {
 	var longest time.Duration // of the topics' own retentions
 	var version state.DataVersion
@@ -121,7 +125,8 @@ func (l Limits) boundaryDue(v LogView) bool {
 	return v.newest >= l.age/BoundariesPerRetention
 }
 
-// OldestInterval returns the boundary that ends the oldest retained interval of the log. ok is false if there is no such boundary.
+// OldestInterval returns the boundary that ends the oldest retained interval of the log. ok is false if there is no
+// such boundary.
 func (v *LogView) OldestInterval() (end state.Boundary, ok bool) {
 	at := slices.IndexFunc(v.Boundaries, func(b state.Boundary) bool { return b.Position > v.first })
 	if at < 0 {
@@ -130,12 +135,13 @@ func (v *LogView) OldestInterval() (end state.Boundary, ok bool) {
 	return v.Boundaries[at], true
 }
 
-// retainFrom returns the boundary from which the log is to be kept; ok is false if nothing is to be removed. The oldest interval is removed
-// if it is too old, the log after it reaches the size limit, or the disk is too full. The messages in the entry of the boundary that ends the
-// interval are removed with it (state.AppendRetain).
+// retainFrom returns the boundary from which the log is to be kept; ok is false if nothing is to be removed. The oldest
+// interval is removed if it is too old, the log after it reaches the size limit, or the disk is too full. The messages
+// in the entry of the boundary that ends the interval are removed with it (state.AppendRetain).
 //
-// An interval is never removed before it is archived, if there is a tier, or while a healthy voter or a Hold still needs it. A pending delayed or half message thus lets the log grow beyond its
-// limits: for two hours, the longest delay, or until the last check of a transaction that was first checked after two hours.
+// An interval is never removed before it is archived, if there is a tier, or while a healthy voter or a Hold still
+// needs it. A pending delayed or half message thus lets the log grow beyond its limits: for two hours, the longest
+// delay, or until the last check of a transaction that was first checked after two hours.
 func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 	end, ok := v.OldestInterval()
 	if !ok || v.isUnarchived(end) || end.Index > v.needed || v.waiting > 0 && end.End > v.waiting {
@@ -150,7 +156,8 @@ func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 	return end.Index, true
 }
 
-// open reports whether what is too old may go now: within the hour after one of the times of day, or always if there are none.
+// open reports whether what is too old may go now: within the hour after one of the times of day, or always if there
+// are none.
 func (l Limits) open(now time.Time) bool {
 	if len(l.at) == 0 {
 		return true

@@ -40,7 +40,8 @@ func TestRetainFrom(t *testing.T) {
 		{"what a voter needs stays", Limits{bytes: 1}, LogView{next: 620, needed: 9}, 0},
 		{"what it has may go", Limits{bytes: 1}, LogView{next: 620, needed: 10}, 10},
 		{"a delayed message that waits stays", Limits{bytes: 1, age: 1, free: 1 << 40}, LogView{oldest: time.Hour, next: 620, needed: 1000, waiting: 50}, 0},
-		{"also one that came in the entry of a boundary", Limits{bytes: 1, age: 1, free: 1 << 40}, LogView{oldest: time.Hour, next: 620, needed: 1000, waiting: 110}, 0},
+		{"also one that came in the entry of a boundary", Limits{bytes: 1, age: 1, free: 1 << 40},
+			LogView{oldest: time.Hour, next: 620, needed: 1000, waiting: 110}, 0},
 		{"not what lies before it", Limits{bytes: 1, age: 1, free: 1 << 40}, LogView{oldest: time.Hour, next: 620, needed: 1000, waiting: 120}, 10},
 		{"when the log begins at the last boundary nothing goes", Limits{bytes: 1, age: 1, free: 1 << 40}, LogView{first: 500, next: 620, needed: 1000}, 0},
 	}
@@ -103,7 +104,8 @@ func TestTheLogIsNotKeptForAVoterThatTakesNothing(t *testing.T) {
 	r := Cleaner{took: map[raftlog.ServerID]taken{}}
 	needed := func(after time.Duration, match, applied offset.Index) offset.Index {
 		now := noon.Add(after)
-		s := raftlog.Status{Self: "a@1", AppliedIndex: applied, Members: []raftlog.Member{{ID: "a@1", MatchIndex: applied}, {ID: "b@1", MatchIndex: match, LastContact: now}}}
+		s := raftlog.Status{Self: "a@1", AppliedIndex: applied,
+			Members: []raftlog.Member{{ID: "a@1", MatchIndex: applied}, {ID: "b@1", MatchIndex: match, LastContact: now}}}
 		s.Members = r.taking(s, now)
 		return neededIndex(s, now)
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// lossReporter records an event when retention starts to remove messages that a consumer group has not consumed. The leader runs it after each removal.
+// lossReporter records an event when retention starts to remove messages that a consumer group has not consumed. The
+// leader runs it after each removal.
 type lossReporter struct {
 	state    *state.State
 	backlog  *backlog.View

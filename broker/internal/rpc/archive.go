@@ -13,11 +13,13 @@ const (
 	ArchiveWaitMax = 8 * time.Second
 	// relayTime is left for the response to reach a member that has forwarded the request and gives up at its deadline.
 	relayTime = 200 * time.Millisecond
-	// archiveHandlersMax bounds the handlers that run while they wait for the object store. Further requests wait for a turn.
+	// archiveHandlersMax bounds the handlers that run while they wait for the object store. Further requests wait for a
+	// turn.
 	archiveHandlersMax = 64
 )
 
-// WaitUntil returns the end of a wait for the object store: wait after r arrived, or earlier if a forwarding member would give up before.
+// WaitUntil returns the end of a wait for the object store: wait after r arrived, or earlier if a forwarding member
+// would give up before.
 func (r *Request) WaitUntil(wait time.Duration) time.Time {
 	until := r.Received.Add(wait)
 	if last := r.Deadline.Add(-relayTime); r.Forwarded && last.Before(until) {
@@ -34,8 +36,8 @@ func (r *Request) Messages(s *state.State) state.MessageReader {
 	return s.Blocking(r.ArchiveWait)
 }
 
-// Go parks r and runs do, which may wait for the object store, on a goroutine of its own. do's context ends at until, or when the member stops. The limits of
-// the connections on unanswered requests bound these goroutines.
+// Go parks r and runs do, which may wait for the object store, on a goroutine of its own. do's context ends at until,
+// or when the member stops. The limits of the connections on unanswered requests bound these goroutines.
 func (w *Workers) Go(r *Request, until time.Time, do func(ctx context.Context)) {
 	r.Park() // if too many are parked, r goes on counting against its connection's other limit
 	w.mu.Lock()
@@ -54,7 +56,8 @@ func (w *Workers) Go(r *Request, until time.Time, do func(ctx context.Context)) 
 	}
 }
 
-// Serve calls serve for r, and handles its error as the dispatcher handles that of a handler. It is for work that a handler has put off.
+// Serve calls serve for r, and handles its error as the dispatcher handles that of a handler. It is for work that a
+// handler has put off.
 func (w *Workers) Serve(s *state.State, gate *Gate, r *Request, serve func() error) {
 	if err := serve(); tier.IsMiss(err) {
 		w.ServeFromArchive(s, gate, r, serve)
@@ -63,8 +66,8 @@ func (w *Workers) Serve(s *state.State, gate *Gate, r *Request, serve func() err
 	}
 }
 
-// ServeFromArchive serves r again after serve has returned a miss (tier.IsMiss), and then as often as it does so. serve must have no effect before it returns
-// a miss. It saves these repetitions if it reads through [Request.Messages].
+// ServeFromArchive serves r again after serve has returned a miss (tier.IsMiss), and then as often as it does so. serve
+// must have no effect before it returns a miss. It saves these repetitions if it reads through [Request.Messages].
 func (w *Workers) ServeFromArchive(s *state.State, gate *Gate, r *Request, serve func() error) {
 	w.Go(r, r.WaitUntil(ArchiveWaitMax), func(ctx context.Context) {
 		select {

@@ -10,14 +10,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Handler serves a family of requests. A handler that has work to do while this member is the leader also implements LeaderTask.
+// Handler serves a family of requests. A handler that has work to do while this member is the leader also implements
+// LeaderTask.
 type Handler interface {
-	// Rules returns one rule for each request code that the handler serves. It must also work on a nil receiver: a member that is still starting uses the
-	// rules to decide which requests to reject and which to keep waiting.
+	// Rules returns one rule for each request code that the handler serves. It must also work on a nil receiver: a member
+	// that is still starting uses the rules to decide which requests to reject and which to keep waiting.
 	Rules() []Rule
 }
 
-// LeaderTask is work that only the leader does. Lead is called once the leader has applied its LeaderStart entry, and ctx ends when it loses leadership.
+// LeaderTask is work that only the leader does. Lead is called once the leader has applied its LeaderStart entry, and
+// ctx ends when it loses leadership.
 type LeaderTask interface{ Lead(ctx context.Context) }
 
 // AppendListener is notified of messages that were applied. Appended runs on the Apply goroutine.
@@ -25,8 +27,8 @@ type AppendListener interface {
 	Appended(advances []state.Advance)
 }
 
-// LightListener is notified of changes of light queues. LightChanged runs on the Apply goroutine, and must not block or keep the slice. It is called with nil
-// after a snapshot has replaced the state.
+// LightListener is notified of changes of light queues. LightChanged runs on the Apply goroutine, and must not block or
+// keep the slice. It is called with nil after a snapshot has replaced the state.
 type LightListener interface {
 	LightChanged(changes []light.Change)
 }
@@ -45,23 +47,25 @@ type Rule struct {
 	StoresMessage    bool                   // the request stores a message; a client whose connection has closed resends it elsewhere
 	ReturnsMaxOffset bool                   // the answer is where a queue ends, from which consumers without an offset begin
 	Handle           func(r *Request) error // nil while the member is starting
-	// PollTime returns how long a long poll asks to wait. It is nil for other requests. A long poll may be served again, whatever the outcome of the first
-	// attempt was.
+	// PollTime returns how long a long poll asks to wait. It is nil for other requests. A long poll may be served again,
+	// whatever the outcome of the first attempt was.
 	PollTime func(ext protocol.Fields) time.Duration
-	// RewriteHosts replaces the member addresses in a successful response by those for the client's network. It is nil if the response has none.
+	// RewriteHosts replaces the member addresses in a successful response by those for the client's network. It is nil if
+	// the response has none.
 	RewriteHosts func(h HostMap, resp *remoting.Command) *remoting.Command
 	// ErrorFields are put on every error reply.
 	ErrorFields func(r *Request) protocol.Fields
 	// ErrorDelay is how long an error is kept from a client that would take it for something else; nil: no client does.
 	ErrorDelay func(r *Request, resp *remoting.Command) time.Duration
-	// ChangesCatalog: the handler calls catalog.Submit or catalog.PutAccess, so the broker group syncs with the cluster catalog before it runs.
+	// ChangesCatalog: the handler calls catalog.Submit or catalog.PutAccess, so the broker group syncs with the cluster
+	// catalog before it runs.
 	ChangesCatalog bool
 	AuditsItself   bool   // the handler writes its own audit record
 	NoEffect       bool   // the request does nothing and is answered with success
 	Note           string // what differs from RocketMQ
 
-	// Claims makes this rule a variant: it serves the requests for which Claims returns true, in place of the rule that another package has for the code.
-	// No two variants of a code may claim the same request.
+	// Claims makes this rule a variant: it serves the requests for which Claims returns true, in place of the rule that
+	// another package has for the code. No two variants of a code may claim the same request.
 	Claims   func(ext protocol.Fields) bool
 	variants []*Rule
 }
@@ -113,7 +117,8 @@ func (f Feature[D]) Rules() (all []Rule) {
 // RuleTable maps request codes to their rules.
 type RuleTable map[int32]*Rule
 
-// Add adds rules to the table. It skips rules without a class, so that their requests are rejected. A variant must be added after the main rule of its code.
+// Add adds rules to the table. It skips rules without a class, so that their requests are rejected. A variant must be
+// added after the main rule of its code.
 func (t RuleTable) Add(rules []Rule) {
 	for _, r := range rules {
 		switch {

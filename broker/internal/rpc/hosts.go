@@ -10,13 +10,15 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// An offset message id contains the advertised address of the member that stored the message, and clients look the message up at that address. If the
-// members have different addresses on a client's network, the ids that this client gets must contain those addresses.
+// An offset message id contains the advertised address of the member that stored the message, and clients look the
+// message up at that address. If the members have different addresses on a client's network, the ids that this client
+// gets must contain those addresses.
 
 // HostMap maps the member addresses that are stored in messages to the addresses that the clients of one network use.
 type HostMap map[netip.AddrPort]netip.AddrPort
 
-// Reply sends resp to the client. In a successful response it first rewrites member addresses for the client's network (Rule.RewriteHosts).
+// Reply sends resp to the client. In a successful response it first rewrites member addresses for the client's network
+// (Rule.RewriteHosts).
 func (r *Request) Reply(resp *remoting.Command) {
 	if r.Hosts != nil && resp.Code == protocol.Success {
 		if rewrite := r.Rule.RewriteHosts; rewrite != nil {
@@ -47,7 +49,8 @@ func (h HostMap) RewriteMessageIDs(resp *remoting.Command) *remoting.Command {
 	return &rewritten
 }
 
-// ChangeIDs rewrites the addresses in a comma-separated list of offset message ids. Ids that do not parse or have an unknown address stay as they are.
+// ChangeIDs rewrites the addresses in a comma-separated list of offset message ids. Ids that do not parse or have an
+// unknown address stay as they are.
 func (h HostMap) ChangeIDs(ids string) string {
 	all := strings.Split(ids, ",")
 	for i, id := range all {

@@ -6,11 +6,11 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 )
 
-// The rule of a request states the permissions that its client must have, usually as one of the functions in this file. The client must have every
-// permission that is required. If a permission names several actions, one of them is enough.
+// The rule of a request states the permissions that its client must have, usually as one of the functions in this file.
+// The client must have every permission that is required. If a permission names several actions, one of them is enough.
 //
-// Source: DefaultAuthorizationContextBuilder, and the annotations of the header classes. Difference: a client that may consume may also query the minimum
-// and maximum offsets of queues.
+// Source: DefaultAuthorizationContextBuilder, and the annotations of the header classes. Difference: a client that may
+// consume may also query the minimum and maximum offsets of queues.
 
 type (
 	// Permissions calls need once for each permission that r requires.
@@ -72,7 +72,8 @@ func AllOf(all ...Permissions) Permissions {
 	}
 }
 
-// IfNamed requires a permission on the resource named in an optional extField, and nothing if that field is missing or empty.
+// IfNamed requires a permission on the resource named in an optional extField, and nothing if that field is missing or
+// empty.
 func IfNamed(resource func(name string) access.Resource, may access.Action, field string) Permissions {
 	return func(r *Request, need Require) {
 		if name, _ := r.Ext.Get(field); name != "" {
@@ -81,8 +82,8 @@ func IfNamed(resource func(name string) access.Resource, may access.Action, fiel
 	}
 }
 
-// eachField calls do with every non-empty value that r has under one of names, because the handler may read any of them. If there is none, it calls do
-// once with "".
+// eachField calls do with every non-empty value that r has under one of names, because the handler may read any of
+// them. If there is none, it calls do once with "".
 func eachField(r *Request, names []string, do func(text string)) {
 	found := false
 	for i := range r.Ext {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// leaveToArchiveTask reports whether a level is released by a goroutine of its own, and starts one if the level's next message is only in the archive. So an
-// outage of the object store delays no other level.
+// leaveToArchiveTask reports whether a level is released by a goroutine of its own, and starts one if the level's next
+// message is only in the archive. So an outage of the object store delays no other level.
 func (d *Delays) leaveToArchiveTask(ctx context.Context, level int32, k consumequeue.Key) bool {
 	if task := d.archiveTasks[level]; task != nil {
 		select {

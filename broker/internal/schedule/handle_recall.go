@@ -15,8 +15,8 @@ import (
 
 // Recalling a scheduled message: 370 RECALL_MESSAGE.
 //
-// Source: RecallMessageProcessor. The producer gets the recall handle in the response to its send. RocketMQ stores a second message that cancels the first.
-// Here the pending message is ended directly.
+// Source: RecallMessageProcessor. The producer gets the recall handle in the response to its send. RocketMQ stores a
+// second message that cancels the first. Here the pending message is ended directly.
 
 // recaller serves RECALL_MESSAGE.
 type recaller struct {
@@ -30,7 +30,8 @@ func newRecaller(d *Deps) *recaller {
 
 func (h *recaller) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeRecallMessage, Class: protocol.Produce, Needs: rpc.OnTopic(access.Pub), Follower: rpc.FollowerForwards, ReadsDisk: true, SearchesArchive: true, Handle: h.recall,
+		{Code: protocol.CodeRecallMessage, Class: protocol.Produce, Needs: rpc.OnTopic(access.Pub), Follower: rpc.FollowerForwards,
+			ReadsDisk: true, SearchesArchive: true, Handle: h.recall,
 			Note: "Always enabled. Returns 604 if the message was already delivered"},
 	}
 }
@@ -60,11 +61,13 @@ func (h *recaller) recall(r *rpc.Request) error {
 	if len(ends) == 0 {
 		return rpc.Refuse(rpc.ErrIllegal, "recall failed, message %s is not scheduled: it was delivered, recalled, or is not known yet", rpc.Truncate(unique))
 	}
-	return h.EndFor(h.ChargedTo(r), ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: h.Gate}, Succeed: func() { r.Succeed(protocol.Fields{{Key: "msgId", Value: unique}}, nil) }})
+	return h.EndFor(h.ChargedTo(r), ends, &ingest.CancelResponder{EndResponder: ingest.EndResponder{Request: r, Gate: h.Gate},
+		Succeed: func() { r.Succeed(protocol.Fields{{Key: "msgId", Value: unique}}, nil) }})
 }
 
-// find returns the arguments for End that cancel the pending messages that a handle names: all with its topic, message id and delivery time. The time is the
-// message's TIMER_OUT_MS. Earlier releases wrote the tags code of its unit into the handle instead, which may be some milliseconds later.
+// find returns the arguments for End that cancel the pending messages that a handle names: all with its topic, message
+// id and delivery time. The time is the message's TIMER_OUT_MS. Earlier releases wrote the tags code of its unit into
+// the handle instead, which may be some milliseconds later.
 func (h *recaller) find(topic, unique string, due int64) ([]ingest.Replacement, error) {
 	all, err := h.ScheduledCopies(topic, unique, due)
 	matches := func(c ingest.ScheduledCopy) bool { return c.Due == due }

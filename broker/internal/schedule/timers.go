@@ -21,10 +21,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Scheduled messages: TIMER_DELIVER_MS, TIMER_DELAY_MS, TIMER_DELAY_SEC. 370 RECALL_MESSAGE cancels one (handle_recall.go).
+// Scheduled messages: TIMER_DELIVER_MS, TIMER_DELAY_MS, TIMER_DELAY_SEC. 370 RECALL_MESSAGE cancels one
+// (handle_recall.go).
 //
-// Source: TimerMessageStore, whose timer wheel has a log of its own. Here a scheduled message is pending in the timer topic, with its delivery time as its tags
-// code. The leader keeps the times of all pending messages in memory, and loads them from the consume queue at the start of its term.
+// Source: TimerMessageStore, whose timer wheel has a log of its own. Here a scheduled message is pending in the timer
+// topic, with its delivery time as its tags code. The leader keeps the times of all pending messages in memory, and
+// loads them from the consume queue at the start of its term.
 
 // Timers delivers scheduled messages while this member leads. The goroutine that runs Lead owns its heaps.
 type Timers struct {
@@ -56,10 +58,12 @@ func NewTimers(d *Deps) *Timers {
 	}
 }
 
-// One batch is read and proposed at once, in several entries, because many messages may be due together and each entry waits for the disks of a majority. The
-// earliest messages go first, and a batch has at least one. The rest stay in the heap, and the next batch follows without a pause.
+// One batch is read and proposed at once, in several entries, because many messages may be due together and each entry
+// waits for the disks of a majority. The earliest messages go first, and a batch has at least one. The rest stay in the
+// heap, and the next batch follows without a pause.
 //
-// The heaps have no bound of their own. They hold 16 bytes for each pending message, and ended messages are pruned whenever a heap has doubled.
+// The heaps have no bound of their own. They hold 16 bytes for each pending message, and ended messages are pruned
+// whenever a heap has doubled.
 const (
 	batchMessagesMax = 8192
 	// BatchBytesMax is the size at which a batch of due messages is closed.
@@ -91,8 +95,8 @@ func (h *timerHeap) Pop() any {
 	return last
 }
 
-// popDue moves the timers that are due at now to all, until all has batchMessagesMax. It also returns the time until the next timer is due, but at most a
-// minute, because the clock may be set forward.
+// popDue moves the timers that are due at now to all, until all has batchMessagesMax. It also returns the time until
+// the next timer is due, but at most a minute, because the clock may be set forward.
 func (h *timerHeap) popDue(all []timer, now int64) (_ []timer, next time.Duration) {
 	for len(*h) > 0 && (*h)[0].due <= now && len(all) < batchMessagesMax {
 		all = append(all, heap.Pop(h).(timer))
@@ -103,8 +107,8 @@ func (h *timerHeap) popDue(all []timer, now int64) (_ []timer, next time.Duratio
 	return all, min(time.Duration((*h)[0].due-now)*time.Millisecond, time.Minute)
 }
 
-// prune removes the timers of messages that are no longer pending, because they were recalled or delivered from the other heap. Of several timers for one
-// message it keeps the earliest.
+// prune removes the timers of messages that are no longer pending, because they were recalled or delivered from the
+// other heap. Of several timers for one message it keeps the earliest.
 func (h *timerHeap) prune(open func(at offset.Queue) bool) {
 	all := slices.DeleteFunc(*h, func(e timer) bool { return !open(e.at) })
 	slices.SortFunc(all, func(a, b timer) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.due, b.due)) })
@@ -196,7 +200,8 @@ func (t *Timers) followArchive(ctx context.Context, k consumequeue.Key) *archive
 	return t.archived
 }
 
-// load adds to the heaps the pending messages that were stored since its last call, and those that were read from the archive.
+// load adds to the heaps the pending messages that were stored since its last call, and those that were read from the
+// archive.
 func (t *Timers) load(ctx context.Context, k consumequeue.Key) error {
 	bounds := t.State.Range(k)
 	if err := t.EndRemoved(ctx, bounds.Min); err != nil {
@@ -223,7 +228,8 @@ func (t *Timers) load(ctx context.Context, k consumequeue.Key) error {
 	return err
 }
 
-// released is the outcome of a release. It has dealt with the first done timers, and delivered or dropped those that are in none of its lists.
+// released is the outcome of a release. It has dealt with the first done timers, and delivered or dropped those that
+// are in none of its lists.
 type released struct {
 	done    int
 	early   []timer // their delay has not really elapsed; by the time of the timeline
@@ -231,7 +237,8 @@ type released struct {
 	damaged []timer // their archived object is damaged or missing
 }
 
-// release delivers messages from the start of all, up to BatchBytesMax, reading them through p. It uses no mutable state of t.
+// release delivers messages from the start of all, up to BatchBytesMax, reading them through p. It uses no mutable
+// state of t.
 func (t *Timers) release(ctx context.Context, p *ingest.Pending, k consumequeue.Key, all []timer) (r released, err error) {
 	var replacements []ingest.Replacement
 	for size := 0; r.done < len(all) && size < BatchBytesMax; r.done++ {
@@ -277,8 +284,9 @@ func (t *Timers) release(ctx context.Context, p *ingest.Pending, k consumequeue.
 	return r, nil
 }
 
-// replaceCorrupt decides what happens to a message that cannot be read. It stays pending for a leader that has an intact copy. If the broker group has no other
-// member, the message is ended without a replacement, because it would otherwise hold the log forever.
+// replaceCorrupt decides what happens to a message that cannot be read. It stays pending for a leader that has an
+// intact copy. If the broker group has no other member, the message is ended without a replacement, because it would
+// otherwise hold the log forever.
 func (t *Timers) replaceCorrupt(at offset.Queue, err error) []ingest.Replacement {
 	if !t.isAlone() {
 		t.Logger.Error("scheduled message skipped: it cannot be read, and stays pending for another leader", "error", err)
@@ -288,7 +296,8 @@ func (t *Timers) replaceCorrupt(at offset.Queue, err error) []ingest.Replacement
 	return []ingest.Replacement{{Offset: at}}
 }
 
-// delivery returns the replacement that puts a pending message into its real topic. If that topic was deleted, the message is dropped.
+// delivery returns the replacement that puts a pending message into its real topic. If that topic was deleted, the
+// message is dropped.
 func (t *Timers) delivery(pending *message.Message) ingest.Replacement {
 	name, _ := message.Property(pending.Properties, message.PropertyRealTopic)
 	topic := t.State.Topic(name)
@@ -301,9 +310,9 @@ func (t *Timers) delivery(pending *message.Message) ingest.Replacement {
 	return ingest.Replacement{Offset: pending.QueueOffset, Record: ingest.NewRelease(t.State, topic, m)}
 }
 
-// Move copies the pending messages before a position to the end of the log, so that retention can remove the originals. It delivers
-// those that are due instead, because on a low disk Lead may be blocked by earlier messages that have no room yet (ingest.Headroom).
-// It blocks until the entries are applied, and may run concurrently with Lead.
+// Move copies the pending messages before a position to the end of the log, so that retention can remove the originals.
+// It delivers those that are due instead, because on a low disk Lead may be blocked by earlier messages that have no
+// room yet (ingest.Headroom). It blocks until the entries are applied, and may run concurrently with Lead.
 func (t *Timers) Move(ctx context.Context, before offset.Physical) error {
 	k, ok := t.Queue()
 	if !ok {

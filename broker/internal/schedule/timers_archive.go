@@ -15,7 +15,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// Timers.Lead never waits for the object store, so an outage delays only the messages that are not in the log. It leaves three jobs to other goroutines:
+// Timers.Lead never waits for the object store, so an outage delays only the messages that are not in the log. It
+// leaves three jobs to other goroutines:
 //
 //	scan         reads the delivery times of archived messages, and passes them to Lead
 //	prefetch     brings the messages that are due soon into the cache, from which Lead delivers them in order
@@ -29,7 +30,8 @@ const (
 	// damagePause is the time between two attempts to read from a damaged object.
 	damagePause = time.Minute
 
-	// Every prefetchInterval, the first prefetchesMax of the messages that are due within prefetchAhead are fetched. Others are fetched when they are due.
+	// Every prefetchInterval, the first prefetchesMax of the messages that are due within prefetchAhead are fetched.
+	// Others are fetched when they are due.
 	prefetchAhead    = time.Minute
 	prefetchInterval = 5 * time.Second
 	prefetchesMax    = 256
@@ -93,7 +95,8 @@ func (a *archivedTimers) takeLate() (some []timer) {
 	return some
 }
 
-// scanStep examines some of the pending messages in [from, end), and returns the offset at which to continue. With an error, that is the message that failed.
+// scanStep examines some of the pending messages in [from, end), and returns the offset at which to continue. With an
+// error, that is the message that failed.
 type scanStep func(p *ingest.Pending, from, end offset.Queue) (found timerLists, next offset.Queue, err error)
 
 // load reads the delivery times of the pending messages in r in the background.
@@ -119,7 +122,8 @@ func (a *archivedTimers) correctSkew(ctx context.Context, r offset.Range) {
 	})
 }
 
-// scan starts goroutines that run step over r until it has succeeded for every pending message. begin is called for each, and its result when it ends.
+// scan starts goroutines that run step over r until it has succeeded for every pending message. begin is called for
+// each, and its result when it ends.
 func (a *archivedTimers) scan(ctx context.Context, r offset.Range, begin func() (end func()), step scanStep) {
 	size := max((r.Max-r.Min)/scansPerRange+1, releaseMessages)
 	for from := r.Min; from < r.Max; from += size {

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// correctSkew finds messages with a relative delay that would be delivered late because they were stored while a clock was ahead, and
-// adds them to byTimeline. It measures how long they have waited in group time, which never runs faster than real time. Messages with
-// an absolute delivery time go by the wall clock alone.
+// correctSkew finds messages with a relative delay that would be delivered late because they were stored while a clock
+// was ahead, and adds them to byTimeline. It measures how long they have waited in group time, which never runs faster
+// than real time. Messages with an absolute delivery time go by the wall clock alone.
 //
 // One call reads at most releaseMessages messages, and deliver calls it again at once until it has examined all.
 func (t *Timers) correctSkew(ctx context.Context, k consumequeue.Key) error {
@@ -33,8 +33,8 @@ func (t *Timers) correctSkew(ctx context.Context, k consumequeue.Key) error {
 	return err
 }
 
-// findSkewed returns the timers for byTimeline among the first messages in [from, end), and the offset at which to continue. With an error, that is the
-// message that failed. It reads through p, and uses no mutable state of t.
+// findSkewed returns the timers for byTimeline among the first messages in [from, end), and the offset at which to
+// continue. With an error, that is the message that failed. It reads through p, and uses no mutable state of t.
 func (t *Timers) findSkewed(p *ingest.Pending, k consumequeue.Key, from, end offset.Queue) (skewed []timer, next offset.Queue, err error) {
 	now := t.wall().UnixMilli()
 	var late []timer

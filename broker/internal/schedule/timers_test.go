@@ -7,7 +7,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// TestTimesOfWhatHasEndedAreForgotten: a recalled message leaves its time behind, and one whose clock was wrong has several. The earliest of those counts.
+// TestTimesOfWhatHasEndedAreForgotten: a recalled message leaves its time behind, and one whose clock was wrong has
+// several. The earliest of those counts.
 func TestTimesOfWhatHasEndedAreForgotten(t *testing.T) {
 	h := &timerHeap{}
 	for at := range offset.Queue(1000) {

@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Selector selects the messages of a subscription, by tag or by SQL92 expression. Not all clients filter again, so a message that does not match must
-// not be delivered. A Selector is immutable and safe for concurrent use. The zero value matches nothing.
+// Selector selects the messages of a subscription, by tag or by SQL92 expression. Not all clients filter again, so a
+// message that does not match must not be delivered. A Selector is immutable and safe for concurrent use. The zero
+// value matches nothing.
 type Selector struct {
 	tagFilter
 	Expression *filter.Expression // nil for a subscription by tag
@@ -29,7 +30,8 @@ func IsTagExpression(expressionType string) bool {
 	return expressionType == "" || strings.EqualFold(expressionType, ExpressionTag)
 }
 
-// Parse returns the selector for a subscription expression. An unknown type or an invalid SQL92 expression is an rpc.ErrFilter.
+// Parse returns the selector for a subscription expression. An unknown type or an invalid SQL92 expression is an
+// rpc.ErrFilter.
 func Parse(expressionType, expression string) (Selector, error) {
 	switch {
 	case IsTagExpression(expressionType):
@@ -44,8 +46,8 @@ func Parse(expressionType, expression string) (Selector, error) {
 	return Selector{tagFilter: tagFilter{all: true}, Expression: e}, nil
 }
 
-// expressionCache holds the most recently used SQL92 expressions, including those that failed to compile. Some clients send their expression with every
-// pull, and all consumers of a consumer group use the same one.
+// expressionCache holds the most recently used SQL92 expressions, including those that failed to compile. Some clients
+// send their expression with every pull, and all consumers of a consumer group use the same one.
 var expressionCache, _ = lru.New(128)
 
 type compileResult struct {
@@ -66,7 +68,8 @@ func compileCached(text string) (*filter.Expression, error) {
 	return e, err
 }
 
-// StoredFilter returns a function that reports whether a message in its stored format matches, or nil if all messages match.
+// StoredFilter returns a function that reports whether a message in its stored format matches, or nil if all messages
+// match.
 func (s *Selector) StoredFilter() func(stored []byte) bool {
 	if s.all && s.Expression == nil {
 		return nil
@@ -85,7 +88,8 @@ func (s *Selector) Selects(properties string) bool {
 // All selects every message.
 var All = Selector{tagFilter: tagFilter{all: true}}
 
-// AttributeFilters is the attribute that a heartbeat sets on a consumer group whose consumers filter by SQL92 expression.
+// AttributeFilters is the attribute that a heartbeat sets on a consumer group whose consumers filter by SQL92
+// expression.
 const AttributeFilters = "raftmq.filters"
 
 // UsesExpressions reports whether AttributeFilters is set on g.

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Config is the part of broker.Options that requests and background tasks read. The fields are documented there. A Config is immutable: a reload replaces it.
+// Config is the part of broker.Options that requests and background tasks read. The fields are documented there. A
+// Config is immutable: a reload replaces it.
 type Config struct {
 	Cluster, Name, Node string
 	Advertise           string
@@ -54,7 +55,8 @@ type Config struct {
 	AccessControl   bool
 }
 
-// SharesAddress reports whether several members all advertise the same address, such as that of a load balancer, which leads to any live member.
+// SharesAddress reports whether several members all advertise the same address, such as that of a load balancer, which
+// leads to any live member.
 func (c *Config) SharesAddress() bool {
 	if len(c.Advertised) < 2 {
 		return false
@@ -67,7 +69,8 @@ func (c *Config) SharesAddress() bool {
 	return true
 }
 
-// StandsInAt reports whether a client that has dialled local may take this member for another, whose floating address it holds.
+// StandsInAt reports whether a client that has dialled local may take this member for another, whose floating address
+// it holds.
 func (c *Config) StandsInAt(local netip.AddrPort) bool {
 	return c.FloatingAddress.IsValid() && local.Addr().Unmap() != c.FloatingAddress
 }

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// AttributeDedupWindow is the topic attribute that makes all sends to the topic idempotent within a window. The value "0" exempts the topic from
-	// Config.DedupWindow.
+	// AttributeDedupWindow is the topic attribute that makes all sends to the topic idempotent within a window. The value
+	// "0" exempts the topic from Config.DedupWindow.
 	AttributeDedupWindow = topicattr.AttributeDedupWindow
 	// DedupWindowMax is the longest de-duplication window.
 	DedupWindowMax = 24 * time.Hour
 )
 
-// ParseDedupWindow parses the value of AttributeDedupWindow: 0, or whole seconds up to DedupWindowMax, written as in 90s, 2m or 1h30m.
+// ParseDedupWindow parses the value of AttributeDedupWindow: 0, or whole seconds up to DedupWindowMax, written as in
+// 90s, 2m or 1h30m.
 func ParseDedupWindow(text string) (window time.Duration, ok bool) {
 	window, err := time.ParseDuration(strings.ToLower(text))
 	return window, err == nil && IsDedupWindow(window)
@@ -28,8 +29,9 @@ func IsDedupWindow(window time.Duration) bool {
 	return window >= 0 && window <= DedupWindowMax && window%time.Second == 0
 }
 
-// DedupWindow returns the window within which equal sends to topic t are stored only once, or 0 if they are not de-duplicated. The topic's attribute takes
-// precedence over Config.DedupWindow, which does not apply to the topics of consumer groups, such as retry topics.
+// DedupWindow returns the window within which equal sends to topic t are stored only once, or 0 if they are not
+// de-duplicated. The topic's attribute takes precedence over Config.DedupWindow, which does not apply to the topics of
+// consumer groups, such as retry topics.
 func (s *Settings) DedupWindow(t *state.Topic) time.Duration {
 	if is := t.Described(); is.HasDedupWindow {
 		return is.DedupWindow

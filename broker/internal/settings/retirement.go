@@ -44,7 +44,8 @@ func (s *Settings) RoutePermission() int32 {
 	return s.Permission()
 }
 
-// RequireOpen returns an error if a retirement keeps this broker group from storing a client's message in a topic. Stock producers then try another one.
+// RequireOpen returns an error if a retirement keeps this broker group from storing a client's message in a topic.
+// Stock producers then try another one.
 func (s *Settings) RequireOpen(topic string) error {
 	switch state := s.Retirement(); {
 	case state == placement.Retired:

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TopicRetention returns how long the messages of topic t are kept: its own retention, or else that of the broker group. 0 means no limit.
+// TopicRetention returns how long the messages of topic t are kept: its own retention, or else that of the broker
+// group. 0 means no limit.
 func (s *Settings) TopicRetention(t *state.Topic) time.Duration {
 	own := topicattr.RetentionOf(t.Attributes)
 	if ofGroup, _ := s.RetentionTime(); own == 0 || s.exceedsLog(own) {
@@ -32,8 +33,9 @@ func (s *Settings) exceedsLog(retention time.Duration) bool {
 	return ofLog > 0 && retention > ofLog && !s.Config().HasTier && s.state.Archive() == nil
 }
 
-// AdmitRetention returns a refusal if the broker group cannot keep the messages of a topic for the given time. 0, the default, is always admitted. So is unmet,
-// a retention that the topic already has in a broker group that cannot meet it either.
+// AdmitRetention returns a refusal if the broker group cannot keep the messages of a topic for the given time. 0, the
+// default, is always admitted. So is unmet, a retention that the topic already has in a broker group that cannot meet
+// it either.
 func (s *Settings) AdmitRetention(retention, unmet time.Duration) error {
 	const attributes = "attribute [" + protocol.AttributeReserveTime + "] or [" + topicattr.AttributeRetention + "]"
 	if retention > 0 && s.state.FeatureLevel() < state.LevelExpire {

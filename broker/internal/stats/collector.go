@@ -179,7 +179,8 @@ func (c *collector) collectStatus(out output) {
 	}
 }
 
-// othersLabel is the label value for all topics and consumer groups without a counter of their own. It is not a valid name for either.
+// othersLabel is the label value for all topics and consumer groups without a counter of their own. It is not a valid
+// name for either.
 const othersLabel = "(others)"
 
 func (c *collector) collectTraffic(out output) {

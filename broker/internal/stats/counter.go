@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Counter counts messages, their bytes and the requests that carried them. It keeps samples of the last day, from which rates are computed. The zero value is
-// ready for use, and it is safe for concurrent use.
+// Counter counts messages, their bytes and the requests that carried them. It keeps samples of the last day, from which
+// rates are computed. The zero value is ready for use, and it is safe for concurrent use.
 type Counter struct {
 	requests, messages, bytes atomic.Int64
 	history                   history
@@ -31,7 +31,8 @@ func (c count) minus(o count) count {
 	return count{c.requests - o.requests, c.messages - o.messages, c.bytes - o.bytes}
 }
 
-// window is a period for which RocketMQ's tools request statistics (StatsItem). It is covered by a fixed number of samples, taken step apart.
+// window is a period for which RocketMQ's tools request statistics (StatsItem). It is covered by a fixed number of
+// samples, taken step apart.
 type window struct {
 	step    time.Duration
 	samples int
@@ -78,7 +79,8 @@ func (h *history) record(now time.Time, c count) {
 	}
 }
 
-// delta returns how much the count has grown within a window, given its current value c, and how many seconds that growth covers.
+// delta returns how much the count has grown within a window, given its current value c, and how many seconds that
+// growth covers.
 func (h *history) delta(w window, now time.Time, c count) (by count, seconds float64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

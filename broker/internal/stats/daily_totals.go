@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// dailyTotals holds this process's totals at the last two local midnights. RocketMQ's tools derive today's and yesterday's traffic from them (BrokerStats).
+// dailyTotals holds this process's totals at the last two local midnights. RocketMQ's tools derive today's and
+// yesterday's traffic from them (BrokerStats).
 type dailyTotals struct {
 	mu               sync.Mutex
 	day              int // of the year; 0 before the first update

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// distribution is a histogram of send latency as RocketMQ's tools show it (StoreStatsService): for the last full minute, plus the maximum since the start.
+// distribution is a histogram of send latency as RocketMQ's tools show it (StoreStatsService): for the last full
+// minute, plus the maximum since the start.
 type distribution struct {
 	buckets [bucketCount]atomic.Int64
 	longest atomic.Int64 // ms
@@ -86,7 +87,8 @@ func (d *distribution) String() string {
 	return b.String()
 }
 
-// quantile returns the q-quantile of the last full minute's latency in milliseconds, interpolated within its bucket, or 0 if there were no sends.
+// quantile returns the q-quantile of the last full minute's latency in milliseconds, interpolated within its bucket, or
+// 0 if there were no sends.
 func (d *distribution) quantile(q float64) float64 {
 	counts, all := d.counts(), int64(0)
 	for _, n := range counts {

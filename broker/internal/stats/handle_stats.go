@@ -13,8 +13,8 @@ import (
 
 // Rates and sums of the last minute, hour and day: 315 VIEW_BROKER_STATS_DATA.
 //
-// Source: AdminBrokerProcessor#ViewBrokerStatsData, BrokerStatsManager. Each member reports only what it stored and delivered itself, because tools add up the
-// responses of all broker names in a route.
+// Source: AdminBrokerProcessor#ViewBrokerStatsData, BrokerStatsManager. Each member reports only what it stored and
+// delivered itself, because tools add up the responses of all broker names in a route.
 
 // handler serves requests for the traffic of topics and consumer groups.
 type handler struct {
@@ -50,7 +50,8 @@ func (h *handler) view(r *rpc.Request) error {
 	case strings.HasSuffix(header.StatsName, "_LATENCY"):
 		amount = func(c count) int64 { return c.messages / 1000 } // the counter holds microseconds; tools expect milliseconds
 	}
-	return r.SucceedWith(protocol.BrokerStats{Minute: found.item(lastMinute, now, amount), Hour: found.item(lastHour, now, amount), Day: found.item(lastDay, now, amount)})
+	return r.SucceedWith(protocol.BrokerStats{Minute: found.item(lastMinute, now, amount), Hour: found.item(lastHour, now, amount),
+		Day: found.item(lastDay, now, amount)})
 }
 
 // statistic is the current value of a counter with its history.
@@ -115,7 +116,8 @@ func ofCounter(c *Counter) *statistic {
 	return &statistic{&c.history, c.count()}
 }
 
-// item returns the sum, rate and average per request of s within a window. amount selects the quantity, such as messages or bytes.
+// item returns the sum, rate and average per request of s within a window. amount selects the quantity, such as
+// messages or bytes.
 func (s *statistic) item(over window, now time.Time, amount func(count) int64) protocol.BrokerStatsItem {
 	by, seconds := s.history.delta(over, now, s.current)
 	sum := amount(by)

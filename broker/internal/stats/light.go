@@ -11,7 +11,8 @@ func (m *Metrics) RefuseLight(format string, args ...any) error {
 	return rpc.Refuse(rpc.ErrLightLimit, format, args...)
 }
 
-// LightError is [Metrics.RefuseLight] for the result code of a command. It returns nil unless the code stands for such a limit. queuesMax is the configured one.
+// LightError is [Metrics.RefuseLight] for the result code of a command. It returns nil unless the code stands for such
+// a limit. queuesMax is the configured one.
 func (m *Metrics) LightError(code int32, queuesMax int) error {
 	switch code {
 	case light.TooManyQueues:

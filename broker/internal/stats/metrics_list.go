@@ -6,7 +6,8 @@ import (
 	"github.com/raftmq/raftmq/internal/metric"
 )
 
-// Metrics of this package, under RocketMQ's names where RocketMQ has them (design D28). All carry the labels cluster, broker_group and node.
+// Metrics of this package, under RocketMQ's names where RocketMQ has them (design D28). All carry the labels cluster,
+// broker_group and node.
 var (
 	metricPuts        = counter("rocketmq_messages_in_total", "Messages stored for producers.")
 	metricPutBytes    = counter("rocketmq_throughput_in_total", "Bytes of message bodies stored for producers.")
@@ -30,7 +31,8 @@ var (
 	metricDamaged     = gauge("raftmq_log_damaged", "1 if a corrupt record was found in this member's log. See the process log and raftmq cluster status.")
 	metricScrubbed    = counter("raftmq_log_scrubbed_bytes_total", "Bytes of sealed segments that were read and verified in the background.")
 	metricScrubPasses = counter("raftmq_log_scrub_passes_total", "Completed background verification passes over all sealed segments.")
-	metricScrubbedAt  = gauge("raftmq_log_scrubbed_timestamp_seconds", "Time of the last completed verification pass, or 0 if there was none since the process started.")
+	metricScrubbedAt  = gauge("raftmq_log_scrubbed_timestamp_seconds",
+		"Time of the last completed verification pass, or 0 if there was none since the process started.")
 	metricBackupAt    = gauge("raftmq_last_backup_timestamp_seconds", "When the last complete backup of the broker group was recorded, 0 if none was. It is replicated, so every member reports it. Followers learn of a continuous backup once an hour.")
 	metricStalled     = gauge("raftmq_storage_stalled_seconds", "Age of the oldest storage call that has not returned.")
 	metricStuck       = gauge("raftmq_raft_stuck_members", "Members that answer this leader's heartbeats but do not accept log entries.")
@@ -73,18 +75,20 @@ var (
 	metricQuotaDelayed = counter("raftmq_quota_delayed_total", "Sends, pulls and pops that waited because of the subject's quota.", "subject", "direction")
 	metricQuotaRefused = counter("raftmq_quota_refused_total", "Requests that were refused with code 215 because of the subject's quota, including dropped one-way sends.", "subject", "direction")
 
-	metricTopicIn        = counter("raftmq_topic_messages_in_total", "Messages stored in the topic. A delayed message counts when it is released.", "topic")
-	metricTopicInBytes   = counter("raftmq_topic_bytes_in_total", "Bytes of message bodies stored in the topic.", "topic")
-	metricOut            = counter("raftmq_consumer_messages_out_total", "Messages of the topic delivered to the consumer group.", "consumer_group", "topic")
-	metricOutBytes       = counter("raftmq_consumer_bytes_out_total", "Bytes of the topic's messages delivered to the consumer group.", "consumer_group", "topic")
-	metricRetries        = counter("raftmq_consumer_retries_total", "Messages that the consumer group failed to process and that will be redelivered.", "consumer_group")
+	metricTopicIn      = counter("raftmq_topic_messages_in_total", "Messages stored in the topic. A delayed message counts when it is released.", "topic")
+	metricTopicInBytes = counter("raftmq_topic_bytes_in_total", "Bytes of message bodies stored in the topic.", "topic")
+	metricOut          = counter("raftmq_consumer_messages_out_total", "Messages of the topic delivered to the consumer group.", "consumer_group", "topic")
+	metricOutBytes     = counter("raftmq_consumer_bytes_out_total", "Bytes of the topic's messages delivered to the consumer group.", "consumer_group", "topic")
+	metricRetries      = counter("raftmq_consumer_retries_total",
+		"Messages that the consumer group failed to process and that will be redelivered.", "consumer_group")
 	metricDeadLetters    = counter("rocketmq_send_to_dlq_messages_total", "Messages moved to the consumer group's dead-letter queue.", "consumer_group")
 	metricConsumerLag    = gauge("rocketmq_consumer_lag_messages", "Consumer lag: messages of the topic that the consumer group has not consumed, including those that its filter excludes. Reported by the leader.", "consumer_group", "topic")
 	metricConsumers      = gauge("raftmq_consumer_clients", "Connected clients of the consumer group. Reported by the leader.", "consumer_group")
-	metricConsumerLagAge = gauge("raftmq_consumer_lag_seconds", "Age of the oldest message that the consumer group has not consumed, or 0 if there is none.", "consumer_group", "topic")
-	metricHalf           = gauge("rocketmq_half_messages", "Half messages of open transactions. Reported by the leader.")
-	metricScheduled      = gauge("rocketmq_timing_messages", "Scheduled messages that have not been released yet. Reported by the leader.")
-	metricInFlight       = gauge("rocketmq_consumer_inflight_messages", "Messages of the topic that the consumer group has popped and not yet acknowledged. Reported by the leader.", "consumer_group", "topic")
+	metricConsumerLagAge = gauge("raftmq_consumer_lag_seconds",
+		"Age of the oldest message that the consumer group has not consumed, or 0 if there is none.", "consumer_group", "topic")
+	metricHalf      = gauge("rocketmq_half_messages", "Half messages of open transactions. Reported by the leader.")
+	metricScheduled = gauge("rocketmq_timing_messages", "Scheduled messages that have not been released yet. Reported by the leader.")
+	metricInFlight  = gauge("rocketmq_consumer_inflight_messages", "Messages of the topic that the consumer group has popped and not yet acknowledged. Reported by the leader.", "consumer_group", "topic")
 )
 
 // declaredMetrics lists the metrics in the order in which they are documented.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// AddRuntimeInfo adds rates and totals to the table of a GET_BROKER_RUNTIME_INFO response. Tools compute today's and yesterday's traffic as differences of the
-// totals.
+// AddRuntimeInfo adds rates and totals to the table of a GET_BROKER_RUNTIME_INFO response. Tools compute today's and
+// yesterday's traffic as differences of the totals.
 func (m *Metrics) AddRuntimeInfo(table map[string]string) {
 	today, yesterday := m.daily.atMidnight()
 	puts, gets := m.putCount(), m.getCount()

@@ -33,7 +33,8 @@ var methodNames = [...]string{"get", "put", "delete", "list"}
 // storeCounts counts the requests to the object store by method.
 type storeCounts [len(methodNames)]struct{ requests, errors, bytes atomic.Int64 }
 
-// add counts a request. An answer about an object's existence is no error, and neither is a request that its caller has cancelled.
+// add counts a request. An answer about an object's existence is no error, and neither is a request that its caller has
+// cancelled.
 func (c *storeCounts) add(method, bytes int, err error) {
 	c[method].requests.Add(1)
 	switch {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// countersMax is how many keys of one Counters get a counter of their own. Further keys share Counters.Others until a topic or consumer group is deleted.
+// countersMax is how many keys of one Counters get a counter of their own. Further keys share Counters.Others until a
+// topic or consumer group is deleted.
 const countersMax = 5000
 
 // Traffic counts what this member stored and delivered, by topic and by consumer group.
@@ -50,7 +51,8 @@ func (c *Counter) Rate(now time.Time) float64 {
 	return float64(by.messages) / seconds
 }
 
-// Counters holds one Counter for each of up to 5,000 keys. The zero value is ready for use, and it is safe for concurrent use.
+// Counters holds one Counter for each of up to 5,000 keys. The zero value is ready for use, and it is safe for
+// concurrent use.
 type Counters[K comparable] struct {
 	byKey  sync.Map // K → *Counter
 	count  atomic.Int64

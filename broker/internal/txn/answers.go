@@ -7,9 +7,10 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// unansweredChecks tracks which checks of the latest scan have no answer yet. When all are answered, the next scan starts without waiting for its tick. The
-// leader paces itself this way because a stock client drops the checks that it has no room for, and a dropped check still counts toward the limit. If some
-// checks are never answered, the next tick of transactions.Lead starts the scan.
+// unansweredChecks tracks which checks of the latest scan have no answer yet. When all are answered, the next scan
+// starts without waiting for its tick. The leader paces itself this way because a stock client drops the checks that it
+// has no room for, and a dropped check still counts toward the limit. If some checks are never answered, the next tick
+// of transactions.Lead starts the scan.
 type unansweredChecks struct {
 	allAnswered wait.Bell
 

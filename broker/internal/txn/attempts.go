@@ -14,9 +14,11 @@ import (
 
 // checkAttempts is what the leader knows about its checks of open transactions. It enforces two rules:
 //
-//  1. The replicated count of checks rises, and a transaction is discarded for that count, only after the check with the current number has reached a producer.
-//     Until then the same number is used again. A new leader does not know whether the last check arrived, so it repeats that one.
-//  2. The checks of one transaction go to the producers of its producer group in turn. A producer that accepts none for a whole check interval loses its turn.
+//  1. The replicated count of checks rises, and a transaction is discarded for that count, only after the check with
+//     the current number has reached a producer. Until then the same number is used again. A new leader does not know
+//     whether the last check arrived, so it repeats that one.
+//  2. The checks of one transaction go to the producers of its producer group in turn. A producer that accepts none for
+//     a whole check interval loses its turn.
 //
 // It has at most one entry for each open transaction, plus those of ended transactions until the next prune.
 type checkAttempts struct {
@@ -81,7 +83,8 @@ func (c *checkAttempts) begin(at offset.Queue) checkAttempt {
 	return *a
 }
 
-// recordResult records whether the check with the given number reached a producer. A check that did not is repeated after one scan interval.
+// recordResult records whether the check with the given number reached a producer. A check that did not is repeated
+// after one scan interval.
 func (c *checkAttempts) recordResult(at offset.Queue, number int, reached bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,8 +116,9 @@ func (a checkAttempt) unreachable() bool {
 	return !a.failingSince.IsZero() && time.Since(a.failingSince) > ingest.TransactionTimeout
 }
 
-// producerFor picks the connection that gets a check of the half message at a queue offset. Turns count from 0, and every client gets one before any gets a
-// second. The first turn goes to the sender of the message if it is connected, else to a client on the same host: they are the most likely to know the outcome.
+// producerFor picks the connection that gets a check of the half message at a queue offset. Turns count from 0, and
+// every client gets one before any gets a second. The first turn goes to the sender of the message if it is connected,
+// else to a client on the same host: they are the most likely to know the outcome.
 func producerFor(producers []clients.Client, sender netip.AddrPort, at offset.Queue, turn int) clients.Conn {
 	var clients [][]clients.Conn // the connections of each client
 	var onHost []int

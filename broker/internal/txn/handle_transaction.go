@@ -21,10 +21,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Transactions: 37 END_TRANSACTION. The leader checks back with producers that do not end their transactions (check.go).
+// Transactions: 37 END_TRANSACTION. The leader checks back with producers that do not end their transactions
+// (check.go).
 //
-// Source: EndTransactionProcessor. A half message is pending in the half topic. One log entry ends it and stores the committed message, so this happens exactly
-// once, whichever member leads and however often a client repeats the request (design D15).
+// Source: EndTransactionProcessor. A half message is pending in the half topic. One log entry ends it and stores the
+// committed message, so this happens exactly once, whichever member leads and however often a client repeats the
+// request (design D15).
 
 // transactions commits and rolls back half messages, and checks those that stay open.
 type transactions struct {
@@ -57,7 +59,8 @@ func newTransactions(d *Deps) *transactions {
 
 func (t *transactions) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeEndTransaction, Class: protocol.Produce, Needs: rpc.AnyUser, Follower: rpc.FollowerForwards, ReadsDisk: true, SearchesArchive: true, Handle: t.end,
+		{Code: protocol.CodeEndTransaction, Class: protocol.Produce, Needs: rpc.AnyUser, Follower: rpc.FollowerForwards,
+			ReadsDisk: true, SearchesArchive: true, Handle: t.end,
 			Note: "Only the first commit or rollback counts. Later ones return success and have no effect"},
 	}
 }
@@ -138,8 +141,8 @@ func (t *transactions) proposeEnd(r *rpc.Request, next ingest.Replacement) error
 	return err
 }
 
-// commitReplacement returns the message that a commit stores: in its real topic, or in a staging topic if it asks for a delay. If the real topic no longer
-// exists, it returns an error and the transaction stays open.
+// commitReplacement returns the message that a commit stores: in its real topic, or in a staging topic if it asks for a
+// delay. If the real topic no longer exists, it returns an error and the transaction stays open.
 func (t *transactions) commitReplacement(half *message.Message) (ingest.Replacement, error) {
 	name, _ := message.Property(half.Properties, message.PropertyRealTopic)
 	topic := t.State.Topic(name)

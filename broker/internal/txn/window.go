@@ -8,16 +8,17 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-// A transaction check has reached a producer when the last hop before the producer has accepted it: the producer's own connection to a member, or the telemetry
-// stream of a gRPC client. Stock clients do not acknowledge a check, and RocketMQ 5 clients do not answer while they do not know the outcome. So the hops in
-// between, a follower or a proxy, get the check as a request and confirm it.
+// A transaction check has reached a producer when the last hop before the producer has accepted it: the producer's own
+// connection to a member, or the telemetry stream of a gRPC client. Stock clients do not acknowledge a check, and
+// RocketMQ 5 clients do not answer while they do not know the outcome. So the hops in between, a follower or a proxy,
+// get the check as a request and confirm it.
 
 // LevelConfirmedChecks is the feature level from which every member confirms the checks that it relays.
 const LevelConfirmedChecks = 9
 
-// checkWindow bounds the bytes of unconfirmed checks for each connection. The leader keeps them in memory, and a member that relays
-// them stops reading from the leader when they reach its limit of unanswered requests. Each check ends within clients.RelayTimeout. A
-// connection with no unconfirmed checks accepts one of any size.
+// checkWindow bounds the bytes of unconfirmed checks for each connection. The leader keeps them in memory, and a member
+// that relays them stops reading from the leader when they reach its limit of unanswered requests. Each check ends
+// within clients.RelayTimeout. A connection with no unconfirmed checks accepts one of any size.
 type checkWindow struct {
 	limit int64
 

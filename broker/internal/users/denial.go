@@ -2,7 +2,8 @@ package users
 
 import "fmt"
 
-// Denial is the reason why a client may not do something. Reason selects the metric label, and Text is the remark that the client gets.
+// Denial is the reason why a client may not do something. Reason selects the metric label, and Text is the remark that
+// the client gets.
 type Denial struct {
 	Reason denialReason
 	Text   string

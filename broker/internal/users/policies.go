@@ -16,7 +16,8 @@ const (
 	PolicyDefault = "Default"
 )
 
-// decodeRules decodes the replicated form of a user's rules, which is the JSON of the policies as administrators send them.
+// decodeRules decodes the replicated form of a user's rules, which is the JSON of the policies as administrators send
+// them.
 func decodeRules(text string) (access.Rules, error) {
 	var policies []protocol.PolicyInfo
 	if err := json.Unmarshal([]byte(text), &policies); err != nil {
@@ -25,8 +26,8 @@ func decodeRules(text string) (access.Rules, error) {
 	return ParsePolicies(policies)
 }
 
-// ParsePolicies converts the policies of an ACL request to rules. A policy without a type is a custom one. The error describes the first invalid entry and is
-// meant for the client.
+// ParsePolicies converts the policies of an ACL request to rules. A policy without a type is a custom one. The error
+// describes the first invalid entry and is meant for the client.
 func ParsePolicies(policies []protocol.PolicyInfo) (rules access.Rules, err error) {
 	for _, p := range policies {
 		to := &rules.Custom
@@ -74,7 +75,8 @@ func parseRule(e *protocol.PolicyEntryInfo) (r access.Rule, err error) {
 	return r, nil
 }
 
-// FormatPolicies converts rules to their wire form. The form is canonical: it does not depend on how a rule was spelled when it was created.
+// FormatPolicies converts rules to their wire form. The form is canonical: it does not depend on how a rule was spelled
+// when it was created.
 func FormatPolicies(rules access.Rules) []protocol.PolicyInfo {
 	var policies []protocol.PolicyInfo
 	for _, set := range []struct {

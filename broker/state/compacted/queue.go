@@ -35,8 +35,9 @@ type queue struct {
 	pages   []*page // ascending; none is empty
 }
 
-// mark says that the messages with ordinals below next lie before the position end. Marks are taken at snapshot points, because Apply cannot look up
-// positions: a member that has installed a snapshot has no consume queue for the log before it.
+// mark says that the messages with ordinals below next lie before the position end. Marks are taken at snapshot points,
+// because Apply cannot look up positions: a member that has installed a snapshot has no consume queue for the log
+// before it.
 type mark struct {
 	end  offset.Physical
 	next offset.Queue
@@ -56,7 +57,8 @@ func (p *page) findOldest() {
 	}
 }
 
-// seek returns the page and the index in it of the first survivor at or above an ordinal. The page is len(q.pages) if there is none.
+// seek returns the page and the index in it of the first survivor at or above an ordinal. The page is len(q.pages) if
+// there is none.
 func (q *queue) seek(ordinal offset.Queue) (page, index int) {
 	page = sort.Search(len(q.pages), func(i int) bool {
 		all := q.pages[i].survivors

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// The record of a queue has the key u32 topic id, i32 queue id. That of a page has i64 first ordinal after those, so in the order of their keys a queue comes
-// before its pages. docs/format/state.md has the values.
+// The record of a queue has the key u32 topic id, i32 queue id. That of a page has i64 first ordinal after those, so in
+// the order of their keys a queue comes before its pages. docs/format/state.md has the values.
 const (
 	queueKeySize = 8
 	pageKeySize  = 16
@@ -92,7 +92,8 @@ func (t *Table) UnsavedBytes() int64 {
 	return int64(len(t.changedPages)) * pageBytesMax
 }
 
-// Restore adds a record. Records must come in the order of their keys. It reports false if the record does not decode, or breaks invariant 1.
+// Restore adds a record. Records must come in the order of their keys. It reports false if the record does not decode,
+// or breaks invariant 1.
 func (t *Table) Restore(key, value []byte) bool {
 	if len(key) != queueKeySize && len(key) != pageKeySize {
 		return false

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Table has the horizons and survivors of all compacted queues of a broker group. The zero value is empty and ready to use.
+// Table has the horizons and survivors of all compacted queues of a broker group. The zero value is empty and ready to
+// use.
 type Table struct {
 	used atomic.Bool // there is a queue
 
@@ -73,7 +74,8 @@ func (t *Table) Previous(k consumequeue.Key, below offset.Queue) (s Survivor, ok
 	return s, false
 }
 
-// Before yields the survivors of queue k whose copies lie before a position, by ordinal. It holds no lock while it yields, so the caller may change the table.
+// Before yields the survivors of queue k whose copies lie before a position, by ordinal. It holds no lock while it
+// yields, so the caller may change the table.
 func (t *Table) Before(k consumequeue.Key, end offset.Physical) iter.Seq[Survivor] {
 	return func(yield func(Survivor) bool) {
 		some := t.appendPage(nil, k, 0, end)
@@ -134,7 +136,8 @@ func (t *Table) Bytes() int64 {
 	return t.bytes
 }
 
-// Needs reports whether the log before end, which must be the end of a snapshot point, has a survivor or a message at or above a horizon.
+// Needs reports whether the log before end, which must be the end of a snapshot point, has a survivor or a message at
+// or above a horizon.
 func (t *Table) Needs(end offset.Physical) bool {
 	if !t.InUse() {
 		return false
@@ -162,8 +165,8 @@ func (t *Table) Backlog(end offset.Physical) map[consumequeue.Key]offset.Queue {
 	return backlog
 }
 
-// AddQueue begins to compact queue k, unless it is compacted already. Its ordinals so far are in r. Where those messages lie is not known, so they count as
-// lying before logStart.
+// AddQueue begins to compact queue k, unless it is compacted already. Its ordinals so far are in r. Where those
+// messages lie is not known, so they count as lying before logStart.
 func (t *Table) AddQueue(k consumequeue.Key, r offset.Range, logStart offset.Physical) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -208,7 +211,8 @@ func (t *Table) RemoveTopic(topic uint32) {
 	t.used.Store(len(t.queues) > 0)
 }
 
-// Mark notes a snapshot point whose entry ends at end. next returns the next ordinal of a queue, and is called without the lock.
+// Mark notes a snapshot point whose entry ends at end. next returns the next ordinal of a queue, and is called without
+// the lock.
 func (t *Table) Mark(end offset.Physical, next func(consumequeue.Key) offset.Queue) {
 	for k, q := range t.queues { // only this goroutine changes them
 		if n := next(k); n > q.nextAt(end) {
@@ -219,8 +223,9 @@ func (t *Table) Mark(end offset.Physical, next func(consumequeue.Key) offset.Que
 	}
 }
 
-// Keep raises the horizon of queue k from the ordinal from to just behind s, adds s, and removes the survivor with the ordinal replaces, if there is one. It
-// reports false and changes nothing if the horizon is not at from, or s is below it.
+// Keep raises the horizon of queue k from the ordinal from to just behind s, adds s, and removes the survivor with the
+// ordinal replaces, if there is one. It reports false and changes nothing if the horizon is not at from, or s is below
+// it.
 func (t *Table) Keep(k consumequeue.Key, from offset.Queue, s Survivor, replaces offset.Queue) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -260,7 +265,8 @@ func (t *Table) Move(k consumequeue.Key, s Survivor) bool {
 	return ok
 }
 
-// Drop gives up the messages of queue k with ordinals in r, which either begins at the horizon or is one survivor. Otherwise it reports false.
+// Drop gives up the messages of queue k with ordinals in r, which either begins at the horizon or is one survivor.
+// Otherwise it reports false.
 func (t *Table) Drop(k consumequeue.Key, r offset.Range) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -276,7 +282,8 @@ func (t *Table) Drop(k consumequeue.Key, r offset.Range) bool {
 	}
 }
 
-// removeLocked removes one survivor. Any two neighbouring pages together stay more than half full, so the number of pages is bounded by that of survivors.
+// removeLocked removes one survivor. Any two neighbouring pages together stay more than half full, so the number of
+// pages is bounded by that of survivors.
 func (t *Table) removeLocked(k consumequeue.Key, q *queue, ordinal offset.Queue) bool {
 	page, index, ok := q.find(ordinal)
 	if !ok {

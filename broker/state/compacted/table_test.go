@@ -30,7 +30,8 @@ func restored(t *testing.T, records map[string][]byte) *Table {
 	return table
 }
 
-// A table answers like a sorted list. Its checkpoints have its records, and one that is restored again and again keeps the records of one that never is.
+// A table answers like a sorted list. Its checkpoints have its records, and one that is restored again and again keeps
+// the records of one that never is.
 func TestTableAgainstAList(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	table, restarted, saved := &Table{}, &Table{}, map[string][]byte{}
@@ -44,7 +45,8 @@ func TestTableAgainstAList(t *testing.T) {
 	var list []Survivor
 	var horizon offset.Queue
 	for step := range 12_000 {
-		s := Survivor{Ordinal: horizon + offset.Queue(rng.IntN(50)), Position: offset.Physical(step), TagsCode: int64(rng.Int32()) - 1<<30, Size: rng.Uint32N(1 << 22), KeyHash: rng.Uint32()}
+		s := Survivor{Ordinal: horizon + offset.Queue(rng.IntN(50)), Position: offset.Physical(step),
+			TagsCode: int64(rng.Int32()) - 1<<30, Size: rng.Uint32N(1 << 22), KeyHash: rng.Uint32()}
 		i, shrinks := rng.IntN(len(list)+1), step/2000%2 == 1
 		switch choice := rng.IntN(10); {
 		case i < len(list) && shrinks && choice < 7:
@@ -108,10 +110,12 @@ func checkQueries(t *testing.T, table *Table, list []Survivor, ordinal offset.Qu
 			below++
 		}
 	}
-	if !slices.Equal(slices.Collect(table.All(testQueue)), list) || !slices.Equal(slices.Collect(table.Before(testQueue, end)), old) || table.Needs(end) != (len(old) > 0) {
+	if !slices.Equal(slices.Collect(table.All(testQueue)), list) || !slices.Equal(slices.Collect(table.Before(testQueue, end)), old) ||
+		table.Needs(end) != (len(old) > 0) {
 		t.Fatalf("the survivors before %d differ", end)
 	}
-	if table.Bytes() != size || table.TopicCount(testQueue.Topic) != int64(len(list)) || table.Count(testQueue, offset.Range{Min: ordinal, Max: 1 << 40}) != int64(len(list)-below) {
+	if table.Bytes() != size || table.TopicCount(testQueue.Topic) != int64(len(list)) ||
+		table.Count(testQueue, offset.Range{Min: ordinal, Max: 1 << 40}) != int64(len(list)-below) {
 		t.Fatalf("the counts from %d differ", ordinal)
 	}
 	if s, ok := table.Next(testQueue, ordinal); ok != (below < len(list)) || ok && s != list[below] {

@@ -7,11 +7,13 @@ import (
 )
 
 const (
-	// PropertyTombstone, with the value true, marks a message that deletes its key. RocketMQ uses an empty body, which its clients refuse to send.
+	// PropertyTombstone, with the value true, marks a message that deletes its key. RocketMQ uses an empty body, which its
+	// clients refuse to send.
 	PropertyTombstone = "TOMBSTONE"
 )
 
-// Key returns the compaction key in the encoded properties of a message, which is the whole value of KEYS, or "" if there is none.
+// Key returns the compaction key in the encoded properties of a message, which is the whole value of KEYS, or "" if
+// there is none.
 func Key(properties string) string {
 	key, _ := message.Property(properties, message.PropertyKeys)
 	return key
@@ -23,7 +25,8 @@ func IsTombstone(properties string) bool {
 	return strings.EqualFold(value, "true")
 }
 
-// Hash returns the 32-bit FNV-1a hash of a key. It is stored with each survivor, so it must never change. Equal hashes prove nothing about the keys.
+// Hash returns the 32-bit FNV-1a hash of a key. It is stored with each survivor, so it must never change. Equal hashes
+// prove nothing about the keys.
 func Hash(key string) uint32 {
 	h := uint32(2166136261)
 	for i := range len(key) {

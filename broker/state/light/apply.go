@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Change tells the broker to look at a light queue again. It is a hint to wake readers; the state says what there is to deliver.
+// Change tells the broker to look at a light queue again. It is a hint to wake readers; the state says what there is to
+// deliver.
 type Change struct {
 	Kind   ChangeKind
 	Queue  string
@@ -70,7 +71,8 @@ func (t *Table) Apply(e Entry, kind uint8, payload []byte) (code int32, detail a
 	return codeInvalid, nil
 }
 
-// ensure returns the queue of a target. It creates one at the floor if there is none, or if the name's queue is an orphan.
+// ensure returns the queue of a target. It creates one at the floor if there is none, or if the name's queue is an
+// orphan.
 func (t *Table) ensure(e Entry, to target, parent uint32) (uint32, header) {
 	if to.exists {
 		h, _ := t.header(to.id)
@@ -308,8 +310,8 @@ func (t *Table) Highest() offset.Queue {
 	return highest
 }
 
-// Renumber moves every queue, with its consumers, so that its next message gets the offset base, and lets new queues begin there. base is not below
-// [Table.Highest].
+// Renumber moves every queue, with its consumers, so that its next message gets the offset base, and lets new queues
+// begin there. base is not below [Table.Highest].
 func (t *Table) Renumber(base offset.Queue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

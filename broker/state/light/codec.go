@@ -87,8 +87,8 @@ func (r *reader) name() []byte {
 
 func (r *reader) done() bool { return !r.bad && len(r.src) == 0 }
 
-// splice replaces data[from:to]. It grows data by only an eighth, because append would leave up to half of all blocks unused,
-// and it shrinks data that uses less than half of its capacity.
+// splice replaces data[from:to]. It grows data by only an eighth, because append would leave up to half of all blocks
+// unused, and it shrinks data that uses less than half of its capacity.
 func splice(data []byte, from, to int, with []byte) []byte {
 	size := len(data) - (to - from) + len(with)
 	result := data

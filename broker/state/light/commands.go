@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// The kinds of the commands. All need the feature level state.LevelTopicKinds. A command with an empty or too long name, or a negative number, has the result
-// state.Invalid and no effect.
+// The kinds of the commands. All need the feature level state.LevelTopicKinds. A command with an empty or too long
+// name, or a negative number, has the result state.Invalid and no effect.
 const (
 	KindCommit uint8 = 37
 	KindTake   uint8 = 38
@@ -42,8 +42,9 @@ const (
 	Forget
 )
 
-// Commit changes the offset of a consumer group in a light queue. The offset is limited to the queue's [First, Next], so 0 means the beginning and [End] the
-// end. A queue that does not exist is created empty, with Parent as its parent; that may be 0 if it is not known.
+// Commit changes the offset of a consumer group in a light queue. The offset is limited to the queue's [First, Next],
+// so 0 means the beginning and [End] the end. A queue that does not exist is created empty, with Parent as its parent;
+// that may be 0 if it is not known.
 type Commit struct {
 	Queue, Group string
 	Mode         CommitMode
@@ -54,8 +55,8 @@ type Commit struct {
 // End is above every offset.
 const End offset.Queue = numberMax
 
-// AppendCommits appends the command that changes consumer offsets. Each commit takes effect by itself. The result is that of the first one that was refused:
-// TooManyQueues, Full or state.NoSuchTopic.
+// AppendCommits appends the command that changes consumer offsets. Each commit takes effect by itself. The result is
+// that of the first one that was refused: TooManyQueues, Full or state.NoSuchTopic.
 func AppendCommits(dst []byte, all ...Commit) []byte {
 	dst, start := begin(dst, KindCommit, 0)
 	for _, c := range all {
@@ -80,8 +81,8 @@ type Take struct {
 	Attempt      uint64 // hash of the pop's attempt id, with which a repeated pop gets the same messages and counts no delivery; 0 if there is none
 	Fence        int64  // positive, and above that of each lease that is replaced; usually the pop time in ms
 	Lease        time.Duration
-	// [From, To) are the messages that the consumer group gets for the first time. Unless that is empty, From must be the consumer's Next. Those that are not
-	// in Messages are done without a delivery.
+	// [From, To) are the messages that the consumer group gets for the first time. Unless that is empty, From must be the
+	// consumer's Next. Those that are not in Messages are done without a delivery.
 	From, To offset.Queue
 	Messages []offset.Queue // to lease, ascending. Those outside [From, To) must have a lease that Consumer.Deliverable returns
 	Dropped  []offset.Queue // ascending; such leases too, whose messages are done without a delivery because they are gone or filtered out
@@ -91,8 +92,9 @@ type Take struct {
 // IsEmpty reports whether t would change nothing.
 func (t *Take) IsEmpty() bool { return t.From == t.To && len(t.Messages)+len(t.Dropped) == 0 }
 
-// AppendTake appends the command that leases messages, all or none. A consumer group without an offset begins at the queue's First. The result is
-// state.Stale if a condition of [Take] does not hold, or TooManyLeases or Full. On success its Detail is the []Lease of t.Messages.
+// AppendTake appends the command that leases messages, all or none. A consumer group without an offset begins at the
+// queue's First. The result is state.Stale if a condition of [Take] does not hold, or TooManyLeases or Full. On success
+// its Detail is the []Lease of t.Messages.
 func AppendTake(dst []byte, t *Take) []byte {
 	span := uint16(0)
 	if t.Followed {
@@ -107,7 +109,8 @@ func AppendTake(dst []byte, t *Take) []byte {
 
 func decodeTake(b []byte) (t Take, ok bool) {
 	r := reader{src: b}
-	t = Take{Queue: string(r.name()), Group: string(r.name()), Ordered: r.flag(), Attempt: r.upTo(math.MaxUint64), Fence: r.number(), Lease: r.lease(), From: r.offset()}
+	t = Take{Queue: string(r.name()), Group: string(r.name()), Ordered: r.flag(), Attempt: r.upTo(math.MaxUint64),
+		Fence: r.number(), Lease: r.lease(), From: r.offset()}
 	t.To = t.From + r.offset()
 	t.Messages, t.Dropped = r.offsets(), r.offsets()
 	return t, r.done() && t.Fence > 0
@@ -154,9 +157,10 @@ func (r *reader) deliveries() (all []Delivery) {
 	return all
 }
 
-// AppendSettle appends the command that acknowledges messages whose leases still have these fences, expired or not. The result is state.Stale if any was not
-// acknowledged by this command; the others are. [Consumer.Lease] tells whether it was done before. If followed is true, the next command, which stores a dead
-// letter, takes effect only if the result is state.OK.
+// AppendSettle appends the command that acknowledges messages whose leases still have these fences, expired or not. The
+// result is state.Stale if any was not acknowledged by this command; the others are. [Consumer.Lease] tells whether it
+// was done before. If followed is true, the next command, which stores a dead letter, takes effect only if the result
+// is state.OK.
 func AppendSettle(dst []byte, queue, group string, all []Delivery, followed bool) []byte {
 	span := uint16(0)
 	if followed {
@@ -181,7 +185,8 @@ type Renewal struct {
 	Messages     []Delivery
 }
 
-// AppendRenewal appends the command that changes leases that still have the given fences. The result is state.Stale if any did not change; the others do.
+// AppendRenewal appends the command that changes leases that still have the given fences. The result is state.Stale if
+// any did not change; the others do.
 func AppendRenewal(dst []byte, n *Renewal) []byte {
 	dst, start := begin(dst, KindRenew, 0)
 	dst = appendText(appendText(dst, n.Queue), n.Group)
@@ -212,8 +217,9 @@ const (
 	removeRead                          // the references below offset that no consumer still needs
 )
 
-// AppendDelete appends the command that removes light queues with their unread messages, consumer offsets and leases. The messages stay in the parent topic.
-// A name that does not exist is skipped. The Detail of the result is the int number of queues that were removed.
+// AppendDelete appends the command that removes light queues with their unread messages, consumer offsets and leases.
+// The messages stay in the parent topic. A name that does not exist is skipped. The Detail of the result is the int
+// number of queues that were removed.
 func AppendDelete(dst []byte, names ...string) []byte {
 	all := make([]removal, len(names))
 	for i, name := range names {
@@ -222,7 +228,8 @@ func AppendDelete(dst []byte, names ...string) []byte {
 	return appendRemovals(dst, all)
 }
 
-// AppendExpire is [AppendDelete] for queues that have not been written or read since they were described. The others are skipped.
+// AppendExpire is [AppendDelete] for queues that have not been written or read since they were described. The others
+// are skipped.
 func AppendExpire(dst []byte, queues ...Queue) []byte {
 	all := make([]removal, len(queues))
 	for i, q := range queues {

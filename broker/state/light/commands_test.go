@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// samples have one command of each kind, with its payload as docs/format/state.md specifies it. Logs hold these bytes, so they never change.
+// samples have one command of each kind, with its payload as docs/format/state.md specifies it. Logs hold these bytes,
+// so they never change.
 var samples = []struct {
 	command []byte
 	kind    uint8
@@ -72,7 +73,8 @@ func TestRecordBytes(t *testing.T) {
 	}
 }
 
-// FuzzLightCommands: no payload makes Apply panic, or leaves records that cannot be restored and queried. Kind 0 stands for a dispatch.
+// FuzzLightCommands: no payload makes Apply panic, or leaves records that cannot be restored and queried. Kind 0 stands
+// for a dispatch.
 func FuzzLightCommands(f *testing.F) {
 	for _, s := range samples {
 		f.Add(s.kind, s.command[commitlog.SubRecordHeaderSize:])

@@ -49,8 +49,9 @@ func (l *Lease) isAvailable(groupTime int64, attempt uint64) bool {
 	return l.End <= groupTime || attempt != 0 && l.Attempt == attempt && !l.Suspended
 }
 
-// Deliverable returns what a pop may get at a group time: the leases whose messages it may get again, and after those up to room messages from Next on. If
-// an ordered pop repeats an attempt that still has a lease, it gets only the messages of that attempt.
+// Deliverable returns what a pop may get at a group time: the leases whose messages it may get again, and after those
+// up to room messages from Next on. If an ordered pop repeats an attempt that still has a lease, it gets only the
+// messages of that attempt.
 func (c *Consumer) Deliverable(groupTime int64, ordered bool, attempt uint64) (again []Lease, room int) {
 	repeated := false
 	for _, l := range c.Leases {
@@ -70,8 +71,9 @@ func (c *Consumer) Deliverable(groupTime int64, ordered bool, attempt uint64) (a
 	return again, LeasesMax - len(c.Leases)
 }
 
-// ReadyAt returns the group time (ms) from which a new attempt gets a message of q: 0 if no lease stands in its way. ok is false if everything is done. The
-// end of a lease is not an event of the log, so whoever waits for one sets a timer to this time.
+// ReadyAt returns the group time (ms) from which a new attempt gets a message of q: 0 if no lease stands in its way. ok
+// is false if everything is done. The end of a lease is not an event of the log, so whoever waits for one sets a timer
+// to this time.
 func (c *Consumer) ReadyAt(q Queue, ordered bool) (groupTime int64, ok bool) {
 	byEnd := func(a, b Lease) int { return cmp.Compare(a.End, b.End) }
 	switch {
@@ -103,7 +105,8 @@ func (c *Consumer) append(dst []byte, origin offset.Queue) []byte {
 	return dst
 }
 
-// decodeConsumer leaves out what lies below the queue's first message, so trimming a queue need not visit its consumers.
+// decodeConsumer leaves out what lies below the queue's first message, so trimming a queue need not visit its
+// consumers.
 func decodeConsumer(group string, b []byte, h *header) (c Consumer, ok bool) {
 	r := reader{src: b}
 	next, last := r.offset(), offset.Queue(-1)

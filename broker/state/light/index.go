@@ -20,7 +20,8 @@ type names struct {
 	used     []uint64 // a bit for each id
 	freeFrom int      // no earlier word of used has a free id
 	count    int
-	// byHash spares find the search of the leaves, which misses the processor's cache at each step. Of names with equal hashes it has at most one.
+	// byHash spares find the search of the leaves, which misses the processor's cache at each step. Of names with equal
+	// hashes it has at most one.
 	byHash map[uint32]uint32
 	seed   maphash.Seed // no state depends on it
 }
@@ -143,8 +144,8 @@ type sortKey struct {
 	id   uint32
 }
 
-// sort orders ids whose names have the same first bytes. It compares copied parts of the names, so it visits each name a few times instead of once for
-// each comparison.
+// sort orders ids whose names have the same first bytes. It compares copied parts of the names, so it visits each name
+// a few times instead of once for each comparison.
 func (n *names) sort(all []sortKey, same int) {
 	for i := range all {
 		var part [8]byte

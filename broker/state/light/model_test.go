@@ -17,7 +17,8 @@ import (
 
 var seeds = flag.Int("seeds", 6, "histories of TestTableAgainstModel")
 
-// modelQueue is a light queue in the plainest form: nothing is encoded, and each consumer has a status for each message.
+// modelQueue is a light queue in the plainest form: nothing is encoded, and each consumer has a status for each
+// message.
 type modelQueue struct {
 	Queue
 	references []Reference // of [First, Next)
@@ -156,7 +157,8 @@ func (m *model) commit() {
 func (m *model) take() {
 	m.fence++
 	now := m.steady.now
-	t := Take{Queue: m.name(), Group: m.group(), Ordered: m.IntN(2) == 0, Attempt: m.Uint64N(3), Fence: max(1, m.fence-int64(m.IntN(10)/9*50)), Lease: time.Duration(m.IntN(200)) * time.Millisecond}
+	t := Take{Queue: m.name(), Group: m.group(), Ordered: m.IntN(2) == 0, Attempt: m.Uint64N(3),
+		Fence: max(1, m.fence-int64(m.IntN(10)/9*50)), Lease: time.Duration(m.IntN(200)) * time.Millisecond}
 	q := m.live(t.Queue)
 	if q == nil {
 		m.expect(codeStale, AppendTake(nil, &t))

@@ -7,7 +7,8 @@ import (
 	"sort"
 )
 
-// pageBytesMax is the size above which a page with several entries is split. Neighbours that together fill half of it are merged.
+// pageBytesMax is the size above which a page with several entries is split. Neighbours that together fill half of it
+// are merged.
 const pageBytesMax = 2048
 
 // pages is an ordered map of byte strings. Each page is one record, whose key is the page's first key.
@@ -45,7 +46,8 @@ func (p *page) firstKey() []byte {
 	return key
 }
 
-// seek returns the page in which key belongs, and the position of the first entry there that is not below key. There must be a page.
+// seek returns the page in which key belongs, and the position of the first entry there that is not below key. There
+// must be a page.
 func (s *pages) seek(key []byte) (i, at int) {
 	i = sort.Search(len(s.all)-1, func(i int) bool { return bytes.Compare(s.all[i+1].firstKey(), key) > 0 })
 	for p := s.all[i]; at < len(p.data); {
@@ -58,7 +60,8 @@ func (s *pages) seek(key []byte) (i, at int) {
 	return i, at
 }
 
-// ascend visits the entries from the first that is not below key, until visit returns false. The slices are valid until the next change.
+// ascend visits the entries from the first that is not below key, until visit returns false. The slices are valid until
+// the next change.
 func (s *pages) ascend(key []byte, visit func(key, value []byte) bool) {
 	if len(s.all) == 0 {
 		return

@@ -11,7 +11,8 @@ import (
 type Queue struct {
 	Name   string
 	Parent uint32 // topic id; 0 while the queue has only had consumer offsets
-	// The queue has references for the offsets [First, Next). Retention may have removed the messages of the first few; state.State.LightRange leaves those out.
+	// The queue has references for the offsets [First, Next). Retention may have removed the messages of the first few;
+	// state.State.LightRange leaves those out.
 	First, Next offset.Queue
 	LastWrite   int64 // group time (ms) of the last message, or of the queue's creation
 	LastUse     int64 // group time (ms) of the last message, commit or change of a lease
@@ -23,11 +24,12 @@ type Reference struct {
 	Ordinal offset.Queue // the queue offset minus state.State.Origin
 }
 
-// runLength is how many references are encoded together. The newest run of a queue is part of its header; full ones are in Table.runs.
+// runLength is how many references are encoded together. The newest run of a queue is part of its header; full ones are
+// in Table.runs.
 const runLength = 32
 
-// header is the stored form of a queue. Messages are numbered from 0 in each life of a queue, and an offset is origin plus that number. Runs and consumers
-// hold numbers, so a restore changes only origin.
+// header is the stored form of a queue. Messages are numbered from 0 in each life of a queue, and an offset is origin
+// plus that number. Runs and consumers hold numbers, so a restore changes only origin.
 type header struct {
 	parent             uint32
 	origin             offset.Queue

@@ -11,14 +11,16 @@ import (
 type FirstReadable func(topic uint32, queue int32) offset.Queue
 
 const (
-	// shortWalk is how many references Range examines before it uses a bookmark, and longWalk how many more it examines at most.
+	// shortWalk is how many references Range examines before it uses a bookmark, and longWalk how many more it examines at
+	// most.
 	shortWalk, longWalk = 64, 1 << 14
 	// bookmarksMax bounds the bookmarks of a Table. All are dropped when it is reached.
 	bookmarksMax = 1 << 14
 )
 
-// Range returns the offsets of a light queue without the references at its beginning whose messages are gone. Its cost is bounded: if there are very many of
-// them, Min is too low, and the next call continues from there. Min is never above a readable message.
+// Range returns the offsets of a light queue without the references at its beginning whose messages are gone. Its cost
+// is bounded: if there are very many of them, Min is too low, and the next call continues from there. Min is never
+// above a readable message.
 //
 // A binary search could pass over messages, because the queues of a parent topic expire separately.
 func (v View) Range(name string, first FirstReadable) offset.Range {
@@ -37,7 +39,8 @@ func (v View) Range(name string, first FirstReadable) offset.Range {
 	return r
 }
 
-// skipGone passes over up to limit references whose messages are gone, from an offset on. It returns the rest of the queue, and the queue's First.
+// skipGone passes over up to limit references whose messages are gone, from an offset on. It returns the rest of the
+// queue, and the queue's First.
 func (v View) skipGone(name string, first FirstReadable, at, limit offset.Queue) (rest offset.Range, begin offset.Queue) {
 	var buffer [runLength]Reference
 	for count := offset.Queue(1); ; count = min(limit, runLength) {
@@ -55,8 +58,9 @@ func (v View) skipGone(name string, first FirstReadable, at, limit offset.Queue)
 	}
 }
 
-// bookmarks has, by the name of a queue, the offsets whose messages Range has found to be gone. A bookmark holds only while its Min is the queue's First, so
-// a sweep, a removal or a restore ends it. Bookmarks are local to a member, and Apply does not use them.
+// bookmarks has, by the name of a queue, the offsets whose messages Range has found to be gone. A bookmark holds only
+// while its Min is the queue's First, so a sweep, a removal or a restore ends it. Bookmarks are local to a member, and
+// Apply does not use them.
 type bookmarks struct {
 	mu   sync.Mutex
 	gone map[string]offset.Range

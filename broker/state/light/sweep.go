@@ -2,14 +2,17 @@ package light
 
 import "github.com/raftmq/raftmq/internal/offset"
 
-// Sweep is the leader's pass over all light queues, in steps that each give one small command (state.State.SweepLight). Without being asked it removes the
-// references whose messages are gone, the queues of deleted topics, and the queues that have neither messages nor consumers.
+// Sweep is the leader's pass over all light queues, in steps that each give one small command (state.State.SweepLight).
+// Without being asked it removes the references whose messages are gone, the queues of deleted topics, and the queues
+// that have neither messages nor consumers.
 type Sweep struct {
-	// Expired, unless nil, reports whether a queue is to be removed with its unread messages and its consumers. It is called without a lock, for every other
-	// queue, and First leaves out the messages that are gone. A queue that is written or read before the command is applied stays.
+	// Expired, unless nil, reports whether a queue is to be removed with its unread messages and its consumers. It is
+	// called without a lock, for every other queue, and First leaves out the messages that are gone. A queue that is
+	// written or read before the command is applied stays.
 	Expired func(Queue) bool
-	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound consumer group. While the full runs of
-	// references take more than a quarter of QueueBytesMax, a sweep removes those that all consumers of a queue are done with, unless it is awaited or has none.
+	// Awaited, unless nil, reports whether a queue may have a reader that has no offset in it yet, such as a bound
+	// consumer group. While the full runs of references take more than a quarter of QueueBytesMax, a sweep removes those
+	// that all consumers of a queue are done with, unless it is awaited or has none.
 	Awaited func(Queue) bool
 	// GroupTime (ms) tells which reservations have ended.
 	GroupTime int64
@@ -29,8 +32,8 @@ type candidate struct {
 	read         offset.Queue // the end of the runs that all consumers are done with; set only if space is short
 }
 
-// Step examines the next queues, and returns the command to propose, or nil if there is nothing to remove. After the last step of a pass more is false, and the
-// next call begins another pass.
+// Step examines the next queues, and returns the command to propose, or nil if there is nothing to remove. After the
+// last step of a pass more is false, and the next call begins another pass.
 func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
 	candidates, more := v.t.candidates(s.next, s.GroupTime)
 	if s.next += sweepStep; !more {

@@ -12,13 +12,16 @@ const (
 	NameBytesMax = 1024
 	// NamesMax bounds the light queues of one message.
 	NamesMax = 4096
-	// QueuesMax bounds the light queues of a broker group. A consumer offset creates a queue only while there are fewer than half as many.
+	// QueuesMax bounds the light queues of a broker group. A consumer offset creates a queue only while there are fewer
+	// than half as many.
 	QueuesMax = 1 << 23
 	// LeasesMax bounds the unacknowledged messages of one consumer group in one light queue.
 	LeasesMax = 2048
-	// QueueBytesMax bounds the encoded names and references of a broker group. Above it, sends to light queues are refused.
+	// QueueBytesMax bounds the encoded names and references of a broker group. Above it, sends to light queues are
+	// refused.
 	QueueBytesMax = 1 << 30
-	// ConsumerBytesMax bounds the encoded offsets and leases of a broker group. Above it, no consumer group can begin to read another light queue.
+	// ConsumerBytesMax bounds the encoded offsets and leases of a broker group. Above it, no consumer group can begin to
+	// read another light queue.
 	ConsumerBytesMax = 1 << 30
 
 	// idsMax is above every id. Admitted messages may exceed QueuesMax, but not this.
@@ -86,7 +89,8 @@ func NewTable(topicExists func(id uint32) bool) *Table {
 	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, names: newNames(), perParent: map[uint32]Usage{}}
 }
 
-// Restore takes a copy of one record, in the order of their keys, and reports whether it decodes. [Table.Restored] follows the last one.
+// Restore takes a copy of one record, in the order of their keys, and reports whether it decodes. [Table.Restored]
+// follows the last one.
 func (t *Table) Restore(key, value []byte) bool {
 	if len(key) == 0 {
 		return false
@@ -129,7 +133,8 @@ func (t *Table) Records(add func(key string, value []byte)) {
 	t.reservations.records(partReservations, add)
 }
 
-// Flush calls put with the records that changed since the last call, and with a nil value for removed ones. The last call for a key counts.
+// Flush calls put with the records that changed since the last call, and with a nil value for removed ones. The last
+// call for a key counts.
 func (t *Table) Flush(put func(key string, value []byte)) {
 	if t.floorChanged {
 		t.floorChanged = false

@@ -11,14 +11,15 @@ import (
 // scanBatch is how many queues a scan examines before it lets Apply have the lock.
 const scanBatch = 512
 
-// View has the queries of a Table. Get one from state.State.Light for each request, because the installation of a snapshot replaces the Table. Results are
-// the caller's.
+// View has the queries of a Table. Get one from state.State.Light for each request, because the installation of a
+// snapshot replaces the Table. Results are the caller's.
 type View struct{ t *Table }
 
 // View returns the queries of t.
 func (t *Table) View() View { return View{t} }
 
-// Queue describes a light queue. If there is none of that name, ok is false and q is an empty queue whose offsets are not above those of any later message.
+// Queue describes a light queue. If there is none of that name, ok is false and q is an empty queue whose offsets are
+// not above those of any later message.
 func (v View) Queue(name string) (q Queue, ok bool) {
 	v.t.mu.RLock()
 	defer v.t.mu.RUnlock()
@@ -34,8 +35,8 @@ func (t *Table) describe(name string, h *header, exists bool) Queue {
 	return Queue{Name: name, First: floor, Next: floor}
 }
 
-// Consumer returns a light queue as [View.Queue] does, and the progress of a consumer group in it at the same moment. If the group has no offset there, ok is
-// false and c stands at the queue's First.
+// Consumer returns a light queue as [View.Queue] does, and the progress of a consumer group in it at the same moment.
+// If the group has no offset there, ok is false and c stands at the queue's First.
 func (v View) Consumer(queue, group string) (q Queue, c Consumer, ok bool) {
 	v.t.mu.RLock()
 	defer v.t.mu.RUnlock()
@@ -60,7 +61,8 @@ func (v View) Consumers(queue, after string, limit int) (all []Consumer) {
 	return all
 }
 
-// eachConsumer visits the consumers of a queue, from the first group name that is not below from, until visit returns false.
+// eachConsumer visits the consumers of a queue, from the first group name that is not below from, until visit returns
+// false.
 func (t *Table) eachConsumer(id uint32, h *header, from string, visit func(Consumer) bool) {
 	start := consumerKey(id, from)
 	t.consumers.ascend(start, func(key, value []byte) bool {
@@ -72,7 +74,8 @@ func (t *Table) eachConsumer(id uint32, h *header, from string, visit func(Consu
 	})
 }
 
-// References appends up to count references of a light queue to dst, and describes the queue at that moment. They begin at max(from, q.First).
+// References appends up to count references of a light queue to dst, and describes the queue at that moment. They begin
+// at max(from, q.First).
 func (v View) References(dst []Reference, name string, from offset.Queue, count int) (references []Reference, q Queue) {
 	v.t.mu.RLock()
 	defer v.t.mu.RUnlock()
@@ -125,8 +128,8 @@ type Progress struct {
 	Started  bool // the consumer group has an offset
 }
 
-// Progress yields the light queues that f selects, by name, as [View.Consumer] describes them for a consumer group. With unreadOnly it leaves out those in
-// which the group has no lag. No lock is held while the loop's body runs.
+// Progress yields the light queues that f selects, by name, as [View.Consumer] describes them for a consumer group.
+// With unreadOnly it leaves out those in which the group has no lag. No lock is held while the loop's body runs.
 func (v View) Progress(f Filter, group string, unreadOnly bool) iter.Seq[Progress] {
 	return scan(v.t, f, func(name []byte, id uint32, h *header) (Progress, bool) {
 		c, started := v.t.consumer(id, h, group)

@@ -2,7 +2,8 @@ package litesub
 
 import "encoding/binary"
 
-// All numbers are big-endian. A string is a u16 length of at least 1 and its bytes. A list is a u32 count and that many strings in ascending order.
+// All numbers are big-endian. A string is a u16 length of at least 1 and its bytes. A list is a u32 count and that many
+// strings in ascending order.
 //
 //	client   string group, string client id
 //	change   client, u8 flags, u32 quota, list to add, list to remove
@@ -66,7 +67,8 @@ func (t *Table) Records(add func(key string, value []byte)) {
 	}
 }
 
-// ChangedRecords calls put with each record that has changed since its last call. A nil value means that the record is gone.
+// ChangedRecords calls put with each record that has changed since its last call. A nil value means that the record is
+// gone.
 func (t *Table) ChangedRecords(put func(key string, value []byte)) {
 	for c := range t.changed {
 		put(t.record(c))

@@ -2,8 +2,8 @@ package litesub
 
 import "slices"
 
-// Plan removes from c what the table says already, so that a change that is not needed becomes empty. If complete is set, c.Add is all that the client wants,
-// and Plan puts its other lite topics into c.Remove.
+// Plan removes from c what the table says already, so that a change that is not needed becomes empty. If complete is
+// set, c.Add is all that the client wants, and Plan puts its other lite topics into c.Remove.
 func (t *Table) Plan(c *Change, complete bool) {
 	g, cl := t.groups[c.Group], t.client(c.Client)
 	c.RemoveAll = c.RemoveAll && len(cl.subscribed)+len(cl.evicted) > 0
@@ -29,13 +29,15 @@ func (t *Table) IsEvicted(c Client, liteTopic string) bool {
 	return has(t.client(c).evicted, liteTopic)
 }
 
-// Of returns the lite topics that a client receives, and those that it has lost. Both lists are sorted. They stay valid, but must not be changed.
+// Of returns the lite topics that a client receives, and those that it has lost. Both lists are sorted. They stay
+// valid, but must not be changed.
 func (t *Table) Of(c Client) (subscribed, evicted []string) {
 	cl := t.client(c)
 	return cl.subscribed, cl.evicted
 }
 
-// SoleSubscriber returns how many clients of a consumer group receive a lite topic, and the id of the client if that is one.
+// SoleSubscriber returns how many clients of a consumer group receive a lite topic, and the id of the client if that is
+// one.
 func (t *Table) SoleSubscriber(group, liteTopic string) (clientID string, count int) {
 	g := t.groups[group]
 	if count = g.subscriberCount(liteTopic); count == 1 {

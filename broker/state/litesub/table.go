@@ -20,7 +20,8 @@ type Table struct {
 	changed map[Client]struct{} // since the last call of ChangedRecords
 }
 
-// group holds the subscriptions of one consumer group. Nearly all lite topics have one subscriber, which then costs one map entry.
+// group holds the subscriptions of one consumer group. Nearly all lite topics have one subscriber, which then costs one
+// map entry.
 type group struct {
 	clients map[string]*client
 	sole    map[string]*client              // by lite topic, for those with exactly one subscriber
@@ -38,13 +39,14 @@ func New() *Table {
 	return &Table{groups: map[string]*group{}, limit: SubscriptionsMax, changed: map[Client]struct{}{}}
 }
 
-// Change changes the subscriptions of one client. Add and Remove are sorted, have no duplicates, and have no name in common.
+// Change changes the subscriptions of one client. Add and Remove are sorted, have no duplicates, and have no name in
+// common.
 type Change struct {
 	Client
 	Add, Remove []string
 	RemoveAll   bool // the client is gone; Add and Remove are empty
-	// Exclusive says that the lite topics in Add may have only one subscriber. If one has another, TakeOver says which of the two is evicted: the other, or else
-	// this client.
+	// Exclusive says that the lite topics in Add may have only one subscriber. If one has another, TakeOver says which of
+	// the two is evicted: the other, or else this client.
 	Exclusive, TakeOver bool
 	Quota               int // the most lite topics that the client may be subscribed to
 }
@@ -197,7 +199,8 @@ func has(sorted []string, name string) bool {
 	return found
 }
 
-// merged returns the union of two sorted lists. The result may share the memory of a, so lists are never changed in place.
+// merged returns the union of two sorted lists. The result may share the memory of a, so lists are never changed in
+// place.
 func merged(a, b []string) []string {
 	if len(b) == 0 {
 		return a

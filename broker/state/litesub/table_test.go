@@ -36,7 +36,8 @@ func TestLimitsCountNetGrowth(t *testing.T) {
 	}
 }
 
-// The model has the status of each client and lite topic. Changes go through Plan and the codec, and the table is rebuilt from its changed records.
+// The model has the status of each client and lite topic. Changes go through Plan and the codec, and the table is
+// rebuilt from its changed records.
 func TestTableAgreesWithAModel(t *testing.T) {
 	const subscribed, evicted = 1, 2
 	rng := rand.New(rand.NewPCG(1, 2))

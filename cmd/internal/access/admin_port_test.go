@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 )
 
-// requireLogin creates the super user admin and the user shop, turns authentication on, and returns the flags that name each user.
+// requireLogin creates the super user admin and the user shop, turns authentication on, and returns the flags that name
+// each user.
 func requireLogin(t *testing.T, c *commandtest.Cluster) (admin, shop string) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
@@ -24,7 +25,8 @@ func requireLogin(t *testing.T, c *commandtest.Cluster) (admin, shop string) {
 	return "--access-key admin --secret-key-file " + password, "--access-key shop --secret-key-file " + password
 }
 
-// With authentication on, every command that calls the admin port works with the token or with a user, and says what to supply without them.
+// With authentication on, every command that calls the admin port works with the token or with a user, and says what to
+// supply without them.
 func TestAdminPortCommandsWithAuthentication(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout})
 	admin, shop := requireLogin(t, c)
@@ -61,7 +63,8 @@ func TestAdminPortCommandsWithAuthentication(t *testing.T) {
 	}
 }
 
-// The cluster file of an older dev directory has no token. The dev commands work all the same after authentication is turned on.
+// The cluster file of an older dev directory has no token. The dev commands work all the same after authentication is
+// turned on.
 func TestADevClusterWhoseFileHasNoToken(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
 	requireLogin(t, c)

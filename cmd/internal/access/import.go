@@ -67,8 +67,9 @@ func (f *flags) read(cmd *cobra.Command, names []string) ([]protocol.PlainAccoun
 	return accounts, nil
 }
 
-// commonDifferences lists the requests that RocketMQ 4.9.8 and raftmq decide differently for any account that is not an administrator.
-// TestImportDecidesLikeRocketMQ checks that the list is complete, that each item is true, and that each command grants what it says.
+// commonDifferences lists the requests that RocketMQ 4.9.8 and raftmq decide differently for any account that is not an
+// administrator. TestImportDecidesLikeRocketMQ checks that the list is complete, that each item is true, and that each
+// command grants what it says.
 const commonDifferences = `
 Differences from RocketMQ 4.9.8 for all normal users:
   RocketMQ allowed any account these requests. Here each needs a rule; run the command below it to create the rule:

@@ -72,7 +72,8 @@ const halfProperties = "TRAN_MSG\x01true\x02PGROUP\x01producers\x02"
 
 // store sends a message as the operator, and returns the values of $OFFSET and $QUEUE_OFFSET for it.
 func (b *importedBroker) store(t *testing.T, topic, properties string) *strings.Replacer {
-	header := &protocol.SendMessageHeader{ProducerGroup: "producers", Topic: topic, DefaultTopic: message.AutoCreateKey, DefaultTopicQueueNums: 1, Properties: properties}
+	header := &protocol.SendMessageHeader{ProducerGroup: "producers", Topic: topic, DefaultTopic: message.AutoCreateKey,
+		DefaultTopicQueueNums: 1, Properties: properties}
 	var sent protocol.SendMessageResponseHeader
 	resp, err := b.clients[operator].Invoke(t.Context(), b.addr, protocol.CodeSendMessage, header, []byte("body"))
 	if err == nil {
@@ -85,8 +86,8 @@ func (b *importedBroker) store(t *testing.T, topic, properties string) *strings.
 	return strings.NewReplacer("$OFFSET", strconv.FormatInt(int64(at), 10), "$QUEUE_OFFSET", strconv.FormatInt(sent.QueueOffset, 10))
 }
 
-// storedTopic is the topic whose permissions apply to a request. Nobody can send to the topics of scheduled and half messages, or start a transaction on a
-// retry topic, so those requests locate a message that was sent to orders.
+// storedTopic is the topic whose permissions apply to a request. Nobody can send to the topics of scheduled and half
+// messages, or start a transaction on a retry topic, so those requests locate a message that was sent to orders.
 func storedTopic(d decision) string {
 	if d.is("33 36 37") && message.IsForbiddenTarget(d.topic) || d.is("37") && message.IsRetryTopic(d.topic) {
 		return "orders"

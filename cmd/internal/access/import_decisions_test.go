@@ -68,8 +68,9 @@ func (table *decisionTable) decisions(account, request string) (all []decision) 
 	return all
 }
 
-// hasPermission reports whether, by RocketMQ's decisions about sends and pulls, the account has the permission that a producer's or consumer's request needs here.
-// Such a request must be allowed after the import, even though RocketMQ did not check it.
+// hasPermission reports whether, by RocketMQ's decisions about sends and pulls, the account has the permission that a
+// producer's or consumer's request needs here. Such a request must be allowed after the import, even though RocketMQ
+// did not check it.
 func (table *decisionTable) hasPermission(d decision) bool {
 	topic := storedTopic(d)
 	sub := topic == "" || !table.denied[decision{d.account, "12", topic, ""}]
@@ -111,7 +112,8 @@ func listedDifferences(table *decisionTable) []listedDifference {
 	always := func(decision) bool { return true }
 	ownsRetryTopic := func(d decision) bool { return !table.denied[decision{d.account, "12", d.topic, ""}] }
 	return []listedDifference{
-		{says: "beyond the account's own topics and consumer groups", requests: uncheckedData, grant: true, applies: func(d decision) bool { return !table.hasPermission(d) }},
+		{says: "beyond the account's own topics and consumer groups", requests: uncheckedData, grant: true,
+			applies: func(d decision) bool { return !table.hasPermission(d) }},
 		{says: "reading status", requests: uncheckedReads, grant: true, applies: always},
 		{says: "resetting offsets", requests: uncheckedUpdates, grant: true, applies: always},
 		{says: "changing accounts", requests: uncheckedCluster, grant: true, applies: always},
@@ -129,7 +131,8 @@ func listedDifferences(table *decisionTable) []listedDifference {
 	}
 }
 
-// The accounts in testdata are imported into a running broker, which must then decide each request as RocketMQ 4.9.8 does, or as the import says.
+// The accounts in testdata are imported into a running broker, which must then decide each request as RocketMQ 4.9.8
+// does, or as the import says.
 func TestImportDecidesLikeRocketMQ(t *testing.T) {
 	table := readDecisionTable(t)
 	b := startImportedBroker(t, table)
@@ -167,7 +170,8 @@ func TestImportDecidesLikeRocketMQ(t *testing.T) {
 			t.Errorf("the import says %q, but no decision differs in that way", differences[i].says)
 		}
 	}
-	t.Logf("%d accounts, %d requests: %d decisions compared, %d differ %v, %d unlisted", len(table.secrets), len(table.requests), compared, differing, explained, unlisted)
+	t.Logf("%d accounts, %d requests: %d decisions compared, %d differ %v, %d unlisted",
+		len(table.secrets), len(table.requests), compared, differing, explained, unlisted)
 }
 
 func decideForAllAccounts(t *testing.T, b *importedBroker, request string) map[decision]bool {
@@ -189,7 +193,8 @@ func decideForAllAccounts(t *testing.T, b *importedBroker, request string) map[d
 	return all
 }
 
-// checkGrants runs each command that the import suggests for an account without permissions. The requests must be denied before and allowed afterwards.
+// checkGrants runs each command that the import suggests for an account without permissions. The requests must be
+// denied before and allowed afterwards.
 func checkGrants(t *testing.T, b *importedBroker, differences []listedDifference) {
 	const account = "no-defaults"
 	for _, difference := range differences {

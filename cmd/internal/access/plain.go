@@ -16,14 +16,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// This file reads the accounts of a plain_acl.yml. Source: PlainPermissionManager#load, #buildPlainAccessResource (RocketMQ 4.9.8).
+// This file reads the accounts of a plain_acl.yml. Source: PlainPermissionManager#load, #buildPlainAccessResource
+// (RocketMQ 4.9.8).
 
 const (
 	retryPrefix      = "%RETRY%"
 	deadLetterPrefix = "%DLQ%"
 	replyTopicSuffix = "_REPLY_TOPIC"
 
-	// accountClassTag marks an account that SnakeYAML binds to the Java class itself. Its keys are then taken as they are written, even if they look like numbers.
+	// accountClassTag marks an account that SnakeYAML binds to the Java class itself. Its keys are then taken as they are
+	// written, even if they look like numbers.
 	accountClassTag = "!!org.apache.rocketmq.common.PlainAccessConfig"
 	keyLengthMin    = 7 // RocketMQ's minimum for accessKey and secretKey
 )
@@ -35,8 +37,8 @@ type plainFile struct {
 	defined  map[string]string // file and line of each access key; shared by the files of an import
 }
 
-// readPlainFiles returns the accounts that RocketMQ loads from the files, and remarks on everything that is imported differently or that RocketMQ reads in a
-// surprising way. Neither remarks nor errors contain a password.
+// readPlainFiles returns the accounts that RocketMQ loads from the files, and remarks on everything that is imported
+// differently or that RocketMQ reads in a surprising way. Neither remarks nor errors contain a password.
 func readPlainFiles(names []string) (accounts []protocol.PlainAccountHeader, remarks []string, err error) {
 	defined := map[string]string{}
 	for _, name := range inLoadOrder(names) {
@@ -49,7 +51,8 @@ func readPlainFiles(names []string) (accounts []protocol.PlainAccountHeader, rem
 	return accounts, remarks, nil
 }
 
-// inLoadOrder moves conf/plain_acl.yml behind the files in conf/acl/. RocketMQ loads them in that order, and the first definition of an account counts.
+// inLoadOrder moves conf/plain_acl.yml behind the files in conf/acl/. RocketMQ loads them in that order, and the first
+// definition of an account counts.
 func inLoadOrder(names []string) []string {
 	absolute := func(name string) string {
 		path, _ := filepath.Abs(name) // without a working directory, reading the file fails too
@@ -192,7 +195,8 @@ func (f *plainFile) readAccount(n *yaml.Node) (protocol.PlainAccountHeader, erro
 	return a, nil
 }
 
-// hasAllButSomeTopics reports whether an account has a permission, PUB or SUB, by default, and lacks it for some ordinary topic.
+// hasAllButSomeTopics reports whether an account has a permission, PUB or SUB, by default, and lacks it for some
+// ordinary topic.
 func hasAllButSomeTopics(a *protocol.PlainAccountHeader, wanted string) bool {
 	return strings.Contains(a.DefaultTopicPerm, wanted) && slices.ContainsFunc(strings.Split(a.TopicPerms, ","), func(entry string) bool {
 		name, perm, _ := strings.Cut(entry, "=")
@@ -200,7 +204,8 @@ func hasAllButSomeTopics(a *protocol.PlainAccountHeader, wanted string) bool {
 	})
 }
 
-// fieldName normalizes a key of an account as fastjson does: letter case, - and _ do not matter, and a boolean may start with "is".
+// fieldName normalizes a key of an account as fastjson does: letter case, - and _ do not matter, and a boolean may
+// start with "is".
 func fieldName(key string) string {
 	normalized := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(key))
 	if normalized == "isadmin" && strings.HasPrefix(key, "is") {
@@ -243,7 +248,8 @@ func (f *plainFile) defaultPerm(p yamlPair) (string, error) {
 	return f.perm(p.key, p.key.Value, cmp.Or(text, "DENY")), err
 }
 
-// perm returns the permission that RocketMQ reads. Any other spelling denies, including lower case, ANY, and blanks around the |.
+// perm returns the permission that RocketMQ reads. Any other spelling denies, including lower case, ANY, and blanks
+// around the |.
 func (f *plainFile) perm(at *yaml.Node, of, text string) string {
 	switch text = javaTrim(text); text {
 	case "PUB", "SUB", "PUB|SUB", "SUB|PUB", "DENY":
@@ -293,8 +299,9 @@ func (f *plainFile) entries(p yamlPair) (all []plainEntry, err error) {
 	return all, nil
 }
 
-// entryLists returns the entries that take effect, as brokers expect them. RocketMQ keeps all entries in one map, with a consumer group under the name of its
-// retry topic, and fills in the groups first. So the last entry for a name counts, and a topic entry for %RETRY%name overrides the entry of that group.
+// entryLists returns the entries that take effect, as brokers expect them. RocketMQ keeps all entries in one map, with
+// a consumer group under the name of its retry topic, and fills in the groups first. So the last entry for a name
+// counts, and a topic entry for %RETRY%name overrides the entry of that group.
 func (f *plainFile) entryLists(topicEntries, groupEntries []plainEntry) (topicPerms, groupPerms string) {
 	var topics, groups []string
 	add := func(list []string, e plainEntry) []string {

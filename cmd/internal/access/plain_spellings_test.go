@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// rocketMQ4 holds input files and what RocketMQ 4.9.8 makes of them. test/compat/acl/regenerate.sh writes the golden files.
+// rocketMQ4 holds input files and what RocketMQ 4.9.8 makes of them. test/compat/acl/regenerate.sh writes the golden
+// files.
 const rocketMQ4 = "testdata/rocketmq4"
 
 // dataLines returns the lines of a file in rocketMQ4 that are neither empty nor comments.

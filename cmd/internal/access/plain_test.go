@@ -37,7 +37,8 @@ accounts:
 
 func TestPlainACL(t *testing.T) {
 	want := []protocol.PlainAccountHeader{
-		{AccessKey: "RocketMQ", SecretKey: "12345678", DefaultTopicPerm: "DENY", DefaultGroupPerm: "SUB", TopicPerms: "topicA=DENY,topicB=PUB|SUB", GroupPerms: "groupA=DENY,gx=SUB"},
+		{AccessKey: "RocketMQ", SecretKey: "12345678", DefaultTopicPerm: "DENY", DefaultGroupPerm: "SUB",
+			TopicPerms: "topicA=DENY,topicB=PUB|SUB", GroupPerms: "groupA=DENY,gx=SUB"},
 		{AccessKey: "rocketmq2", SecretKey: "0123", Admin: true, DefaultTopicPerm: "DENY", DefaultGroupPerm: "DENY", TopicPerms: ",", GroupPerms: ","},
 	}
 	remarks := []string{"1: globalWhiteRemoteAddresses", "20: whiteRemoteAddress", `22: defaultTopicPerm: permission "READ"`, "18: account rocketmq2",

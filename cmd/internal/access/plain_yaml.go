@@ -15,8 +15,9 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// yamlFile reads YAML as RocketMQ does, with the YAML 1.1 rules of SnakeYAML 2.0. The yaml package only parses: it would resolve scalars by YAML 1.2 and refuse
-// duplicate keys. Errors and remarks name the file and the line. They never quote a scalar, because any scalar may be a password.
+// yamlFile reads YAML as RocketMQ does, with the YAML 1.1 rules of SnakeYAML 2.0. The yaml package only parses: it
+// would resolve scalars by YAML 1.2 and refuse duplicate keys. Errors and remarks name the file and the line. They
+// never quote a scalar, because any scalar may be a password.
 type yamlFile struct {
 	name     string
 	remarks  []string
@@ -56,8 +57,8 @@ func (f *yamlFile) parse(text string) (root *yaml.Node, err error) {
 
 var yamlErrorPrefix = regexp.MustCompile(`^yaml: (line \d+: )?`)
 
-// syntaxError rewrites an error of the parser. The parser reports no line, or the line on which the enclosing construct starts, so the line is found as the
-// shortest beginning of the text that fails in the same way.
+// syntaxError rewrites an error of the parser. The parser reports no line, or the line on which the enclosing construct
+// starts, so the line is found as the shortest beginning of the text that fails in the same way.
 func (f *yamlFile) syntaxError(text string, err error) error {
 	lines := strings.SplitAfter(text, "\n")
 	first, last := 1, len(lines)
@@ -105,11 +106,13 @@ func items(n *yaml.Node) []*yaml.Node {
 	return all
 }
 
-// pairs returns the keys and values of a mapping, with aliases and merge keys resolved. The last of duplicate keys counts. The mapping's own keys override merged
-// ones, and an earlier merged mapping overrides a later one. Source: SafeConstructor#flattenMapping.
+// pairs returns the keys and values of a mapping, with aliases and merge keys resolved. The last of duplicate keys
+// counts. The mapping's own keys override merged ones, and an earlier merged mapping overrides a later one. Source:
+// SafeConstructor#flattenMapping.
 func (f *yamlFile) pairs(n *yaml.Node) ([]yamlPair, error) { return f.flatten(n, true) }
 
-// flatten implements pairs. ownKeysOverride is false for a mapping that is written directly behind a merge key: there SnakeYAML keeps the first value of a key.
+// flatten implements pairs. ownKeysOverride is false for a mapping that is written directly behind a merge key: there
+// SnakeYAML keeps the first value of a key.
 func (f *yamlFile) flatten(n *yaml.Node, ownKeysOverride bool) ([]yamlPair, error) {
 	if all, seen := f.mappings[n]; seen {
 		if all == nil {
@@ -241,7 +244,8 @@ func javaInteger(text string) (string, bool) {
 	return n.String(), n.IsInt64() && n.Int64() == int64(int32(n.Int64())) || len(parts) == 1 // SnakeYAML overflows beyond 32 bits in base 60
 }
 
-// javaDouble converts a number as Double.toString does. It reports false where Java uses an exponent, because the digits then depend on the Java version.
+// javaDouble converts a number as Double.toString does. It reports false where Java uses an exponent, because the
+// digits then depend on the Java version.
 func javaDouble(text string) (string, bool) {
 	x, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
 	if size := math.Abs(x); err != nil || !(size >= 1e-3 && size < 1e7) {
@@ -254,7 +258,8 @@ func javaDouble(text string) (string, bool) {
 	return text, true
 }
 
-// boolean converts a scalar as fastjson does, and returns current if the scalar is null or empty. Source: TypeUtils#castToBoolean.
+// boolean converts a scalar as fastjson does, and returns current if the scalar is null or empty. Source:
+// TypeUtils#castToBoolean.
 func (f *yamlFile) boolean(n *yaml.Node, field string, current bool) (bool, error) {
 	text, err := f.text(n, field)
 	if err != nil {

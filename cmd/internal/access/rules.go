@@ -38,7 +38,8 @@ func newList(env command.Environment) *cobra.Command {
 	var f flags
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "list [USER]", Short: "List access control rules", Example: "  raftmq acl list\n  raftmq acl list shop -o json", Args: command.Usage(cobra.MaximumNArgs(1)),
+		Use: "list [USER]", Short: "List access control rules", Example: "  raftmq acl list\n  raftmq acl list shop -o json",
+		Args: command.Usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := output.Check(); err != nil {
 				return err
@@ -101,7 +102,8 @@ func rulesOf(list protocol.ACLList, user string) (all []rule) {
 		}
 		for _, p := range info.Policies {
 			for _, e := range p.Entries {
-				all = append(all, rule{User: name, Decision: strings.ToLower(e.Decision), Actions: e.Actions, Resource: e.Resource, From: e.SourceIPs, Default: p.PolicyType == "Default"})
+				all = append(all, rule{User: name, Decision: strings.ToLower(e.Decision), Actions: e.Actions, Resource: e.Resource,
+					From: e.SourceIPs, Default: p.PolicyType == "Default"})
 			}
 		}
 	}
@@ -113,7 +115,8 @@ func newPut(env command.Environment, decision string) *cobra.Command {
 	var from []string
 	cmd := &cobra.Command{
 		Use: decision + " USER ACTIONS RESOURCE...", Args: command.Usage(cobra.MinimumNArgs(3)),
-		Short: map[string]string{"allow": "Add a rule that allows actions on resources", "deny": "Add a rule that denies actions, as an exception to a broader rule"}[decision],
+		Short: map[string]string{"allow": "Add a rule that allows actions on resources",
+			"deny": "Add a rule that denies actions, as an exception to a broader rule"}[decision],
 		Long: `Create one rule for each RESOURCE. A resource is Topic:orders (one topic), Topic:orders* (a prefix), Topic:*
 (all topics), the same forms with Group or Cluster, or * (everything).
 

@@ -108,7 +108,8 @@ Creating users does not affect clients without credentials until you run raftmq 
 	return command.WithJSON(cmd)
 }
 
-// create creates a user in the broker groups that lack it, and sets the same password in the others. It fails if all of them have the user.
+// create creates a user in the broker groups that lack it, and sets the same password in the others. It fails if all of
+// them have the user.
 func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.UserInfo) error {
 	has := map[string]bool{}
 	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) (err error) {

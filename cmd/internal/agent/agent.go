@@ -89,7 +89,8 @@ func New(o Options) *Agent {
 // Layout returns the newest layout, or nil if the cluster has none.
 func (a *Agent) Layout() *layout.Layout { return a.layout.Load() }
 
-// AwaitAdmission returns when the layout has this node, or with the error of ctx. It may be called before Run, while no member runs.
+// AwaitAdmission returns when the layout has this node, or with the error of ctx. It may be called before Run, while no
+// member runs.
 func (a *Agent) AwaitAdmission(ctx context.Context) error {
 	a.poll(ctx, true, func() bool { l := a.Layout(); return l != nil && l.Has(a.options.Node) })
 	return ctx.Err()
@@ -100,7 +101,8 @@ func (a *Agent) Ask(ctx context.Context) error {
 	return a.exchange(ctx, &layout.Report{Step: &layout.Step{}})
 }
 
-// Request makes one attempt to have the catalog's leader add, remove or repair a member. It does not wait for the result.
+// Request makes one attempt to have the catalog's leader add, remove or repair a member. It does not wait for the
+// result.
 func (a *Agent) Request(ctx context.Context, c layout.Command) error {
 	return a.exchange(ctx, &layout.Report{Step: &layout.Step{}, Command: &c})
 }
@@ -114,8 +116,8 @@ func (a *Agent) Run(ctx context.Context, host Host) {
 	a.poll(ctx, false, func() bool { return false })
 }
 
-// poll reports until done or the end of ctx. Failures are logged only if the node is joining or has a layout: a cluster that never uses one may run an older
-// release, or lack the catalog group's secret.
+// poll reports until done or the end of ctx. Failures are logged only if the node is joining or has a layout: a cluster
+// that never uses one may run an older release, or lack the catalog group's secret.
 func (a *Agent) poll(ctx context.Context, joining bool, done func() bool) {
 	pause, answered, warned := retryMin, time.Now(), false
 	for ctx.Err() == nil && !done() {

@@ -242,7 +242,8 @@ func (c *cluster) add(nodes ...*node) {
 
 func remove(nodes ...string) layout.Command { return layout.Command{RemoveNodes: nodes} }
 
-// settle waits until no move is left, the Raft members are those of the layout, and the running nodes have exactly their members.
+// settle waits until no move is left, the Raft members are those of the layout, and the running nodes have exactly
+// their members.
 func (c *cluster) settle() (l *layout.Layout) {
 	c.t.Helper()
 	c.until(func() string {

@@ -1,4 +1,5 @@
-// Package agent carries out the cluster's layout on one node: it starts and stops members, and moves the members of the broker groups that the node leads.
+// Package agent carries out the cluster's layout on one node: it starts and stops members, and moves the members of the
+// broker groups that the node leads.
 //
 // # What it is not
 //
@@ -22,9 +23,11 @@
 //  2. A member's data is deleted only if the layout marks the member as removed from the log that the data belongs to.
 //  3. A move removes a voter only if all voters that the broker group keeps have their vote. A repair removes one only
 //     after the new instance on its node votes.
-//  4. A step is based on a layout that was read during the leader's term, and is reported as done only once its result is committed.
+//  4. A step is based on a layout that was read during the leader's term, and is reported as done only once its result
+//     is committed.
 //
 // # Concurrency
 //
-// Run has one goroutine that polls, one that manages the members, and one for each move that involves a member of this node.
+// Run has one goroutine that polls, one that manages the members, and one for each move that involves a member of this
+// node.
 package agent

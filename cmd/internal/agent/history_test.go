@@ -19,7 +19,8 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history")
 )
 
-// step is a moment of the move of a broker group's member from n0 to n3. reached also holds at later moments, except for the last step.
+// step is a moment of the move of a broker group's member from n0 to n3. reached also holds at later moments, except
+// for the last step.
 type step struct {
 	name    string
 	reached func(c *cluster, group string) bool
@@ -121,7 +122,8 @@ func faultAt(t *testing.T, group string, step step, fault fault) {
 	})
 }
 
-// TestHistories gives random commands between random faults, and then shrinks the cluster to nodes that the cluster file does not have.
+// TestHistories gives random commands between random faults, and then shrinks the cluster to nodes that the cluster
+// file does not have.
 func TestHistories(t *testing.T) {
 	if *histories == 0 {
 		t.Skip("needs -histories")
@@ -154,7 +156,8 @@ func TestHistories(t *testing.T) {
 
 func (c *cluster) disturb() {
 	n := c.nodes[c.rng.IntN(len(c.nodes))]
-	command := []layout.Command{remove(n.name), remove(n.name), {AddNode: &layout.Node{Name: n.name}}, {Balance: true}, {Balance: true}, {Cancel: true}}[c.rng.IntN(6)]
+	command := []layout.Command{remove(n.name), remove(n.name), {AddNode: &layout.Node{Name: n.name}}, {Balance: true},
+		{Balance: true}, {Cancel: true}}[c.rng.IntN(6)]
 	_, err := c.send(layout.CodeChange, command)
 	c.run(time.Duration(c.rng.Int64N(int64(3 * time.Second))))
 	fault := faults[c.rng.IntN(len(faults)-1)]

@@ -24,8 +24,9 @@ func (f fields) AppendFields(dst protocol.Fields) protocol.Fields {
 
 // sendMessage sends a message to a broker group, and notes its offset if it is acknowledged.
 func (c *cluster) sendMessage(group, body string) error {
-	resp, err := c.at(group).Invoke(c.ctx, protocol.CodeSendMessage, fields{"producerGroup", "p", "topic", topic, "defaultTopic", "TBW102", "defaultTopicQueueNums", "1",
-		"queueId", "0", "sysFlag", "0", "bornTimestamp", "1", "flag", "0"}, []byte(body))
+	resp, err := c.at(group).Invoke(c.ctx, protocol.CodeSendMessage,
+		fields{"producerGroup", "p", "topic", topic, "defaultTopic", "TBW102", "defaultTopicQueueNums", "1",
+			"queueId", "0", "sysFlag", "0", "bornTimestamp", "1", "flag", "0"}, []byte(body))
 	if err != nil {
 		return err
 	}
@@ -48,7 +49,8 @@ func (c *cluster) sendMessage(group, body string) error {
 	return nil
 }
 
-// load sends to each broker group until the returned function is called, which then requires that every acknowledged message is at its offset.
+// load sends to each broker group until the returned function is called, which then requires that every acknowledged
+// message is at its offset.
 func (c *cluster) load() (verify func()) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	var senders sync.WaitGroup
@@ -78,8 +80,10 @@ func (c *cluster) verifyMessages(group string) {
 	var stored []string
 	for last := slices.Max(slices.Collect(maps.Keys(c.acknowledged[group]))); int64(len(stored)) <= last; {
 		c.until(func() string {
-			resp, err := c.at(group).Invoke(c.ctx, protocol.CodePullMessage, fields{"consumerGroup", "reader", "topic", topic, "queueId", "0", "queueOffset", fmt.Sprint(len(stored)),
-				"maxMsgNums", "32", "sysFlag", "4", "commitOffset", "0", "suspendTimeoutMillis", "0", "subscription", "*", "subVersion", "1", "expressionType", "TAG"}, nil)
+			resp, err := c.at(group).Invoke(c.ctx, protocol.CodePullMessage,
+				fields{"consumerGroup", "reader", "topic", topic, "queueId", "0", "queueOffset", fmt.Sprint(len(stored)),
+					"maxMsgNums", "32", "sysFlag", "4", "commitOffset", "0", "suspendTimeoutMillis", "0", "subscription", "*",
+					"subVersion", "1", "expressionType", "TAG"}, nil)
 			if err != nil {
 				return err.Error()
 			}

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// trashDir is where a member's directory goes before it is deleted, so that no crash leaves a part of it under its name. No broker group has a dot in its name.
+// trashDir is where a member's directory goes before it is deleted, so that no crash leaves a part of it under its
+// name. No broker group has a dot in its name.
 const trashDir = "removed.tmp"
 
 // checkInterval is how often a move's goroutine looks at its member.
@@ -103,7 +104,8 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err e
 	return err
 }
 
-// deleteData deletes the directory of a member that was removed from the log of a lineage. Data of another lineage may be the only copy, and is set aside.
+// deleteData deletes the directory of a member that was removed from the log of a lineage. Data of another lineage may
+// be the only copy, and is set aside.
 func (a *Agent) deleteData(group, lineage string) error {
 	fsys, dir, trash := a.options.FS, path.Join(a.options.Dir, group), path.Join(a.options.Dir, trashDir)
 	if err := fsys.RemoveAll(trash); err != nil {
@@ -140,8 +142,8 @@ func (a *Agent) startTask(ctx context.Context, m layout.Move) (stop func()) {
 	}
 }
 
-// drain withdraws the old member of a move once the new one votes, until ctx ends. It reports the member as drained when it does not lead and its clients
-// have left, or have had the time to refresh their routes.
+// drain withdraws the old member of a move once the new one votes, until ctx ends. It reports the member as drained
+// when it does not lead and its clients have left, or have had the time to refresh their routes.
 func (a *Agent) drain(ctx context.Context, m layout.Move) {
 	for {
 		if g := a.Layout().Group(m.Group); g != nil && g.Move != nil && g.Move.Phase != layout.Copying {

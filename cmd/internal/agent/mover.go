@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// stepTime limits one attempt at a phase, after which the leader reports and reads the layout again. Copying continues between attempts.
+// stepTime limits one attempt at a phase, after which the leader reports and reads the layout again. Copying continues
+// between attempts.
 const stepTime = 5 * time.Second
 
 // lead works on a move whenever this node's member is the leader, until ctx ends.
@@ -165,7 +166,8 @@ func removeOld(ctx context.Context, node *raftlog.Node, l *layout.Layout, g *lay
 	return nil
 }
 
-// checkVoters enforces invariant 3. If the old member has no vote, as after raftmq raft recover, the move takes none away.
+// checkVoters enforces invariant 3. If the old member has no vote, as after raftmq raft recover, the move takes none
+// away.
 func checkVoters(node *raftlog.Node, l *layout.Layout, g *layout.Group) error {
 	actual := voters(node.Status().Members)
 	if !slices.Contains(actual, g.Move.From) {
@@ -179,7 +181,8 @@ func checkVoters(node *raftlog.Node, l *layout.Layout, g *layout.Group) error {
 	return nil
 }
 
-// awaitCommit returns nil once the members that this leader lists now are committed, and a quorum has confirmed that it still leads.
+// awaitCommit returns nil once the members that this leader lists now are committed, and a quorum has confirmed that it
+// still leads.
 func awaitCommit(ctx context.Context, node *raftlog.Node) error {
 	before := node.Status()
 	if err := node.WaitApplied(ctx, before.LastIndex); err != nil {

@@ -20,7 +20,8 @@ func (c *cluster) waitsFor(text string) {
 	c.t.Helper()
 	c.until(func() string {
 		status, err := c.send(layout.CodeShow, layout.Command{})
-		return unless(err == nil && slices.ContainsFunc(status.Moves, func(m layout.MoveStatus) bool { return strings.Contains(m.Waiting, text) }), "no move waits for: "+text)
+		return unless(err == nil && slices.ContainsFunc(status.Moves, func(m layout.MoveStatus) bool { return strings.Contains(m.Waiting, text) }),
+			"no move waits for: "+text)
 	})
 }
 

@@ -58,7 +58,8 @@ func (n *node) cached() *layout.Layout {
 func (n *node) runAgent(simulated *simcluster.Process) {
 	c := n.c
 	p := &process{Process: simulated, node: n, c: c}
-	o := agent.Options{Node: n.name, FS: n.Disk, Dir: "/data", Cached: n.cached(), File: func() *layout.Layout { return c.file }, Linger: time.Second, Logger: hclog.NewNullLogger()}
+	o := agent.Options{Node: n.name, FS: n.Disk, Dir: "/data", Cached: n.cached(), File: func() *layout.Layout { return c.file },
+		Linger: time.Second, Logger: hclog.NewNullLogger()}
 	var catalog *broker.CatalogClient
 	o.Exchange = func(ctx context.Context, report []byte) ([]byte, error) { return catalog.Report(ctx, report) }
 	o.Disks = &p.Disks

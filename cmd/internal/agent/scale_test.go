@@ -94,7 +94,8 @@ func (c *cluster) startLarge() {
 			if i == 0 {
 				name = topic
 			}
-			list.TopicConfigList = append(list.TopicConfigList, protocol.TopicConfig{TopicName: name, ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, TopicFilterType: "SINGLE_TAG"})
+			list.TopicConfigList = append(list.TopicConfigList,
+				protocol.TopicConfig{TopicName: name, ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, TopicFilterType: "SINGLE_TAG"})
 		}
 		c.Retry(func() error {
 			_, err := c.at(g.Name).Invoke(c.ctx, protocol.CodeUpdateAndCreateTopicList, nil, list.Encode())

@@ -129,8 +129,8 @@ func clusterFile(t *testing.T, dir string, base int) string {
 	return file
 }
 
-// TestABackupUnderLoad: what was acknowledged before the backup began is in the new cluster, with --keep-offsets at the same places, and consumers go on where they were. The leader
-// dies while the copy is made.
+// TestABackupUnderLoad: what was acknowledged before the backup began is in the new cluster, with --keep-offsets at the
+// same places, and consumers go on where they were. The leader dies while the copy is made.
 func TestABackupUnderLoad(t *testing.T) {
 	original := commandtest.NewCluster(t, 3)
 	dir := commandtest.DataDir(t)
@@ -158,7 +158,8 @@ func TestABackupUnderLoad(t *testing.T) {
 		commandtest.MustRun(t, "backup", "create", file, "--dir", old)
 	}
 	var got content
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "backup", "verify", file, "-o", "json")), &got); err != nil || got.Group != "RaftNode00" || got.ConsumerGroups == 0 {
+	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "backup", "verify", file, "-o", "json")), &got); err != nil ||
+		got.Group != "RaftNode00" || got.ConsumerGroups == 0 {
 		t.Errorf("verify: %+v, %v", got, err)
 	}
 	refusals(t, dir, file)

@@ -28,7 +28,8 @@ type contents struct {
 	Backups []*content `json:"backups"`
 }
 
-// readContent reads a backup to its end. What verifies is what a member can start with: the state machine has run over it.
+// readContent reads a backup to its end. What verifies is what a member can start with: the state machine has run over
+// it.
 func readContent(name string, r io.Reader) (*content, error) {
 	b, err := raftlog.OpenBackup(r)
 	if err != nil {

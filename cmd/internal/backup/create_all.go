@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
 
-// createAll backs up each broker group into a file of its own in dir. The files carry the same time in their names. A broker group that fails does not
-// keep the others from being backed up.
+// createAll backs up each broker group into a file of its own in dir. The files carry the same time in their names. A
+// broker group that fails does not keep the others from being backed up.
 func (o *createCommand) createAll(cmd *cobra.Command, dir string, groups []string) error {
 	now := time.Now()
 	if fileFor(dir, groups[0], now) == dir {

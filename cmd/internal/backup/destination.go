@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// checkDestination refuses a name that stands for a directory which does not exist, as when a volume is not mounted. Another new name without an extension
-// is taken for a file, and the user is told so.
+// checkDestination refuses a name that stands for a directory which does not exist, as when a volume is not mounted.
+// Another new name without an extension is taken for a file, and the user is told so.
 func checkDestination(name string, stderr io.Writer) error {
 	if _, err := os.Stat(name); name == "" || name == stdio || !errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -26,7 +26,8 @@ func checkDestination(name string, stderr io.Writer) error {
 	return nil
 }
 
-// namesDirectory reports whether a name can hardly mean a file: it ends with a slash, or it has no extension and lies directly below / or ends in "backups".
+// namesDirectory reports whether a name can hardly mean a file: it ends with a slash, or it has no extension and lies
+// directly below / or ends in "backups".
 func namesDirectory(name string) bool {
 	if os.IsPathSeparator(name[len(name)-1]) {
 		return true

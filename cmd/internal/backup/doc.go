@@ -1,8 +1,10 @@
-// Package backup has the commands that copy a broker group while it runs, check such a copy, and make a new group from it.
+// Package backup has the commands that copy a broker group while it runs, check such a copy, and make a new group from
+// it.
 //
 // # What it is not
 //
-// It does not know the format, nor how a group is founded from a copy: that is package raftlog. Package console has the admin port that sends the copy.
+// It does not know the format, nor how a group is founded from a copy: that is package raftlog. Package console has the
+// admin port that sends the copy.
 //
 // # Flow
 //

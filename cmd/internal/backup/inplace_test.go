@@ -30,8 +30,8 @@ func lastBackup(d *dev.Cluster, node string) string {
 	return ""
 }
 
-// TestRestoreOfADevClusterInPlace: only a complete backup is recorded, the record survives a restart, the restore lands where the dev cluster reads, and a
-// consumer that is ahead of the backup gets the next message.
+// TestRestoreOfADevClusterInPlace: only a complete backup is recorded, the record survives a restart, the restore lands
+// where the dev cluster reads, and a consumer that is ahead of the backup gets the next message.
 func TestRestoreOfADevClusterInPlace(t *testing.T) {
 	cluster := commandtest.NewCluster(t, 3)
 	dir, file := cluster.Dir, filepath.Join(t.TempDir(), "group.tar")
@@ -80,7 +80,8 @@ func TestRestoreOfADevClusterInPlace(t *testing.T) {
 	if err != nil || len(r.Messages) == 0 || string(r.Messages[0].Body) != "new" {
 		t.Errorf("the pull behind the lost message: %+v, %v", r, err)
 	}
-	if r, err = reader.NewPullConsumer("reader").Pull(t.Context(), client.NewPullRequest(lost.Queue, 0)); err != nil || len(r.Messages) == 0 || string(r.Messages[0].Body) != "kept" {
+	if r, err = reader.NewPullConsumer("reader").Pull(t.Context(), client.NewPullRequest(lost.Queue, 0)); err != nil ||
+		len(r.Messages) == 0 || string(r.Messages[0].Body) != "kept" {
 		t.Errorf("the pull at offset 0: %+v, %v", r, err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/raftmq/raftmq/internal/machine"
 )
 
-// checkIsolated returns nil if the cluster file of a rehearsal names no node and no NameServer of a running cluster. A NameServer could send the
-// running cluster's clients to the restored broker groups.
+// checkIsolated returns nil if the cluster file of a rehearsal names no node and no NameServer of a running cluster. A
+// NameServer could send the running cluster's clients to the restored broker groups.
 func (o *restoreCommand) checkIsolated(cmd *cobra.Command, c *config.Config, all []*bucketRestore) error {
 	token, _ := c.Admin.LoadToken() // a node that needs it says so
 	nodes := (&console.Credentials{Token: token}).LookAt(cmd.Context(), command.AdminAddresses(c))

@@ -195,7 +195,8 @@ func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restora
 	return restoreResult{g.Name, dir, uint64(m.FirstIndex), uint64(m.LastIndex), nodesOf(g), b.Copy}, nil
 }
 
-// checkTakeOver returns nil unless the restore of a file that names an archive would fence off the original without being asked to, or cannot although it is.
+// checkTakeOver returns nil unless the restore of a file that names an archive would fence off the original without
+// being asked to, or cannot although it is.
 func (o *restoreCommand) checkTakeOver(c *config.Config, file, archive string) error {
 	writes := c.Tier.Enabled() && !c.Tier.Rehearsal
 	switch {
@@ -248,7 +249,8 @@ func (o *restoreCommand) cluster() (*config.Config, error) {
 	return &c.Config, c.OneDataDir()
 }
 
-// useDevDirectory handles the cluster file of a dev cluster, whose nodes keep their data in the dev directory whatever data_dir says.
+// useDevDirectory handles the cluster file of a dev cluster, whose nodes keep their data in the dev directory whatever
+// data_dir says.
 func (o *restoreCommand) useDevDirectory() error {
 	if o.data != "" {
 		return nil
@@ -293,7 +295,8 @@ func (o *restoreCommand) pick(c *config.Config, copied string) (*config.Broker, 
 	return nil, command.Usagef("the cluster file has no broker group %q; add --group %s", wanted, strings.Join(names, "|"))
 }
 
-// vacant returns nil if nothing is known of the group: no member of it answers, and none has a directory on this machine.
+// vacant returns nil if nothing is known of the group: no member of it answers, and none has a directory on this
+// machine.
 func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.Broker) error {
 	token, _ := c.Admin.LoadToken() // a node that needs it says so
 	f := (&console.Credentials{Token: token}).LookAt(cmd.Context(), command.AdminAddresses(c))

@@ -193,7 +193,8 @@ func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store obj
 	return r, o.checkMoved(cmd, c, g, from)
 }
 
-// checkFinished returns nil if the directory that an earlier run has left is what this run asks for, and still owns its archive.
+// checkFinished returns nil if the directory that an earlier run has left is what this run asks for, and still owns its
+// archive.
 func (o *restoreCommand) checkFinished(ctx context.Context, store objectstore.Store, r *bucketRestore) error {
 	const advice = "Nothing was changed\nmove the directory away to restore again"
 	done := r.result

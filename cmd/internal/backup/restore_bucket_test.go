@@ -26,7 +26,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// bucketCluster is the cluster file of the broker groups g0 and g1 on the nodes n0 and n1, whose tier is a directory. Nothing runs.
+// bucketCluster is the cluster file of the broker groups g0 and g1 on the nodes n0 and n1, whose tier is a directory.
+// Nothing runs.
 type bucketCluster struct {
 	t          *testing.T
 	dir        string
@@ -54,7 +55,8 @@ func (c *bucketCluster) address(port int) string { return fmt.Sprint("127.0.0.1:
 
 // write writes the cluster file with another line in its tier block.
 func (c *bucketCluster) write(tierLine string) {
-	text := fmt.Sprintf("data_dir = %q\nnamesrv {\naddrs = [%q]\n}\ntier {\ndirectory = \"tier\"\n%s\n}\n", filepath.Join(c.dir, "data"), c.address(c.nameServer), tierLine)
+	text := fmt.Sprintf("data_dir = %q\nnamesrv {\naddrs = [%q]\n}\ntier {\ndirectory = \"tier\"\n%s\n}\n",
+		filepath.Join(c.dir, "data"), c.address(c.nameServer), tierLine)
 	for g := range 2 {
 		text += fmt.Sprintf("broker \"g%d\" {\nstore {\ncommitlog_file_size = \"1MiB\"\n}\n", g)
 		for n := range 2 {
@@ -66,13 +68,16 @@ func (c *bucketCluster) write(tierLine string) {
 	c.must(os.WriteFile(filepath.Join(c.dir, "cluster.hcl"), []byte(text), 0o600))
 }
 
-// backUp runs a new broker group in virtual time, until it has written a backup. It also writes the tar backup GROUP.tar.
+// backUp runs a new broker group in virtual time, until it has written a backup. It also writes the tar backup
+// GROUP.tar.
 func (c *bucketCluster) backUp(group string) {
 	synctest.Test(c.t, func(t *testing.T) {
 		host := netsim.New().Host("10.0.0.1")
 		o := broker.Options{
-			Name: group, Node: "old", Advertise: "10.0.0.1:1", NameServers: []string{c.address(99)}, Dial: host.Dial, FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t),
-			Raft: raftlog.Options{Peers: []raftlog.Peer{{Name: "old", Address: c.address(98)}}, Insecure: true, Dial: host.Dial, SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10},
+			Name: group, Node: "old", Advertise: "10.0.0.1:1", NameServers: []string{c.address(99)}, Dial: host.Dial,
+			FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t),
+			Raft: raftlog.Options{Peers: []raftlog.Peer{{Name: "old", Address: c.address(98)}}, Insecure: true, Dial: host.Dial,
+				SegmentBytes: 256 << 10, TailCacheBytes: 256 << 10},
 			Tier: broker.TierOptions{Store: dirstore.New(vfs.OS(), filepath.ToSlash(c.objects)), Backup: true},
 		}
 		o.Listener, _ = host.Listen("10.0.0.1:1") // New reports a missing listener

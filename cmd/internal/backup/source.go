@@ -51,7 +51,8 @@ func (s source) Read(b []byte) (int, error) {
 // packedWith is the command that unpacks what r begins with, "" if it is not packed.
 func packedWith(r *bufio.Reader) string {
 	head, _ := r.Peek(6) // a short file is no backup either, which its reader says
-	for _, p := range []struct{ magic, command string }{{"\x1f\x8b", "gzip -dc"}, {"\x28\xb5\x2f\xfd", "zstd -dc"}, {"\xfd7zXZ\x00", "xz -dc"}, {"BZh", "bzip2 -dc"}, {"\x04\x22\x4d\x18", "lz4 -dc"}} {
+	for _, p := range []struct{ magic, command string }{{"\x1f\x8b", "gzip -dc"}, {"\x28\xb5\x2f\xfd", "zstd -dc"},
+		{"\xfd7zXZ\x00", "xz -dc"}, {"BZh", "bzip2 -dc"}, {"\x04\x22\x4d\x18", "lz4 -dc"}} {
 		if bytes.HasPrefix(head, []byte(p.magic)) {
 			return p.command
 		}

@@ -26,7 +26,8 @@ func TestRocketMQOptions(t *testing.T) {
 	}
 }
 
-// A fault command may start a background process. The benchmark does not wait for that process, which can still write to its output.
+// A fault command may start a background process. The benchmark does not wait for that process, which can still write
+// to its output.
 func TestAFaultCommandMayLeaveAProcessBehind(t *testing.T) {
 	dir := t.TempDir()
 	script := filepath.Join(dir, "start.sh")

@@ -6,9 +6,10 @@
 //
 // # Flow
 //
-// The flags (bench.go) become a list of runs (kinds.go, suite.go), which run.go executes and reports while progress.go prints progress lines. For a
-// fail-over run, failover.go schedules faults, and faults.go injects them into a dev cluster or runs the user's commands. compare.go compares two reports.
-// RocketMQOptions translates the options of RocketMQ's benchmark scripts before the command line is parsed.
+// The flags (bench.go) become a list of runs (kinds.go, suite.go), which run.go executes and reports while progress.go
+// prints progress lines. For a fail-over run, failover.go schedules faults, and faults.go injects them into a dev
+// cluster or runs the user's commands. compare.go compares two reports. RocketMQOptions translates the options of
+// RocketMQ's benchmark scripts before the command line is parsed.
 //
 // # Concurrency
 //

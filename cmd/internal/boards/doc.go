@@ -2,8 +2,8 @@
 //
 // # What it is
 //
-// The commands raftmq generate grafana and raftmq generate alerts. Panels (panels.go) name metrics; how one is asked follows from its kind and labels in the lists of
-// the packages that export it (query.go).
+// The commands raftmq generate grafana and raftmq generate alerts. Panels (panels.go) name metrics; how one is asked
+// follows from its kind and labels in the lists of the packages that export it (query.go).
 //
 // # What it is not
 //

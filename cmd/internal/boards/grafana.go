@@ -102,8 +102,10 @@ func writeBoard(out io.Writer) error {
 		Time: timeRange{"now-1h", "now"}, Annotations: annotationSet{[]struct{}{}},
 		Templating: templating{[]variable{
 			{Name: "datasource", Label: "Prometheus", Type: "datasource", Query: "prometheus"},
-			{Name: "cluster", Label: "Cluster", Type: "query", Query: "label_values(raftmq_serving, cluster)", Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
-			{Name: "broker_group", Label: "Broker group", Type: "query", Query: `label_values(raftmq_serving{cluster=~"$cluster"}, broker_group)`, Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
+			{Name: "cluster", Label: "Cluster", Type: "query", Query: "label_values(raftmq_serving, cluster)", Datasource: prometheus,
+				Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
+			{Name: "broker_group", Label: "Broker group", Type: "query", Query: `label_values(raftmq_serving{cluster=~"$cluster"}, broker_group)`,
+				Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
 		}},
 	}
 	y := 0

@@ -35,7 +35,8 @@ func TestEachHealthRuleHasItsAlert(t *testing.T) {
 
 // The series with which TestEachRuleFires makes one alert fire, or none, make the same health rule fire.
 func TestHealthRulesAgreeWithAlerts(t *testing.T) {
-	for _, name := range []string{"", "RaftmqDiskLow", "RaftmqDiskFilling", "RaftmqStorageStalled", "RaftmqBackupOld", "RaftmqNoConsumer", "RaftmqLagGrowing", "RaftmqConsumerBehind", "RaftmqDeadLetters"} {
+	for _, name := range []string{"", "RaftmqDiskLow", "RaftmqDiskFilling", "RaftmqStorageStalled", "RaftmqBackupOld",
+		"RaftmqNoConsumer", "RaftmqLagGrowing", "RaftmqConsumerBehind", "RaftmqDeadLetters"} {
 		series, want := maps.Clone(healthy), []string(nil)
 		if name != "" {
 			series[troubles[name].series], want = troubles[name].values, []string{name}
@@ -64,14 +65,16 @@ func judge(t *testing.T, series map[string]string) []health.Finding {
 	}
 	now := func(metric string) int64 { return int64(window(metric, time.Minute)[0]) }
 	free, reserve := now("raftmq_disk_free_bytes"), now("raftmq_disk_reserve_bytes")
-	member := health.Member{Serving: true, DiskTotal: 1 << 40, DiskFree: free, DiskReserve: reserve, Stalled: time.Duration(now("raftmq_storage_stalled_seconds")) * time.Second}
+	member := health.Member{Serving: true, DiskTotal: 1 << 40, DiskFree: free, DiskReserve: reserve,
+		Stalled: time.Duration(now("raftmq_storage_stalled_seconds")) * time.Second}
 	deadLetters := window("rocketmq_send_to_dlq_messages_total", limits.DeadLetterWindow)
 	return slices.Concat(
 		health.CheckNodes([]health.Group{{Leader: &member, Members: []health.Member{member}}}),
 		limits.CheckDiskTrend("g", health.Disk{Free: free, Reserve: reserve, History: window("raftmq_disk_free_bytes", limits.DiskWindow), Step: time.Minute}),
 		limits.CheckBackup("g", time.Unix(now("raftmq_last_backup_timestamp_seconds"), 0), time.Unix(end*60, 0)),
 		limits.CheckConsumer(nil, "g", &health.Consumer{
-			Active: now("raftmq_consumer_clients") > 0, Lag: now("rocketmq_consumer_lag_messages"), LagAge: time.Duration(now("raftmq_consumer_lag_seconds")) * time.Second,
+			Active: now("raftmq_consumer_clients") > 0, Lag: now("rocketmq_consumer_lag_messages"),
+			LagAge:         time.Duration(now("raftmq_consumer_lag_seconds")) * time.Second,
 			NewDeadLetters: int64(slices.Max(deadLetters) - slices.Min(deadLetters)),
 			LagHistory:     func() []float64 { return window("rocketmq_consumer_lag_messages", limits.GrowthWindow) },
 		}),

@@ -27,7 +27,8 @@ func lines(title, metric string) panel { return panel{title: title, metric: metr
 // board has the rows in the order in which one looks when something is wrong.
 var board = []row{
 	{"Overview", []panel{
-		number("Broker groups without a leader", "raftmq_raft_state", `count(`+leaderless(`{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`)+`) or vector(0)`),
+		number("Broker groups without a leader", "raftmq_raft_state",
+			`count(`+leaderless(`{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`)+`) or vector(0)`),
 		number("Members not serving", "raftmq_serving", `count(raftmq_serving`+selector+` == 0) or vector(0)`),
 		number("Messages in", "rocketmq_messages_in_total", `sum(rate(rocketmq_messages_in_total`+selector+`[$__rate_interval]))`),
 		number("Messages out", "rocketmq_messages_out_total", `sum(rate(rocketmq_messages_out_total`+selector+`[$__rate_interval]))`),
@@ -71,7 +72,8 @@ var board = []row{
 		lines("Dead letters", "rocketmq_send_to_dlq_messages_total"),
 	}},
 	{"Raft", []panel{
-		{title: "Leaders", metric: "raftmq_raft_state", query: &query{`raftmq_raft_state{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`, "{{broker_group}} {{node}}"}},
+		{title: "Leaders", metric: "raftmq_raft_state",
+			query: &query{`raftmq_raft_state{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`, "{{broker_group}} {{node}}"}},
 		lines("Term", "raftmq_raft_term"),
 		lines("Members serving", "raftmq_serving"),
 		lines("Replication lag in entries", "raftmq_raft_lag_entries"),
@@ -101,8 +103,10 @@ var board = []row{
 		lines("Failed members", "raftmq_member_failed"),
 		lines("Verified in the background", "raftmq_log_scrubbed_bytes_total"),
 		lines("Verification passes", "raftmq_log_scrub_passes_total"),
-		{title: "Time since the last pass", metric: "raftmq_log_scrubbed_timestamp_seconds", query: &query{`time() - (raftmq_log_scrubbed_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}} {{node}}"}},
-		{title: "Time since the last backup", metric: "raftmq_last_backup_timestamp_seconds", query: &query{`time() - max by (broker_group) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+		{title: "Time since the last pass", metric: "raftmq_log_scrubbed_timestamp_seconds",
+			query: &query{`time() - (raftmq_log_scrubbed_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}} {{node}}"}},
+		{title: "Time since the last backup", metric: "raftmq_last_backup_timestamp_seconds",
+			query: &query{`time() - max by (broker_group) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		lines("Catalog revision", "raftmq_catalog_revision"),
 		lines("Time without a sync with the catalog", "raftmq_catalog_sync_failing_seconds"),
 		lines("Key index lag in entries", "raftmq_key_index_lag_entries"),

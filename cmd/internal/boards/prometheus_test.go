@@ -34,13 +34,14 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestQueriesAreAnswered has a real Prometheus scrape a real broker with a NameServer, while a consumer group works and gives up a message. Each query
-// of the board has data in the end, and each rule is evaluated without an error.
+// TestQueriesAreAnswered has a real Prometheus scrape a real broker with a NameServer, while a consumer group works and
+// gives up a message. Each query of the board has data in the end, and each rule is evaluated without an error.
 func TestQueriesAreAnswered(t *testing.T) {
 	prometheus, dir, base := tool(t, "prometheus"), commandtest.DataDir(t), commandtest.FreeBase(t)
 	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", base+port) }
 	port := func(port int) string { return strconv.Itoa(base + port) }
-	server := exec.Command(commandtest.Program(t), "server", "--data", filepath.Join(dir, "data"), "--namesrv-port", port(0), "--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(8))
+	server := exec.Command(commandtest.Program(t), "server", "--data", filepath.Join(dir, "data"), "--namesrv-port", port(0),
+		"--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(8))
 	server.Env = append(os.Environ(), "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier")
 	if err := os.Mkdir(filepath.Join(dir, "tier"), 0o700); err != nil {
 		t.Fatal(err)
@@ -56,7 +57,8 @@ func TestQueriesAreAnswered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	launch(t, exec.Command(prometheus, "--config.file", filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at(7)))
+	launch(t, exec.Command(prometheus, "--config.file", filepath.Join(dir, "prometheus.yaml"),
+		"--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at(7)))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -112,7 +114,8 @@ func launch(t *testing.T, cmd *exec.Cmd) {
 	})
 }
 
-// exceedQuota sends bursts to the topic "limited" until ctx ends. With a quota of ten messages a second, some of each burst wait and the rest are refused.
+// exceedQuota sends bursts to the topic "limited" until ctx ends. With a quota of ten messages a second, some of each
+// burst wait and the rest are refused.
 func exceedQuota(ctx context.Context, t *testing.T, nameServer string) {
 	c, err := client.New(client.Options{NameServers: []string{nameServer}})
 	if err != nil {
@@ -219,7 +222,8 @@ func checkRules(t *testing.T, prometheus string) {
 			}
 		}
 	}
-	if err := ask(t.Context(), prometheus, "/api/v1/rules", &answer); err != nil || len(answer.Data.Groups) != 1 || len(answer.Data.Groups[0].Rules) != len(alerts) {
+	if err := ask(t.Context(), prometheus, "/api/v1/rules", &answer); err != nil || len(answer.Data.Groups) != 1 ||
+		len(answer.Data.Groups[0].Rules) != len(alerts) {
 		t.Fatalf("rules = %+v, %v", answer, err)
 	}
 	for _, r := range answer.Data.Groups[0].Rules {

@@ -34,7 +34,8 @@ func allMetrics() map[string]exported {
 // query is one line, or several, of a panel.
 type query struct{ expr, legend string }
 
-// queryOf asks for a metric as its kind wants: the rate of a counter, the slowest of a hundred in a histogram. It tells apart what its labels tell apart.
+// queryOf asks for a metric as its kind wants: the rate of a counter, the slowest of a hundred in a histogram. It tells
+// apart what its labels tell apart.
 func queryOf(name string) query {
 	m, known := metrics[name]
 	if !known {

@@ -20,9 +20,11 @@ type alert struct {
 	next     string // what to do
 }
 
-// leaderless asks for the broker groups of the last day that have no leader. One of which no member runs has no series of the moment.
+// leaderless asks for the broker groups of the last day that have no leader. One of which no member runs has no series
+// of the moment.
 func leaderless(selector string) string {
-	return `max by (cluster, broker_group) (last_over_time(raftmq_raft_state` + selector + `[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state` + selector + `) > 0`
+	return `max by (cluster, broker_group) (last_over_time(raftmq_raft_state` + selector +
+		`[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state` + selector + `) > 0`
 }
 
 // limits are the thresholds that the console and raftmq doctor use too.
@@ -42,7 +44,8 @@ const withoutRetries = `{topic!~"%RETRY%.*"}`
 // diskLow is true for a disk with little free space.
 var diskLow = fmt.Sprintf(`raftmq_disk_free_bytes < %d * raftmq_disk_reserve_bytes`, health.DiskLowFactor)
 
-// diskFilling gives the seconds until a disk is full, as health.CheckDiskTrend does. The first alternative that applies counts.
+// diskFilling gives the seconds until a disk is full, as health.CheckDiskTrend does. The first alternative that applies
+// counts.
 func diskFilling() string {
 	held := func(divisor time.Duration) string {
 		window := limits.DiskWindow / divisor
@@ -116,7 +119,8 @@ var alerts = []alert{
 	{"RaftmqTierMisconfigured", "warning", `raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or (raftmq_serving > 0 and on (cluster, broker_group) raftmq_tier_problem unless raftmq_tier_problem)`, "5m",
 		"{{ $labels.node }} lacks the tier of broker group {{ $labels.broker_group }}, or uses another bucket or prefix",
 		"Give all nodes the same tier block and release. raftmq tier status shows each member's state."},
-	{"RaftmqTierFailing", "warning", `raftmq_tier_problem > 0 and ignoring (state) raftmq_tier_state{state=~"failing|starting"} > 0`, period(health.TierFailingAfter),
+	{"RaftmqTierFailing", "warning", `raftmq_tier_problem > 0 and ignoring (state) raftmq_tier_state{state=~"failing|starting"} > 0`,
+		period(health.TierFailingAfter),
 		"{{ $labels.node }} has a problem with the object store of broker group {{ $labels.broker_group }}",
 		"Run raftmq tier status for the cause, and raftmq doctor on the node to test the store."},
 	{"RaftmqTierBehind", "warning", fmt.Sprintf(`max by (cluster, broker_group) (raftmq_tier_upload_lag_seconds) > %g`, health.TierBehindAfter.Seconds()), "5m",
@@ -140,7 +144,8 @@ var alerts = []alert{
 	{"RaftmqLogHeld", "warning", logHeld, "0s",
 		"The oldest log of {{ $labels.broker_group }} is held by: {{ $labels.kind }} {{ $labels.consumer_group }} {{ $labels.topic }}",
 		"Disk space is running out. Have the messages consumed, or give them up. raftmq doctor explains the cause."},
-	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`, limits.BackupAge.Hours()), "5m",
+	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`,
+		limits.BackupAge.Hours()), "5m",
 		fmt.Sprintf("The last complete backup of broker group {{ $labels.broker_group }} is more than %g hours old", limits.BackupAge.Hours()),
 		"Check the job that runs raftmq backup create, or with a second tier the leader's log. The rule expects a daily backup, and is silent for a broker group that never had one."},
 	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g and ignoring (topic) raftmq_consumer_clients == 0`, limits.Idle.Seconds()), "5m",
@@ -152,7 +157,8 @@ var alerts = []alert{
 	{"RaftmqConsumerBehind", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g`, limits.Behind.Seconds()), "5m",
 		fmt.Sprintf("Consumer group {{ $labels.consumer_group }} lags more than %g minutes on topic {{ $labels.topic }}", limits.Behind.Minutes()),
 		"Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers or find out why they fail. Delete the consumer group if it is no longer used."},
-	{"RaftmqDeadLetters", "warning", fmt.Sprintf(`increase(%[1]s[%[2]s]) > 0 or (%[1]s unless %[1]s offset %[2]s) > 0`, "rocketmq_send_to_dlq_messages_total", period(limits.DeadLetterWindow)), "0s",
+	{"RaftmqDeadLetters", "warning", fmt.Sprintf(`increase(%[1]s[%[2]s]) > 0 or (%[1]s unless %[1]s offset %[2]s) > 0`,
+		"rocketmq_send_to_dlq_messages_total", period(limits.DeadLetterWindow)), "0s",
 		"Consumer group {{ $labels.consumer_group }} has new dead letters",
 		"List the dead letters with raftmq dlq list {{ $labels.consumer_group }}. Fix the consumer, then resend them with raftmq dlq resend."},
 }

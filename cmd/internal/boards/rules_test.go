@@ -109,7 +109,8 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqDeadLetters":       {`rocketmq_send_to_dlq_messages_total{` + ofReader + `}`, "7+0x175 8+0x5", ofReader},
 }
 
-// TestEachRuleFires lets Prometheus' own tool run every rule over a cluster without trouble, and over one with the trouble of each rule: then that one fires and no other.
+// TestEachRuleFires lets Prometheus' own tool run every rule over a cluster without trouble, and over one with the
+// trouble of each rule: then that one fires and no other.
 func TestEachRuleFires(t *testing.T) {
 	promtool, dir := tool(t, "promtool"), t.TempDir()
 	var rules strings.Builder

@@ -12,13 +12,15 @@ import (
 	"github.com/raftmq/raftmq/console"
 )
 
-// TestMembersThatDoNotAnswerAreShown: n1 is dead, and n3 was added, so that the cluster file of the leader does not say where its admin port is.
+// TestMembersThatDoNotAnswerAreShown: n1 is dead, and n3 was added, so that the cluster file of the leader does not say
+// where its admin port is.
 func TestMembersThatDoNotAnswerAreShown(t *testing.T) {
 	silent := commandtest.FreeAddress(t)
 	var address string
 	leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/cluster" {
-			json.NewEncoder(w).Encode(console.Process{Members: []console.MemberView{{Group: "G", Node: "n0", ID: "n0@a", Role: "leader", Serving: true, Recovered: true, LastIndex: 20}}})
+			json.NewEncoder(w).Encode(
+				console.Process{Members: []console.MemberView{{Group: "G", Node: "n0", ID: "n0@a", Role: "leader", Serving: true, Recovered: true, LastIndex: 20}}})
 			return
 		}
 		json.NewEncoder(w).Encode(console.Raft{Group: "G", Members: []console.RaftPeer{
@@ -38,11 +40,13 @@ func TestMembersThatDoNotAnswerAreShown(t *testing.T) {
 			t.Errorf("cluster status does not show %s as %s:\n%s", node, role, r.Stdout)
 		}
 	}
-	if r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, silent) || !strings.Contains(r.Stderr, "n2 of G does not answer") || strings.Contains(r.Stderr, "n3") {
+	if r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, silent) || !strings.Contains(r.Stderr, "n2 of G does not answer") ||
+		strings.Contains(r.Stderr, "n3") {
 		t.Errorf("exit code %d, %s", r.Code, r.Stderr)
 	}
 	var members []console.NodeMember
-	if err := json.Unmarshal([]byte(raftmq(t, nil, "cluster", "status", "--admin", address, "-o", "json").Stdout), &members); err != nil || len(members) != len(want) {
+	if err := json.Unmarshal([]byte(raftmq(t, nil, "cluster", "status", "--admin", address, "-o", "json").Stdout), &members); err != nil ||
+		len(members) != len(want) {
 		t.Errorf("as JSON: %+v, %v", members, err)
 	}
 	var rows []peerRow

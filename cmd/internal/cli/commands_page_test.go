@@ -19,7 +19,8 @@ func commandRows(c *cobra.Command) (rows string) {
 	if !c.HasSubCommands() {
 		example, _, _ := strings.Cut(strings.TrimSpace(c.Example), "\n")
 		example, _, _ = strings.Cut(example, " # ")
-		return fmt.Sprintf("| `%s` | %s | `%s` |\n", strings.TrimPrefix(c.CommandPath(), "raftmq "), c.Short, strings.ReplaceAll(strings.TrimSpace(example), "|", `\|`))
+		return fmt.Sprintf("| `%s` | %s | `%s` |\n", strings.TrimPrefix(c.CommandPath(), "raftmq "), c.Short,
+			strings.ReplaceAll(strings.TrimSpace(example), "|", `\|`))
 	}
 	for _, sub := range c.Commands() {
 		if sub.Name() != "help" && sub.Name() != "completion" {

@@ -116,7 +116,8 @@ func TestConfigAndGeneratePrintJSON(t *testing.T) {
 		Valid    bool
 		Problems []struct{ Line int }
 	}
-	decodeOutput(t, command.ExitUsage, &checked, "config", "validate", withSecrets, write("converted.yaml", converted.Config), write("bad.hcl", []byte("\nwrong = 1\n")))
+	decodeOutput(t, command.ExitUsage, &checked, "config", "validate", withSecrets, write("converted.yaml", converted.Config),
+		write("bad.hcl", []byte("\nwrong = 1\n")))
 	if len(checked) != 3 || !checked[0].Valid || !checked[1].Valid || checked[2].Valid || len(checked[2].Problems) != 1 || checked[2].Problems[0].Line != 2 {
 		t.Errorf("config validate printed %+v", checked)
 	}

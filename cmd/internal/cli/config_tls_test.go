@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// TestAClusterThatSpeaksTLSOnly has nodes with the certificates of config init reach each other, and commands reach them.
+// TestAClusterThatSpeaksTLSOnly has nodes with the certificates of config init reach each other, and commands reach
+// them.
 func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -50,7 +51,8 @@ func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
 	}
 }
 
-// speakTLS starts or restarts a cluster so that it speaks TLS only, also between its nodes. settings are further lines of the tls block.
+// speakTLS starts or restarts a cluster so that it speaks TLS only, also between its nodes. settings are further lines
+// of the tls block.
 func speakTLS(t *testing.T, c *commandtest.Cluster, settings string) {
 	t.Helper()
 	commandtest.MustRun(t, "dev", "down", "--dir", c.Dir)

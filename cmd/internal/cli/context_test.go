@@ -24,7 +24,8 @@ func homeWithContext(t *testing.T, admin string) []string {
 		t.Fatal(err)
 	}
 	environ := []string{"HOME=" + home}
-	if r := raftmq(t, environ, "context", "set", "prod", "-n", "prod.invalid:1", "--admin", admin, "--token-file", secret, "--access-key", "alice", "--secret-key-file", secret); r.Code != 0 {
+	if r := raftmq(t, environ, "context", "set", "prod", "-n", "prod.invalid:1", "--admin", admin, "--token-file", secret,
+		"--access-key", "alice", "--secret-key-file", secret); r.Code != 0 {
 		t.Fatalf("%+v", r)
 	}
 	return environ
@@ -84,7 +85,8 @@ func TestOnlyTheAdminPortsOfAContextGetItsCredentials(t *testing.T) {
 	}
 }
 
-// firstRequest runs a command without a network, and returns the first address that it dials, followed by what it sends there.
+// firstRequest runs a command without a network, and returns the first address that it dials, followed by what it sends
+// there.
 func firstRequest(t *testing.T, environ []string, args string) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

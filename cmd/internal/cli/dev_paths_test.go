@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 )
 
-// TestDevKnowsItsProcessesByEveryPath: a directory is reached through a link, is moved, has characters that mean something in a pattern; dev down finds what
-// runs there, or removes nothing.
+// TestDevKnowsItsProcessesByEveryPath: a directory is reached through a link, is moved, has characters that mean
+// something in a pattern; dev down finds what runs there, or removes nothing.
 func TestDevKnowsItsProcessesByEveryPath(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -76,7 +76,8 @@ func TestDevKnowsItsProcessesByEveryPath(t *testing.T) {
 	}
 }
 
-// TestARefusedStartLeavesThePidFile: a node that runs already is refused, be it that its ports are taken or, after these were changed, its directory.
+// TestARefusedStartLeavesThePidFile: a node that runs already is refused, be it that its ports are taken or, after
+// these were changed, its directory.
 func TestARefusedStartLeavesThePidFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

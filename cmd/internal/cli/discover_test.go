@@ -24,7 +24,8 @@ func TestNameServerDiscoveryDoesNotHideABrokerGroupThatIsDown(t *testing.T) {
 	if answered("cluster", "status"); r.Code != 3 || !strings.Contains(r.Stderr, "RaftNode01") {
 		t.Errorf("cluster status: %+v", r)
 	}
-	if answered("backup", "create", filepath.Join(t.TempDir(), "backup")); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "--group RaftNode00|RaftNode01") {
+	if answered("backup", "create", filepath.Join(t.TempDir(), "backup")); r.Code != command.ExitUsage ||
+		!strings.Contains(r.Stderr, "--group RaftNode00|RaftNode01") {
 		t.Errorf("backup create without --group: %+v", r)
 	}
 }

@@ -83,7 +83,8 @@ func inputFile(t *testing.T, text string) string {
 	return file
 }
 
-// remoteCommandLines returns a valid command line for every command that connects to a cluster, with address as its only address.
+// remoteCommandLines returns a valid command line for every command that connects to a cluster, with address as its
+// only address.
 func remoteCommandLines(t *testing.T, address string) (lines [][]string) {
 	accounts := inputFile(t, "accounts:\n- {accessKey: someone, secretKey: a-password}\n")
 	arguments := map[string]string{

@@ -139,7 +139,8 @@ func namesOfCommands(t *testing.T) (names []string) {
 	})
 }
 
-// runWithHungLeader runs a command in a cluster whose leader takes connections and does not answer. After a second there is another one.
+// runWithHungLeader runs a command in a cluster whose leader takes connections and does not answer. After a second
+// there is another one.
 func runWithHungLeader(t *testing.T, words []string) {
 	began := time.Now()
 	answer := func(r *remoting.Request) {
@@ -189,7 +190,8 @@ func runAmong(t *testing.T, words []string, servers map[string]remoting.HandlerF
 		serving.Go(func() { remoting.NewServer(remoting.ServerOptions{Handler: serve}).Serve(ctx, ln) })
 	}
 	var said strings.Builder
-	err = Run(t.Context(), command.Environment{Args: append([]string{"raftmq"}, words...), Environ: []string{"NAMESRV_ADDR=ns:9876"}, Stdin: strings.NewReader("secret-enough\n"),
+	err = Run(t.Context(), command.Environment{Args: append([]string{"raftmq"}, words...), Environ: []string{"NAMESRV_ADDR=ns:9876"},
+		Stdin:  strings.NewReader("secret-enough\n"),
 		Stdout: &said, Stderr: &said, Dial: net.Host("tool").Dial})
 	return said.String(), err
 }

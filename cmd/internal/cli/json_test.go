@@ -36,7 +36,8 @@ func TestEveryCommandOffersJSONAndReportsErrorsInIt(t *testing.T) {
 				Error    string `json:"error"`
 				ExitCode int    `json:"exit_code"`
 			}
-			if err := json.Unmarshal([]byte(r.Stderr), &report); err != nil || r.Stdout != "" || report.ExitCode != command.ExitUsage || !strings.HasPrefix(report.Error, "unknown flag") {
+			if err := json.Unmarshal([]byte(r.Stderr), &report); err != nil || r.Stdout != "" || report.ExitCode != command.ExitUsage ||
+				!strings.HasPrefix(report.Error, "unknown flag") {
 				t.Errorf("%s%s: %+v", path, flags, r)
 			}
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A broker group that finds no leader keeps no other one from a change of users and rules, and nothing is said to be done that is not.
+// A broker group that finds no leader keeps no other one from a change of users and rules, and nothing is said to be
+// done that is not.
 func TestALeaderlessGroupKeepsNoOtherFromAChange(t *testing.T) {
 	for line, changes := range map[string]bool{
 		"user list": false, "acl list": false, "user create U": false, // it looks first whether there is such a user
@@ -52,7 +53,8 @@ func changeBesideALeaderlessGroup(t *testing.T, line string, changes bool) {
 	}
 }
 
-// What a command shows without a broker group that is away looks like a whole answer: the lag of a consumer group, its dead letters, the topics.
+// What a command shows without a broker group that is away looks like a whole answer: the lag of a consumer group, its
+// dead letters, the topics.
 func TestAnAnswerWithoutAGroupIsNotedAsSuch(t *testing.T) {
 	quietSignals(t)
 	for _, line := range []string{"topic list", "topic describe T", "group list", "group lag G", "dlq list G", "user list"} {

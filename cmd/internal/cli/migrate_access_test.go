@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// TestMigrateWithUsersAndTLS moves messages from a cluster that speaks TLS only and asks who its clients are to one that does neither, and back.
+// TestMigrateWithUsersAndTLS moves messages from a cluster that speaks TLS only and asks who its clients are to one
+// that does neither, and back.
 func TestMigrateWithUsersAndTLS(t *testing.T) {
 	files := &certificates{t, t.TempDir()}
 	authority := files.authority("old")
@@ -45,7 +46,8 @@ func TestMigrateWithUsersAndTLS(t *testing.T) {
 
 	secure(true)
 	commandtest.MustRun(t, append([]string{"migrate", "--once", "--from", open.Namesrv, "--to", guarded.Namesrv, "--topic", "There", "--all"}, admin...)...)
-	if said := guarded.MustClient(append([]string{"topic", "consume", "There", "--from", "first", "--count", "1"}, admin...)...); !strings.Contains(said, "from the open one") {
+	if said := guarded.MustClient(append([]string{"topic", "consume", "There", "--from", "first", "--count", "1"},
+		admin...)...); !strings.Contains(said, "from the open one") {
 		t.Errorf("consumed %s", said)
 	}
 }

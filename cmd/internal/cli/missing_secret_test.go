@@ -17,7 +17,8 @@ func TestAMissingSecretIsNoCrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir, base := t.TempDir(), commandtest.FreeBase(t)
 			blocks := map[string]string{"broker": "", "admin": fmt.Sprintf("listen = \"127.0.0.1:%d\"\n", base), "namesrv": ""}
-			blocks[key] += map[string]string{"broker": "raft {\nsecret_file = \"raft.secret\"\n}\n", "admin": "token_file = \"admin.token\"\n", "namesrv": "secret_file = \"namesrv.secret\"\n"}[key]
+			blocks[key] += map[string]string{"broker": "raft {\nsecret_file = \"raft.secret\"\n}\n",
+				"admin": "token_file = \"admin.token\"\n", "namesrv": "secret_file = \"namesrv.secret\"\n"}[key]
 			text := fmt.Sprintf("data_dir = \"data\"\nnamesrv {\n%s}\nadmin {\n%s}\nbroker \"G\" {\n%speer \"n0\" {\nraft = \"127.0.0.1:%d\"\nclient = \"127.0.0.1:%d\"\n}\n}\n",
 				blocks["namesrv"], blocks["admin"], blocks["broker"], base+1, base+4)
 			file := filepath.Join(dir, "cluster.hcl")

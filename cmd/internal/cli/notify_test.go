@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// TestTheFirstMachineDoesNotWaitForTheOthers: systemctl enable --now returns when the unit is ready, and whoever sets up three machines has one after the other.
+// TestTheFirstMachineDoesNotWaitForTheOthers: systemctl enable --now returns when the unit is ready, and whoever sets
+// up three machines has one after the other.
 func TestTheFirstMachineDoesNotWaitForTheOthers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

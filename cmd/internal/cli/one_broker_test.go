@@ -14,11 +14,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// TestOneBrokerGroupAlone: with --broker a command asks and changes nothing elsewhere, as the console does with the broker group that is chosen there.
+// TestOneBrokerGroupAlone: with --broker a command asks and changes nothing elsewhere, as the console does with the
+// broker group that is chosen there.
 func TestOneBrokerGroupAlone(t *testing.T) {
 	quietSignals(t)
 	var tried []string
-	for _, line := range []string{"topic create T --queues 4", "topic produce T -m x", "group reset G --to first --topic T", "dlq list G", "dlq export G", "dlq resend G --to topic", "dlq resend G",
+	for _, line := range []string{"topic create T --queues 4", "topic produce T -m x", "group reset G --to first --topic T",
+		"dlq list G", "dlq export G", "dlq resend G --to topic", "dlq resend G",
 		"light list T", "light describe T/a", "light consume T/a --timeout 1s", "light delete T/a --yes"} {
 		tried = append(tried, strings.Join(strings.Fields(line)[:2], " "))
 		for _, broker := range []string{"b0", "b1", "", "b9"} {

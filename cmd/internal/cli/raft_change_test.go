@@ -20,7 +20,8 @@ func (c *rejoinCluster) members() (ids []string) {
 	return ids
 }
 
-// serves waits until the group acknowledges a message. One whose leader dies over it is sent again, so there may be more than were counted.
+// serves waits until the group acknowledges a message. One whose leader dies over it is sent again, so there may be
+// more than were counted.
 func (c *rejoinCluster) serves() {
 	c.t.Helper()
 	commandtest.Eventually(c.t, "a message is acknowledged", func() bool {
@@ -43,8 +44,8 @@ func (c *rejoinCluster) follower(not string) (id string) {
 	return id
 }
 
-// TestEveryChangeOfMembers goes through the commands that change members while another member is dead, or silent, and while the leader dies. The group
-// acknowledges messages after each, and is as the command says.
+// TestEveryChangeOfMembers goes through the commands that change members while another member is dead, or silent, and
+// while the leader dies. The group acknowledges messages after each, and is as the command says.
 func TestEveryChangeOfMembers(t *testing.T) {
 	c := newRejoinClusterWith(t, 500*time.Millisecond) // each refusal takes four election timeouts
 	address := map[string]string{}
@@ -123,7 +124,8 @@ func TestEveryChangeOfMembers(t *testing.T) {
 	commandtest.Eventually(t, "all is in order", func() bool { return commandtest.Run(t, "cluster", "status", "--dir", c.dir).Code == 0 })
 }
 
-// TestALeaderIsTakenOutAfterItHandedOver: the others need not wait for their timers, and the history has who was taken out.
+// TestALeaderIsTakenOutAfterItHandedOver: the others need not wait for their timers, and the history has who was taken
+// out.
 func TestALeaderIsTakenOutAfterItHandedOver(t *testing.T) {
 	c := newRejoinClusterWith(t, commandtest.StableTimeout) // no election may have another cause
 	for _, tt := range []struct{ change, told string }{{"demote", " was demoted to non-voter"}, {"remove-peer", " was removed from the group"}} {

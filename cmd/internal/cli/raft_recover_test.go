@@ -16,8 +16,8 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
-// TestRecoverNeedsASecondWordForSilentMembers: the others come back while the command asks, or stand still, and would go on as a group of their own. The command acts as on a machine that is
-// not theirs.
+// TestRecoverNeedsASecondWordForSilentMembers: the others come back while the command asks, or stand still, and would
+// go on as a group of their own. The command acts as on a machine that is not theirs.
 func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 	c := newRejoinCluster(t)
 	file := filepath.Join(t.TempDir(), dev.ClusterFile)
@@ -35,12 +35,14 @@ func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 		commandtest.MustRun(t, "dev", "kill", id, "--dir", c.dir)
 	}
 	var stderr strings.Builder
-	err := Run(t.Context(), command.Environment{Args: append([]string{"raftmq"}, words...), Stdout: io.Discard, Stderr: &stderr, Stdin: readerFunc(func(b []byte) (int, error) {
-		commandtest.MustRun(t, "dev", "start", "n1", "--dir", c.dir)
-		commandtest.MustRun(t, "dev", "start", "n2", "--dir", c.dir)
-		return copy(b, "y\n"), io.EOF
-	})})
-	if command.ExitCode(err) != command.ExitUsage || !strings.Contains(stderr.String(), "n1 and n2 of") || !strings.Contains(stderr.String(), "nothing was changed") {
+	err := Run(t.Context(), command.Environment{Args: append([]string{"raftmq"}, words...), Stdout: io.Discard,
+		Stderr: &stderr, Stdin: readerFunc(func(b []byte) (int, error) {
+			commandtest.MustRun(t, "dev", "start", "n1", "--dir", c.dir)
+			commandtest.MustRun(t, "dev", "start", "n2", "--dir", c.dir)
+			return copy(b, "y\n"), io.EOF
+		})})
+	if command.ExitCode(err) != command.ExitUsage || !strings.Contains(stderr.String(), "n1 and n2 of") ||
+		!strings.Contains(stderr.String(), "nothing was changed") {
 		t.Errorf("the others come back while the question stands: %v, %s", err, stderr.String())
 	}
 
@@ -49,10 +51,12 @@ func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 	}
 	words = append(words, "--yes")
 	r := commandtest.Run(t, words...)
-	if r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "n1: ") || !strings.Contains(r.Stderr, "n2: ") || !strings.Contains(r.Stderr, "Nothing was changed") {
+	if r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "n1: ") || !strings.Contains(r.Stderr, "n2: ") ||
+		!strings.Contains(r.Stderr, "Nothing was changed") {
 		t.Errorf("two of three members are silent: %+v", r)
 	}
-	if r := commandtest.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 || !strings.Contains(r.Stdout, "n0 is the only member") || !strings.Contains(r.Stdout, "raft rejoin NODE -c "+file+" --data "+c.dir) {
+	if r := commandtest.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 ||
+		!strings.Contains(r.Stdout, "n0 is the only member") || !strings.Contains(r.Stdout, "raft rejoin NODE -c "+file+" --data "+c.dir) {
 		t.Errorf("with the second word: %+v", r)
 	}
 }

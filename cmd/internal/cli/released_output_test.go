@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/test/released"
 )
 
-// TestReleasedOutput records the table headers and JSON fields of every command. It reads them from the source, starting at the function that
-// the command runs, because many appear only in states that take long to set up: a migration, an upgrade, a connected Java client.
+// TestReleasedOutput records the table headers and JSON fields of every command. It reads them from the source,
+// starting at the function that the command runs, because many appear only in states that take long to set up: a
+// migration, an upgrade, a connected Java client.
 func TestReleasedOutput(t *testing.T) {
 	p := loadCommandSource(t)
 	var tables, fields released.Recording
@@ -62,7 +63,8 @@ func TestReleasedOutput(t *testing.T) {
 
 var columnTitle = regexp.MustCompile(`^(#\w.*|[A-Z][A-Z0-9 ./]*)$`)
 
-// tableHeader returns the columns if n is the header of a table in one of the forms that the commands use, and nil otherwise.
+// tableHeader returns the columns if n is the header of a table in one of the forms that the commands use, and nil
+// otherwise.
 func (p *commandSource) tableHeader(n ast.Node) []string {
 	if row := p.argumentOf(n, "(*encoding/csv.Writer).Write"); row != nil {
 		if name, ok := row.(*ast.Ident); ok {
@@ -123,7 +125,8 @@ func (p *commandSource) constantString(e ast.Expr) (string, bool) {
 	return constant.StringVal(value), true
 }
 
-// recordJSONType records what encoding/json makes of a type, by JSON path. outer has the types around it, to end a recursive type.
+// recordJSONType records what encoding/json makes of a type, by JSON path. outer has the types around it, to end a
+// recursive type.
 func recordJSONType(fields *released.Recording, path string, t types.Type, note string, outer []types.Type) {
 	t = withoutPointer(t)
 	has := func(method string) bool {
@@ -145,7 +148,8 @@ func recordJSONType(fields *released.Recording, path string, t types.Type, note 
 		outer = append(outer, t)
 		switch u := u.(type) {
 		case *types.Basic:
-			kind = map[types.BasicInfo]string{types.IsBoolean: "boolean", types.IsInteger: "integer", types.IsFloat: "number", types.IsString: "string"}[u.Info()&^(types.IsUnsigned|types.IsUntyped)]
+			kind = map[types.BasicInfo]string{types.IsBoolean: "boolean", types.IsInteger: "integer", types.IsFloat: "number",
+				types.IsString: "string"}[u.Info()&^(types.IsUnsigned|types.IsUntyped)]
 		case *types.Struct:
 			kind = "object"
 			recordJSONFields(fields, path, u, "", outer)

@@ -117,8 +117,8 @@ type apiDescription struct {
 	Components struct{ Schemas map[string]*apiSchema }
 }
 
-// recordAPI records the routes of /v1/openapi.json, which a test of package console generates from the handlers' types, and the routes that the
-// source registers by a literal pattern. A route counts only if the running server has it.
+// recordAPI records the routes of /v1/openapi.json, which a test of package console generates from the handlers' types,
+// and the routes that the source registers by a literal pattern. A route counts only if the running server has it.
 func recordAPI(t *testing.T, s releasedServer, routes, fields *released.Recording) {
 	wildcard := regexp.MustCompile(`\{\w+\}`)
 	recordRoute := func(method, path string) string {
@@ -151,14 +151,16 @@ func recordAPI(t *testing.T, s releasedServer, routes, fields *released.Recordin
 					routes.Add(route+"?"+p.Name, "query parameter")
 				}
 			}
-			for name, body := range map[string]apiBody{route + " request": o.RequestBody, route + " response": o.Responses["200"], "error response": o.Responses["default"]} {
+			for name, body := range map[string]apiBody{route + " request": o.RequestBody, route + " response": o.Responses["200"],
+				"error response": o.Responses["default"]} {
 				api.record(fields, name+" $", body.Content["application/json"].Schema, "", nil)
 			}
 		}
 	}
 }
 
-// record records a value and everything in it by its JSON path. outer has the named schemas around the value, to end a recursive type.
+// record records a value and everything in it by its JSON path. outer has the named schemas around the value, to end a
+// recursive type.
 func (api *apiDescription) record(fields *released.Recording, path string, s *apiSchema, note string, outer []string) {
 	if s == nil {
 		return
@@ -182,8 +184,8 @@ func (api *apiDescription) record(fields *released.Recording, path string, s *ap
 	}
 }
 
-// recordMetrics records the metrics as /metrics shows them. A metric that has no series yet is taken from its declaration, together with the labels
-// that the registry adds to all metrics of the same list.
+// recordMetrics records the metrics as /metrics shows them. A metric that has no series yet is taken from its
+// declaration, together with the labels that the registry adds to all metrics of the same list.
 func recordMetrics(t *testing.T, s releasedServer) *released.Recording {
 	metrics := scrapeMetrics(t, s)
 	for _, list := range [][]metric.Info{broker.Metrics(), namesrv.Metrics(), process.Metrics()} {
@@ -213,7 +215,8 @@ func recordMetrics(t *testing.T, s releasedServer) *released.Recording {
 	return &r
 }
 
-// scrapeMetrics leaves out the metrics of the Prometheus library, which depend on the Go version and the operating system.
+// scrapeMetrics leaves out the metrics of the Prometheus library, which depend on the Go version and the operating
+// system.
 func scrapeMetrics(t *testing.T, s releasedServer) map[string]metric.Info {
 	labelPair := regexp.MustCompile(`(\w+)="(?:[^"\\]|\\.)*"`)
 	metrics := map[string]metric.Info{}

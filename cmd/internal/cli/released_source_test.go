@@ -71,7 +71,8 @@ var listProgramOnce = sync.OnceValues(func() ([]programPackage, error) {
 	return packages, nil
 })
 
-// overlayFiles returns the files that an -overlay in GOFLAGS replaces, so that a mutation shows in the source as it does in the compiled code.
+// overlayFiles returns the files that an -overlay in GOFLAGS replaces, so that a mutation shows in the source as it
+// does in the compiled code.
 func overlayFiles() (map[string]string, error) {
 	var overlay struct{ Replace map[string]string }
 	for _, flag := range strings.Fields(os.Getenv("GOFLAGS")) {
@@ -86,7 +87,8 @@ func overlayFiles() (map[string]string, error) {
 	return nil, nil
 }
 
-// commandSource is the type-checked source of the packages that print the output of commands: those below cmd and bench.
+// commandSource is the type-checked source of the packages that print the output of commands: those below cmd and
+// bench.
 type commandSource struct {
 	fset     *token.FileSet
 	info     *types.Info
@@ -95,14 +97,16 @@ type commandSource struct {
 	compiled types.Importer // for all other packages
 	// declarations has the functions, and the initial values of the package-level variables.
 	declarations map[types.Object]ast.Node
-	// rows has the literals {"name", …, function} and the map entries "name": function, by which mqadmin declares its commands.
+	// rows has the literals {"name", …, function} and the map entries "name": function, by which mqadmin declares its
+	// commands.
 	rows map[string][]ast.Node
 }
 
 func loadCommandSource(t *testing.T) *commandSource {
 	p := &commandSource{
-		fset:     token.NewFileSet(),
-		info:     &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Instances: map[*ast.Ident]types.Instance{}},
+		fset: token.NewFileSet(),
+		info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
+			Uses: map[*ast.Ident]types.Object{}, Instances: map[*ast.Ident]types.Instance{}},
 		packages: map[string]*types.Package{}, declarations: map[types.Object]ast.Node{}, rows: map[string][]ast.Node{},
 	}
 	exports := map[string]string{}
@@ -206,8 +210,9 @@ func (p *commandSource) argumentOf(n ast.Node, fullName string) ast.Expr {
 	return nil
 }
 
-// walk visits the start nodes and every function and package-level variable that they refer to, directly or not. typeOf gives the type of an
-// expression; for a type parameter or a parameter of type any, that is the type which the caller passed.
+// walk visits the start nodes and every function and package-level variable that they refer to, directly or not. typeOf
+// gives the type of an expression; for a type parameter or a parameter of type any, that is the type which the caller
+// passed.
 func (p *commandSource) walk(start []ast.Node, visit func(n ast.Node, typeOf func(ast.Expr) types.Type)) {
 	type bindings = map[token.Pos]types.Type // by the position of the parameter
 	seen := map[string]bool{}
@@ -259,7 +264,8 @@ func (p *commandSource) walk(start []ast.Node, visit func(n ast.Node, typeOf fun
 	}
 }
 
-// targets returns the declared objects that a use of o leads to: o itself or, for an interface method, that method of the types used in scope.
+// targets returns the declared objects that a use of o leads to: o itself or, for an interface method, that method of
+// the types used in scope.
 func (p *commandSource) targets(o types.Object, scope ast.Node) []types.Object {
 	f, isFunc := o.(*types.Func)
 	if isFunc {

@@ -23,7 +23,8 @@ import (
 	"github.com/raftmq/raftmq/test/released"
 )
 
-// The TestReleased tests record what scripts, dashboards and deployments depend on in testdata/released. Package released has the rule: additions only.
+// The TestReleased tests record what scripts, dashboards and deployments depend on in testdata/released. Package
+// released has the rule: additions only.
 
 func checkReleased(t *testing.T, name string, r *released.Recording) {
 	t.Helper()
@@ -107,7 +108,8 @@ func TestReleasedConfiguration(t *testing.T) {
 	checkReleased(t, "configuration", &keys)
 }
 
-// recordKeys records the keys of one block of the configuration with their defaults and, where a key has a list of allowed values, each of those.
+// recordKeys records the keys of one block of the configuration with their defaults and, where a key has a list of
+// allowed values, each of those.
 func recordKeys(keys *released.Recording, prefix string, block reflect.Value) {
 	for field, value := range block.Fields() {
 		if !field.IsExported() {
@@ -141,7 +143,8 @@ func recordKeys(keys *released.Recording, prefix string, block reflect.Value) {
 	}
 }
 
-// recordExitCodes runs commands that succeed or fail in typical ways. Every address is the test server's, or a reserved port on which nothing listens.
+// recordExitCodes runs commands that succeed or fail in typical ways. Every address is the test server's, or a reserved
+// port on which nothing listens.
 func recordExitCodes(t *testing.T, s releasedServer) *released.Recording {
 	var codes released.Recording
 	for name, err := range map[string]error{

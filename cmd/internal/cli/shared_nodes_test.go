@@ -170,7 +170,8 @@ func TestBackupAndRestoreOfAllBrokerGroups(t *testing.T) {
 
 	restored := sharedNodes{commandtest.CreateCluster(t, commandtest.ClusterOptions{Groups: 3, SharedNodes: true}), t}
 	restore := []string{"backup", "restore", "-c", filepath.Join(restored.Dir, dev.ClusterFile)}
-	if r := commandtest.Run(t, append(restore, files[0], files[1], files[0])...); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "would both be restored as RaftNode00") {
+	if r := commandtest.Run(t, append(restore, files[0], files[1], files[0])...); r.Code != command.ExitUsage ||
+		!strings.Contains(r.Stderr, "would both be restored as RaftNode00") {
 		t.Errorf("two backups of one broker group: %+v", r)
 	}
 	commandtest.MustRun(t, append(restore, files...)...)

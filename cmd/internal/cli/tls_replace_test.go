@@ -124,7 +124,8 @@ func (l *load) end() {
 	l.running.Wait()
 }
 
-// TestCertificatesAreReplacedUnderLoad replaces the files of all nodes while clients send: first the certificate, then the authority, too.
+// TestCertificatesAreReplacedUnderLoad replaces the files of all nodes while clients send: first the certificate, then
+// the authority, too.
 func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -176,7 +177,8 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	c.MustClient("topic", "produce", "T", "-m", "x", "--timeout", commandtest.Patience.String())
 	files.write("before.pem", old.Certificate())
 	t.Setenv("RAFTMQ_TLS_CA", files.file("before.pem"))
-	if r := c.Client("topic", "produce", "T", "-m", "x", "--timeout", "3s"); r.Code == 0 || !strings.Contains(r.Stderr, "which "+files.file("before.pem")+" does not trust") {
+	if r := c.Client("topic", "produce", "T", "-m", "x", "--timeout", "3s"); r.Code == 0 ||
+		!strings.Contains(r.Stderr, "which "+files.file("before.pem")+" does not trust") {
 		t.Errorf("code %d %s", r.Code, r.Stderr)
 	}
 }

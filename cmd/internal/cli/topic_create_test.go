@@ -30,8 +30,8 @@ func settingsOf(t *testing.T, r commandtest.Result) map[string]string {
 	return all
 }
 
-// TestCommandsChangeWhatTheyName goes through every option of every command that sends a whole topic or group: with one option given, one setting
-// changes.
+// TestCommandsChangeWhatTheyName goes through every option of every command that sends a whole topic or group: with one
+// option given, one setting changes.
 func TestCommandsChangeWhatTheyName(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
@@ -77,7 +77,8 @@ func TestCommandsChangeWhatTheyName(t *testing.T) {
 	}
 }
 
-// TestQueuesWithUnreadMessagesStay: fewer queues than messages lie in need a second word, from every command that can say it.
+// TestQueuesWithUnreadMessagesStay: fewer queues than messages lie in need a second word, from every command that can
+// say it.
 func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
@@ -91,7 +92,8 @@ func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 			t.Fatalf("%s: %+v", line, r)
 		}
 	}
-	for _, line := range []string{"topic create T --queues 2", "topic create T --perm w", "mqadmin updateTopic -c DefaultCluster -t T -r 2 -w 2", "mqadmin updateTopic -c DefaultCluster -t T -r 2"} {
+	for _, line := range []string{"topic create T --queues 2", "topic create T --perm w",
+		"mqadmin updateTopic -c DefaultCluster -t T -r 2 -w 2", "mqadmin updateTopic -c DefaultCluster -t T -r 2"} {
 		if r := run(line); r.Code == 0 || !strings.Contains(r.Stderr, "--hide-unread") || !strings.Contains(r.Stderr, "nothing was changed") {
 			t.Errorf("%s: %+v", line, r)
 		}
@@ -123,7 +125,8 @@ func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 	if status, answer := put(`{"queues":2,"perm":4}`); status != http.StatusOK || !strings.Contains(answer, `"read_queues":4`) {
 		t.Errorf("another permission while queues are emptied: %d %s", status, answer)
 	}
-	if r := run("topic create T --queues 2 --hide-unread"); r.Code != 0 || !slices.Contains(strings.Split(r.Stdout, "\n"), "topic T: 2 queues on each broker group") {
+	if r := run("topic create T --queues 2 --hide-unread"); r.Code != 0 ||
+		!slices.Contains(strings.Split(r.Stdout, "\n"), "topic T: 2 queues on each broker group") {
 		t.Errorf("on demand: %+v", r)
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// TestMessagesByHand sends and reads messages as one does from a shell, and gives a bench a fault that it does not reach.
+// TestMessagesByHand sends and reads messages as one does from a shell, and gives a bench a fault that it does not
+// reach.
 func TestMessagesByHand(t *testing.T) {
 	c := newRejoinClusterWith(t, commandtest.StableTimeout)
 	t.Run("what was printed is consumed", func(t *testing.T) {
@@ -28,7 +29,8 @@ func TestMessagesByHand(t *testing.T) {
 		if fmt.Sprint(times) != "map[a:1 b:1 c:1 d:1 e:1 f:1 g:1]" {
 			t.Errorf("printed %v", times)
 		}
-		if out := commandtest.MustRun(t, "topic", "describe", "%RETRY%counting", "-n", c.namesrv, "-o", "json"); !strings.Contains(out, `"messages":0`) && !strings.Contains(out, `"messages": 0`) {
+		if out := commandtest.MustRun(t, "topic", "describe", "%RETRY%counting", "-n", c.namesrv, "-o", "json"); !strings.Contains(out,
+			`"messages":0`) && !strings.Contains(out, `"messages": 0`) {
 			t.Errorf("messages were sent to the retry topic: %s", out)
 		}
 	})
@@ -96,12 +98,14 @@ func TestMessagesByHand(t *testing.T) {
 				}
 			}
 		}
-		if r := raftmqWith(t, nil, "", "topic", "create", "plain", "--follower-aliases=2", "-n", c.namesrv); r.Code != 2 || !strings.Contains(r.Stderr, "use on or off") {
+		if r := raftmqWith(t, nil, "", "topic", "create", "plain", "--follower-aliases=2", "-n", c.namesrv); r.Code != 2 ||
+			!strings.Contains(r.Stderr, "use on or off") {
 			t.Errorf("a wrong value: %+v", r)
 		}
 	})
 	t.Run("retention", func(t *testing.T) {
-		for _, step := range []struct{ flag, want string }{{"--retention=1h30m", "90m"}, {"--queues=9", "90m"}, {"--retention=2d", "2d"}, {"--retention=default", ""}} {
+		for _, step := range []struct{ flag, want string }{{"--retention=1h30m", "90m"}, {"--queues=9", "90m"},
+			{"--retention=2d", "2d"}, {"--retention=default", ""}} {
 			commandtest.MustRun(t, "topic", "create", "brief", step.flag, "-n", c.namesrv)
 			for format, text := range map[string]string{"table": "retention: " + step.want, "json": `"retention"`} {
 				if out := commandtest.MustRun(t, "topic", "describe", "brief", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != (step.want != "") {

@@ -27,7 +27,8 @@ func TestStatusHasACatalogColumnOnlyWithACatalog(t *testing.T) {
 	if got := lastColumn(console.MemberView{ClusterID: "id"}, console.MemberView{}); !slices.Equal(got, []string{"CLUSTER", "id", "-"}) {
 		t.Errorf("with a cluster id: %q", got)
 	}
-	got := lastColumn(console.MemberView{Catalog: "following", CatalogRevision: 7}, console.MemberView{Catalog: "joining", CatalogProblem: "secrets differ"}, console.MemberView{})
+	got := lastColumn(console.MemberView{Catalog: "following", CatalogRevision: 7},
+		console.MemberView{Catalog: "joining", CatalogProblem: "secrets differ"}, console.MemberView{})
 	if want := []string{"CATALOG", "revision 7", "joining, cannot sync: secrets differ", "not adopted"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/raftmq/raftmq/console"
 )
 
-// Credentials returns what the command shows the admin ports: the token of --token-file, of the context, of the cluster file or of the dev cluster, and the user.
+// Credentials returns what the command shows the admin ports: the token of --token-file, of the context, of the cluster
+// file or of the dev cluster, and the user.
 //
-// Most commands need neither while authentication is off. A source that was not named by its own flag is therefore skipped if it cannot be read, unless the
-// command has called NeedToken.
+// Most commands need neither while authentication is off. A source that was not named by its own flag is therefore
+// skipped if it cannot be read, unless the command has called NeedToken.
 func (a *Admin) Credentials() (*console.Credentials, error) {
 	c := &console.Credentials{}
 	login, err := a.Login()
@@ -30,7 +31,8 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 	if c.Token != "" {
 		c.Trusted = a.named()
 	} else if _, cluster, err := a.Configuration(); err == nil && cluster != nil && a.Settings.File == "" {
-		// The token of a dev cluster only signs: --admin may name another cluster, and processes that were started without the token would refuse it.
+		// The token of a dev cluster only signs: --admin may name another cluster, and processes that were started without
+		// the token would refuse it.
 		c.Token, err = cluster.Admin.LoadToken()
 		a.skipped = errors.Join(a.skipped, err)
 	}
@@ -85,7 +87,8 @@ func (a *Admin) named() []string {
 	return all
 }
 
-// Denied returns an error if an admin port wanted other credentials, else nil. Such a node runs, so a command must not treat it as stopped.
+// Denied returns an error if an admin port wanted other credentials, else nil. Such a node runs, so a command must not
+// treat it as stopped.
 func Denied(f *console.Nodes) error {
 	if len(f.Denied) == 0 {
 		return nil

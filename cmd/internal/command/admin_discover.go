@@ -32,7 +32,8 @@ func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) 
 	}
 	found.Known = append(found.Known, groups...)
 	for _, group := range found.Unseen() {
-		found.Silent = append(found.Silent, fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.Namesrv))
+		found.Silent = append(found.Silent,
+			fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.Namesrv))
 	}
 	return found, nil
 }
@@ -60,7 +61,8 @@ func confirmPorts(ctx context.Context, ports map[string]adminPort, credentials *
 	return slices.Compact(confirmed), failures
 }
 
-// registeredPorts maps the client address of every registered broker to its admin port. names are the broker groups that are registered or expected.
+// registeredPorts maps the client address of every registered broker to its admin port. names are the broker groups
+// that are registered or expected.
 func registeredPorts(ctx context.Context, f *Client, cluster string, timeout time.Duration) (ports map[string]adminPort, names []string, err error) {
 	ports = map[string]adminPort{}
 	err = f.Connect(func(c *client.Client) error {
@@ -101,7 +103,8 @@ type adminPort struct {
 	err     error  // why the broker did not report the address
 }
 
-// adminPortOf asks a broker. If it answers without an address, as an older release or one that refuses this client does, the default port on its host is assumed.
+// adminPortOf asks a broker. If it answers without an address, as an older release or one that refuses this client
+// does, the default port on its host is assumed.
 func adminPortOf(ctx context.Context, c *client.Client, broker string) adminPort {
 	ctx, cancel := WithTimeout(ctx, LookTimeout)
 	defer cancel()
@@ -117,7 +120,8 @@ func adminPortOf(ctx context.Context, c *client.Client, broker string) adminPort
 	return adminPort{net.JoinHostPort(host, port), err}
 }
 
-// check returns an error unless the port serves the broker. The error includes the broker's refusal, which is then the real cause.
+// check returns an error unless the port serves the broker. The error includes the broker's refusal, which is then the
+// real cause.
 func (p adminPort) check(ctx context.Context, credentials *console.Credentials, broker string) error {
 	if p.address == "" {
 		return p.err

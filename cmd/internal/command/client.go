@@ -24,7 +24,8 @@ type Client struct {
 	Env     Environment
 	Namesrv string
 	Timeout time.Duration
-	// SkipContextUser is set if the command line gives the address of a broker, which must not get requests signed with the context's password.
+	// SkipContextUser is set if the command line gives the address of a broker, which must not get requests signed with
+	// the context's password.
 	SkipContextUser bool
 
 	broker      string
@@ -95,7 +96,8 @@ func (f *Client) Login() (Login, error) {
 	return c.login(&f.credentials, f.Env.Environ)
 }
 
-// With calls do with a client and a context bounded by --timeout. An answer without a broker group that has no leader looks like a whole one, so that it is noted.
+// With calls do with a client and a context bounded by --timeout. An answer without a broker group that has no leader
+// looks like a whole one, so that it is noted.
 func (f *Client) With(cmd *cobra.Command, do func(ctx context.Context, c *client.Client) error) error {
 	ctx, cancel := WithTimeout(cmd.Context(), f.Timeout)
 	defer cancel()
@@ -115,7 +117,8 @@ func NoteAbsent(ctx context.Context, cmd *cobra.Command, c *client.Client) {
 	}
 }
 
-// Connect calls do with a client. Errors of the NameServer say which was asked, since forgetting to name it is the usual mistake.
+// Connect calls do with a client. Errors of the NameServer say which was asked, since forgetting to name it is the
+// usual mistake.
 func (f *Client) Connect(do func(c *client.Client) error) error {
 	addresses, from := f.NameServers()
 	var expected map[string][]string

@@ -37,7 +37,8 @@ type Contexts struct {
 	file string // "" if the environment names no directory for it
 }
 
-// contextFile returns the path of the context file, or "". It depends only on environ, so that an in-process test never sees the real home directory.
+// contextFile returns the path of the context file, or "". It depends only on environ, so that an in-process test never
+// sees the real home directory.
 func contextFile(environ []string) string {
 	for _, place := range []struct{ variable, below string }{{"XDG_CONFIG_HOME", ""}, {"APPDATA", ""}, {"HOME", ".config"}} {
 		if dir := EnvValue(environ, place.variable); filepath.IsAbs(dir) {
@@ -117,7 +118,8 @@ func CompleteContexts(environ []string) cobra.CompletionFunc {
 	}
 }
 
-// contextFlag is --context. It reads the file once, so that addresses and credentials always come from the same context.
+// contextFlag is --context. It reads the file once, so that addresses and credentials always come from the same
+// context.
 type contextFlag struct {
 	name   string
 	loaded bool
@@ -130,7 +132,8 @@ func (f *contextFlag) add(cmd *cobra.Command, environ []string) {
 	cmd.RegisterFlagCompletionFunc("context", CompleteContexts(environ))
 }
 
-// load returns the context of a command, or the zero Context. No part of a context applies if the user has given addresses, so its credentials never go to them.
+// load returns the context of a command, or the zero Context. No part of a context applies if the user has given
+// addresses, so its credentials never go to them.
 func (f *contextFlag) load(environ []string, hasAddresses bool) (Context, error) {
 	if hasAddresses || f.name == "" && EnvValue(environ, "NAMESRV_ADDR") != "" {
 		return Context{}, nil

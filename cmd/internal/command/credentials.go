@@ -26,11 +26,13 @@ type Credentials struct{ prefix, accessKey, secretFile string }
 
 // Add adds --access-key and --secret-key-file.
 func (c *Credentials) Add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&c.accessKey, "access-key", "", "`USER` to authenticate as (default: "+accessKeyVariable+", else the user in $ROCKETMQ_HOME/conf/tools.yml)")
+	cmd.Flags().StringVar(&c.accessKey, "access-key",
+		"", "`USER` to authenticate as (default: "+accessKeyVariable+", else the user in $ROCKETMQ_HOME/conf/tools.yml)")
 	cmd.Flags().StringVar(&c.secretFile, "secret-key-file", "", "`FILE` that contains the user's password (default: "+secretKeyVariable+")")
 }
 
-// AddFrom adds --from-access-key and --from-secret-key-file, for a command that reads another cluster. Without them the user is that of Add.
+// AddFrom adds --from-access-key and --from-secret-key-file, for a command that reads another cluster. Without them the
+// user is that of Add.
 func (c *Credentials) AddFrom(cmd *cobra.Command) {
 	c.prefix = "from-"
 	cmd.Flags().StringVar(&c.accessKey, "from-access-key", "", "`USER` for the old cluster (default: the same as for the new cluster)")
@@ -71,7 +73,8 @@ func (c *Credentials) Load(environ []string) (l Login, err error) {
 	return Login{}, nil
 }
 
-// toolsLogin reads accessKey and secretKey of RocketMQ's tools.yml. Without the file, or one of both, there is no user, as for RocketMQ's tools.
+// toolsLogin reads accessKey and secretKey of RocketMQ's tools.yml. Without the file, or one of both, there is no user,
+// as for RocketMQ's tools.
 func toolsLogin(file string) (Login, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -117,7 +120,8 @@ func (l *Login) Explain(err error) error {
 	case !client.IsUnknownUser(err):
 		return fmt.Errorf("%w\na super user can allow it: raftmq acl allow USER ACTIONS RESOURCE", err)
 	case l.AccessKey == "":
-		return fmt.Errorf("%w\nthe cluster requires authentication: set %s and %s, or use --access-key and --secret-key-file", err, accessKeyVariable, secretKeyVariable)
+		return fmt.Errorf("%w\nthe cluster requires authentication: set %s and %s, or use --access-key and --secret-key-file",
+			err, accessKeyVariable, secretKeyVariable)
 	}
 	return fmt.Errorf("%w\nthe user name came from %s", err, l.from)
 }

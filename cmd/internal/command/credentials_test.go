@@ -28,9 +28,10 @@ func TestWhoAsks(t *testing.T) {
 		user, secret string
 		err          string
 	}{
-		"nobody":              {},
-		"the environment":     {environ: env("ROCKETMQ_ACCESS_KEY=e", "ROCKETMQ_SECRET_KEY=s"), user: "e", secret: "s"},
-		"flags come first":    {flags: Credentials{accessKey: "f", secretFile: secret}, environ: env("ROCKETMQ_ACCESS_KEY=e", "ROCKETMQ_SECRET_KEY=s"), user: "f", secret: "of the file"},
+		"nobody":          {},
+		"the environment": {environ: env("ROCKETMQ_ACCESS_KEY=e", "ROCKETMQ_SECRET_KEY=s"), user: "e", secret: "s"},
+		"flags come first": {flags: Credentials{accessKey: "f", secretFile: secret},
+			environ: env("ROCKETMQ_ACCESS_KEY=e", "ROCKETMQ_SECRET_KEY=s"), user: "f", secret: "of the file"},
 		"RocketMQ's file":     {environ: env("ROCKETMQ_HOME=" + home), user: "tool", secret: "12345678"},
 		"no such file":        {environ: env("ROCKETMQ_HOME=" + home + "/none")},
 		"a broken file":       {environ: env("ROCKETMQ_HOME=" + home + "/broken"), err: "tools.yml is invalid"},

@@ -7,7 +7,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 )
 
-// Variables with which commands reach NameServers and brokers by TLS: files in PEM. The authority alone is enough unless clients need certificates.
+// Variables with which commands reach NameServers and brokers by TLS: files in PEM. The authority alone is enough
+// unless clients need certificates.
 const (
 	authorityVariable   = "RAFTMQ_TLS_CA"
 	certificateVariable = "RAFTMQ_TLS_CERT"
@@ -16,7 +17,8 @@ const (
 
 // Dialer returns how a command connects to NameServers and brokers; nil: in plain text.
 func Dialer(environ []string) (func(ctx context.Context, address string) (net.Conn, error), error) {
-	return dialer(tlsport.Files{CA: EnvValue(environ, authorityVariable), Certificate: EnvValue(environ, certificateVariable), Key: EnvValue(environ, keyVariable)}, authorityVariable+", "+certificateVariable+", "+keyVariable)
+	return dialer(tlsport.Files{CA: EnvValue(environ, authorityVariable), Certificate: EnvValue(environ, certificateVariable),
+		Key: EnvValue(environ, keyVariable)}, authorityVariable+", "+certificateVariable+", "+keyVariable)
 }
 
 // DialerWith is Dialer for a cluster whose authority a flag names.

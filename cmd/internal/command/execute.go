@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// Execute runs the command below root that env.Args names, with the streams of env. It prints the command's error, if any, before returning it.
+// Execute runs the command below root that env.Args names, with the streams of env. It prints the command's error, if
+// any, before returning it.
 func Execute(ctx context.Context, root *cobra.Command, env Environment) error {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(WrongFlag)

@@ -9,8 +9,8 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// WithJSON adds -o to a command that describes its work in sentences, and returns the command. With -o json the sentences go to standard error, so that
-// standard output has only what PrintJSON writes.
+// WithJSON adds -o to a command that describes its work in sentences, and returns the command. With -o json the
+// sentences go to standard error, so that standard output has only what PrintJSON writes.
 func WithJSON(cmd *cobra.Command) *cobra.Command {
 	var output Output
 	output.Add(cmd)
@@ -46,7 +46,8 @@ func ParseYAML(text []byte) (map[string]any, error) {
 	return document, err
 }
 
-// asksForJSON reports whether the user gave -o json. It also looks at args, because parsing stops at the first wrong flag.
+// asksForJSON reports whether the user gave -o json. It also looks at args, because parsing stops at the first wrong
+// flag.
 func asksForJSON(cmd *cobra.Command, args []string) bool {
 	f := cmd.Flag("output")
 	if f == nil && !cmd.HasSubCommands() { // with subcommands, the user has misspelled one

@@ -2,7 +2,8 @@ package command
 
 import "github.com/raftmq/raftmq/config"
 
-// SetAsideDir is the subdirectory of a node's directory to which raft rejoin and raft recover move the data of replaced members.
+// SetAsideDir is the subdirectory of a node's directory to which raft rejoin and raft recover move the data of replaced
+// members.
 const SetAsideDir = "set-aside"
 
 // DataFlag returns " --data DIR" for a command line that is suggested to the user, or "" if dir is empty.

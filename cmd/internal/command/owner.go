@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// CheckOwner refuses to write into dir as root if it is the service user's, who could not read then what root has written.
+// CheckOwner refuses to write into dir as root if it is the service user's, who could not read then what root has
+// written.
 func CheckOwner(cmd *cobra.Command, dir string) error {
 	st, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {

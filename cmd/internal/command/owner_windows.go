@@ -2,5 +2,6 @@ package command
 
 import "io/fs"
 
-// ownerOf knows no owner. None is needed: a new file inherits the access control list of its directory, whoever writes it.
+// ownerOf knows no owner. None is needed: a new file inherits the access control list of its directory, whoever writes
+// it.
 func ownerOf(fs.FileInfo) (uid uint32, known bool) { return 0, false }

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// RunProgram runs a program to its end and returns the beginning of its output. The output is a file: of a pipe the end would be that of every process which
-// the program leaves behind, and such a process would die of writing to it later.
+// RunProgram runs a program to its end and returns the beginning of its output. The output is a file: of a pipe the end
+// would be that of every process which the program leaves behind, and such a process would die of writing to it later.
 func RunProgram(ctx context.Context, words []string) (string, error) {
 	file, err := os.CreateTemp("", "raftmq-bench-")
 	if err != nil {

@@ -2,8 +2,9 @@ package command
 
 import "regexp"
 
-// rewrites replace the wording of Go's libraries, and the repetition that wrapping adds, in this order. They work on text because many errors reach a command
-// as text: in an admin port's answer, in a broker's remark, or in a list of nodes that did not answer.
+// rewrites replace the wording of Go's libraries, and the repetition that wrapping adds, in this order. They work on
+// text because many errors reach a command as text: in an admin port's answer, in a broker's remark, or in a list of
+// nodes that did not answer.
 var rewrites = []struct {
 	pattern     *regexp.Regexp
 	replacement string

@@ -10,11 +10,12 @@ func TestReadable(t *testing.T) {
 		"request 106 to a:1: no response in time: context deadline exceeded":                               "request to a:1: no response in time",
 		`admin port a:1: Get "http://a:1/v1/status": dial tcp a:1: i/o timeout`:                            "admin port a:1: timed out",
 		"connection closed: read tcp a:2->a:1: read: connection reset by peer":                             "connection closed: connection reset by peer",
-		"client port: listen tcp :1: bind: address already in use":                                         "client port: cannot listen on :1: address already in use",
-		"a: not a bench report: unexpected EOF\nnext line":                                                 "a: not a bench report: unexpected end of data\nnext line",
-		"a: json: cannot unmarshal array into Go value of type bench.Report":                               "a: unexpected array in the JSON",
-		`required flag(s) "config" not set`:                                                                "missing flag --config",
-		"there is no such topic: EOF_events":                                                               "there is no such topic: EOF_events",
+
+		"client port: listen tcp :1: bind: address already in use":           "client port: cannot listen on :1: address already in use",
+		"a: not a bench report: unexpected EOF\nnext line":                   "a: not a bench report: unexpected end of data\nnext line",
+		"a: json: cannot unmarshal array into Go value of type bench.Report": "a: unexpected array in the JSON",
+		`required flag(s) "config" not set`:                                  "missing flag --config",
+		"there is no such topic: EOF_events":                                 "there is no such topic: EOF_events",
 	} {
 		if got := Readable(text); got != want {
 			t.Errorf("%q:\n got %q\nwant %q", text, got, want)

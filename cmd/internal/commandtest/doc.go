@@ -1,4 +1,5 @@
-// Package commandtest helps the tests of commands: it builds raftmq as users get it, runs it or one family of its commands, starts dev clusters, and finds free ports.
+// Package commandtest helps the tests of commands: it builds raftmq as users get it, runs it or one family of its
+// commands, starts dev clusters, and finds free ports.
 //
 // # What it is not
 //

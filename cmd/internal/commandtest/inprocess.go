@@ -12,7 +12,8 @@ import (
 // Family is the constructor of a top-level command, such as topic.New.
 type Family func(command.Environment) *cobra.Command
 
-// Run executes a command of the family in the test's process, with empty standard input. args begins with the name of the family.
+// Run executes a command of the family in the test's process, with empty standard input. args begins with the name of
+// the family.
 func (f Family) Run(t *testing.T, environ []string, args ...string) Result {
 	t.Helper()
 	var stdout, stderr strings.Builder

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 )
 
-// FreeBase finds a port from which dev.PortSpan ports are free. They are the test's until it ends, also while nobody listens there: tests of other packages run at
-// the same time, and stop and start what they have on such ports.
+// FreeBase finds a port from which dev.PortSpan ports are free. They are the test's until it ends, also while nobody
+// listens there: tests of other packages run at the same time, and stop and start what they have on such ports.
 func FreeBase(t *testing.T) int {
 	t.Helper()
 	for range 100 {
@@ -42,7 +42,8 @@ func rangeFree(base int) bool {
 	return true
 }
 
-// FreeAddress is an address of this machine at which nobody listens, until the test ends or does so itself. No connection of others begins there.
+// FreeAddress is an address of this machine at which nobody listens, until the test ends or does so itself. No
+// connection of others begins there.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
 	return fmt.Sprintf("127.0.0.1:%d", FreeBase(t))

@@ -23,7 +23,8 @@ var programDir string
 // Clean deletes the program that was built. A TestMain calls it when its tests have run.
 func Clean() { os.RemoveAll(programDir) }
 
-// builtProgram is the file of raftmq as users get it, without the race detector: that makes the start of a process take longer than most commands.
+// builtProgram is the file of raftmq as users get it, without the race detector: that makes the start of a process take
+// longer than most commands.
 var builtProgram = sync.OnceValues(func() (string, error) {
 	if file := os.Getenv("TEST_BINARY"); file != "" {
 		return file, nil

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// SystemdSocket stands for systemd: said is what processes with environ have told it since it was asked last, after waiting for a first message.
+// SystemdSocket stands for systemd: said is what processes with environ have told it since it was asked last, after
+// waiting for a first message.
 func SystemdSocket(t *testing.T) (environ string, said func() []string) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "notify")

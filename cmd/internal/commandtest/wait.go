@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// Patience is the deadline for anything that must happen. It only ends a test that would hang: a busy machine must not reach it.
+// Patience is the deadline for anything that must happen. It only ends a test that would hang: a busy machine must not
+// reach it.
 const Patience = 2 * time.Minute
 
 // Eventually waits until done holds, for at most Patience.

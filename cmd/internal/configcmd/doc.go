@@ -2,12 +2,14 @@
 //
 // # What it is not
 //
-// It does not define or parse the configuration; package config does, and config/convert reads broker.conf files. It contacts no server.
+// It does not define or parse the configuration; package config does, and config/convert reads broker.conf files. It
+// contacts no server.
 //
 // # Flow
 //
-// config.go has validate and show. init.go writes a cluster file with its secrets, and tls.go its CA and certificates. certificate.go issues one more
-// certificate later, and convert.go translates RocketMQ's files. json.go has the results of -o json.
+// config.go has validate and show. init.go writes a cluster file with its secrets, and tls.go its CA and certificates.
+// certificate.go issues one more certificate later, and convert.go translates RocketMQ's files. json.go has the results
+// of -o json.
 //
 // # Invariants
 //

@@ -139,7 +139,8 @@ const (
 	groupsMax = 100
 )
 
-// groupName returns the name of broker group i: first, with the number at its end raised by i. A name without a number gets "-i".
+// groupName returns the name of broker group i: first, with the number at its end raised by i. A name without a number
+// gets "-i".
 func groupName(first string, i int) string {
 	prefix := strings.TrimRight(first, "0123456789")
 	n, err := strconv.Atoi(first[len(prefix):])
@@ -237,7 +238,8 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 	}
 	c.Namesrv.SecretFile, c.Admin.TokenFile = namesrvSecretFile, adminTokenFile
 	if o.tls {
-		c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile, c.TLS.BetweenNodes = certificatesDir+"/{node}.pem", certificatesDir+"/{node}.key", certificatesDir+"/ca.pem", true
+		c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile, c.TLS.BetweenNodes = certificatesDir+"/{node}.pem",
+			certificatesDir+"/{node}.key", certificatesDir+"/ca.pem", true
 	}
 	if problems := c.Validate(); len(problems) > 0 {
 		return problems
@@ -286,7 +288,8 @@ func (o *configInitCommand) printCopyList(out io.Writer, file string) {
 			rows = append(rows, []string{fmt.Sprintf("  %s (%s)", host, node), inDir(node+".pem", node+".key")})
 		}
 		rows = append(rows,
-			[]string{"  clients", inDir("ca.pem") + " (Java: " + inDir("trust.p12") + "); with client_auth also " + inDir("client.pem", "client.key") + " (Java: " + inDir("client.p12") + ")"},
+			[]string{"  clients", inDir("ca.pem") + " (Java: " + inDir("trust.p12") + "); with client_auth also " + inDir("client.pem",
+				"client.key") + " (Java: " + inDir("client.p12") + ")"},
 			[]string{"  no machine", inDir("ca.key") + ": it signs certificates, so keep it offline"})
 	}
 	fmt.Fprintln(out, "copy these files, with their permissions:")

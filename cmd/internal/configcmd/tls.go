@@ -59,7 +59,8 @@ func (o *configInitCommand) writeCertificates(cmd *cobra.Command, dir string) er
 	return nil
 }
 
-// writeCertificate issues a server certificate for hosts and loopback. Without hosts it issues a client certificate, and also writes a Java key store.
+// writeCertificate issues a server certificate for hosts and loopback. Without hosts it issues a client certificate,
+// and also writes a Java key store.
 func writeCertificate(dir string, authority *tlsport.Authority, name string, hosts []string) error {
 	if len(hosts) > 0 {
 		hosts = append([]string{"localhost", "127.0.0.1", "::1"}, hosts...)

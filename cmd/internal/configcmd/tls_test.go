@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 )
 
-// Certificates for nodes and clients are issued by the existing CA, also while ca.pem holds a second CA during a rotation.
+// Certificates for nodes and clients are issued by the existing CA, also while ca.pem holds a second CA during a
+// rotation.
 func TestOneMoreCertificate(t *testing.T) {
 	dir := t.TempDir()
 	files := filepath.Join(dir, certificatesDir)

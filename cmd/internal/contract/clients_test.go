@@ -18,8 +18,8 @@ import (
 
 const invisible = 3 * time.Minute // longer than it takes a message to expire
 
-// application is a user who produces to a topic in g1 and g2, and consumes it. A message's body is its key and a number.
-// The key a belongs to g1, and b to g2.
+// application is a user who produces to a topic in g1 and g2, and consumes it. A message's body is its key and a
+// number. The key a belongs to g1, and b to g2.
 type application struct {
 	cluster
 	client   *client.Client
@@ -211,7 +211,8 @@ func (a *application) popLite(g *simcluster.Group) []delivery {
 }
 
 func (a *application) leased(g *simcluster.Group, m message.Message, receipt ...any) []delivery {
-	header := append(fields{"consumerGroup", a.group, "topic", a.source(), "queueId", m.QueueID, "offset", int64(m.QueueOffset), "invisibleTime", 1000}, receipt...)
+	header := append(fields{"consumerGroup", a.group, "topic", a.source(), "queueId", m.QueueID, "offset", int64(m.QueueOffset),
+		"invisibleTime", 1000}, receipt...)
 	return []delivery{{
 		string(m.Body), func() { a.ask(g, protocol.CodeAckMessage, header) }, func() { a.ask(g, protocol.CodeChangeMessageInvisibleTime, header) },
 	}}

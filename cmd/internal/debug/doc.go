@@ -6,8 +6,8 @@
 //
 // # Flow
 //
-// verify.go checks a member's log and replays it against the derived state. compare.go compares the logs of several members byte by byte. The subcommand
-// bundle is in the package of that name.
+// verify.go checks a member's log and replays it against the derived state. compare.go compares the logs of several
+// members byte by byte. The subcommand bundle is in the package of that name.
 //
 // # Invariants
 //

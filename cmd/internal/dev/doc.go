@@ -1,13 +1,16 @@
-// Package dev runs a whole cluster of real processes on this machine: a NameServer and the nodes of one or more broker groups.
+// Package dev runs a whole cluster of real processes on this machine: a NameServer and the nodes of one or more broker
+// groups.
 //
 // # What it is not
 //
-// It prints nothing and knows no exit codes; the commands of raftmq dev do. It is no supervisor: a node that is killed stays dead until it is started.
+// It prints nothing and knows no exit codes; the commands of raftmq dev do. It is no supervisor: a node that is killed
+// stays dead until it is started.
 //
 // # Flow
 //
-// Plan or Adopt lay a new cluster out, with the ports of layout.go, and Create writes its directory; Open finds it again. Start runs the program that calls it
-// as a process of the cluster (start.go), and WaitReady returns when a send would succeed. Status asks the admin ports.
+// Plan or Adopt lay a new cluster out, with the ports of layout.go, and Create writes its directory; Open finds it
+// again. Start runs the program that calls it as a process of the cluster (start.go), and WaitReady returns when a send
+// would succeed. Status asks the admin ports.
 //
 // # Invariants
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// WaitReady returns when every group has a leader that is registered and serves and every node serves. A process that ends meanwhile ends
-// the waiting too, with the end of its log.
+// WaitReady returns when every group has a leader that is registered and serves and every node serves. A process that
+// ends meanwhile ends the waiting too, with the end of its log.
 func (d *Cluster) WaitReady(ctx context.Context) (Status, error) {
 	r := readiness{d}
 	var s Status
@@ -49,8 +49,8 @@ func (r readiness) firstExited() string {
 	return ""
 }
 
-// firstUnready returns a node that keeps the cluster from being ready, or "": a node of a broker group without a registered leader, or one that does not
-// serve.
+// firstUnready returns a node that keeps the cluster from being ready, or "": a node of a broker group without a
+// registered leader, or one that does not serve.
 func (r readiness) firstUnready(s Status) string {
 	for i := range r.cluster.Config.Brokers {
 		g := &r.cluster.Config.Brokers[i]
@@ -63,15 +63,16 @@ func (r readiness) firstUnready(s Status) string {
 		}
 	}
 	for _, n := range s.Nodes {
-		if !n.NonMember && n.Failure() == "" && (n.View == nil || !n.View.Serving || n.Role == "waiting") { // it waits while it has heard its leader, but has none of its log
+		// it waits while it has heard its leader, but has none of its log
+		if !n.NonMember && n.Failure() == "" && (n.View == nil || !n.View.Serving || n.Role == "waiting") {
 			return n.ID
 		}
 	}
 	return ""
 }
 
-// markNonMembers marks the nodes that the leader does not list as members, because they were removed or their directory was lost or set aside. They will
-// not serve however long the command waits.
+// markNonMembers marks the nodes that the leader does not list as members, because they were removed or their directory
+// was lost or set aside. They will not serve however long the command waits.
 func (r readiness) markNonMembers(ctx context.Context, s Status) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -84,18 +85,20 @@ func (r readiness) markNonMembers(ctx context.Context, s Status) {
 	}
 }
 
-// registered reports whether the NameServer of the cluster knows n, and every other one of the cluster file was tried: those run elsewhere, or not at all.
+// registered reports whether the NameServer of the cluster knows n, and every other one of the cluster file was tried:
+// those run elsewhere, or not at all.
 func (r readiness) registered(n *Node) bool {
-	return n.View != nil && n.View.NameServers[r.cluster.Namesrv()] == registeredOK && !slices.ContainsFunc(r.cluster.Config.Namesrv.Addrs, func(address string) bool {
-		return n.View.NameServers[address] == ""
-	})
+	return n.View != nil && n.View.NameServers[r.cluster.Namesrv()] == registeredOK &&
+		!slices.ContainsFunc(r.cluster.Config.Namesrv.Addrs, func(address string) bool {
+			return n.View.NameServers[address] == ""
+		})
 }
 
 // registeredOK is what a node says of a NameServer that knows it.
 const registeredOK = "ok"
 
-// FailedRegistrations returns the NameServers of the cluster file at which a leader is not registered, with the reasons. dev runs only the first
-// NameServer of the file.
+// FailedRegistrations returns the NameServers of the cluster file at which a leader is not registered, with the
+// reasons. dev runs only the first NameServer of the file.
 func (d *Cluster) FailedRegistrations(s Status) map[string]string {
 	failed := map[string]string{}
 	for _, group := range d.GroupNames() {
@@ -112,8 +115,8 @@ func (d *Cluster) FailedRegistrations(s Status) map[string]string {
 	return failed
 }
 
-// recovered reports whether a process has come up: the NameServer when it has written its pid, which it does once it listens, a node when its
-// members have opened their log and state, have failed, or wait to be added.
+// recovered reports whether a process has come up: the NameServer when it has written its pid, which it does once it
+// listens, a node when its members have opened their log and state, have failed, or wait to be added.
 func (r readiness) recovered(ctx context.Context, id string) bool {
 	if id == Namesrv {
 		return r.cluster.PID(id) != 0

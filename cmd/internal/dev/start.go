@@ -14,8 +14,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// portsWait is how long a process that has just ended may hold its ports: its threads end one after another, and on a busy machine the
-// first may be gone long before the last.
+// portsWait is how long a process that has just ended may hold its ports: its threads end one after another, and on a
+// busy machine the first may be gone long before the last.
 const portsWait = 2 * time.Second
 
 // awaitPorts returns when the ports of id are free, or which one is taken by somebody else.
@@ -69,11 +69,13 @@ func (d *Cluster) Start(id string) error {
 	return nil
 }
 
-// commandLineWait bounds how long a new process may have no command line. On Windows the program has to run before it is recognised.
+// commandLineWait bounds how long a new process may have no command line. On Windows the program has to run before it
+// is recognised.
 const commandLineWait = 10 * time.Second
 
-// awaitCommandLine waits until a process that was just started can be told by its command line, or has ended. The kernel lets Start return
-// before the new program's arguments are in place, so on a busy machine a node that was starting looked like one that had ended.
+// awaitCommandLine waits until a process that was just started can be told by its command line, or has ended. The
+// kernel lets Start return before the new program's arguments are in place, so on a busy machine a node that was
+// starting looked like one that had ended.
 func (d *Directory) awaitCommandLine(id string, pid int) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandLineWait)
 	defer cancel()
@@ -95,7 +97,8 @@ func (d *Cluster) CommandLine(id string) []string {
 // withoutSettings keeps what the user has set for his clients, NAMESRV_ADDR above all, away from the nodes.
 func withoutSettings(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
-		return strings.HasPrefix(entry, "RAFTMQ_") || strings.HasPrefix(entry, "NAMESRV_ADDR=") || strings.HasPrefix(entry, "LISTEN_") || strings.HasPrefix(entry, "NOTIFY_SOCKET=")
+		return strings.HasPrefix(entry, "RAFTMQ_") || strings.HasPrefix(entry, "NAMESRV_ADDR=") || strings.HasPrefix(entry, "LISTEN_") ||
+			strings.HasPrefix(entry, "NOTIFY_SOCKET=")
 	})
 }
 

@@ -21,8 +21,8 @@ type Status struct {
 	Nodes   []Node `json:"nodes"`
 }
 
-// Node is one node. PID is the serving process (under a supervisor: its child), 0 if it is dead. BrokerID is -1 while it is not
-// known. Group is set where the cluster has several.
+// Node is one node. PID is the serving process (under a supervisor: its child), 0 if it is dead. BrokerID is -1 while
+// it is not known. Group is set where the cluster has several.
 type Node struct {
 	ID           string `json:"id"`
 	PID          int    `json:"pid"`
@@ -62,12 +62,14 @@ func (s Status) Denied() error {
 	return nil
 }
 
-// Status asks all nodes at the same time, each for at most localTimeout. A node that is a peer of several groups has a line for each.
+// Status asks all nodes at the same time, each for at most localTimeout. A node that is a peer of several groups has a
+// line for each.
 func (d *Cluster) Status(ctx context.Context) Status {
 	s := Status{Namesrv: d.Namesrv(), Nodes: []Node{}}
 	for _, g := range d.Config.Brokers {
 		for _, p := range g.Peers {
-			n := Node{ID: p.ID, Role: "dead", Client: p.Client, Raft: p.Raft, Admin: d.Config.DialAdmin(p.ID), GRPC: d.Config.DialGRPC(p.ID), Dir: d.Config.MemberDir(p.ID, g.Name), BrokerID: -1, Group: g.Name}
+			n := Node{ID: p.ID, Role: "dead", Client: p.Client, Raft: p.Raft, Admin: d.Config.DialAdmin(p.ID),
+				GRPC: d.Config.DialGRPC(p.ID), Dir: d.Config.MemberDir(p.ID, g.Name), BrokerID: -1, Group: g.Name}
 			s.Nodes = append(s.Nodes, n)
 		}
 	}

@@ -32,7 +32,8 @@ func (d *Directory) Down(ctx context.Context) error {
 	return d.unused()
 }
 
-// unused refuses to call a cluster stopped while some process has the directory of a member locked: one that dev did not start, or whose pid file is gone.
+// unused refuses to call a cluster stopped while some process has the directory of a member locked: one that dev did
+// not start, or whose pid file is gone.
 func (d *Directory) unused() error {
 	locks, err := fs.Glob(os.DirFS(d.Dir), "*/*/LOCK")
 	if err != nil {
@@ -97,7 +98,8 @@ func (d *Directory) stop(ctx context.Context, id string) error {
 	return fmt.Errorf("%s cannot be stopped; last lines of its log:\n%s", id, d.LogTail(id))
 }
 
-// Wipe removes what dev and its nodes made, and the directory if that was all. It needs no cluster file: that may be broken or gone.
+// Wipe removes what dev and its nodes made, and the directory if that was all. It needs no cluster file: that may be
+// broken or gone.
 func (d *Cluster) Wipe() error {
 	nodes, err := d.started()
 	if err != nil {
@@ -129,5 +131,6 @@ func (d *Cluster) Wipe() error {
 	return nil
 }
 
-// stopWait bounds how long dev waits for a process that was told to end, beside the time in which it serves the clients that are left.
+// stopWait bounds how long dev waits for a process that was told to end, beside the time in which it serves the clients
+// that are left.
 const stopWait = 40 * time.Second

@@ -10,10 +10,12 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// Every dev cluster has an admin token, so that the dev commands work while authentication is on. A generated cluster file names TokenFile. For a cluster file
-// without a token, written by the user or by an older release, dev keeps TokenFile itself and passes it to the nodes in the environment.
+// Every dev cluster has an admin token, so that the dev commands work while authentication is on. A generated cluster
+// file names TokenFile. For a cluster file without a token, written by the user or by an older release, dev keeps
+// TokenFile itself and passes it to the nodes in the environment.
 
-// Credentials sign requests to the admin ports of the cluster. If the token cannot be read they are anonymous, and a node that needs it says so.
+// Credentials sign requests to the admin ports of the cluster. If the token cannot be read they are anonymous, and a
+// node that needs it says so.
 func (d *Cluster) Credentials() *console.Credentials {
 	token, _ := d.Config.Admin.LoadToken()
 	return &console.Credentials{Token: token}
@@ -27,7 +29,8 @@ func (d *Cluster) findToken() {
 	}
 }
 
-// EnsureToken creates the token that dev keeps, if the cluster has none. Start does so too; a command that starts nodes calls it before it reads its credentials.
+// EnsureToken creates the token that dev keeps, if the cluster has none. Start does so too; a command that starts nodes
+// calls it before it reads its credentials.
 func (d *Cluster) EnsureToken() error {
 	if admin := &d.Config.Admin; admin.Token != "" || admin.TokenFile != "" {
 		return nil

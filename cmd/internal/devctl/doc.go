@@ -2,9 +2,11 @@
 //
 // # What it is not
 //
-// It has no commands and manages no processes. It calls package dev, and adds what that package leaves out: printed results and errors with exit codes.
+// It has no commands and manages no processes. It calls package dev, and adds what that package leaves out: printed
+// results and errors with exit codes.
 //
 // # Flow
 //
-// Flags opens the cluster of --dir. Resolve turns "leader" or "follower" into a node id, and Kill, Crash and Start act on that node.
+// Flags opens the cluster of --dir. Resolve turns "leader" or "follower" into a node id, and Kill, Crash and Start act
+// on that node.
 package devctl

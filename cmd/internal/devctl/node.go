@@ -24,7 +24,8 @@ func CheckID(d *dev.Cluster, id string) error {
 	return nil
 }
 
-// Resolve turns leader, follower or an id into the id of a node. An election may be under way, so it looks for a few seconds.
+// Resolve turns leader, follower or an id into the id of a node. An election may be under way, so it looks for a few
+// seconds.
 func Resolve(ctx context.Context, d *dev.Cluster, what, group string) (string, error) {
 	find := map[string]func(dev.Status, string) *dev.Node{"leader": d.Leader, "follower": d.Follower}[what]
 	if find == nil {
@@ -48,7 +49,8 @@ func Kill(cmd *cobra.Command, d *dev.Cluster, id string, sig syscall.Signal) err
 	if err != nil {
 		return err
 	}
-	done := map[syscall.Signal]string{syscall.SIGKILL: "killed", syscall.SIGTERM: "stopped gracefully", syscall.SIGINT: "stopped gracefully", osproc.Freeze: "frozen", osproc.Resume: "resumed"}[sig]
+	done := map[syscall.Signal]string{syscall.SIGKILL: "killed", syscall.SIGTERM: "stopped gracefully",
+		syscall.SIGINT: "stopped gracefully", osproc.Freeze: "frozen", osproc.Resume: "resumed"}[sig]
 	fmt.Fprintf(cmd.OutOrStdout(), "%s %s (pid %d)\n", id, done, pid)
 	return nil
 }

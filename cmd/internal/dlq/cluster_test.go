@@ -35,8 +35,9 @@ func die(t *testing.T, c *commandtest.Cluster, n int) {
 		args = append(args, "-m", fmt.Sprintf("order %03d", i))
 	}
 	c.MustClient(args...)
-	consumer, err := cl.NewPushConsumer(client.ConsumerOptions{Group: "billing", From: client.FromFirst, Subscriptions: []client.Subscription{{Topic: "orders", Tags: "*"}},
-		Handle: func(context.Context, client.Queue, []*message.Message) client.Result { return client.ReconsumeLater }})
+	consumer, err := cl.NewPushConsumer(client.ConsumerOptions{Group: "billing", From: client.FromFirst,
+		Subscriptions: []client.Subscription{{Topic: "orders", Tags: "*"}},
+		Handle:        func(context.Context, client.Queue, []*message.Message) client.Result { return client.ReconsumeLater }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,8 @@ func (f *flags) add(cmd *cobra.Command, env command.Environment) {
 	cmd.Flags().StringVar(&f.since, "since", "", "only messages dead-lettered at or after this `TIME`, e.g. 2h or \"2026-01-31 14:00\"")
 }
 
-// with calls do with a reader of the group's dead letters, until it is interrupted. --timeout bounds each question to the cluster.
+// with calls do with a reader of the group's dead letters, until it is interrupted. --timeout bounds each question to
+// the cluster.
 func (f *flags) with(cmd *cobra.Command, group string, do func(ctx context.Context, r deadletter.Reader) error) error {
 	if f.since != "" {
 		since, err := when.Parse(f.since, time.Now())
@@ -61,7 +62,8 @@ func (f *flags) with(cmd *cobra.Command, group string, do func(ctx context.Conte
 	})
 }
 
-// print hands every dead letter to write, whose output is w. What is written reaches the file after each answer of a broker.
+// print hands every dead letter to write, whose output is w. What is written reaches the file after each answer of a
+// broker.
 func print(ctx context.Context, r deadletter.Reader, w *bufio.Writer, write func(*deadletter.Letter) error) (count int, err error) {
 	err = r.Read(ctx, func(all []deadletter.Found) error {
 		for i := range all {

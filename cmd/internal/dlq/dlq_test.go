@@ -71,14 +71,16 @@ func TestLinesAreJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got deadletter.Letter
-	if err := json.Unmarshal(b.Bytes(), &got); err != nil || strings.Count(b.String(), "\n") != 1 || got.Body != "<a&b>\n" || got.Properties["user"] != "ä" || got.Attempts != 17 {
+	if err := json.Unmarshal(b.Bytes(), &got); err != nil || strings.Count(b.String(), "\n") != 1 || got.Body != "<a&b>\n" ||
+		got.Properties["user"] != "ä" || got.Attempts != 17 {
 		t.Errorf("%v: %s", err, b.String())
 	}
 }
 
 // What is sent again by --again is not left out by the next run, and a dry run sends nothing.
 func TestHowToGoOnAfterAnError(t *testing.T) {
-	for want, s := range map[string]*deadletter.Resender{"2 were sent; run the command again": {}, "2 were sent, and would be sent twice": {Again: true}, "": {Dry: true}} {
+	for want, s := range map[string]*deadletter.Resender{"2 were sent; run the command again": {},
+		"2 were sent, and would be sent twice": {Again: true}, "": {Dry: true}} {
 		got := strings.TrimPrefix(unfinished(s, 2, errors.New("no leader")).Error(), "no leader")
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)

@@ -1,8 +1,10 @@
-// Package dlq holds the commands about dead letters: the messages that the consumers of a group could not handle, however often they got them.
+// Package dlq holds the commands about dead letters: the messages that the consumers of a group could not handle,
+// however often they got them.
 //
 // # What it is
 //
-// list shows them, export writes them to a file for people or programs, resend gives them to the group again, or to the topic that they were sent to.
+// list shows them, export writes them to a file for people or programs, resend gives them to the group again, or to the
+// topic that they were sent to.
 //
 // # What it is not
 //
@@ -10,7 +12,8 @@
 //
 // # Flow
 //
-// commands.go asks package deadletter, which reads and sends; export.go writes what it finds, letter.go shows it in a line.
+// commands.go asks package deadletter, which reads and sends; export.go writes what it finds, letter.go shows it in a
+// line.
 //
 // # Invariants
 //

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Brokers mark the dead letters that were composed by a user who may not send to their origin. For those, only a message that the topic already has is sent there.
+// Brokers mark the dead letters that were composed by a user who may not send to their origin. For those, only a
+// message that the topic already has is sent there.
 func TestOnlyVerifiedLettersGoBackToTheirTopic(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
 	c.MustClient("topic", "create", "orders", "--queues", "1")
@@ -34,7 +35,8 @@ func TestOnlyVerifiedLettersGoBackToTheirTopic(t *testing.T) {
 	commandtest.Eventually(t, "the original is indexed", func() bool {
 		return strings.Contains(c.Client("dlq", "resend", "billing", "--to", "topic", "--dry-run").Stdout, "real")
 	})
-	if r := c.Client("dlq", "resend", "billing", "--to", "topic"); r.Code == 0 || !strings.Contains(r.Stderr, "2 cannot be sent") || !strings.Contains(r.Stderr, "user shop") {
+	if r := c.Client("dlq", "resend", "billing", "--to", "topic"); r.Code == 0 || !strings.Contains(r.Stderr, "2 cannot be sent") ||
+		!strings.Contains(r.Stderr, "user shop") {
 		t.Errorf("%+v", r)
 	}
 	all := c.MustClient("topic", "consume", "orders", "--from", "first", "--count", "4", "--timeout", "20s", "-o", "json")

@@ -17,7 +17,8 @@ type groupAccess struct {
 	err                           error // no member told
 }
 
-// accessControl reports for each running broker group whether it authenticates and authorizes requests. These are replicated settings, not keys of the file.
+// accessControl reports for each running broker group whether it authenticates and authorizes requests. These are
+// replicated settings, not keys of the file.
 func accessControl(ctx context.Context, r *report, found *console.Nodes) {
 	var all []groupAccess
 	for _, group := range found.Groups() {
@@ -46,20 +47,23 @@ func askAccess(ctx context.Context, found *console.Nodes, group string) groupAcc
 func judgeAccess(r *report, all []groupAccess) {
 	const switchOn = "raftmq acl check, then raftmq acl on --access-key USER --secret-key-file FILE"
 	if len(all) == 0 {
-		r.warn(checkSecurity, "the cluster", "authentication was not checked, because no member runs; it is off in a new cluster", "run raftmq doctor again after the start")
+		r.warn(checkSecurity, "the cluster", "authentication was not checked, because no member runs; it is off in a new cluster",
+			"run raftmq doctor again after the start")
 	}
 	var closed, open []string
 	for _, g := range all {
 		switch {
 		case g.err != nil:
-			r.warn(checkSecurity, g.name, "authentication was not checked: "+g.err.Error(), "give the admin token with -c FILE or --token-file, or a super user with --access-key")
+			r.warn(checkSecurity, g.name, "authentication was not checked: "+g.err.Error(),
+				"give the admin token with -c FILE or --token-file, or a super user with --access-key")
 			continue
 		case g.authorization:
 			r.ok(checkSecurity, g.name, "authentication and authorization are on")
 			closed = append(closed, g.name)
 			continue
 		case g.authentication:
-			r.warn(checkSecurity, g.name, "authorization is off: every user can send to and consume from every topic", "give users their rules with raftmq acl allow; "+switchOn)
+			r.warn(checkSecurity, g.name, "authorization is off: every user can send to and consume from every topic",
+				"give users their rules with raftmq acl allow; "+switchOn)
 		default:
 			advice := switchOn
 			if g.users == 0 {

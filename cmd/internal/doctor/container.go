@@ -10,8 +10,8 @@ import (
 // startOff is by how much the kernel and a process may differ about when it started: the clock may have been set since.
 const startOff = time.Minute
 
-// here finds a process that has the id pid where it runs: in a container ids begin with 1 again. It returns its id on this machine, 0 if it cannot be seen from here. apart
-// says that its network is another one, too.
+// here finds a process that has the id pid where it runs: in a container ids begin with 1 again. It returns its id on
+// this machine, 0 if it cannot be seen from here. apart says that its network is another one, too.
 func here(proc procfs.FS, pid int, started time.Time) (id int, apart bool) {
 	self, err := proc.Self()
 	if err != nil {
@@ -21,7 +21,8 @@ func here(proc procfs.FS, pid int, started time.Time) (id int, apart bool) {
 	all, _ := proc.AllProcs()
 	for nearest := startOff; len(all) > 0; all = all[1:] {
 		status, err := all[0].NewStatus()
-		if err != nil || len(status.NSpids) == 0 || status.NSpids[len(status.NSpids)-1] != uint64(pid) || status.Name != name && !strings.HasPrefix(status.Name, program) {
+		if err != nil || len(status.NSpids) == 0 || status.NSpids[len(status.NSpids)-1] != uint64(pid) ||
+			status.Name != name && !strings.HasPrefix(status.Name, program) {
 			continue
 		}
 		if off := began(all[0]).Sub(started).Abs(); off < nearest {

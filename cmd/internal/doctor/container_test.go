@@ -10,7 +10,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// A process in a container says that its id is 1. There may be several of them, and the first process of the machine has that id, too.
+// A process in a container says that its id is 1. There may be several of them, and the first process of the machine
+// has that id, too.
 func TestAProcessInAContainer(t *testing.T) {
 	root := t.TempDir()
 	write := func(name, text string) {

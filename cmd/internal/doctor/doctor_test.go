@@ -44,7 +44,8 @@ func isHealthy(r commandtest.Result) bool {
 }
 
 func TestDisksAreJudgedByWhatTheyAre(t *testing.T) {
-	ssd, disk, cached, virtual := volume{kind: "xfs"}, volume{kind: "ext4", rotational: true}, volume{kind: "ext4", cached: true}, volume{kind: "ext4", virtual: true}
+	ssd, disk, cached, virtual := volume{kind: "xfs"}, volume{kind: "ext4", rotational: true}, volume{kind: "ext4", cached: true},
+		volume{kind: "ext4", virtual: true}
 	for _, tt := range []struct {
 		v             volume
 		median, worst time.Duration
@@ -180,9 +181,11 @@ func TestAMachineBeforeItsFirstStart(t *testing.T) {
 func TestWhatMembersSayOfEachOther(t *testing.T) {
 	now := time.Now()
 	in := func(node, version string, off time.Duration, to ...console.Reach) peer {
-		return peer{address: node, ahead: off, Process: console.Process{Version: version, Now: now, Members: []console.MemberView{{Node: node, Group: "G"}}}, reach: map[string][]console.Reach{"G": to}}
+		return peer{address: node, ahead: off, Process: console.Process{Version: version, Now: now, Members: []console.MemberView{{Node: node, Group: "G"}}},
+			reach: map[string][]console.Reach{"G": to}}
 	}
-	blocked, refused, open := console.Dialed{Address: "a:1", Error: "i/o timeout"}, console.Dialed{Address: "a:1", Error: "refused", Refused: true}, console.Dialed{Address: "a:1"}
+	blocked, refused, open := console.Dialed{Address: "a:1", Error: "i/o timeout"},
+		console.Dialed{Address: "a:1", Error: "refused", Refused: true}, console.Dialed{Address: "a:1"}
 	var r report
 	cluster(&r, []peer{
 		in("n0", "1", 0, console.Reach{Node: "n1", Raft: blocked, Client: open}, console.Reach{Node: "n2", Raft: refused}),

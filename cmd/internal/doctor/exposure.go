@@ -8,10 +8,12 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// checkSecurity names the findings about what is open to whom. None of them is wrong: an open port may be meant (invariant 4).
+// checkSecurity names the findings about what is open to whom. None of them is wrong: an open port may be meant
+// (invariant 4).
 const checkSecurity = "security"
 
-// exposure lists what the cluster file leaves open. Secrets that look like placeholders are among the warnings of the file.
+// exposure lists what the cluster file leaves open. Secrets that look like placeholders are among the warnings of the
+// file.
 func exposure(r *report, c *config.Config) {
 	p := portsOf(c)
 	sharedSecrets(r, c, p)
@@ -85,7 +87,8 @@ func sharedSecrets(r *report, c *config.Config, p listeners) {
 func adminPorts(r *report, c *config.Config, addresses []string) {
 	const of = "admin port"
 	if open := beyondLoopback(addresses); open != "" {
-		r.warn(checkSecurity, of, "it listens beyond loopback: "+audience(addresses)+" can read health and metrics, and the state of the cluster while authentication is off",
+		r.warn(checkSecurity, of,
+			"it listens beyond loopback: "+audience(addresses)+" can read health and metrics, and the state of the cluster while authentication is off",
 			"allow only nodes, operators and monitoring through the firewall, or set admin.listen = \"127.0.0.1:8082\" (commands then see only their own machine)")
 		r.warn(checkSecurity, of, "it accepts plain HTTP on "+open+": anybody on the network path can read the token and passwords",
 			"keep the port on a private network, and reach it through an SSH tunnel or a proxy with TLS")

@@ -20,7 +20,8 @@ func TestHealthFindingsAreWarnings(t *testing.T) {
 		port http.HandlerFunc
 		want finding
 	}{
-		"this":  {func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(judged) }, finding{levelWarning, "health", "billing", judged.Findings[0].Summary, judged.Findings[0].Action}},
+		"this": {func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(judged) },
+			finding{levelWarning, "health", "billing", judged.Findings[0].Summary, judged.Findings[0].Action}},
 		"older": {http.NotFound, finding{levelWarning, "health", "n0", "The consumer groups, backups and disk trends of G were not checked, because n0 runs an older release.", "Upgrade n0."}},
 	} {
 		port := httptest.NewServer(tt.port)

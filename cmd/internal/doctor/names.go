@@ -38,7 +38,8 @@ func nameServers(ctx context.Context, r *report, cluster *config.Config, environ
 	}
 }
 
-// nameServerDialer uses TLS where NameServers refuse plain text: with the RAFTMQ_TLS_ variables if they are set, else with the NameServers' own files.
+// nameServerDialer uses TLS where NameServers refuse plain text: with the RAFTMQ_TLS_ variables if they are set, else
+// with the NameServers' own files.
 func nameServerDialer(t config.TLS, environ []string) (func(context.Context, string) (net.Conn, error), error) {
 	if t.Mode != "enforcing" {
 		return nil, nil

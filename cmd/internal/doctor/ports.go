@@ -48,7 +48,8 @@ func (m *machine) ports(r *report) {
 		case err == nil:
 			ln.Close()
 			if m.pid != 0 {
-				r.wrong("ports", of, fmt.Sprintf("%s runs as process %d and does not listen here", m.node, m.pid), "it was started with other addresses: restart it, or revert the change to the cluster file")
+				r.wrong("ports", of, fmt.Sprintf("%s runs as process %d and does not listen here", m.node, m.pid),
+					"it was started with other addresses: restart it, or revert the change to the cluster file")
 				continue
 			}
 			r.ok("ports", of, "free")
@@ -72,7 +73,8 @@ func (m *machine) taken(r *report, p port, of string) {
 		return
 	}
 	if len(who) == 0 {
-		r.wrong("ports", of, "in use by another process, which is not visible to this user", "sudo ss -tlnp shows which one; stop it, or give "+m.node+" another port")
+		r.wrong("ports", of, "in use by another process, which is not visible to this user",
+			"sudo ss -tlnp shows which one; stop it, or give "+m.node+" another port")
 		return
 	}
 	var names []string
@@ -85,7 +87,8 @@ func (m *machine) taken(r *report, p port, of string) {
 		return
 	}
 	m.silent = true
-	r.wrong("ports", of, found+", whose admin port does not answer as "+m.node, "if it is "+m.node+", it is still starting or is stuck: check its log; otherwise give "+m.node+" another port")
+	r.wrong("ports", of, found+", whose admin port does not answer as "+m.node,
+		"if it is "+m.node+", it is still starting or is stuck: check its log; otherwise give "+m.node+" another port")
 }
 
 // program is the name of our processes.
@@ -115,7 +118,8 @@ func holders(address string) (all []holder) {
 	return all
 }
 
-// listening are the sockets that listen on a port, under the names that they have among the open files of a process. See proc_pid_net(5).
+// listening are the sockets that listen on a port, under the names that they have among the open files of a process.
+// See proc_pid_net(5).
 func listening(port int) map[string]bool {
 	const listens = "0A"
 	sockets := map[string]bool{}

@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// privateFiles looks at the permissions of the TLS keys of this machine's nodes, and of a cluster file that contains secrets. machine.secrets has the secret files.
+// privateFiles looks at the permissions of the TLS keys of this machine's nodes, and of a cluster file that contains
+// secrets. machine.secrets has the secret files.
 func privateFiles(r *report, fs vfs.FS, c *config.Config, file string, nodes []string) {
 	seen := map[string]bool{"": true}
 	look := func(name, holds string) {
@@ -18,7 +19,8 @@ func privateFiles(r *report, fs vfs.FS, c *config.Config, file string, nodes []s
 		}
 		seen[name] = true
 	}
-	if c.Namesrv.Secret != "" || c.Admin.Token != "" || c.Tier.SecretKey != "" || slices.ContainsFunc(c.Brokers, func(g config.Broker) bool { return g.Raft.Secret != "" }) {
+	if c.Namesrv.Secret != "" || c.Admin.Token != "" || c.Tier.SecretKey != "" ||
+		slices.ContainsFunc(c.Brokers, func(g config.Broker) bool { return g.Raft.Secret != "" }) {
 		look(file, "secrets (unless they are all ${NAME} references)")
 	}
 	for _, node := range append(slices.Clone(nodes), config.NameServerNode) {

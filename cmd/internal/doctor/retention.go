@@ -12,7 +12,8 @@ import (
 // topicsListedMax bounds the topics that one finding names.
 const topicsListedMax = 20
 
-// reserveTimes lists, for each running broker group, the topics with a reserve.time that a release before 0.6 stored and that has no effect.
+// reserveTimes lists, for each running broker group, the topics with a reserve.time that a release before 0.6 stored
+// and that has no effect.
 func reserveTimes(ctx context.Context, r *report, found *console.Nodes) {
 	for _, group := range found.Groups() {
 		judgeReserveTimes(r, group, askTopics(ctx, found, group))

@@ -46,7 +46,8 @@ func TestExposureListsWhatIsOpenToWhom(t *testing.T) {
 func TestAccessControlIsJudgedPerBrokerGroup(t *testing.T) {
 	var r report
 	judgeAccess(&r, []groupAccess{
-		{name: "A", users: 2, authentication: true, authorization: true}, {name: "B", users: 2, authentication: true}, {name: "C"}, {name: "D", err: errors.New("no token")},
+		{name: "A", users: 2, authentication: true, authorization: true}, {name: "B", users: 2, authentication: true},
+		{name: "C"}, {name: "D", err: errors.New("no token")},
 	})
 	wantWarnings(t, r, "B: authorization is off", "C: authentication is off", "D: authentication was not checked", "enforced in A but not in B, C")
 }

@@ -50,7 +50,8 @@ func within(dir, mount string) bool {
 	return dir == mount || strings.HasPrefix(dir, strings.TrimSuffix(mount, "/")+"/")
 }
 
-// queueFact is what the kernel says about a block device, or about the one of which it is a partition; "" if there is none.
+// queueFact is what the kernel says about a block device, or about the one of which it is a partition; "" if there is
+// none.
 func queueFact(device, name string) string {
 	for _, dir := range []string{"/queue/", "/../queue/"} {
 		f, err := vfs.OS().Open("/sys/dev/block/" + device + dir + name)

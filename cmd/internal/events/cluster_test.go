@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// TestSurvivorsTellOfADeadLeader kills the leader and asks the others: one line says who follows it, why, and how long nobody could send.
+// TestSurvivorsTellOfADeadLeader kills the leader and asks the others: one line says who follows it, why, and how long
+// nobody could send.
 func TestSurvivorsTellOfADeadLeader(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout})
 	c.MustClient("topic", "produce", "orders", "-m", "before")

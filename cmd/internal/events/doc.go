@@ -1,8 +1,10 @@
-// Package events has the command that tells what happened to a cluster: elections with their reasons, restarts, disks, members and settings.
+// Package events has the command that tells what happened to a cluster: elections with their reasons, restarts, disks,
+// members and settings.
 //
 // # What it is
 //
-// Each broker group keeps its events on all members, so any that answers is asked. What the groups tell is put in the order of time, a sentence each.
+// Each broker group keeps its events on all members, so any that answers is asked. What the groups tell is put in the
+// order of time, a sentence each.
 //
 // # What it is not
 //

@@ -25,6 +25,6 @@
 // # Concurrency
 //
 // One goroutine, that of [Manager.Run], decides. It counts time in ticks, so a pause of the process makes no other node
-// look silent. Each stream, socket and relay has its own goroutine, which ends with Run. switchboard.mu is locked before
-// peers.mu.
+// look silent. Each stream, socket and relay has its own goroutine, which ends with Run. switchboard.mu is locked
+// before peers.mu.
 package floating

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// A connection between nodes begins as follows. Each proof is an HMAC of the sender's role, both nonces and the request.
+// A connection between nodes begins as follows. Each proof is an HMAC of the sender's role, both nonces and the
+// request.
 //
 //	caller: magic, nonce, length of the request (2 bytes), request (JSON)
 //	callee: nonce

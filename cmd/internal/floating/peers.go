@@ -82,7 +82,8 @@ func (ps *peers) tick(ctx context.Context, nodes []Node) {
 	}
 }
 
-// follow receives the reports of p until ctx ends. A broken stream counts at once, because its process has usually died.
+// follow receives the reports of p until ctx ends. A broken stream counts at once, because its process has usually
+// died.
 func (ps *peers) follow(ctx context.Context, p *peer) {
 	for first, refused := true, false; ctx.Err() == nil; first = false {
 		stream, hangUp := context.WithCancel(ctx)

@@ -45,8 +45,8 @@ type view struct {
 }
 
 // vote returns the node that should hold the address of nodes[owner]. That is the owner if it is ready, or if nobody
-// can stand in. Otherwise it is the current stand-in, or else the node with most of the owner's services. Ties go to the
-// first node after the owner, which spreads the addresses of several dead nodes.
+// can stand in. Otherwise it is the current stand-in, or else the node with most of the owner's services. Ties go to
+// the first node after the owner, which spreads the addresses of several dead nodes.
 func (v view) vote(owner int) string {
 	o := v.nodes[owner]
 	if s := v.states[o.Name]; s != nil && s.Ready {

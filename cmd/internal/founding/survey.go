@@ -216,7 +216,8 @@ func (s *surveyor) askNameServer(ctx context.Context, address string) {
 	s.visit(ctx, all)
 }
 
-// registrations returns the answer to protocol.CodeContacts. A NameServer that refuses it still lists its broker groups.
+// registrations returns the answer to protocol.CodeContacts. A NameServer that refuses it still lists its broker
+// groups.
 func (s *surveyor) registrations(ctx context.Context, address string) (groups map[string]protocol.GroupContacts) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()

@@ -73,7 +73,8 @@ func newList(env command.Environment) *cobra.Command {
 func newDescribe(env command.Environment) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use: "describe GROUP", Short: "Show the clients and subscriptions of a consumer group", Example: "  raftmq group describe billing", Args: command.Usage(cobra.ExactArgs(1)),
+		Use: "describe GROUP", Short: "Show the clients and subscriptions of a consumer group", Example: "  raftmq group describe billing",
+		Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.Output.Check(); err != nil {
 				return err

@@ -79,7 +79,8 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 	f.add(cmd, env)
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")
-	cmd.Flags().IntVar(&factor, "priority-factor", topicattr.DefaultPriorityFactor, "`PERCENT` of the pops from priority topics that get the most urgent messages first")
+	cmd.Flags().IntVar(&factor, "priority-factor", topicattr.DefaultPriorityFactor,
+		"`PERCENT` of the pops from priority topics that get the most urgent messages first")
 	cmd.Flags().StringVar(&parent, "lite-parent", "", "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group")
 	f.CompleteTopicFlag(cmd, "lite-parent")
 	cmd.Flags().StringVar(&mode, "lite-mode", lightadmin.ModeShared, "`MODE` of a lite group: shared, exclusive or wildcard")

@@ -48,7 +48,8 @@ The command refuses a consumer group with connected clients, because they can cr
 					if dry {
 						verb = "would be deleted"
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s, with its offsets in %d topics, %d retries and %d dead letters\n", group, verb, was.Topics, was.Retries, was.Dead)
+					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s, with its offsets in %d topics, %d retries and %d dead letters\n",
+						group, verb, was.Topics, was.Retries, was.Dead)
 				})
 			})
 		},
@@ -99,8 +100,8 @@ func (c *cluster) remove(ctx context.Context, group string, dry, force bool) (wa
 	return was, err
 }
 
-// hasRetryTopic reports whether any broker group is known to have the retry topic of a consumer group. One that was down during a deletion gets it from the
-// catalog, which deletes neither that topic nor the offsets.
+// hasRetryTopic reports whether any broker group is known to have the retry topic of a consumer group. One that was
+// down during a deletion gets it from the catalog, which deletes neither that topic nor the offsets.
 func (c *cluster) hasRetryTopic(ctx context.Context, group string) bool {
 	leaders, _ := c.admin.Leaders(ctx, "") // those that it has found are enough
 	return slices.ContainsFunc(leaders, func(addr string) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// A rule that names a dead-letter topic separates it from its consumer group. The refusal must not leave a consumer group that has lost its retries.
+// A rule that names a dead-letter topic separates it from its consumer group. The refusal must not leave a consumer
+// group that has lost its retries.
 func TestDeleteByAUserWhoMayOnlyReadTheDeadLetters(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
 	password := filepath.Join(t.TempDir(), "password")

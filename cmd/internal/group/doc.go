@@ -2,8 +2,8 @@
 //
 // # What it is
 //
-// The commands list, describe, lag, reset, create, delete, pause and resume. They work with any RocketMQ cluster. Queue ownership is reported by the consumers, and is missing for a
-// consumer that does not answer.
+// The commands list, describe, lag, reset, create, delete, pause and resume. They work with any RocketMQ cluster. Queue
+// ownership is reported by the consumers, and is missing for a consumer that does not answer.
 //
 // # What it is not
 //
@@ -11,7 +11,8 @@
 //
 // # Flow
 //
-// Package admin computes lag and plans resets. lag.go adds the age of the oldest message, describe.go adds the clients, and reset.go executes a plan.
+// Package admin computes lag and plans resets. lag.go adds the age of the oldest message, describe.go adds the clients,
+// and reset.go executes a plan.
 //
 // # Invariants
 //

@@ -37,7 +37,8 @@ func consume(t *testing.T, namesrv, group, topic string) <-chan string {
 		t.Fatal(err)
 	}
 	bodies := make(chan string, 100)
-	consumer, err := c.NewPushConsumer(client.ConsumerOptions{Group: group, From: client.FromFirst, Subscriptions: []client.Subscription{{Topic: topic, Tags: "*"}},
+	consumer, err := c.NewPushConsumer(client.ConsumerOptions{Group: group, From: client.FromFirst,
+		Subscriptions: []client.Subscription{{Topic: topic, Tags: "*"}},
 		Handle: func(_ context.Context, _ client.Queue, all []*message.Message) client.Result {
 			for _, m := range all {
 				bodies <- string(m.Body)
@@ -81,7 +82,8 @@ func decode[T any](t *testing.T, text string) (v T) {
 	return v
 }
 
-// TestGroupsOfARealCluster goes through the life of a group: it reads, falls behind, is moved while its client runs and while none does, and the leader dies.
+// TestGroupsOfARealCluster goes through the life of a group: it reads, falls behind, is moved while its client runs and
+// while none does, and the leader dies.
 func TestGroupsOfARealCluster(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout})
 	c.MustClient("topic", "create", "orders", "--queues", "1")
@@ -118,7 +120,8 @@ func TestGroupsOfARealCluster(t *testing.T) {
 	if l := lag(); l.Max != 8 || l.Seconds <= 0 || l.Lag != l.Max-l.Offset || l.Lag < 3 {
 		t.Errorf("without a client, while a leader is elected: %+v", l)
 	}
-	if moves := decode[[]move](t, c.MustClient("group", "reset", "billing", "--to", "first", "--dry-run", "-o", "json")); len(moves) != 1 || moves[0].After != 0 || lag().Offset == 0 {
+	if moves := decode[[]move](t, c.MustClient("group", "reset", "billing", "--to", "first", "--dry-run", "-o", "json")); len(moves) != 1 ||
+		moves[0].After != 0 || lag().Offset == 0 {
 		t.Errorf("a dry run: %+v, then %+v", moves, lag())
 	}
 	if c.MustClient("group", "reset", "billing", "--to", "first"); lag().Lag != 8 {
@@ -158,7 +161,8 @@ func TestContradictionsAreExplained(t *testing.T) {
 	d := &description{Contradictions: contradictions(map[string]client.Running{"a\x1b[2J": wants("paid"), "b": wants("*"), "c": wants("*"), "old": {}})}
 	var out strings.Builder
 	d.print(&out)
-	for _, want := range []string{"conflicting subscriptions to topic orders", "\n  *: b, c\n", "\n  paid: a", "Give all clients of the consumer group the same subscriptions"} {
+	for _, want := range []string{"conflicting subscriptions to topic orders", "\n  *: b, c\n", "\n  paid: a",
+		"Give all clients of the consumer group the same subscriptions"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, out.String())
 		}
@@ -186,7 +190,8 @@ func TestResetOfOneLiteTopicOrLightQueue(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"gateways --topic chat/c --to last": "no lite topic", "gateways --topic chat/a --to 9": "no such queue or offset", "nobody --topic chat/a --to last": "nobody",
+		"gateways --topic chat/c --to last": "no lite topic", "gateways --topic chat/a --to 9": "no such queue or offset",
+		"nobody --topic chat/a --to last": "nobody",
 	} {
 		if r := c.Client(strings.Fields("group reset " + args)...); r.Code == 0 || !strings.Contains(r.Stderr, want) {
 			t.Errorf("%s: %+v, want %q", args, r, want)

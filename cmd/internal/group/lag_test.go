@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A pop consumer takes six of ten messages and acknowledges all but the first. Its offset stays at 0, and its lag is five wherever an operator looks.
+// A pop consumer takes six of ten messages and acknowledges all but the first. Its offset stays at 0, and its lag is
+// five wherever an operator looks.
 func TestLagAgreesAfterAcknowledgementsOutOfOrder(t *testing.T) {
 	const sent, popped, want = 10, 6, 5
 	c := commandtest.NewCluster(t, 1)
@@ -46,7 +47,8 @@ func TestLagAgreesAfterAcknowledgementsOutOfOrder(t *testing.T) {
 		if got.Lag != want || got.Taken != 1 || got.Offset != 0 {
 			t.Errorf("group lag shows %+v; want a lag of %d", got, want)
 		}
-		if out := c.MustClient("mqadmin", "consumerProgress", "-g", "billing", "-t", "orders"); !strings.Contains(out, fmt.Sprintf("Consume Diff Total: %d\n", want)) {
+		if out := c.MustClient("mqadmin", "consumerProgress", "-g", "billing", "-t", "orders"); !strings.Contains(out,
+			fmt.Sprintf("Consume Diff Total: %d\n", want)) {
 			t.Errorf("consumerProgress shows:\n%s\nwant a lag of %d", out, want)
 		}
 	})
@@ -59,7 +61,8 @@ func popAndAckAllButFirst(t *testing.T, c *client.Client, n int32) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pop := &protocol.PopMessageHeader{ConsumerGroup: "billing", Topic: "orders", QueueID: protocol.AnyQueue, MaxMsgNums: n, InvisibleTime: time.Hour.Milliseconds()}
+	pop := &protocol.PopMessageHeader{ConsumerGroup: "billing", Topic: "orders", QueueID: protocol.AnyQueue, MaxMsgNums: n,
+		InvisibleTime: time.Hour.Milliseconds()}
 	resp, err := c.Invoke(t.Context(), leaders[0], protocol.CodePopMessage, pop, nil)
 	if err != nil {
 		t.Fatal(err)

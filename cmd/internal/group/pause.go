@@ -54,7 +54,8 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 			if err != nil {
 				return err
 			}
-			// A broker group that lacks the consumer group gets it too. Otherwise the first client would create it there with consumption enabled.
+			// A broker group that lacks the consumer group gets it too. Otherwise the first client would create it there with
+			// consumption enabled.
 			if _, err := newCluster(c).create(ctx, group, admin.GroupChange{Enabled: &enabled}); err != nil {
 				return err
 			}

@@ -34,8 +34,9 @@ func parseQueue(text string, scope *admin.Scope) error {
 	return nil
 }
 
-// reset resets a consumer group's offsets, or only plans that in a dry run. A retry after a fail-over reuses the plan, so that the output shows the offsets
-// from before the first attempt. If the scope names a topic, a missing consumer group is created, and isNew is true.
+// reset resets a consumer group's offsets, or only plans that in a dry run. A retry after a fail-over reuses the plan,
+// so that the output shows the offsets from before the first attempt. If the scope names a topic, a missing consumer
+// group is created, and isNew is true.
 func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to admin.Target, dry bool) (moves []admin.Move, isNew bool, err error) {
 	if lightadmin.IsName(scope.Topic) {
 		if _, err := c.client.Route(ctx, scope.Topic); err != nil { // an earlier release may have created a topic of that name
@@ -121,7 +122,8 @@ func (c *cluster) plan(ctx context.Context, group string, scope admin.Scope, to 
 	return admin.PlanReset(ctx, c.client, current, scope, to)
 }
 
-// apply executes a plan. A whole topic is reset by time, which RocketMQ 4 also supports; the moves then get the offsets that the brokers chose.
+// apply executes a plan. A whole topic is reset by time, which RocketMQ 4 also supports; the moves then get the offsets
+// that the brokers chose.
 func (c *cluster) apply(ctx context.Context, group string, scope admin.Scope, moves []admin.Move, to admin.Target) error {
 	if to.ByOffset || scope.QueueID != admin.AllQueues {
 		for _, m := range moves {

@@ -26,7 +26,8 @@ func TestEveryBrokersMachineMayAdminister(t *testing.T) {
 		h.refuses("admin.allow", "topic create orders")
 		for _, n := range h.nodes {
 			h.terminal = n.Host
-			for _, line := range []string{"user create " + n.Name + " --password-file " + h.passwordFile(), "topic create orders", "topic delete orders --yes", "node list"} {
+			for _, line := range []string{"user create " + n.Name + " --password-file " + h.passwordFile(), "topic create orders",
+				"topic delete orders --yes", "node list"} {
 				h.once(n, "%s", line)
 			}
 		}

@@ -2,7 +2,8 @@
 //
 // # What it is not
 //
-// Package lightadmin asks the broker groups and merges their answers. Package topic sends and prints messages, also those of light queues.
+// Package lightadmin asks the broker groups and merges their answers. Package topic sends and prints messages, also
+// those of light queues.
 //
 // # Invariants
 //

@@ -108,7 +108,8 @@ func printQueues(out io.Writer, queues []lightadmin.Listed) {
 	rows := [][]string{{"NAME", "TOPIC", "BROKER", "MIN OFFSET", "MAX OFFSET", "MESSAGES", "IDLE"}}
 	for _, q := range queues {
 		idle := (time.Duration(q.SinceUseMillis) * time.Millisecond).Round(time.Second)
-		rows = append(rows, []string{lightadmin.FormatName(q.Name), command.OrDash(q.Parent), q.Broker, number(q.MinOffset), number(q.MaxOffset), number(q.MaxOffset - q.MinOffset), idle.String()})
+		rows = append(rows, []string{lightadmin.FormatName(q.Name), command.OrDash(q.Parent), q.Broker, number(q.MinOffset),
+			number(q.MaxOffset), number(q.MaxOffset - q.MinOffset), idle.String()})
 	}
 	command.Table(out, rows)
 }
@@ -222,7 +223,8 @@ func nameBroker(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// refuseMissing returns an error if there is no broker group, or if every one says within a time that it lacks a light queue.
+// refuseMissing returns an error if there is no broker group, or if every one says within a time that it lacks a light
+// queue.
 func refuseMissing(ctx context.Context, c *client.Client, queue string, within time.Duration) error {
 	ctx, cancel := command.WithTimeout(ctx, within)
 	defer cancel()

@@ -1,35 +1,41 @@
-// Package migrate takes a running Apache RocketMQ cluster over into one of raftmq: topics, consumer groups, messages and offsets.
+// Package migrate takes a running Apache RocketMQ cluster over into one of raftmq: topics, consumer groups, messages
+// and offsets.
 //
 // # What it is
 //
-// A [Mirror] follows the old cluster while producers and consumers run on either. It makes in the new one what is missing, copies each queue into one queue,
-// in order, and keeps the groups' offsets there in step until their consumers move. The command on top of it is in command.go.
+// A [Mirror] follows the old cluster while producers and consumers run on either. It makes in the new one what is
+// missing, copies each queue into one queue, in order, and keeps the groups' offsets there in step until their
+// consumers move. The command on top of it is in command.go.
 //
 // # What it is not
 //
-// It does not switch clients; docs/migration.md says in which order people do. It reads broker files nowhere: that is package config/convert.
+// It does not switch clients; docs/migration.md says in which order people do. It reads broker files nowhere: that is
+// package config/convert.
 //
 // # Flow
 //
-// [Mirror.Run] looks at the old brokers again and again (old.go, sources.go), makes topics and groups (make.go), and starts a lane for each queue (lane.go).
-// A lane finds its place (place.go, light.go), then pulls and sends one message after the other (send.go); RocketMQ's pop retries go to their group's retry topic
-// (popretry.go). Offsets are carried over behind the lanes (groups.go), and back after an offset reset (reset.go). A [Report] counts what can still become a
-// message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
+// [Mirror.Run] looks at the old brokers again and again (old.go, sources.go), makes topics and groups (make.go), and
+// starts a lane for each queue (lane.go). A lane finds its place (place.go, light.go), then pulls and sends one message
+// after the other (send.go); RocketMQ's pop retries go to their group's retry topic (popretry.go). Offsets are carried
+// over behind the lanes (groups.go), and back after an offset reset (reset.go). A [Report] counts what can still become
+// a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
 // # Invariants
 //
 //  1. The old cluster is only read, but for the consumer group [Group], whose offsets there say how far the copy is.
-//  2. A copy names its origin in the property [PropertyOrigin]. Of two numbers, the offsets of Group and the origins behind them, a mirror finds its place again.
-//  3. A group's offset in the new cluster passes only copies of messages that the group has read in the old one. What producers sent to the new cluster,
-//     and what the group has not read, is never passed over, whoever moved first.
+//  2. A copy names its origin in the property [PropertyOrigin]. Of two numbers, the offsets of Group and the origins
+//     behind them, a mirror finds its place again.
+//  3. A group's offset in the new cluster passes only copies of messages that the group has read in the old one. What
+//     producers sent to the new cluster, and what the group has not read, is never passed over, whoever moved first.
 //  4. The offset of a group that has consumers in the new cluster is never moved forwards.
 //  5. What the new cluster has is not changed, but for offsets and for topics that get more queues.
-//  6. Until a group moves, every message from its old offset on has a copy at or behind its new offset, or is still to be copied. A new queue consists of
-//     runs of consecutive copies, and no run begins later than the one before it ended, so it is enough to find one such copy whose origin is not above the old offset.
+//  6. Until a group moves, every message from its old offset on has a copy at or behind its new offset, or is still to
+//     be copied. A new queue consists of runs of consecutive copies, and no run begins later than the one before it
+//     ended, so it is enough to find one such copy whose origin is not above the old offset.
 //  7. [Report.Left] and [Report.Delayed] are 0 only if they were determined.
 //
 // # Concurrency
 //
-// One goroutine for each lane, one that reports, and that of Run, which looks and carries offsets. Run waits for all of them. What they share is behind the
-// mutexes of the lanes and of the Mirror; a lane's may be taken under the Mirror's.
+// One goroutine for each lane, one that reports, and that of Run, which looks and carries offsets. Run waits for all of
+// them. What they share is behind the mutexes of the lanes and of the Mirror; a lane's may be taken under the Mirror's.
 package migrate

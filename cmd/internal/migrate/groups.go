@@ -14,8 +14,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// progressPrefix begins the names of the consumer groups in which the mirror records, in the new cluster, the offsets that it has carried over. A group's own
-// offset cannot tell an offset reset in the old cluster from consumption in the new one: after either, it is ahead of the old offset.
+// progressPrefix begins the names of the consumer groups in which the mirror records, in the new cluster, the offsets
+// that it has carried over. A group's own offset cannot tell an offset reset in the old cluster from consumption in the
+// new one: after either, it is ahead of the old offset.
 const progressPrefix = Group + "_"
 
 // progressGroup is the consumer group that records what was carried over for group.
@@ -44,7 +45,8 @@ type carried struct {
 	blocked bool         // the message at that offset is one that the group has not read
 }
 
-// readings yields every queue of each topic in which a group has an offset, with the group's offset in that queue or none.
+// readings yields every queue of each topic in which a group has an offset, with the group's offset in that queue or
+// none.
 func readings(old []broker) iter.Seq2[reading, offset.Queue] {
 	all := map[subscription]bool{}
 	for _, b := range old {
@@ -75,7 +77,8 @@ func readings(old []broker) iter.Seq2[reading, offset.Queue] {
 	}
 }
 
-// follow carries over how the offsets in the old cluster have changed since the last time. It returns the first failure, having tried all.
+// follow carries over how the offsets in the old cluster have changed since the last time. It returns the first
+// failure, having tried all.
 func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 	type groupAt struct{ group, broker string }
 	moved := map[groupAt]bool{}
@@ -102,7 +105,8 @@ func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 	return failure
 }
 
-// carry brings a group's offset in the new queue in line with read, its offset in the old one. hasMoved reports whether it has consumers in the new cluster.
+// carry brings a group's offset in the new queue in line with read, its offset in the old one. hasMoved reports whether
+// it has consumers in the new cluster.
 func (m *Mirror) carry(ctx context.Context, l *lane, r reading, read offset.Queue, hasMoved func() (bool, error)) (err error) {
 	was, known := m.carried[r]
 	if known && was.read == read && (read == none || was.blocked || was.at >= l.state().copies) {
@@ -138,7 +142,8 @@ func (m *Mirror) carry(ctx context.Context, l *lane, r reading, read offset.Queu
 	return nil
 }
 
-// endOfRead returns the end of the run of copies that begins at from and whose originals lie before read. blocked says that another message ends it.
+// endOfRead returns the end of the run of copies that begins at from and whose originals lie before read. blocked says
+// that another message ends it.
 func (l *lane) endOfRead(ctx context.Context, from, read offset.Queue) (end offset.Queue, blocked bool, err error) {
 	is := l.state()
 	end = max(from, is.copies)

@@ -187,7 +187,8 @@ func (l *lane) note(ctx context.Context, p place) error {
 	return nil
 }
 
-// skip goes to where the old queue is: behind what retention has removed, or back to its end if it has lost messages, which RocketMQ may after a crash.
+// skip goes to where the old queue is: behind what retention has removed, or back to its end if it has lost messages,
+// which RocketMQ may after a crash.
 func (l *lane) skip(got client.PullResult) {
 	l.Lock()
 	defer l.Unlock()

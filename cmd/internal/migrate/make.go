@@ -22,10 +22,11 @@ type plan struct {
 	whole map[string]bool // the topics that are compacted or have lite topics in the old cluster
 }
 
-// planFor puts each queue where the same broker has it in the new cluster. If one of the old brokers has no namesake there, the queues are dealt out: those of
-// one old broker stay together, in their order.
+// planFor puts each queue where the same broker has it in the new cluster. If one of the old brokers has no namesake
+// there, the queues are dealt out: those of one old broker stay together, in their order.
 func planFor(old, new []broker, topics map[string]bool) *plan {
-	p := &plan{map[client.Queue]client.Queue{}, map[client.Queue]subscription{}, map[string][]protocol.TopicConfig{}, map[string][]protocol.SubscriptionGroupConfig{}, map[string]bool{}}
+	p := &plan{map[client.Queue]client.Queue{}, map[client.Queue]subscription{}, map[string][]protocol.TopicConfig{},
+		map[string][]protocol.SubscriptionGroupConfig{}, map[string]bool{}}
 	same := !slices.ContainsFunc(old, func(b broker) bool { return !slices.ContainsFunc(new, func(n broker) bool { return n.name == b.name }) })
 	target := func(i int) *broker {
 		if same {
@@ -104,8 +105,9 @@ func (p *plan) addTopic(new []broker, is map[string]protocol.TopicConfig) {
 	}
 }
 
-// dropReserveTimes removes the attributes that ask for a retention time from the topics that are to be created, and returns their names. In RocketMQ they
-// govern only the tiered store, so here they could remove messages earlier than there, or be refused.
+// dropReserveTimes removes the attributes that ask for a retention time from the topics that are to be created, and
+// returns their names. In RocketMQ they govern only the tiered store, so here they could remove messages earlier than
+// there, or be refused.
 func (p *plan) dropReserveTimes(new []broker) (topics []string) {
 	for _, b := range new {
 		for i := range p.topics[b.name] {
@@ -170,7 +172,8 @@ const listMax = 500
 func (p *plan) make(ctx context.Context, c *client.Client, new []broker) error {
 	for _, b := range new {
 		for some := range slices.Chunk(p.groups[b.name], listMax) {
-			if _, err := c.Invoke(ctx, b.addr, protocol.CodeUpdateAndCreateSubscriptionGroupList, nil, protocol.SubscriptionGroupList{GroupConfigList: some}.Encode()); err != nil {
+			if _, err := c.Invoke(ctx, b.addr, protocol.CodeUpdateAndCreateSubscriptionGroupList, nil,
+				protocol.SubscriptionGroupList{GroupConfigList: some}.Encode()); err != nil {
 				return fmt.Errorf("consumer groups on %s: %w", b.name, err)
 			}
 		}

@@ -49,7 +49,8 @@ func (m *Mirror) measure(ctx context.Context, r *Report, old, new []broker, p *p
 	return all
 }
 
-// measure finds where the old queue ends now, and where the copy is: a lane that waits or has failed knows only an earlier end.
+// measure finds where the old queue ends now, and where the copy is: a lane that waits or has failed knows only an
+// earlier end.
 func (l *lane) measure(ctx context.Context, q *measured, old []broker) error {
 	if q.begun {
 		end, err := l.m.from.MaxOffset(ctx, l.from)
@@ -82,7 +83,8 @@ func (l *lane) measure(ctx context.Context, q *measured, old []broker) error {
 	return l.measureResets(ctx, q, old)
 }
 
-// measureResets adds what offset resets have made necessary while no mirror followed them. It fails if a group would skip a message if it moved now.
+// measureResets adds what offset resets have made necessary while no mirror followed them. It fails if a group would
+// skip a message if it moved now.
 func (l *lane) measureResets(ctx context.Context, q *measured, old []broker) error {
 	groups, _ := readers(old, l.from)
 	b := old[slices.IndexFunc(old, func(b broker) bool { return b.name == l.from.Broker })]

@@ -37,7 +37,8 @@ func start(t *testing.T) *cluster {
 	t.Helper()
 	base := commandtest.FreeBase(t)
 	port := func(i int) string { return fmt.Sprint(base + i) }
-	cmd := exec.Command(commandtest.Program(t), "server", "--data", commandtest.DataDir(t), "--namesrv-port", port(0), "--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(7))
+	cmd := exec.Command(commandtest.Program(t), "server", "--data", commandtest.DataDir(t), "--namesrv-port", port(0),
+		"--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(7))
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -158,7 +159,8 @@ func TestNothingIsLost(t *testing.T) {
 	if _, err := new.Route(ctx, "orders"); err == nil {
 		t.Error("a dry run made the topic")
 	}
-	if r := commandtest.Run(t, "migrate", "--from", old.namesrv, "--to", new.namesrv, "--topic", "ordres"); r.Code != 2 || !strings.Contains(r.Stderr, "no such topic: ordres") {
+	if r := commandtest.Run(t, "migrate", "--from", old.namesrv, "--to", new.namesrv, "--topic", "ordres"); r.Code != 2 ||
+		!strings.Contains(r.Stderr, "no such topic: ordres") {
 		t.Errorf("a topic that is none: %+v", r)
 	}
 	if r := mirror(t, old, new, "--once", "--topic", "orders"); r.Copied != 4 || r.Left != 0 {
@@ -175,7 +177,8 @@ func TestNothingIsLost(t *testing.T) {
 	first := check("after the copy", "slow", "3", "4", "5", "6")[0]
 	check("after the copy", "quick", "6")
 	original := old.unread("slow", "orders")[0]
-	if p := message.ParseProperties(first.Properties); p["TAGS"] != "paid" || p["KEYS"] != "key-3" || p["shop"] != "7" || !strings.HasSuffix(p[PropertyOrigin], "@0@2") ||
+	if p := message.ParseProperties(first.Properties); p["TAGS"] != "paid" || p["KEYS"] != "key-3" || p["shop"] != "7" ||
+		!strings.HasSuffix(p[PropertyOrigin], "@0@2") ||
 		p["UNIQ_KEY"] != message.ParseProperties(original.Properties)["UNIQ_KEY"] || first.BornTimestamp != original.BornTimestamp {
 		t.Errorf("copied as %q, born %d", p, first.BornTimestamp)
 	}

@@ -22,13 +22,15 @@ const (
 	lookEvery = 10 * time.Second
 	// followEvery is how often what groups have read is carried over.
 	followEvery = time.Second
-	// lastReportTimeout bounds the work after the mirror has stopped. What is not determined by then is reported as unknown.
+	// lastReportTimeout bounds the work after the mirror has stopped. What is not determined by then is reported as
+	// unknown.
 	lastReportTimeout = 30 * time.Second
 )
 
 // Options say what a [Mirror] does.
 type Options struct {
-	// Topics are copied, with the retries and dead letters of the groups that read them; none: all that are not the system's.
+	// Topics are copied, with the retries and dead letters of the groups that read them; none: all that are not the
+	// system's.
 	Topics []string
 	// All copies every message that the old cluster still has, not only what its groups have not read.
 	All bool
@@ -135,7 +137,8 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	return old, new, p, p.checkPriorities(old)
 }
 
-// Run mirrors until ctx ends, or with Once until all is copied. What fails later than at the first look is tried again, and reported.
+// Run mirrors until ctx ends, or with Once until all is copied. What fails later than at the first look is tried again,
+// and reported.
 func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 	old, err := m.start(ctx, nil)
 	if err != nil {
@@ -161,7 +164,8 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 	return r, nil
 }
 
-// keepUp starts lanes and carries offsets over until ctx ends, or with Once until all is copied, which complete says. It returns the old brokers as last seen.
+// keepUp starts lanes and carries offsets over until ctx ends, or with Once until all is copied, which complete says.
+// It returns the old brokers as last seen.
 func (m *Mirror) keepUp(ctx context.Context, lanes *sync.WaitGroup, old []broker) (_ []broker, complete bool) {
 	m.launch(ctx, lanes, old)
 	var lookErr error
@@ -193,7 +197,8 @@ func (m *Mirror) keepUp(ctx context.Context, lanes *sync.WaitGroup, old []broker
 	}
 }
 
-// reportOften calls Options.Report until ctx ends. It has a goroutine of its own, so that a broker that is slow to answer does not hold the offsets up.
+// reportOften calls Options.Report until ctx ends. It has a goroutine of its own, so that a broker that is slow to
+// answer does not hold the offsets up.
 func (m *Mirror) reportOften(ctx context.Context) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -215,7 +220,8 @@ func (m *Mirror) setTrouble(err error) {
 	m.trouble = err
 }
 
-// start reads both clusters' metadata and creates what the target lacks. After an error it returns what was seen before.
+// start reads both clusters' metadata and creates what the target lacks. After an error it returns what was seen
+// before.
 func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	old, new, p, err := m.look(ctx)
 	if err != nil {
@@ -274,7 +280,8 @@ func (m *Mirror) launch(ctx context.Context, all *sync.WaitGroup, old []broker) 
 	}
 }
 
-// readers are the groups of a topic with what they have read of one queue, 0 if they have read nothing of it, and the offset of Group, -1 if it has none.
+// readers are the groups of a topic with what they have read of one queue, 0 if they have read nothing of it, and the
+// offset of Group, -1 if it has none.
 func readers(old []broker, q client.Queue) (groups map[string]offset.Queue, noted offset.Queue) {
 	groups, noted = map[string]offset.Queue{}, -1
 	for _, b := range old {

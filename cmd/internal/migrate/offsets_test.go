@@ -181,8 +181,8 @@ func TestOffsets(t *testing.T) {
 
 var seed = flag.Uint64("seed", 1, "seed of TestOffsets/RandomHistory")
 
-// randomHistory sends to both clusters and moves offsets both ways. After each run, a group has all that it has not read in the old cluster and all that was
-// sent to the new one.
+// randomHistory sends to both clusters and moves offsets both ways. After each run, a group has all that it has not
+// read in the old cluster and all that was sent to the new one.
 func randomHistory(t *testing.T, old, new *cluster, topic string, run func()) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	old.reads("b", topic, 4)
@@ -226,7 +226,8 @@ func guarded(t *testing.T, groups, nodes int, secret string) (c *cluster, dir st
 	return &cluster{t, namesrv, admin}, dir
 }
 
-// TestOffsetsSurviveRestartsAndALeaderChange moves two broker groups into one of three members, with authentication on in both clusters.
+// TestOffsetsSurviveRestartsAndALeaderChange moves two broker groups into one of three members, with authentication on
+// in both clusters.
 func TestOffsetsSurviveRestartsAndALeaderChange(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two clusters")

@@ -25,7 +25,8 @@ func (l *lane) noteGroup() string {
 	return Group
 }
 
-// begin finds where the copy goes on, or begins it. groups are those of the topic with what they have read, noted is the offset of Group in the old queue.
+// begin finds where the copy goes on, or begins it. groups are those of the topic with what they have read, noted is
+// the offset of Group in the old queue.
 func (l *lane) begin(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) error {
 	p, resumed, err := l.locate(ctx, groups, noted)
 	if err != nil {
@@ -52,7 +53,8 @@ func (l *lane) begin(ctx context.Context, groups map[string]offset.Queue, noted 
 	return nil
 }
 
-// ensureOffset gives a group that has no offset in the new queue that of the oldest message. Without an offset, its consumers would start at the end.
+// ensureOffset gives a group that has no offset in the new queue that of the oldest message. Without an offset, its
+// consumers would start at the end.
 func (l *lane) ensureOffset(ctx context.Context, group string) error {
 	if _, found, err := l.m.to.CommittedOffset(ctx, group, l.to); err != nil || found {
 		return err
@@ -64,7 +66,8 @@ func (l *lane) ensureOffset(ctx context.Context, group string) error {
 	return l.m.to.CommitOffset(ctx, group, l.to, oldest)
 }
 
-// locate finds where the copy goes on if it has begun, which resumed says, and else where it begins. It changes nothing.
+// locate finds where the copy goes on if it has begun, which resumed says, and else where it begins. It changes
+// nothing.
 func (l *lane) locate(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) (p place, resumed bool, err error) {
 	if p, err = l.beginning(ctx, groups); err != nil {
 		return p, false, err
@@ -85,8 +88,8 @@ func (l *lane) locate(ctx context.Context, groups map[string]offset.Queue, noted
 	return p, true, l.findFloor(ctx, &p)
 }
 
-// beginning is the place of a copy that begins now: the first message that one of the groups has not read. A queue without groups is copied whole: dead
-// letters, and what is read by clients that keep their own offsets.
+// beginning is the place of a copy that begins now: the first message that one of the groups has not read. A queue
+// without groups is copied whole: dead letters, and what is read by clients that keep their own offsets.
 func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p place, err error) {
 	if p.first, err = l.m.from.MinOffset(ctx, l.from); err != nil {
 		return p, err
@@ -112,9 +115,11 @@ func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p
 	return p, nil
 }
 
-// findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The copy continues behind its original, also if the note in
-// the old cluster is further: that may be from before the lane was rewound, or before a restore of the new cluster. A restore of the old cluster renumbers its
-// queue, so that the original seems to lie before the first message; then the queue is copied again, since its groups will pass all earlier copies.
+// findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The
+// copy continues behind its original, also if the note in the old cluster is further: that may be from before the lane
+// was rewound, or before a restore of the new cluster. A restore of the old cluster renumbers its queue, so that the
+// original seems to lie before the first message; then the queue is copied again, since its groups will pass all
+// earlier copies.
 func (l *lane) findLastCopy(ctx context.Context, p *place, end offset.Queue) error {
 	var moved error
 	earliest := min(p.next, p.first)

@@ -30,11 +30,15 @@ func TestWhereQueuesGo(t *testing.T) {
 		from, to client.Queue
 		queues   map[string]int32 // that the new brokers are asked to have
 	}{
-		{"brokers of the same names", brokers(4, "a", "b"), brokers(0, "a", "b", "c"), client.Queue{Topic: "T", Broker: "b", ID: 3}, client.Queue{Topic: "T", Broker: "b", ID: 3}, map[string]int32{"a": 4, "b": 4}},
-		{"one new broker", brokers(4, "a", "b"), brokers(0, "x"), client.Queue{Topic: "T", Broker: "b", ID: 3}, client.Queue{Topic: "T", Broker: "x", ID: 7}, map[string]int32{"x": 8}},
-		{"more new brokers", brokers(4, "a", "b"), brokers(0, "x", "y", "z"), client.Queue{Topic: "T", Broker: "b", ID: 3}, client.Queue{Topic: "T", Broker: "y", ID: 3}, map[string]int32{"x": 4, "y": 4}},
+		{"brokers of the same names", brokers(4, "a", "b"), brokers(0, "a", "b", "c"), client.Queue{Topic: "T", Broker: "b", ID: 3},
+			client.Queue{Topic: "T", Broker: "b", ID: 3}, map[string]int32{"a": 4, "b": 4}},
+		{"one new broker", brokers(4, "a", "b"), brokers(0, "x"), client.Queue{Topic: "T", Broker: "b", ID: 3},
+			client.Queue{Topic: "T", Broker: "x", ID: 7}, map[string]int32{"x": 8}},
+		{"more new brokers", brokers(4, "a", "b"), brokers(0, "x", "y", "z"), client.Queue{Topic: "T", Broker: "b", ID: 3},
+			client.Queue{Topic: "T", Broker: "y", ID: 3}, map[string]int32{"x": 4, "y": 4}},
 		{"a topic that is there", brokers(4, "a"), brokers(8, "a"), client.Queue{Topic: "T", Broker: "a"}, client.Queue{Topic: "T", Broker: "a"}, nil},
-		{"one that has too few queues", brokers(4, "a"), brokers(2, "a"), client.Queue{Topic: "T", Broker: "a", ID: 3}, client.Queue{Topic: "T", Broker: "a", ID: 3}, map[string]int32{"a": 4}},
+		{"one that has too few queues", brokers(4, "a"), brokers(2, "a"), client.Queue{Topic: "T", Broker: "a", ID: 3},
+			client.Queue{Topic: "T", Broker: "a", ID: 3}, map[string]int32{"a": 4}},
 	} {
 		p := planFor(c.old, c.new, all)
 		if p.queues[c.from] != c.to {

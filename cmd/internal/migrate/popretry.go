@@ -12,11 +12,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// RocketMQ 5 commits a group's offset when messages are popped. One that is not acknowledged in time is stored again in a pop retry topic, %RETRY%GROUP_TOPIC
-// or %RETRY%GROUP+TOPIC (KeyBuilder, PopReviveService). raftmq has no such topics, so their messages are copied to %RETRY%GROUP, which both pop and push
-// consumers read.
+// RocketMQ 5 commits a group's offset when messages are popped. One that is not acknowledged in time is stored again in
+// a pop retry topic, %RETRY%GROUP_TOPIC or %RETRY%GROUP+TOPIC (KeyBuilder, PopReviveService). raftmq has no such
+// topics, so their messages are copied to %RETRY%GROUP, which both pop and push consumers read.
 
-// popRetryOf returns the group and the topic whose pop retries a topic holds. Names may contain "_", so the group that has an offset in the topic decides.
+// popRetryOf returns the group and the topic whose pop retries a topic holds. Names may contain "_", so the group that
+// has an offset in the topic decides.
 func (b *broker) popRetryOf(topic string) (of subscription, ok bool) {
 	name, isRetry := strings.CutPrefix(topic, message.RetryPrefix)
 	if !isRetry {
@@ -61,13 +62,15 @@ func (p *plan) addPopRetries(old, new *broker, wanted map[string]bool) {
 	}
 }
 
-// popProgressGroup is the consumer group whose offset in the new cluster says where the last copy from a pop retry queue is.
+// popProgressGroup is the consumer group whose offset in the new cluster says where the last copy from a pop retry
+// queue is.
 func popProgressGroup(q client.Queue) string { return hashedProgressGroup(originOf(q)) }
 
 func (l *lane) isPopRetry() bool { return l.pop.group != "" }
 
-// passPopped moves the lane behind the retries that the group has popped in the old cluster: those that fail again are stored again. A lane that has caught up
-// waits first, so that consumers which still run there get a retry before it is copied.
+// passPopped moves the lane behind the retries that the group has popped in the old cluster: those that fail again are
+// stored again. A lane that has caught up waits first, so that consumers which still run there get a retry before it is
+// copied.
 func (l *lane) passPopped(ctx context.Context) error {
 	if is := l.state(); is.reached && is.next >= is.end {
 		select {

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// Report describes the progress of a mirror. Left and Delayed are both 0 only if nothing in the old cluster can still become a message that the new one lacks.
+// Report describes the progress of a mirror. Left and Delayed are both 0 only if nothing in the old cluster can still
+// become a message that the new one lacks.
 type Report struct {
 	Topics  []TopicReport `json:"topics"`
 	Groups  []GroupReport `json:"groups"`
@@ -64,7 +65,8 @@ func (m *Mirror) Plan(ctx context.Context) (*Report, error) {
 	return m.report(ctx), nil
 }
 
-// report measures anew, in the order in which a message moves: the offsets of the groups, what waits, which topics there are, and where their queues end.
+// report measures anew, in the order in which a message moves: the offsets of the groups, what waits, which topics
+// there are, and where their queues end.
 func (m *Mirror) report(ctx context.Context) *Report {
 	r := &Report{Topics: []TopicReport{}, Groups: []GroupReport{}}
 	var waiting tally
@@ -145,10 +147,12 @@ func (m *Mirror) addTopics(r *Report, lanes []measured) {
 	m.ends, m.reported = ends, true
 }
 
-// askedAtOnce limits the concurrent requests for consumer lists. raftmq waits for a heartbeat before it answers that a group has none.
+// askedAtOnce limits the concurrent requests for consumer lists. raftmq waits for a heartbeat before it answers that a
+// group has none.
 const askedAtOnce = 32
 
-// addGroups adds the groups that read one of the topics. What a group with consumers in the old cluster has not read there can still become a retry.
+// addGroups adds the groups that read one of the topics. What a group with consumers in the old cluster has not read
+// there can still become a retry.
 func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *tally, old []broker, lanes []measured) {
 	type counted struct {
 		GroupReport

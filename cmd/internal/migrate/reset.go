@@ -13,7 +13,8 @@ type reset struct {
 	copyAgain offset.Queue // from where the old queue has to be copied again, or none
 }
 
-// findReset compares read, a group's offset in the old queue, with at, the offset that was last carried over. It changes nothing.
+// findReset compares read, a group's offset in the old queue, with at, the offset that was last carried over. It
+// changes nothing.
 func (l *lane) findReset(ctx context.Context, p place, at, read offset.Queue) (reset, error) {
 	read = max(read, p.first)
 	if read < p.floor {
@@ -44,7 +45,8 @@ func (l *lane) findReset(ctx context.Context, p place, at, read offset.Queue) (r
 	return reset{to: at, copyAgain: none}, err // the lane was rewound to read or further, and those copies lie ahead of the group
 }
 
-// followReset makes sure that a group gets every message from read on, and returns the carried offset, which is at unless the group was moved back.
+// followReset makes sure that a group gets every message from read on, and returns the carried offset, which is at
+// unless the group was moved back.
 func (l *lane) followReset(ctx context.Context, group string, at, read offset.Queue) (offset.Queue, error) {
 	r, err := l.findReset(ctx, l.state().place, at, read)
 	if err != nil {
@@ -62,8 +64,9 @@ func (l *lane) followReset(ctx context.Context, group string, at, read offset.Qu
 	return r.to, l.m.to.CommitOffset(ctx, progressGroup(group), l.to, r.to) // last: until then, a mirror that starts again finds the same reset
 }
 
-// moveBack lowers a group's offset in the new queue. A commit is preferred to a reset, which makes the broker ignore commits until a consumer pulls. But
-// running consumers would overwrite a commit, and so would one that starts meanwhile, which is why they are counted afterwards.
+// moveBack lowers a group's offset in the new queue. A commit is preferred to a reset, which makes the broker ignore
+// commits until a consumer pulls. But running consumers would overwrite a commit, and so would one that starts
+// meanwhile, which is why they are counted afterwards.
 func (l *lane) moveBack(ctx context.Context, group string, to offset.Queue) error {
 	at, _, err := l.m.to.CommittedOffset(ctx, group, l.to)
 	if err != nil {

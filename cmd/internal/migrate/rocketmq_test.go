@@ -15,8 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// rocketMQ answers from tables as a NameServer and one broker of Apache RocketMQ do. It reaches states that a real broker passes through within moments;
-// scripts/migration-check.sh runs real ones.
+// rocketMQ answers from tables as a NameServer and one broker of Apache RocketMQ do. It reaches states that a real
+// broker passes through within moments; scripts/migration-check.sh runs real ones.
 type rocketMQ struct {
 	*client.Client
 	addr string
@@ -141,7 +141,8 @@ func (b *rocketMQ) body(code int32, topic string) []byte {
 	case protocol.CodeGetBrokerClusterInfo:
 		return protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{b.name: self}, ClusterAddrTable: map[string][]string{"C": {b.name}}}.Encode()
 	case protocol.CodeGetRouteInfoByTopic:
-		return protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{self}, QueueDatas: []protocol.QueueData{{BrokerName: b.name, Perm: 6, ReadQueueNums: 1, WriteQueueNums: 1}}}.Encode()
+		return protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{self},
+			QueueDatas: []protocol.QueueData{{BrokerName: b.name, Perm: 6, ReadQueueNums: 1, WriteQueueNums: 1}}}.Encode()
 	case protocol.CodeGetAllTopicConfig:
 		all := map[string]protocol.TopicConfig{}
 		for q := range b.queues {

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// scan calls visit for the messages of a queue in [from, end), until visit returns false. It passes over what retention has removed. It fails if the broker
-// does not deliver the rest, as a follower may that stands in for its leader.
+// scan calls visit for the messages of a queue in [from, end), until visit returns false. It passes over what retention
+// has removed. It fails if the broker does not deliver the rest, as a follower may that stands in for its leader.
 func scan(ctx context.Context, c *client.PullConsumer, q client.Queue, from, end offset.Queue, visit func(*message.Message) bool) error {
 	r := client.NewPullRequest(q, from)
 	r.LeaderOnly, r.AsStored = true, true

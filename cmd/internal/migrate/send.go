@@ -18,8 +18,9 @@ const (
 	Group = topicattr.MigrationProducer
 	// PropertyOrigin is the property of a copy that says where its original is: TOPIC@BROKER@QUEUE@OFFSET.
 	PropertyOrigin = message.PropertyMirroredFrom
-	// propertyRewound marks the copies that were made after the copy of a queue was rewound. Its value is the old queue offset to which it was rewound.
-	// It also makes the second copy of a message differ from the first, so that de-duplication stores both.
+	// propertyRewound marks the copies that were made after the copy of a queue was rewound. Its value is the old queue
+	// offset to which it was rewound. It also makes the second copy of a message differ from the first, so that
+	// de-duplication stores both.
 	propertyRewound = "MIGRATED_AGAIN_FROM"
 )
 
@@ -28,8 +29,8 @@ func originOf(q client.Queue) string {
 	return q.Topic + "@" + q.Broker + "@" + strconv.Itoa(int(q.ID)) + "@"
 }
 
-// origin returns the offset that m had in a queue of the old cluster, -1 if it was not there. A message that consumers send back in the new cluster keeps its
-// property, but is in another topic then.
+// origin returns the offset that m had in a queue of the old cluster, -1 if it was not there. A message that consumers
+// send back in the new cluster keeps its property, but is in another topic then.
 func origin(m *message.Message, queue string) offset.Queue {
 	value, _ := message.Property(m.Properties, PropertyOrigin)
 	text, ok := strings.CutPrefix(value, queue)
@@ -60,7 +61,8 @@ func rewoundTo(m *message.Message) offset.Queue {
 }
 
 // spent are properties whose work was done in the old cluster: a broker would do it again, or refuse the message.
-var spent = []string{message.PropertyDelay, message.PropertyTransaction, message.PropertyTimerDelaySec, message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis, message.PropertyCluster, propertyRewound}
+var spent = []string{message.PropertyDelay, message.PropertyTransaction, message.PropertyTimerDelaySec,
+	message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis, message.PropertyCluster, propertyRewound}
 
 // propertiesOf are those of a copy. A message without a unique id gets the one by which clients knew it.
 func propertiesOf(m *message.Message, from client.Queue, extra ...message.KeyValue) string {
@@ -80,7 +82,8 @@ func propertiesOf(m *message.Message, from client.Queue, extra ...message.KeyVal
 // batchMax bounds the bytes of a batch.
 const batchMax = 256 << 10
 
-// together returns how many messages at the beginning of some can be sent as one batch, which has one born time and no other header for its messages.
+// together returns how many messages at the beginning of some can be sent as one batch, which has one born time and no
+// other header for its messages.
 func together(some []*message.Message) int {
 	first, size := some[0], 0
 	for i, m := range some {

@@ -26,7 +26,8 @@ func TestWhatWaitsInRaftmq(t *testing.T) {
 	send(nil, 18)
 	send(map[string]string{message.PropertyTimerDelaySec: "86400"}, 0)
 	half := &protocol.SendMessageHeader{ProducerGroup: "shop", Topic: "orders", DefaultTopic: message.AutoCreateKey, SysFlag: message.FlagPrepared,
-		Properties: message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"}, message.KeyValue{Name: message.PropertyProducerGroup, Value: "shop"})}
+		Properties: message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
+			message.KeyValue{Name: message.PropertyProducerGroup, Value: "shop"})}
 	if _, err := old.Invoke(t.Context(), leader(t, old), protocol.CodeSendMessageV2, half, []byte("half")); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +130,8 @@ func TestPopRetriesReachTheirGroup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := string(resp.Body); !strings.Contains(got, "%RETRY%workers_jobs") || !strings.Contains(got, "%RETRY%workers+jobs") || strings.Contains(got, "popped") {
+	if got := string(resp.Body); !strings.Contains(got, "%RETRY%workers_jobs") || !strings.Contains(got, "%RETRY%workers+jobs") ||
+		strings.Contains(got, "popped") {
 		t.Errorf("a pop in the new cluster got %q", got)
 	}
 }

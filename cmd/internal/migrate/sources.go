@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A broker that is down disappears from its NameServers, with all that it holds. The mirror knows of it if it has seen it registered, if the NameServers
-// expect it (only raftmq's do), or if the new cluster has copies from it.
+// A broker that is down disappears from its NameServers, with all that it holds. The mirror knows of it if it has seen
+// it registered, if the NameServers expect it (only raftmq's do), or if the new cluster has copies from it.
 
 // updateSources records which brokers are registered in the old cluster, and which its NameServers miss.
 func (m *Mirror) updateSources(ctx context.Context, old []broker) error {
@@ -34,7 +34,8 @@ func (m *Mirror) updateSources(ctx context.Context, old []broker) error {
 	return nil
 }
 
-// findEarlierSources adds the brokers from which earlier runs have copied. It reads the last copy in each queue of the new cluster.
+// findEarlierSources adds the brokers from which earlier runs have copied. It reads the last copy in each queue of the
+// new cluster.
 func (m *Mirror) findEarlierSources(ctx context.Context) error {
 	new, err := read(ctx, m.to, false)
 	for i := 0; err == nil && i < len(new); i++ {

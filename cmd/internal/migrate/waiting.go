@@ -24,8 +24,9 @@ const (
 	kindDelayed    = "delay_levels"
 )
 
-// kinds is the order in which they are counted and shown. A message only moves on to a later kind or into its queue, so one that moves meanwhile is
-// counted twice rather than missed. The exception is a given-up transaction, which stays counted after it was resumed.
+// kinds is the order in which they are counted and shown. A message only moves on to a later kind or into its queue, so
+// one that moves meanwhile is counted twice rather than missed. The exception is a given-up transaction, which stays
+// counted after it was resumed.
 var kinds = []string{kindDelivering, kindOpen, kindGivenUp, kindTimed, kindPop, kindDelayed}
 
 var kindNames = map[string]string{
@@ -37,7 +38,8 @@ var kindNames = map[string]string{
 	kindDelayed:    "delay levels and retries",
 }
 
-// settleTime lies between two counts of a RocketMQ broker. It takes a message from one place before the message shows in the next, so one count of 0 proves nothing.
+// settleTime lies between two counts of a RocketMQ broker. It takes a message from one place before the message shows
+// in the next, so one count of 0 proves nothing.
 const settleTime = time.Second
 
 // tally counts the pending messages of a cluster.
@@ -151,7 +153,8 @@ func (s *source) queue(topic string, id int32) client.Queue {
 	return client.Queue{Topic: topic, Broker: s.name, ID: id}
 }
 
-// bounds returns the offsets that a queue holds. It asks the broker directly, because a system topic may have no route. A queue that does not exist is empty.
+// bounds returns the offsets that a queue holds. It asks the broker directly, because a system topic may have no route.
+// A queue that does not exist is empty.
 func (s *source) bounds(ctx context.Context, topic string, id int32) (r offset.Range, err error) {
 	offsetOf := func(code int32, h protocol.Header) (offset.Queue, error) {
 		resp, err := s.client.Invoke(ctx, s.addr, code, h, nil)
@@ -168,7 +171,8 @@ func (s *source) bounds(ctx context.Context, topic string, id int32) (r offset.R
 	return r, err
 }
 
-// queues returns the offsets that the queues of a topic hold, by queue id; nothing if the broker does not have the topic.
+// queues returns the offsets that the queues of a topic hold, by queue id; nothing if the broker does not have the
+// topic.
 func (s *source) queues(ctx context.Context, topic string) (map[int32]offset.Range, error) {
 	var stats protocol.TopicStatsTable
 	err := ask(ctx, s.client, s.addr, protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: topic}, &stats)

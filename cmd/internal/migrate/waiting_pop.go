@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// reviveGroup is the consumer group whose offset in the revive topic is that of the last checkpoint that RocketMQ has handled.
+	// reviveGroup is the consumer group whose offset in the revive topic is that of the last checkpoint that RocketMQ has
+	// handled.
 	reviveGroup = message.SystemGroupPrefix + "REVIVE_GROUP"
 	// checkpointTag is the tag of a checkpoint in the revive topic.
 	checkpointTag = "ck"
@@ -16,10 +17,12 @@ const (
 
 func (s *source) reviveTopic() string { return message.SystemPrefix + "REVIVE_LOG_" + s.cluster }
 
-// popLeases counts the records of popped messages that RocketMQ has not settled. Each pop writes a checkpoint, which waits in the timer wheel for the
-// invisibility timeout, as do the acknowledgements, and then in the revive topic until what was not acknowledged is in a pop retry topic. Source: PopReviveService.
+// popLeases counts the records of popped messages that RocketMQ has not settled. Each pop writes a checkpoint, which
+// waits in the timer wheel for the invisibility timeout, as do the acknowledgements, and then in the revive topic until
+// what was not acknowledged is in a pop retry topic. Source: PopReviveService.
 //
-// raftmq keeps a popped message ahead of the group's offset until it is acknowledged, so the copy of the queue covers it.
+// raftmq keeps a popped message ahead of the group's offset until it is acknowledged, so the copy of the queue covers
+// it.
 func (s *source) popLeases(ctx context.Context) (int64, error) {
 	if s.isRaftmq() {
 		return 0, nil

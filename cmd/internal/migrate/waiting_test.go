@@ -101,8 +101,12 @@ func TestWhatWaitsInRocketMQ(t *testing.T) {
 				}
 			}
 		}},
-		{name: "the delay levels are refused", unknown: "delay levels", state: func(b *rocketMQ) { b.refuses[protocol.CodeGetTopicStatsInfo] = protocol.SystemError }},
-		{name: "the runtime information is refused", unknown: "broker-a", state: func(b *rocketMQ) { b.refuses[protocol.CodeGetBrokerRuntimeInfo] = protocol.NoPermission }},
+		{name: "the delay levels are refused", unknown: "delay levels", state: func(b *rocketMQ) {
+			b.refuses[protocol.CodeGetTopicStatsInfo] = protocol.SystemError
+		}},
+		{name: "the runtime information is refused", unknown: "broker-a", state: func(b *rocketMQ) {
+			b.refuses[protocol.CodeGetBrokerRuntimeInfo] = protocol.NoPermission
+		}},
 		{name: "the timer checkpoint is refused", unknown: "scheduled messages", state: func(b *rocketMQ) {
 			timed(b, "a", "1000")
 			b.refuses[protocol.CodeGetTimerCheckPoint] = protocol.NoPermission

@@ -13,13 +13,15 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// propertyRecalls is the property of a timed message that recalls another: the unique key of that one, with or without "TOPIC+" before it.
+// propertyRecalls is the property of a timed message that recalls another: the unique key of that one, with or without
+// "TOPIC+" before it.
 const propertyRecalls = "TIMER_DEL_UNIQKEY"
 
 // timedMessages counts the messages that wait for a time of their own. It sets s.popTimers.
 //
-// RocketMQ's counters are cheap but inexact: a recall lowers them even if it recalls nothing, and a message that is rolled to a later turn of the timer wheel
-// is in none of them for a moment. So a count of 0 is verified by reading the timer topic.
+// RocketMQ's counters are cheap but inexact: a recall lowers them even if it recalls nothing, and a message that is
+// rolled to a later turn of the timer wheel is in none of them for a moment. So a count of 0 is verified by reading the
+// timer topic.
 func (s *source) timedMessages(ctx context.Context) (int64, error) {
 	if err := s.uncountable("timerRocksDBEnable"); err != nil {
 		return 0, err
@@ -60,7 +62,8 @@ type timer struct {
 	due       int64 // ms
 }
 
-// readTimerTopic counts the messages of the timer topic that the broker has not enqueued, or whose time it has not reached, less those that were recalled.
+// readTimerTopic counts the messages of the timer topic that the broker has not enqueued, or whose time it has not
+// reached, less those that were recalled.
 func (s *source) readTimerTopic(ctx context.Context, held offset.Range) (int64, error) {
 	reached, enqueued, err := s.timerCheckpoint(ctx)
 	if err != nil {
@@ -99,8 +102,8 @@ func (s *source) readTimerTopic(ctx context.Context, held offset.Range) (int64, 
 	return int64(len(waiting)) - s.popTimers, err
 }
 
-// timerCheckpoint returns the time (ms) before which the broker has delivered all that it has enqueued, and the offset in the timer topic before which it has
-// enqueued all. Source: TimerCheckpoint#encode.
+// timerCheckpoint returns the time (ms) before which the broker has delivered all that it has enqueued, and the offset
+// in the timer topic before which it has enqueued all. Source: TimerCheckpoint#encode.
 func (s *source) timerCheckpoint(ctx context.Context) (reached int64, enqueued offset.Queue, err error) {
 	resp, err := s.client.Invoke(ctx, s.addr, protocol.CodeGetTimerCheckPoint, nil, nil)
 	if err != nil {

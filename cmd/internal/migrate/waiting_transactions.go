@@ -15,8 +15,9 @@ const transactionGroup = message.SystemGroupPrefix + "TRANS"
 
 // openTransactions counts the half messages that were neither committed nor rolled back.
 //
-// RocketMQ has settled all half messages before the offset of transactionGroup; one that it checks is stored again at the end. The later ones have ended if
-// a message of the op topic lists their offset. Source: TransactionalMessageServiceImpl#check.
+// RocketMQ has settled all half messages before the offset of transactionGroup; one that it checks is stored again at
+// the end. The later ones have ended if a message of the op topic lists their offset. Source:
+// TransactionalMessageServiceImpl#check.
 func (s *source) openTransactions(ctx context.Context) (int64, error) {
 	if err := s.uncountable("transRocksDBEnable"); err != nil {
 		return 0, err
@@ -55,7 +56,8 @@ func (s *source) unchecked(ctx context.Context, topic string) (offset.Range, err
 	return r, err
 }
 
-// givenUpTransactions counts the half messages that the broker has stopped checking. An operator can resume them for as long as they are stored.
+// givenUpTransactions counts the half messages that the broker has stopped checking. An operator can resume them for as
+// long as they are stored.
 func (s *source) givenUpTransactions(ctx context.Context) (int64, error) {
 	r, err := s.bounds(ctx, message.CheckMaxTimeTopic, 0)
 	return max(0, int64(r.Max-r.Min)), err

@@ -105,7 +105,8 @@ func printRules(c *call, list protocol.ACLList) {
 	for _, info := range list {
 		for _, p := range info.Policies {
 			for _, e := range p.Entries {
-				c.printf(ruleColumns, terminal.Plain(info.Subject), p.PolicyType, terminal.Plain(e.Resource), "["+strings.Join(e.Actions, ", ")+"]", strings.Join(e.SourceIPs, ","), e.Decision)
+				c.printf(ruleColumns, terminal.Plain(info.Subject), p.PolicyType, terminal.Plain(e.Resource),
+					"["+strings.Join(e.Actions, ", ")+"]", strings.Join(e.SourceIPs, ","), e.Decision)
 			}
 		}
 	}

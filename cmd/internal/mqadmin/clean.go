@@ -19,7 +19,8 @@ func deleteExpiredCommitLog(ctx context.Context, c *call) error {
 	return clean(ctx, c, protocol.CodeDeleteExpiredCommitLog)
 }
 
-// clean asks the broker -b, or every member of the cluster -c or of all, to remove files before its time. A raftmq broker does that by itself, and agrees.
+// clean asks the broker -b, or every member of the cluster -c or of all, to remove files before its time. A raftmq
+// broker does that by itself, and agrees.
 func clean(ctx context.Context, c *call, code int32) (err error) {
 	if c.has('b') {
 		err = c.ask(ctx, c.text('b', ""), code, nil, nil, nil)

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Complete returns the commands or options that can follow args, each with a tab and its description. If the next word is the value of an option, it
-// returns the kind of the value instead, such as TOPIC, and the NameServers that args name.
+// Complete returns the commands or options that can follow args, each with a tab and its description. If the next word
+// is the value of an option, it returns the kind of the value instead, such as TOPIC, and the NameServers that args
+// name.
 func Complete(args []string) (words []string, kind, namesrv string) {
 	if len(args) == 0 || len(args) == 1 && args[0] == "help" {
 		for _, c := range commands {

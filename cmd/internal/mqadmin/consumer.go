@@ -16,7 +16,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// consumerStatus writes a file with what each client of a group says about itself, and holds these against each other. With -i it prints that of one client.
+// consumerStatus writes a file with what each client of a group says about itself, and holds these against each other.
+// With -i it prints that of one client.
 func consumerStatus(ctx context.Context, c *call) error {
 	group := c.text('g', "")
 	if c.has('i') {
@@ -84,7 +85,8 @@ func (c *call) running(ctx context.Context, group, id string) (*protocol.Consume
 	return cmp.Or(info, &protocol.ConsumerRunningInfo{}), err
 }
 
-// compareConsumers says whether the clients of a group agree on what they subscribe to, and whether a queue has two of them.
+// compareConsumers says whether the clients of a group agree on what they subscribe to, and whether a queue has two of
+// them.
 func compareConsumers(c *call, all map[string]*protocol.ConsumerRunningInfo) {
 	var first []string
 	same, shared := true, false
@@ -153,10 +155,13 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 			name  string
 			value any
 		}{
-			{"groupName", g.GroupName}, {"consumeEnable", g.ConsumeEnable}, {"consumeFromMinEnable", g.ConsumeFromMinEnable}, {"consumeBroadcastEnable", g.ConsumeBroadcastEnable},
+			{"groupName", g.GroupName}, {"consumeEnable", g.ConsumeEnable}, {"consumeFromMinEnable", g.ConsumeFromMinEnable},
+			{"consumeBroadcastEnable", g.ConsumeBroadcastEnable},
 			{"consumeMessageOrderly", g.ConsumeMessageOrderly}, {"retryQueueNums", g.RetryQueueNums}, {"retryMaxTimes", g.RetryMaxTimes}, {"groupRetryPolicy", retry},
-			{"brokerId", g.BrokerID}, {"whichBrokerWhenConsumeSlowly", g.WhichBrokerWhenConsumeSlowly}, {"notifyConsumerIdsChangedEnable", g.NotifyConsumerIDsChangedEnable},
-			{"groupSysFlag", g.GroupSysFlag}, {"consumeTimeoutMinute", g.ConsumeTimeoutMinute}, {"subscriptionDataSet", ""}, {"attributes", attributesText(g.Attributes)},
+			{"brokerId", g.BrokerID}, {"whichBrokerWhenConsumeSlowly", g.WhichBrokerWhenConsumeSlowly},
+			{"notifyConsumerIdsChangedEnable", g.NotifyConsumerIDsChangedEnable},
+			{"groupSysFlag", g.GroupSysFlag}, {"consumeTimeoutMinute", g.ConsumeTimeoutMinute}, {"subscriptionDataSet", ""},
+			{"attributes", attributesText(g.Attributes)},
 		} {
 			c.printf("%-40s=  %v\n", field.name, field.value)
 		}

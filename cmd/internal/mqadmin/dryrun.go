@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// dryRunOption makes a command that deletes data or resets offsets show what it would affect. It is opt-in, because RocketMQ's tools act immediately and
-// scripts rely on that.
+// dryRunOption makes a command that deletes data or resets offsets show what it would affect. It is opt-in, because
+// RocketMQ's tools act immediately and scripts rely on that.
 const dryRunOption = "--dry-run"
 
 var dryRuns = map[string]func(ctx context.Context, c *call) error{
@@ -24,7 +24,8 @@ var dryRuns = map[string]func(ctx context.Context, c *call) error{
 	"skipAccumulatedMessage": showReset,
 }
 
-// dry returns the dry-run variant of c and the arguments without the option. It returns c itself if the option is absent.
+// dry returns the dry-run variant of c and the arguments without the option. It returns c itself if the option is
+// absent.
 func (c *command) dry(args []string) (*command, []string, error) {
 	at := slices.Index(args, dryRunOption)
 	if at < 0 {
@@ -39,7 +40,8 @@ func (c *command) dry(args []string) (*command, []string, error) {
 	return &dry, slices.Delete(slices.Clone(args), at, at+1), nil
 }
 
-// resetTime parses -s in RocketMQ's syntax, in which a number is a timestamp and "now" is the end of the queue. The end is the zero time.
+// resetTime parses -s in RocketMQ's syntax, in which a number is a timestamp and "now" is the end of the queue. The end
+// is the zero time.
 func (c *call) resetTime() (time.Time, error) {
 	if text := c.text('s', "now"); text != "now" {
 		return parseTime(text)
@@ -47,7 +49,8 @@ func (c *call) resetTime() (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// showReset prints the current offset of each queue, and the offset that the command would set. It ignores -f, as the broker does.
+// showReset prints the current offset of each queue, and the offset that the command would set. It ignores -f, as the
+// broker does.
 func showReset(ctx context.Context, c *call) error {
 	t, err := c.resetTime()
 	if err != nil {
@@ -92,8 +95,9 @@ func showReset(ctx context.Context, c *call) error {
 	return nil
 }
 
-// presentOffset translates an offset from before a restore or a recovery, as the broker does in a reset. Any other offset is returned unchanged. No query
-// exposes the translation, so it is taken from a pull. A pull also accepts an old offset whose message retention has removed, which the reset refuses.
+// presentOffset translates an offset from before a restore or a recovery, as the broker does in a reset. Any other
+// offset is returned unchanged. No query exposes the translation, so it is taken from a pull. A pull also accepts an
+// old offset whose message retention has removed, which the reset refuses.
 func presentOffset(ctx context.Context, c *client.Client, q client.Queue, o offset.Queue) (offset.Queue, error) {
 	first, err := c.MinOffset(ctx, q)
 	if err != nil || o < 0 || o >= first { // renumbering only raises offsets

@@ -33,15 +33,17 @@ func TestADryRunCoversTheQueuesThatTheResetWouldChange(t *testing.T) {
 	}
 }
 
-// dryReset runs a dry run against one queue with ten unconsumed messages, and returns the words after the table's header.
+// dryReset runs a dry run against one queue with ten unconsumed messages, and returns the words after the table's
+// header.
 func dryReset(t *testing.T, options string) (row string, err error) {
 	var out strings.Builder
 	synctest.Test(t, func(t *testing.T) {
-		err = runAgainst(t, "resetOffsetByTime -g G -t T -s now --dry-run "+options, &out, []string{"b0"}, "", func(_ string, r *remoting.Request, resp *remoting.Command) {
-			if r.Code == protocol.CodeGetMaxOffset {
-				resp.Ext = protocol.Fields{{Key: "offset", Value: "10"}}
-			}
-		})
+		err = runAgainst(t, "resetOffsetByTime -g G -t T -s now --dry-run "+options, &out, []string{"b0"},
+			"", func(_ string, r *remoting.Request, resp *remoting.Command) {
+				if r.Code == protocol.CodeGetMaxOffset {
+					resp.Ext = protocol.Fields{{Key: "offset", Value: "10"}}
+				}
+			})
 	})
 	_, row, _ = strings.Cut(out.String(), "\n")
 	return strings.Join(strings.Fields(row), " "), err

@@ -121,7 +121,8 @@ func runAt(t *testing.T, line string, brokers []string, absent string, agrees fu
 }
 
 // runAgainst is runAt with the command's output written to out. edit may change each response of a broker.
-func runAgainst(t *testing.T, line string, out io.Writer, brokers []string, absent string, edit func(broker string, r *remoting.Request, resp *remoting.Command)) error {
+func runAgainst(t *testing.T, line string, out io.Writer, brokers []string, absent string,
+	edit func(broker string, r *remoting.Request, resp *remoting.Command)) error {
 	net := netsim.New()
 	var table, datas, queues []string
 	addrs := map[string]string{"ns": "ns:9876"}

@@ -35,7 +35,8 @@ func writeExport(c *call, name string, v any) error {
 // isGroupTopic reports whether a topic has the retries or dead letters of a consumer group.
 func isGroupTopic(name string) bool { return message.IsRetryTopic(name) || message.IsDLQTopic(name) }
 
-// exportMetadata writes the topics and consumer groups that users made. Those of several brokers are joined, with their queues added up.
+// exportMetadata writes the topics and consumer groups that users made. Those of several brokers are joined, with their
+// queues added up.
 func exportMetadata(ctx context.Context, c *call) error {
 	addrs, err := c.leaders(ctx)
 	if err != nil {
@@ -104,7 +105,8 @@ func userGroups(ctx context.Context, c *call, addr string, into map[string]proto
 var exportedSettings = strings.Fields("brokerClusterName brokerId brokerName brokerRole fileReservedTime filterServerNums flushDiskType maxMessageSize messageDelayLevel " +
 	"msgTraceTopicName slaveReadEnable traceOn traceTopicEnable useTLS autoCreateTopicEnable autoCreateSubscriptionGroup")
 
-// insist calls gather until it succeeds, since what it asks leaders is about one member: a leader that does not answer has a successor soon, which NameServers then name.
+// insist calls gather until it succeeds, since what it asks leaders is about one member: a leader that does not answer
+// has a successor soon, which NameServers then name.
 func insist(ctx context.Context, gather func() (map[string]any, error)) (all map[string]any, err error) {
 	err = client.Insist(ctx, func() (err error) {
 		all, err = gather()
@@ -167,7 +169,8 @@ func collectMetrics(ctx context.Context, c *call) (map[string]any, error) {
 		route := &client.Route{Brokers: []client.RouteBroker{{Name: g.Name, Addrs: g.Addrs}}}
 		halves, halvesSum := sumTraffic(ctx, c, route, "TOPIC_PUT_NUMS", message.HalfTopic)
 		delayed, delayedSum := sumTraffic(ctx, c, route, "TOPIC_PUT_NUMS", message.ScheduleTopic)
-		rates := map[string]float64{"normalInTps": firstRate(info["putTps"]), "normalOutTps": firstRate(info["getTransferredTps"]), "transInTps": halves, "scheduleInTps": delayed}
+		rates := map[string]float64{"normalInTps": firstRate(info["putTps"]), "normalOutTps": firstRate(info["getTransferredTps"]),
+			"transInTps": halves, "scheduleInTps": delayed}
 		sums := map[string]int64{
 			"normalOneDayInNum":  number(info["msgPutTotalTodayMorning"]) - number(info["msgPutTotalYesterdayMorning"]),
 			"normalOneDayOutNum": number(info["msgGetTotalTodayMorning"]) - number(info["msgGetTotalYesterdayMorning"]),

@@ -33,7 +33,8 @@ func TestFilesOfClients(t *testing.T) {
 func TestConsumersAreCompared(t *testing.T) {
 	queue := protocol.MessageQueue{Topic: "T", BrokerName: "b"}
 	of := func(expression string, queues ...protocol.MessageQueue) *protocol.ConsumerRunningInfo {
-		info := &protocol.ConsumerRunningInfo{MQTable: map[protocol.MessageQueue]protocol.ProcessQueueInfo{}, SubscriptionSet: []protocol.SubscriptionData{{Topic: "T", SubString: expression}}}
+		info := &protocol.ConsumerRunningInfo{MQTable: map[protocol.MessageQueue]protocol.ProcessQueueInfo{},
+			SubscriptionSet: []protocol.SubscriptionData{{Topic: "T", SubString: expression}}}
 		for _, q := range queues {
 			info.MQTable[q] = protocol.ProcessQueueInfo{CommitOffset: 7}
 		}

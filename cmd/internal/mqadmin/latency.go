@@ -9,8 +9,10 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// probeLatency sends count messages of size bytes to a topic, one after the other, and calls show after each. mean is of all but the first, which looks the way up.
-func probeLatency(ctx context.Context, c *call, topic string, count, size int64, show func(r client.SendResult, took time.Duration, err error)) (mean float64, failed int64, err error) {
+// probeLatency sends count messages of size bytes to a topic, one after the other, and calls show after each. mean is
+// of all but the first, which looks the way up.
+func probeLatency(ctx context.Context, c *call, topic string, count, size int64,
+	show func(r client.SendResult, took time.Duration, err error)) (mean float64, failed int64, err error) {
 	producer := c.client.NewProducer(client.ProducerOptions{})
 	body := bytes.Repeat([]byte{'a'}, int(size))
 	var total time.Duration

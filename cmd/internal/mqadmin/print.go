@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// pullStored pulls once. "No new message" before the end of the queue is an error: brokers answer so while the object store is unavailable.
+// pullStored pulls once. "No new message" before the end of the queue is an error: brokers answer so while the object
+// store is unavailable.
 func pullStored(ctx context.Context, consumer *client.PullConsumer, r client.PullRequest) (client.PullResult, error) {
 	got, err := consumer.Pull(ctx, r)
 	if q := r.Queue; err == nil && got.Status == client.NoNewMessage && got.Next <= r.Offset && r.Offset < got.Bounds.Max {
@@ -30,7 +31,8 @@ func queryMsgByOffset(ctx context.Context, c *call) error {
 		return err
 	}
 	if len(got.Messages) == 0 {
-		return fmt.Errorf("queue %d of topic %s on %s has no message at offset %d; it has %d to %d", q.ID, q.Topic, q.Broker, r.Offset, got.Bounds.Min, got.Bounds.Max-1)
+		return fmt.Errorf("queue %d of topic %s on %s has no message at offset %d; it has %d to %d",
+			q.ID, q.Topic, q.Broker, r.Offset, got.Bounds.Min, got.Bounds.Max-1)
 	}
 	printMessage(c, got.Messages[0])
 	return nil

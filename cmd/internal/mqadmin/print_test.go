@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// While the object store is unavailable, a pull of an archived message gets "no new message" although the queue goes on.
+// While the object store is unavailable, a pull of an archived message gets "no new message" although the queue goes
+// on.
 func TestUndeliveredArchivedMessageIsAnError(t *testing.T) {
 	for _, line := range []string{"printMsg -t T", "printMsgByQueue -t T -a b0 -i 0", "consumeMessage -t T", "queryMsgByOffset -t T -b b0 -i 0 -o 0"} {
 		var pulls atomic.Int32

@@ -28,7 +28,8 @@ func queryCq(ctx context.Context, c *call) error {
 		addr = route.Brokers[0].Addrs[0]
 	}
 	index := c.number('i', 0)
-	h := &protocol.ConsumeQueueHeader{Topic: c.text('t', ""), QueueID: int32(c.number('q', 0)), Index: index, Count: int32(c.number('c', 10)), ConsumerGroup: c.text('g', "")}
+	h := &protocol.ConsumeQueueHeader{Topic: c.text('t', ""), QueueID: int32(c.number('q', 0)), Index: index,
+		Count: int32(c.number('c', 10)), ConsumerGroup: c.text('g', "")}
 	var body protocol.ConsumeQueueUnits
 	if err := c.ask(ctx, addr, protocol.CodeQueryConsumeQueue, h, nil, &body); err != nil {
 		return err
@@ -74,12 +75,14 @@ func indented(v any) string {
 	return string(bytes.TrimSpace(b.Bytes()))
 }
 
-// brokerConsumeStats prints how far all groups of a broker are, where they have consumed something and lack -l messages.
+// brokerConsumeStats prints how far all groups of a broker are, where they have consumed something and lack -l
+// messages.
 func brokerConsumeStats(ctx context.Context, c *call) error {
 	ctx, cancel := terminal.WithTimeout(ctx, time.Duration(c.number('t', 50_000))*time.Millisecond)
 	defer cancel()
 	var all protocol.BrokerConsumeStats
-	if err := c.ask(ctx, c.text('b', ""), protocol.CodeGetBrokerConsumeStats, &protocol.BrokerConsumeStatsHeader{Order: c.bool('o', false)}, nil, &all); err != nil {
+	if err := c.ask(ctx, c.text('b', ""), protocol.CodeGetBrokerConsumeStats,
+		&protocol.BrokerConsumeStatsHeader{Order: c.bool('o', false)}, nil, &all); err != nil {
 		return err
 	}
 	const columns = "%-64s  %-64s  %-32s  %-4v  %-20v  %-20v  %-20v  %s\n"
@@ -90,7 +93,8 @@ func brokerConsumeStats(ctx context.Context, c *call) error {
 				for _, q := range slices.SortedFunc(maps.Keys(stats.OffsetTable), protocol.MessageQueue.Compare) {
 					at := stats.OffsetTable[q]
 					if diff := lagOf(at); diff >= c.number('l', 0) && at.LastTimestamp > 0 {
-						c.printf(columns, q.Topic, group, q.BrokerName, q.QueueID, at.BrokerOffset, at.ConsumerOffset, diff, time.UnixMilli(at.LastTimestamp).Format(time.DateTime))
+						c.printf(columns, q.Topic, group, q.BrokerName, q.QueueID, at.BrokerOffset, at.ConsumerOffset, diff,
+							time.UnixMilli(at.LastTimestamp).Format(time.DateTime))
 					}
 				}
 			}
@@ -147,8 +151,9 @@ func statsAll(ctx context.Context, c *call) error {
 	return uncounted(c)
 }
 
-// sumTraffic is the rate of the last minute and the sum of the day over all members of the brokers of a topic: each counts what it did itself, also those that led
-// before. One that has counted nothing answers with an error. What is missing because a member is silent is said by uncounted.
+// sumTraffic is the rate of the last minute and the sum of the day over all members of the brokers of a topic: each
+// counts what it did itself, also those that led before. One that has counted nothing answers with an error. What is
+// missing because a member is silent is said by uncounted.
 func sumTraffic(ctx context.Context, c *call, route *client.Route, name, key string) (rate float64, sum int64) {
 	for _, b := range route.Brokers {
 		for _, addr := range b.Addrs {

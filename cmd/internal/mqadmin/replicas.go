@@ -51,7 +51,8 @@ func printHA(c *call, addr string, s *protocol.HAStatus) {
 			float64(f.TransferredByteInSecond)/1024, timeText(time.UnixMilli(f.LastReadTimestamp)), timeText(time.UnixMilli(f.LastWriteTimestamp)), f.MasterFlushOffset)
 		return
 	}
-	c.printf("\n#MasterAddr\t%s\n#MasterCommitLogMaxOffset\t%d\n#SlaveNum\t%d\n#InSyncSlaveNum\t%d\n", addr, s.MasterCommitLogMaxOffset, len(s.HAConnectionInfo), s.InSyncSlaveNums)
+	c.printf("\n#MasterAddr\t%s\n#MasterCommitLogMaxOffset\t%d\n#SlaveNum\t%d\n#InSyncSlaveNum\t%d\n",
+		addr, s.MasterCommitLogMaxOffset, len(s.HAConnectionInfo), s.InSyncSlaveNums)
 	const columns = "%-32s  %-16v %16v %16v %16v %16v\n"
 	c.printf(columns, "#SlaveAddr", "#SlaveAckOffset", "#Diff", "#TransferSpeed(KB/s)", "#Status", "#TransferFromWhere")
 	for _, f := range s.HAConnectionInfo {
@@ -63,7 +64,8 @@ func printHA(c *call, addr string, s *protocol.HAStatus) {
 	}
 }
 
-// getBrokerEpoch prints which part of the log each leader wrote, for every member of the broker -b or of the cluster -c.
+// getBrokerEpoch prints which part of the log each leader wrote, for every member of the broker -b or of the cluster
+// -c.
 func getBrokerEpoch(ctx context.Context, c *call) error {
 	return repeatAtInterval(ctx, c, func() error {
 		known := false

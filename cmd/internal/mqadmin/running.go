@@ -40,10 +40,12 @@ func runningText(info *protocol.ConsumerRunningInfo) string {
 	for _, q := range queues {
 		fmt.Fprintf(&b, "%-64s  %-32s  %-4d  %s\n", q.Topic, q.BrokerName, q.QueueID, queueText(info.MQTable[q]))
 	}
-	title("Consumer RT&TPS", "%-64s  %14s %14s %14s %14s %18s %25s\n", "#Topic", "#Pull RT", "#Pull TPS", "#Consume RT", "#ConsumeOK TPS", "#ConsumeFailed TPS", "#ConsumeFailedMsgsInHour")
+	title("Consumer RT&TPS", "%-64s  %14s %14s %14s %14s %18s %25s\n", "#Topic", "#Pull RT", "#Pull TPS", "#Consume RT",
+		"#ConsumeOK TPS", "#ConsumeFailed TPS", "#ConsumeFailedMsgsInHour")
 	for _, topic := range sorted(info.StatusTable) {
 		s := info.StatusTable[topic]
-		fmt.Fprintf(&b, "%-32s  %14.2f %14.2f %14.2f %14.2f %18.2f %25d\n", topic, s.PullRT, s.PullTPS, s.ConsumeRT, s.ConsumeOKTPS, s.ConsumeFailedTPS, s.ConsumeFailedMsgs)
+		fmt.Fprintf(&b, "%-32s  %14.2f %14.2f %14.2f %14.2f %18.2f %25d\n",
+			topic, s.PullRT, s.PullTPS, s.ConsumeRT, s.ConsumeOKTPS, s.ConsumeFailedTPS, s.ConsumeFailedMsgs)
 	}
 	if info.JStack != "" {
 		title("Consumer jstack", "")
@@ -59,7 +61,8 @@ func queueText(q protocol.ProcessQueueInfo) string {
 	return fmt.Sprintf("ProcessQueueInfo [commitOffset=%d, cachedMsgMinOffset=%d, cachedMsgMaxOffset=%d, cachedMsgCount=%d, cachedMsgSizeInMiB=%d, "+
 		"transactionMsgMinOffset=%d, transactionMsgMaxOffset=%d, transactionMsgCount=%d, locked=%t, tryUnlockTimes=%d, lastLockTimestamp=%s, droped=%t, lastPullTimestamp=%s, lastConsumeTimestamp=%s]",
 		q.CommitOffset, q.CachedMsgMinOffset, q.CachedMsgMaxOffset, q.CachedMsgCount, q.CachedMsgSizeInMiB,
-		q.TransactionMsgMinOffset, q.TransactionMsgMaxOffset, q.TransactionMsgCount, q.Locked, q.TryUnlockTimes, at(q.LastLockTimestamp), q.Dropped, at(q.LastPullTimestamp), at(q.LastConsumeTimestamp))
+		q.TransactionMsgMinOffset, q.TransactionMsgMaxOffset, q.TransactionMsgCount, q.Locked, q.TryUnlockTimes,
+		at(q.LastLockTimestamp), q.Dropped, at(q.LastPullTimestamp), at(q.LastConsumeTimestamp))
 }
 
 // progressOfClients is consumerProgress with the host that each queue's consumer names itself by.
@@ -88,7 +91,8 @@ func progressOfClients(ctx context.Context, c *call, stats *protocol.ConsumeStat
 			last = time.UnixMilli(at.LastTimestamp).Format(" " + time.DateTime)
 		}
 		inflight += at.PullOffset - at.ConsumerOffset
-		c.printf(columns, q.Topic, q.BrokerName, q.QueueID, at.BrokerOffset, at.ConsumerOffset, cmp.Or(hosts[q], "N/A"), lagOf(at), at.PullOffset-at.ConsumerOffset, last)
+		c.printf(columns, q.Topic, q.BrokerName, q.QueueID, at.BrokerOffset, at.ConsumerOffset, cmp.Or(hosts[q], "N/A"),
+			lagOf(at), at.PullOffset-at.ConsumerOffset, last)
 	}
 	c.printf("\nConsume TPS: %.2f\nConsume Diff Total: %d\nConsume Inflight Total: %d\n", stats.ConsumeTps, behind(stats), inflight)
 	return nil

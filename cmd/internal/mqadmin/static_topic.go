@@ -21,8 +21,8 @@ type staticPart struct {
 	takesQueues   bool
 }
 
-// updateStaticTopic gives each logical queue that no broker group hosts to the named one that has the fewest. Unlike RocketMQ's tool, it therefore completes an
-// attempt that was interrupted.
+// updateStaticTopic gives each logical queue that no broker group hosts to the named one that has the fewest. Unlike
+// RocketMQ's tool, it therefore completes an attempt that was interrupted.
 func updateStaticTopic(ctx context.Context, c *call) error {
 	topic, wanted := c.text('t', ""), c.number(letterOf("qn"), 0)
 	if wanted < 1 || wanted > topicattr.StaticQueuesMax {
@@ -64,7 +64,8 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 		}
 		config := cmp.Or(p.config, example)
 		header := &protocol.CreateTopicHeader{
-			Topic: topic, ReadQueueNums: queues, WriteQueueNums: queues, Perm: config.Perm, TopicFilterType: config.TopicFilterType, TopicSysFlag: config.TopicSysFlag, Order: config.Order,
+			Topic: topic, ReadQueueNums: queues, WriteQueueNums: queues, Perm: config.Perm, TopicFilterType: config.TopicFilterType,
+			TopicSysFlag: config.TopicSysFlag, Order: config.Order,
 		}
 		body := topicattr.NewMapping(epoch, queues, p.hosted).EncodeDetail(topic, p.group)
 		if _, err := c.client.Invoke(ctx, p.leader, protocol.CodeUpdateAndCreateStaticTopic, header, body); err != nil {
@@ -75,7 +76,8 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 	return nil
 }
 
-// readStaticTopic returns the topic's part in every broker group, and the highest epoch and number of logical queues among them.
+// readStaticTopic returns the topic's part in every broker group, and the highest epoch and number of logical queues
+// among them.
 func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*staticPart, newest topicattr.Mapping, _ error) {
 	brokers, err := c.admin.Cluster(ctx, "")
 	if err != nil {

@@ -42,8 +42,9 @@ func queryMsgTraceByID(ctx context.Context, c *call) error {
 	return nil
 }
 
-// tracesOf reads the traces of message id in a message of the trace topic. Its body is a list of records that end with \x02, with \x01 between their fields.
-// Records of other kinds, and what is none, are passed over. Source: TraceDataEncoder.
+// tracesOf reads the traces of message id in a message of the trace topic. Its body is a list of records that end with
+// \x02, with \x01 between their fields. Records of other kinds, and what is none, are passed over. Source:
+// TraceDataEncoder.
 func tracesOf(id string, m *message.Message) (all []trace) {
 	host := m.BornHost.Addr().String()
 	for record := range strings.SplitSeq(string(m.Body), "\x02") {

@@ -98,7 +98,8 @@ func (r *release) upgrade(nodes int) {
 	if r.pods > 0 {
 		r.runJob(manifests["Job mq-shrink"])
 	}
-	// Pods listen for admin requests on all interfaces. These processes share their interfaces, so each gets its own address.
+	// Pods listen for admin requests on all interfaces. These processes share their interfaces, so each gets its own
+	// address.
 	r.write("cluster.yaml", peerID.ReplaceAllString(manifests["ConfigMap mq"].Data["cluster.yaml"], fmt.Sprintf("$0\n${1}admin: 127.0.0.1$2:%d", r.other)))
 	set := manifests["StatefulSet mq"].Spec
 	for i := max(r.pods, set.Replicas) - 1; i >= 0; i-- {
@@ -143,7 +144,8 @@ func TestScalingTheChartAddsAndRemovesNodes(t *testing.T) {
 	}
 }
 
-// The pod's own NameServer sees the command come from loopback, and so answers with the outside address, through which admin requests are refused.
+// The pod's own NameServer sees the command come from loopback, and so answers with the outside address, through which
+// admin requests are refused.
 func TestTheChartNotesCreateATopicThroughTheInsideService(t *testing.T) {
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("needs helm")

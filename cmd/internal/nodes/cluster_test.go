@@ -130,7 +130,8 @@ func (c *cluster) status() (s layout.Status) {
 	return s
 }
 
-// awaitEven waits until there are so many nodes, their members and leaders differ by at most one, and each has only the directories of its members.
+// awaitEven waits until there are so many nodes, their members and leaders differ by at most one, and each has only the
+// directories of its members.
 func (c *cluster) awaitEven(nodes, groups int) {
 	c.t.Helper()
 	c.until(func() string {

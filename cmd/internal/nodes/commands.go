@@ -71,7 +71,8 @@ first broker group, and the other members' ports keep their distance from it. NE
 				}
 				printNodes(cmd.OutOrStdout(), status.Nodes)
 				if node.Host != "" {
-					fmt.Fprintf(cmd.OutOrStdout(), "\nstart it with: raftmq broker -c FILE --node %s --join %s\nthen run: raftmq cluster balance\n", node.Name, strings.Join(status.Join, ","))
+					fmt.Fprintf(cmd.OutOrStdout(), "\nstart it with: raftmq broker -c FILE --node %s --join %s\nthen run: raftmq cluster balance\n",
+						node.Name, strings.Join(status.Join, ","))
 				}
 				return nil
 			})

@@ -22,7 +22,8 @@ func printNodes(w io.Writer, nodes []layout.NodeStatus) {
 		if n.State == layout.Leaving {
 			state += ", leaving"
 		}
-		rows = append(rows, []string{n.Name, n.Host, command.OrDash(n.Zone), state, strconv.Itoa(len(n.Leads)), command.OrDash(strings.Join(n.Groups, ",")), command.OrDash(n.Problem)})
+		rows = append(rows, []string{n.Name, n.Host, command.OrDash(n.Zone), state, strconv.Itoa(len(n.Leads)),
+			command.OrDash(strings.Join(n.Groups, ",")), command.OrDash(n.Problem)})
 	}
 	command.Table(w, rows)
 }

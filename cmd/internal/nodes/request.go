@@ -51,7 +51,8 @@ func (f *flags) addMoving(cmd *cobra.Command, env command.Environment) *cobra.Co
 	return f.add(cmd, env)
 }
 
-// run sends a command, and passes the status to then, which may change it. With -o json the status is printed afterwards.
+// run sends a command, and passes the status to then, which may change it. With -o json the status is printed
+// afterwards.
 func (f *flags) run(cmd *cobra.Command, change layout.Command, then func(*session, *layout.Status) error) error {
 	return f.client.Connect(func(c *client.Client) error {
 		s := &session{flags: f, cmd: cmd, client: c}
@@ -129,7 +130,8 @@ func (s *session) send(change *layout.Command) (*layout.Status, error) {
 			s.catalogGroup = status.CatalogGroup
 			continue
 		default:
-			return nil, fmt.Errorf("broker group %s expects the catalog in %s; give all nodes the same cluster file and restart them", s.catalogGroup, status.CatalogGroup)
+			return nil, fmt.Errorf("broker group %s expects the catalog in %s; give all nodes the same cluster file and restart them",
+				s.catalogGroup, status.CatalogGroup)
 		}
 		if !wait.Sleep(ctx, retryPause) {
 			return nil, reason
@@ -188,7 +190,8 @@ func (s *session) leaveBlocked(moves []layout.MoveStatus) error {
 	return nil
 }
 
-// follow prints the moves of status and, unless the flags say otherwise, their progress until none is left. It leaves the last status in status.
+// follow prints the moves of status and, unless the flags say otherwise, their progress until none is left. It leaves
+// the last status in status.
 func (s *session) follow(status *layout.Status) error {
 	out := s.cmd.OutOrStdout()
 	printMoves(out, status.Moves)

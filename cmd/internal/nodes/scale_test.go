@@ -25,7 +25,8 @@ const (
 	password    = "a password of the test"
 )
 
-// startFileNodes writes a cluster file with all broker groups on n0, n1 and n2, starts them, and returns the address of the NameServer.
+// startFileNodes writes a cluster file with all broker groups on n0, n1 and n2, starts them, and returns the address of
+// the NameServer.
 func (c *cluster) startFileNodes(groups int, settings string) (namesrv string) {
 	namesrv = commandtest.FreeAddress(c.t)
 	text := fmt.Sprintf("data_dir: data\n%s\ngrpc: {listen: \"\"}\nnamesrv: {listen: %q, addrs: [%[2]q], doors: 0}\nbroker:\n", settings, namesrv)
@@ -148,7 +149,8 @@ func TestNineGroupsGoToSixNodesAndBack(t *testing.T) {
 	}
 }
 
-// TestToolsWorkWhenNoNodeOfTheFileIsLeft replaces all nodes, and then uses the commands that take their addresses from the cluster file.
+// TestToolsWorkWhenNoNodeOfTheFileIsLeft replaces all nodes, and then uses the commands that take their addresses from
+// the cluster file.
 func TestToolsWorkWhenNoNodeOfTheFileIsLeft(t *testing.T) {
 	c := newCluster(t)
 	c.startFileNodes(2, "linger: 1s")

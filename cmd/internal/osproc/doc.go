@@ -6,10 +6,12 @@
 //
 // # Flow
 //
-// On Unix, signals and process groups are those of the kernel (signal_unix.go), and a process is recognised by the pid file on its command line.
+// On Unix, signals and process groups are those of the kernel (signal_unix.go), and a process is recognised by the pid
+// file on its command line.
 //
-// Windows has no signals between processes that do not share a console. There, Notify creates a named event for each signal and Signal sets it (signal_windows.go).
-// A process that was given a pid file announces it with one more named event (identity_windows.go). All these events disappear with their process.
+// Windows has no signals between processes that do not share a console. There, Notify creates a named event for each
+// signal and Signal sets it (signal_windows.go). A process that was given a pid file announces it with one more named
+// event (identity_windows.go). All these events disappear with their process.
 //
 // # Invariants
 //

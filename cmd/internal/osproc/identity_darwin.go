@@ -19,7 +19,8 @@ func Alive(pid int) bool {
 
 // HasPIDFile reports whether a process was started with the given pid file, by any path that still leads to it.
 func HasPIDFile(pid int, file, _ string) bool {
-	// The result is the number of arguments in four bytes, then the program, the arguments and the environment, each ended by a zero byte.
+	// The result is the number of arguments in four bytes, then the program, the arguments and the environment, each ended
+	// by a zero byte.
 	b, err := unix.SysctlRaw("kern.procargs2", pid)
 	if err != nil || len(b) < 4 {
 		return false

@@ -25,8 +25,8 @@ func Alive(pid int) bool {
 	return !strings.HasPrefix(state, "Z") && !strings.HasPrefix(state, "X")
 }
 
-// HasPIDFile reports whether a process was started in dir with the given pid file. Links and renames give a directory several paths,
-// so a pid file of the same base name counts if dir is the working directory of the process.
+// HasPIDFile reports whether a process was started in dir with the given pid file. Links and renames give a directory
+// several paths, so a pid file of the same base name counts if dir is the working directory of the process.
 func HasPIDFile(pid int, file, dir string) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil {

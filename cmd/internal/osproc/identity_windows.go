@@ -20,7 +20,8 @@ func Alive(pid int) bool {
 	return err == nil && state != windows.WAIT_OBJECT_0
 }
 
-// AnnouncePIDFile makes this process known to HasPIDFile until it exits. file may be empty. If its directory is missing, writing the file reports that.
+// AnnouncePIDFile makes this process known to HasPIDFile until it exits. file may be empty. If its directory is
+// missing, writing the file reports that.
 func AnnouncePIDFile(file string) {
 	if file == "" {
 		return
@@ -43,7 +44,8 @@ func HasPIDFile(pid int, file, _ string) bool {
 	return err == nil || errors.Is(err, windows.ERROR_ACCESS_DENIED) // it exists, and an administrator started the process
 }
 
-// pidFileEvent names the event by the identity of the file's directory, which is the same for all paths to it and differs for a copy.
+// pidFileEvent names the event by the identity of the file's directory, which is the same for all paths to it and
+// differs for a copy.
 func pidFileEvent(pid int, file string) (string, error) {
 	dir, err := os.Open(filepath.Dir(file))
 	if err != nil {

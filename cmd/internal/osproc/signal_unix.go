@@ -40,7 +40,8 @@ func SignalChild(child *os.Process, sig os.Signal) error { return child.Signal(s
 // SignalGroup sends sig to a process that was started with Detach, and to its children.
 func SignalGroup(pid int, sig syscall.Signal) error { return syscall.Kill(-pid, sig) }
 
-// Detach makes cmd start in a session of its own, without the files that this process has inherited, such as a lock or a pipe of its caller.
+// Detach makes cmd start in a session of its own, without the files that this process has inherited, such as a lock or
+// a pipe of its caller.
 func Detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	for _, name := range descriptors() {

@@ -41,7 +41,8 @@ func Notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 	})
 }
 
-// watchEvents creates the event of each signal and passes it on to c. If an event cannot be created, its signal ends the process (invariant 1).
+// watchEvents creates the event of each signal and passes it on to c. If an event cannot be created, its signal ends
+// the process (invariant 1).
 func watchEvents(c chan<- os.Signal, signals []os.Signal) (stop func()) {
 	quit, err := windows.CreateEvent(nil, 0, 0, nil)
 	if err != nil {
@@ -127,7 +128,8 @@ func SignalChild(child *os.Process, sig os.Signal) error {
 	return errors.Join(err, sendErr)
 }
 
-// SignalGroup sends sig to a process that was started with Detach. SIGKILL also ends its children; the process passes other signals on itself.
+// SignalGroup sends sig to a process that was started with Detach. SIGKILL also ends its children; the process passes
+// other signals on itself.
 func SignalGroup(pid int, sig syscall.Signal) error {
 	if sig != syscall.SIGKILL {
 		return Signal(pid, sig)
@@ -198,12 +200,14 @@ func childrenOf(pid uint32) (children []uint32, err error) {
 	return children, err
 }
 
-// Detach makes cmd start with a hidden console of its own, so that neither Ctrl-C nor the closing of the caller's window reaches it.
+// Detach makes cmd start with a hidden console of its own, so that neither Ctrl-C nor the closing of the caller's
+// window reaches it.
 func Detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NO_WINDOW}
 }
 
-// eventName is in the global namespace, so that other logon sessions of the user see it. The default access control list keeps other users out.
+// eventName is in the global namespace, so that other logon sessions of the user see it. The default access control
+// list keeps other users out.
 func eventName(pid int, purpose string) string {
 	return fmt.Sprintf(`Global\raftmq-%d-%s`, pid, purpose)
 }

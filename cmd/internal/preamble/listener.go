@@ -61,7 +61,8 @@ func (l *listener) end(why error) {
 	})
 }
 
-// accept ends with the listener. What else goes wrong, as too many open files, passes: whoever accepts is told, and says when to go on.
+// accept ends with the listener. What else goes wrong, as too many open files, passes: whoever accepts is told, and
+// says when to go on.
 func (l *listener) accept() {
 	for {
 		c, err := l.Listener.Accept()

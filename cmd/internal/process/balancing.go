@@ -16,8 +16,8 @@ const (
 	byBalancing       = "leader balancing"
 )
 
-// balancingCandidates returns the placement's leaders to which balancing may move the leadership of term, given the broker group's events. There are none
-// if an administrator gave this member its leadership.
+// balancingCandidates returns the placement's leaders to which balancing may move the leadership of term, given the
+// broker group's events. There are none if an administrator gave this member its leadership.
 func (p *preference) balancingCandidates(term offset.Term, events []*state.Event) []string {
 	transfer := transferBefore(term, events)
 	if transfer != nil && transfer.Fields["by"] != byBalancing && transfer.Fields["by"] != byPreferredLeader {
@@ -35,7 +35,8 @@ func (p *preference) balancingCandidates(term offset.Term, events []*state.Event
 	})
 }
 
-// unfitToLead reports whether the run of node that began with start would refuse leadership, or would refuse sends as the leader.
+// unfitToLead reports whether the run of node that began with start would refuse leadership, or would refuse sends as
+// the leader.
 func unfitToLead(node string, start *state.Event, events []*state.Event) bool {
 	var diskFull, drained, stopping bool
 	for _, e := range events {
@@ -54,8 +55,9 @@ func unfitToLead(node string, start *state.Event, events []*state.Event) bool {
 	return diskFull || drained || stopping
 }
 
-// sameRun reports whether e was recorded by the run of a member that recorded start, which is nil if that event has expired. Event numbers cannot tell: a
-// run can report a full disk before its start. The ids of one run differ only after the last dot.
+// sameRun reports whether e was recorded by the run of a member that recorded start, which is nil if that event has
+// expired. Event numbers cannot tell: a run can report a full disk before its start. The ids of one run differ only
+// after the last dot.
 func sameRun(e, start *state.Event) bool {
 	return start == nil || strings.HasPrefix(e.ID, start.ID[:strings.LastIndexByte(start.ID, '.')+1])
 }

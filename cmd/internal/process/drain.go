@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/console"
 )
 
-// drain keeps the members of a process away from clients until the process is stopped, or the drain taken back. It lasts no longer than the process.
+// drain keeps the members of a process away from clients until the process is stopped, or the drain taken back. It
+// lasts no longer than the process.
 type drain struct {
 	members *members
 	linger  time.Duration // how long clients may still have an address that left the routes
@@ -78,7 +79,8 @@ func (d *drain) began() time.Time {
 	return d.mu.since
 }
 
-// left is how much longer clients may have the address of a member once its process is told to stop. They ask for the route again within linger.
+// left is how much longer clients may have the address of a member once its process is told to stop. They ask for the
+// route again within linger.
 func (d *drain) left(b *broker.Broker) time.Duration {
 	began := d.began()
 	if began.IsZero() {
@@ -108,7 +110,8 @@ func (d *drain) Drained() console.Drain {
 		_, still := b.LeftRoutes()
 		s.Waits = append(s.Waits, waitsFor(b.Status(), still)...)
 		if n, left := b.Connected(), d.left(b); n > 0 && left > 0 {
-			s.Waits = append(s.Waits, fmt.Sprintf("client connections to %s: %d; all clients will have refreshed their routes in %v", b.Status().Name, n, left.Round(time.Second)))
+			s.Waits = append(s.Waits, fmt.Sprintf("client connections to %s: %d; all clients will have refreshed their routes in %v",
+				b.Status().Name, n, left.Round(time.Second)))
 		}
 	}
 	for _, b := range d.members.running() {

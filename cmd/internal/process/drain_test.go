@@ -8,7 +8,8 @@ import (
 	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
-// Clients have an address for as long after the last NameServer has left it out as they may keep a route, not after the drain began.
+// Clients have an address for as long after the last NameServer has left it out as they may keep a route, not after the
+// drain began.
 func TestHowLongClientsHaveAnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const linger = 35 * time.Second

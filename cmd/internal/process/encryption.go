@@ -69,7 +69,8 @@ func (p *process) handshakeFailed() func(net.Addr, error) {
 	}
 }
 
-// listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it is for this machine, or has a token.
+// listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it
+// is for this machine, or has a token.
 func (p *process) listen(name, address string, protocols ...string) (net.Listener, error) {
 	if p.machine.Listen != nil {
 		return p.machine.Listen(address)

@@ -13,8 +13,9 @@ import (
 	"github.com/raftmq/raftmq/proxy"
 )
 
-// grpc makes the port for the clients of RocketMQ 5. It stops serving once asked has ended, before its members are missed: those clients know no other address,
-// and dial again. There is none if the file says so, or if nobody has chosen the port and something else has it.
+// grpc makes the port for the clients of RocketMQ 5. It stops serving once asked has ended, before its members are
+// missed: those clients know no other address, and dial again. There is none if the file says so, or if nobody has
+// chosen the port and something else has it.
 func (m *members) grpc(asked context.Context) ([]service, error) {
 	c := m.process.config
 	address := c.GRPCAddress(m.node)
@@ -23,7 +24,8 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	}
 	ln, err := m.process.listenGRPC(address)
 	if err != nil && !c.ChoseGRPC(m.node) && errno.Is(err, syscall.EADDRINUSE) {
-		m.process.logger.Warn("gRPC clients are not served: the default gRPC port is in use", "address", address, "next", "choose another one with listen in the grpc block")
+		m.process.logger.Warn("gRPC clients are not served: the default gRPC port is in use", "address", address, "next",
+			"choose another one with listen in the grpc block")
 		return nil, nil
 	}
 	if err != nil {
@@ -53,8 +55,8 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	}}}, nil
 }
 
-// listenGRPC opens the port for the clients of RocketMQ 5. Those for Java and Go speak TLS unless told otherwise, and believe any certificate: RocketMQ shows one
-// of its own making, and so does a node without one.
+// listenGRPC opens the port for the clients of RocketMQ 5. Those for Java and Go speak TLS unless told otherwise, and
+// believe any certificate: RocketMQ shows one of its own making, and so does a node without one.
 func (p *process) listenGRPC(address string) (net.Listener, error) {
 	ln, err := p.listen("grpc", address, "h2")
 	if err != nil || p.certificates != nil {
@@ -67,7 +69,8 @@ func (p *process) listenGRPC(address string) (net.Listener, error) {
 	return tlsport.Listen(ln, tlsport.Permissive, server, p.handshakeFailed()), nil
 }
 
-// proxyOptions are the settings of a port for the clients of RocketMQ 5. Brokers have the last word on what is too large or too far ahead.
+// proxyOptions are the settings of a port for the clients of RocketMQ 5. Brokers have the last word on what is too
+// large or too far ahead.
 func (p *process) proxyOptions(ln net.Listener) proxy.Options {
 	o := proxy.Options{Listener: ln, NameServers: p.config.Namesrv.Addrs, Dial: p.dialForClients(), Logger: p.logger, Metrics: p.metrics}
 	for i := range p.config.Brokers {

@@ -42,7 +42,8 @@ func groupOf(c *config.Loaded, name string) *config.Broker {
 // isSeeded reports whether the members are where cluster files have put them. l may be nil.
 func isSeeded(l *layout.Layout) bool { return l == nil || l.Seeded }
 
-// placementsOf spreads the leaders for the members that there will be after all moves, so that no move in between changes the result.
+// placementsOf spreads the leaders for the members that there will be after all moves, so that no move in between
+// changes the result.
 func placementsOf(p *process) map[string]placement {
 	c := p.current()
 	if c.Layout() == nil {
@@ -110,7 +111,8 @@ func fileLayout(c *config.Loaded) *layout.Layout {
 	return l
 }
 
-// newAgent makes the node's agent, which looks for the catalog at the addresses of its layout, of the key join and of the cluster file.
+// newAgent makes the node's agent, which looks for the catalog at the addresses of its layout, of the key join and of
+// the cluster file.
 func newAgent(p *process, node string) (a *agent.Agent, closeClient func()) {
 	o := agent.Options{
 		Node: node, FS: vfs.OS(), Dir: filepath.ToSlash(p.config.NodeDir(node)), Cached: p.config.Layout(), Linger: p.config.Linger, Logger: p.logger.Named("layout"),

@@ -16,8 +16,9 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// member is this node's member of one broker group. A broker.Broker runs only once, so a member that has failed starts again with a new one
-// (member_restart.go). The admin port and the gRPC port keep the member, and ask it for its current broker.
+// member is this node's member of one broker group. A broker.Broker runs only once, so a member that has failed starts
+// again with a new one (member_restart.go). The admin port and the gRPC port keep the member, and ask it for its
+// current broker.
 type member struct {
 	process *process
 	node    string
@@ -208,7 +209,8 @@ func (m *member) Status() broker.Status {
 	}
 	g := m.group
 	return broker.Status{
-		Cluster: m.process.config.Cluster, Name: g.Name, Node: m.node, Address: g.Peer(m.node).Client, BrokerID: -1, Raft: raftlog.Status{Group: g.Name, State: "stopped"},
+		Cluster: m.process.config.Cluster, Name: g.Name, Node: m.node, Address: g.Peer(m.node).Client, BrokerID: -1,
+		Raft: raftlog.Status{Group: g.Name, State: "stopped"},
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// The pause before a failed member starts again doubles from restartPauseMin to restartPauseMax. It is reset once the member has run for restartPauseMax.
+// The pause before a failed member starts again doubles from restartPauseMin to restartPauseMax. It is reset once the
+// member has run for restartPauseMax.
 const (
 	restartPauseMin = time.Second
 	restartPauseMax = 30 * time.Second
@@ -37,9 +38,9 @@ func (ms *members) serve(ctx context.Context, m *member) error {
 	return nil
 }
 
-// run runs a member until ctx ends. A failure stops only that member, which starts again after a pause or a reload. A quarantined member waits for the
-// reload, because its files do not heal. If no other member is left, run returns the error, which ends the process.
-// runInstance is m.runInstance.
+// run runs a member until ctx ends. A failure stops only that member, which starts again after a pause or a reload. A
+// quarantined member waits for the reload, because its files do not heal. If no other member is left, run returns the
+// error, which ends the process. runInstance is m.runInstance.
 func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx context.Context, first bool) error) error {
 	var pause time.Duration
 	var cause error // the last failure other than a locked directory
@@ -95,9 +96,9 @@ func (m *member) runInstance(ctx context.Context, first bool) error {
 	return in.broker.Run(ctx)
 }
 
-// fail records the failure of m, unless all other members have failed too. Then it returns the error with which the process ends. Its exit code tells
-// supervisors to give up only if every member is quarantined. Once commands place the members, a node never ends so,
-// because it must report the failure and can get other members.
+// fail records the failure of m, unless all other members have failed too. Then it returns the error with which the
+// process ends. Its exit code tells supervisors to give up only if every member is quarantined. Once commands place the
+// members, a node never ends so, because it must report the failure and can get other members.
 func (ms *members) fail(m *member, err error) error {
 	ms.failing.Lock()
 	defer ms.failing.Unlock()
@@ -143,8 +144,9 @@ func (ms *members) advise(m *member, err error) error {
 	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, next)
 }
 
-// awaitRestart waits until due or a reload, and reports false if ctx ends first. Meanwhile it closes the connections to inherited ports: a supervisor
-// keeps those open, so clients would otherwise wait for their timeouts instead of trying another member.
+// awaitRestart waits until due or a reload, and reports false if ctx ends first. Meanwhile it closes the connections to
+// inherited ports: a supervisor keeps those open, so clients would otherwise wait for their timeouts instead of trying
+// another member.
 func (m *member) awaitRestart(ctx context.Context, due <-chan time.Time) bool {
 	var closing sync.WaitGroup
 	defer closing.Wait()

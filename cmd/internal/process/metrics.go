@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/proxy"
 )
 
-var metricBuild = metric.Info{Name: "raftmq_build_info", Kind: metric.Gauge, Labels: []string{"version", "commit", "goversion"}, Help: "Always 1. The labels identify the binary."}
+var metricBuild = metric.Info{Name: "raftmq_build_info", Kind: metric.Gauge, Labels: []string{"version", "commit", "goversion"},
+	Help: "Always 1. The labels identify the binary."}
 
 var metricMemberFailed = metric.Info{Name: "raftmq_member_failed", Kind: metric.Gauge, Help: "1 if this member has failed while its node continues with other broker groups. Its other metrics are then absent."}
 

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 )
 
-// TestACrashDoesNotStopTheUnit: systemd kills a unit that has said STOPPING=1 when its time to stop is over, though it serves again.
+// TestACrashDoesNotStopTheUnit: systemd kills a unit that has said STOPPING=1 when its time to stop is over, though it
+// serves again.
 func TestACrashDoesNotStopTheUnit(t *testing.T) {
 	environ, said := commandtest.SystemdSocket(t)
 	_, stop, _ := supervised(t, "fails while it serves", environ)

@@ -13,7 +13,8 @@ import (
 )
 
 func TestOptionsCarryEverySetting(t *testing.T) {
-	l, err := config.Load(config.Source{File: "../../../config/testdata/three-node.hcl", Flags: map[string]config.Flag{"admin.allow": {Name: "--x", Value: "10.0.0.0/8"}}})
+	l, err := config.Load(config.Source{File: "../../../config/testdata/three-node.hcl",
+		Flags: map[string]config.Flag{"admin.allow": {Name: "--x", Value: "10.0.0.0/8"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +29,8 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "AddressMoved", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "Logger", "TopicsMax", "Host")
-	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Listener", "Dial", "GroupTime", "Applier", "OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset", "Founder", "LevelMax")
+	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Listener", "Dial", "GroupTime", "Applier",
+		"OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset", "Founder", "LevelMax")
 	if o.Advertise != "10.0.0.11:10911" || o.Dir != "/var/lib/raftmq/n1/RaftNode00" || len(o.Raft.Peers) != 3 || o.Raft.Peers[2].Address != "10.0.0.12:40911" {
 		t.Errorf("got %+v", o)
 	}
@@ -45,7 +47,8 @@ func allSet(t *testing.T, v reflect.Value, except ...string) {
 	}
 }
 
-// TestDefaultsAgree: a setting that nobody has written means the same to who reads the configuration page and to who makes a component without one.
+// TestDefaultsAgree: a setting that nobody has written means the same to who reads the configuration page and to who
+// makes a component without one.
 func TestDefaultsAgree(t *testing.T) {
 	c := config.Default()
 	g := config.DefaultBroker()

@@ -8,7 +8,8 @@ import (
 
 // placement says which node should lead a broker group. Every node computes the same placements from the cluster file.
 type placement struct {
-	// leaders are the nodes that should lead, the better one first. Without any, leadership stays where an election has put it.
+	// leaders are the nodes that should lead, the better one first. Without any, leadership stays where an election has
+	// put it.
 	leaders []string
 	// electionOffset is raftlog.Options.ElectionOffset.
 	electionOffset int
@@ -18,8 +19,9 @@ type placement struct {
 
 // placeLeaders returns the placements by the name of the broker group.
 //
-// A preferred_leader is kept. The other broker groups that share a node with another one are spread as evenly as their peers allow. If a node leads several
-// broker groups, its other peers take turns as their successors, so that no survivor gets them all.
+// A preferred_leader is kept. The other broker groups that share a node with another one are spread as evenly as their
+// peers allow. If a node leads several broker groups, its other peers take turns as their successors, so that no
+// survivor gets them all.
 func placeLeaders(c *config.Config) map[string]placement {
 	memberships := map[string]int{}
 	for i := range c.Brokers {
@@ -52,7 +54,8 @@ func placeLeaders(c *config.Config) map[string]placement {
 	return all
 }
 
-// otherPeers returns the peers of g except node, in the order in which they stand for election: that of their member ids, "name@instance".
+// otherPeers returns the peers of g except node, in the order in which they stand for election: that of their member
+// ids, "name@instance".
 func otherPeers(g *config.Broker, node string) (others []string) {
 	for _, p := range g.Peers {
 		if p.ID != node {
@@ -66,8 +69,9 @@ func otherPeers(g *config.Broker, node string) (others []string) {
 // assignment lists the broker groups that each node leads.
 type assignment map[string][]*config.Broker
 
-// add assigns g to one of its peers. That peer may pass one of its broker groups on to another node, and so on; a breadth-first search finds the chain that
-// ends at the node with the fewest leaders. This yields an optimal semi-matching: the counts differ by at most one if any assignment achieves that.
+// add assigns g to one of its peers. That peer may pass one of its broker groups on to another node, and so on; a
+// breadth-first search finds the chain that ends at the node with the fewest leaders. This yields an optimal
+// semi-matching: the counts differ by at most one if any assignment achieves that.
 func (led assignment) add(g *config.Broker) {
 	type move struct {
 		group *config.Broker

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// configWith returns a cluster with a broker group for each word, whose letters are its peers. A capital letter is the preferred_leader.
+// configWith returns a cluster with a broker group for each word, whose letters are its peers. A capital letter is the
+// preferred_leader.
 func configWith(words string) *config.Config {
 	c := &config.Config{}
 	for i, word := range strings.Fields(words) {

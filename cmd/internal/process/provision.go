@@ -15,7 +15,8 @@ import (
 // provisionTimeout bounds the creation of one topic or consumer group.
 const provisionTimeout = 30 * time.Second
 
-// provision creates the missing topics and consumer groups on the server's only member, and waits until the NameServer has the topics' routes.
+// provision creates the missing topics and consumer groups on the server's only member, and waits until the NameServer
+// has the topics' routes.
 func (m *members) provision(ctx context.Context, topics []client.TopicChange, groups []string) error {
 	if len(topics)+len(groups) == 0 {
 		return nil

@@ -12,6 +12,7 @@ type Options struct {
 	// Load reads the configuration again, with every SIGHUP.
 	Load    func() (*config.Loaded, error)
 	PidFile string // "" for none
-	// Unlisted is the error of a node that is not in the cluster file. It stands unless the running cluster knows the node.
+	// Unlisted is the error of a node that is not in the cluster file. It stands unless the running cluster knows the
+	// node.
 	Unlisted error
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// A member that cannot open a file of its log ends, and the clients that leave it no descriptor would do the same to the next leader. So they may not have the last
-// ones. A new descriptor is the lowest that is free: its number says how many are taken.
+// A member that cannot open a file of its log ends, and the clients that leave it no descriptor would do the same to
+// the next leader. So they may not have the last ones. A new descriptor is the lowest that is free: its number says how
+// many are taken.
 
 // sparedMax is how many descriptors are kept for files and other members, at most: a quarter of all.
 const sparedMax = 4096

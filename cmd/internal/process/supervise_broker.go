@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// SuperviseBroker runs this program again without --supervise, as often as it crashes. It holds the ports that clients use; the Raft port is the child's own,
-// so that its death refuses the dials of the other members, which is how they notice it at once (design D19).
+// SuperviseBroker runs this program again without --supervise, as often as it crashes. It holds the ports that clients
+// use; the Raft port is the child's own, so that its death refuses the dials of the other members, which is how they
+// notice it at once (design D19).
 func SuperviseBroker(ctx context.Context, o Options, node string) error {
 	osproc.AnnouncePIDFile(o.PidFile)
 	c := o.Config

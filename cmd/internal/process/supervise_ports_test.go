@@ -24,14 +24,16 @@ func dials(address string) bool {
 	return err == nil
 }
 
-// TestTheNextChildHasThePortsOfTheConfiguration: when the file names another port after a crash, the next child listens there and nobody at the old one.
+// TestTheNextChildHasThePortsOfTheConfiguration: when the file names another port after a crash, the next child listens
+// there and nobody at the old one.
 func TestTheNextChildHasThePortsOfTheConfiguration(t *testing.T) {
 	before, after := commandtest.FreeAddress(t), commandtest.FreeAddress(t)
 	var configured atomic.Value
 	configured.Store(before)
 	env := command.Environment{Environ: append(os.Environ(), roleVariable+"=child"), Stdout: io.Discard, Stderr: os.Stderr}
 	done := make(chan error, 1)
-	s := supervisor{env: env, ports: func() []port { return []port{{"client", configured.Load().(string)}} }, logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout}
+	s := supervisor{env: env, ports: func() []port { return []port{{"client", configured.Load().(string)}} },
+		logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout}
 	go func() { done <- supervise(t.Context(), s) }()
 	commandtest.Eventually(t, "the supervisor listens", func() bool { return dials(before) })
 	first := mustChildPID(t, before)
@@ -52,7 +54,8 @@ func TestTheNextChildHasThePortsOfTheConfiguration(t *testing.T) {
 	}
 }
 
-// TestPortsAreLetGoWhileStartsFail: clients are refused instead of waiting for a broker that does not come up, and each start has the ports again.
+// TestPortsAreLetGoWhileStartsFail: clients are refused instead of waiting for a broker that does not come up, and each
+// start has the ports again.
 func TestPortsAreLetGoWhileStartsFail(t *testing.T) {
 	starts := filepath.Join(t.TempDir(), "starts")
 	address, stop, _ := supervisedSteadyAfter(t, time.Hour, "exit 1", startsVariable+"="+starts) // on a busy machine, a failing start can take seconds

@@ -26,8 +26,8 @@ func tierOptions(c *config.Config, node string) broker.TierOptions {
 	}
 }
 
-// rehearsalSecret derives the secret that a rehearsal uses instead of a Raft secret. Even with copies of the running cluster's secrets and addresses, it
-// then reaches neither that cluster's members nor its catalog.
+// rehearsalSecret derives the secret that a rehearsal uses instead of a Raft secret. Even with copies of the running
+// cluster's secrets and addresses, it then reaches neither that cluster's members nor its catalog.
 func rehearsalSecret(secret []byte) []byte {
 	sum := sha256.Sum256(append([]byte("raftmq rehearsal\x00"), secret...))
 	return sum[:]
@@ -43,8 +43,8 @@ func openTier(m machine.Simulated, c *config.Config) (objectstore.Store, error) 
 
 const probeInterval = time.Minute
 
-// probeTier logs what is wrong with the object store until it has worked once. No result stops the process: sends do not need the store, and
-// revoked credentials must not turn a restart into an outage.
+// probeTier logs what is wrong with the object store until it has worked once. No result stops the process: sends do
+// not need the store, and revoked credentials must not turn a restart into an outage.
 func (p *process) probeTier(ctx context.Context) error {
 	logger := p.logger.Named("tier").With("location", tierstore.Location(&p.config.Config))
 	for {

@@ -8,7 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// withdrawal keeps a member away from clients for as long as anybody wants that: a drain of the node and a move of the member may overlap.
+// withdrawal keeps a member away from clients for as long as anybody wants that: a drain of the node and a move of the
+// member may overlap.
 type withdrawal struct {
 	mu      sync.Mutex // held while it begins or ends
 	holders atomic.Int32

@@ -27,7 +27,8 @@ func TestTimeZonesWithoutTheirFiles(t *testing.T) {
 	}
 }
 
-// emptyRoot returns a directory with this binary as /raftmq and, if it was linked to any, the libraries that it runs with.
+// emptyRoot returns a directory with this binary as /raftmq and, if it was linked to any, the libraries that it runs
+// with.
 func emptyRoot(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()

@@ -13,14 +13,16 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 )
 
-// rateForm matches a number, a unit and a period, as in "1,500", "2.5k msgs/s" and "10 MiB per minute". A comma only separates thousands.
+// rateForm matches a number, a unit and a period, as in "1,500", "2.5k msgs/s" and "10 MiB per minute". A comma only
+// separates thousands.
 var rateForm = regexp.MustCompile(`^([-+]?(?:\d{1,3}(?:,\d{3})+|\d[\d_]*)?(?:\.\d+)?(?:[eE][-+]?\d+)?)\s*([A-Za-z ]*?)\s*(?:(?:/|\bper )\s*([A-Za-z]+))?$`)
 
 var periodSeconds = map[string]float64{
 	"": 1, "s": 1, "sec": 1, "second": 1, "m": 60, "min": 60, "minute": 60, "h": 3600, "hr": 3600, "hour": 3600, "d": 86400, "day": 86400,
 }
 
-// parseRate returns a rate per second, or +Inf for "unlimited". unitOf returns the factor for the unit that follows the number.
+// parseRate returns a rate per second, or +Inf for "unlimited". unitOf returns the factor for the unit that follows the
+// number.
 func parseRate(text string, unitOf func(unit string) (float64, error)) (float64, error) {
 	text = strings.TrimSpace(text)
 	if strings.EqualFold(text, "unlimited") || strings.EqualFold(text, "none") {
@@ -61,7 +63,8 @@ func messageUnit(unit string) (float64, error) {
 	return 0, fmt.Errorf("unknown unit %q: a number of messages has none, or k or M", unit)
 }
 
-// byteUnit returns the bytes of a unit of the cluster file, such as "MiB", or of a bandwidth, such as "MBps", "Mbit" or "Mbps".
+// byteUnit returns the bytes of a unit of the cluster file, such as "MiB", or of a bandwidth, such as "MBps", "Mbit" or
+// "Mbps".
 func byteUnit(unit string) (float64, error) {
 	size, perByte := unit, 1.0
 	if prefix, ok := cutSuffixFold(unit, "bytes", "byte"); ok {

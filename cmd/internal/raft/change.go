@@ -18,8 +18,8 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// memberChanges sends membership changes to the current leader of a broker group. Every change is idempotent, so it can be repeated after an unknown
-// outcome.
+// memberChanges sends membership changes to the current leader of a broker group. Every change is idempotent, so it can
+// be repeated after an unknown outcome.
 type memberChanges struct {
 	adminPorts  []string
 	group       string
@@ -45,8 +45,8 @@ func newChanges(f *console.Nodes, group string) *memberChanges {
 	return m
 }
 
-// apply repeats a change until its outcome is known, at the new leader after a fail-over. If ctx ends or no leader is elected first, the error says that
-// the outcome is unknown.
+// apply repeats a change until its outcome is known, at the new leader after a fail-over. If ctx ends or no leader is
+// elected first, the error says that the outcome is unknown.
 func (m *memberChanges) apply(ctx context.Context, change func(ctx context.Context, leader console.Client) error) error {
 	var unknown error
 	tick := time.NewTicker(rejoinPoll)
@@ -84,7 +84,8 @@ func (m *memberChanges) apply(ctx context.Context, change func(ctx context.Conte
 	}
 }
 
-// attempt sends one request, and cancels it when another member becomes the leader: a paused process keeps its connections open without answering.
+// attempt sends one request, and cancels it when another member becomes the leader: a paused process keeps its
+// connections open without answering.
 func (m *memberChanges) attempt(ctx context.Context, leader *console.NodeMember, do func(ctx context.Context, leader console.Client) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -126,8 +127,8 @@ func (m *memberChanges) leader(ctx context.Context) (*console.NodeMember, error)
 	return f.Leader(m.group), err
 }
 
-// memberID resolves a node name to its member id, so that a repeated change cannot affect a newer instance of that node. A name that matches no member
-// or several is returned unchanged, for the leader to refuse.
+// memberID resolves a node name to its member id, so that a repeated change cannot affect a newer instance of that
+// node. A name that matches no member or several is returned unchanged, for the leader to refuse.
 func memberID(f *console.Nodes, group, name string) string {
 	var ids []string
 	for _, p := range f.Raft[group].Members {
@@ -141,8 +142,9 @@ func memberID(f *console.Nodes, group, name string) string {
 	return ids[0]
 }
 
-// transferAway transfers leadership if id, which is about to lose its vote, is the leader. Otherwise the broker group would have no leader until the
-// election timeout. A failure is ignored, because the change that follows reports the cause.
+// transferAway transfers leadership if id, which is about to lose its vote, is the leader. Otherwise the broker group
+// would have no leader until the election timeout. A failure is ignored, because the change that follows reports the
+// cause.
 func (m *memberChanges) transferAway(ctx context.Context, id string) {
 	leader, err := m.leader(ctx)
 	if err != nil || leader.ID != id {
@@ -156,7 +158,8 @@ func (m *memberChanges) transferAway(ctx context.Context, id string) {
 	})
 }
 
-// remove removes a member. "Not found" is a success for a former member, because an earlier attempt may have removed it.
+// remove removes a member. "Not found" is a success for a former member, because an earlier attempt may have removed
+// it.
 func (m *memberChanges) remove(ctx context.Context, id string) error {
 	m.transferAway(ctx, id)
 	return m.apply(ctx, func(ctx context.Context, c console.Client) error {

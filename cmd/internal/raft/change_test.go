@@ -21,8 +21,8 @@ import (
 // raftmq runs a command of this package in the test's process.
 var raftmq = commandtest.Family(New).Run
 
-// fakeLeaders starts two admin ports. n0 is the leader until it receives a change, which it never answers. Then n1 is the leader and answers with next,
-// unless next is nil.
+// fakeLeaders starts two admin ports. n0 is the leader until it receives a change, which it never answers. Then n1 is
+// the leader and answers with next, unless next is nil.
 func fakeLeaders(t *testing.T, next http.HandlerFunc) string {
 	var dead atomic.Bool
 	var ports [2]*httptest.Server
@@ -40,9 +40,12 @@ func fakeLeaders(t *testing.T, next http.HandlerFunc) string {
 			case r.Method != http.MethodGet:
 				next(w, r)
 			case r.URL.Path == "/v1/cluster":
-				json.NewEncoder(w).Encode(console.Process{PID: i + 1, Members: []console.MemberView{{Group: "G", Node: fmt.Sprint("n", i), ID: fmt.Sprintf("n%d@a", i), Role: map[bool]string{true: "leader", false: "follower"}[leads], Term: uint64(i + 1)}}})
+				json.NewEncoder(w).Encode(console.Process{PID: i + 1,
+					Members: []console.MemberView{{Group: "G", Node: fmt.Sprint("n", i), ID: fmt.Sprintf("n%d@a", i),
+						Role: map[bool]string{true: "leader", false: "follower"}[leads], Term: uint64(i + 1)}}})
 			default:
-				json.NewEncoder(w).Encode(console.Raft{Group: "G", Members: []console.RaftPeer{{ID: "n0@a", Node: "n0", Admin: address(0), Voter: true}, {ID: "n1@a", Node: "n1", Admin: address(1), Voter: true}}})
+				json.NewEncoder(w).Encode(console.Raft{Group: "G",
+					Members: []console.RaftPeer{{ID: "n0@a", Node: "n0", Admin: address(0), Voter: true}, {ID: "n1@a", Node: "n1", Admin: address(1), Voter: true}}})
 			}
 		}))
 		t.Cleanup(ports[i].Close)
@@ -50,7 +53,8 @@ func fakeLeaders(t *testing.T, next http.HandlerFunc) string {
 	return address(0)
 }
 
-// A change whose response is lost is repeated at the new leader, whose answer decides. Without a new leader, the outcome is reported as unknown.
+// A change whose response is lost is repeated at the new leader, whose answer decides. Without a new leader, the
+// outcome is reported as unknown.
 func TestOutcomeOfAChangeWhoseAnswerIsLost(t *testing.T) {
 	answer := func(status int, f console.Failure) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
@@ -85,7 +89,8 @@ func TestOutcomeOfAChangeWhoseAnswerIsLost(t *testing.T) {
 	}
 }
 
-// If add-peer times out during the snapshot transfer, it reports that the member may be a non-voter and advises running the command again.
+// If add-peer times out during the snapshot transfer, it reports that the member may be a non-voter and advises running
+// the command again.
 func TestAddPeerReportsALeftoverNonVoter(t *testing.T) {
 	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -100,7 +105,8 @@ func TestAddPeerReportsALeftoverNonVoter(t *testing.T) {
 	}))
 	defer admin.Close()
 	r := raftmq(t, nil, "raft", "add-peer", "n3", "10.0.0.13:40911", "--admin", admin.Listener.Addr().String(), "--timeout", "500ms")
-	if r.Code != command.ExitFailed || !strings.Contains(r.Stdout, "waiting up to 500ms") || !strings.Contains(r.Stderr, "non-voting member") || !strings.Contains(r.Stderr, "run the command again") {
+	if r.Code != command.ExitFailed || !strings.Contains(r.Stdout, "waiting up to 500ms") ||
+		!strings.Contains(r.Stderr, "non-voting member") || !strings.Contains(r.Stderr, "run the command again") {
 		t.Errorf("%+v", r)
 	}
 	if wait := newAddPeer(command.Environment{}).Flags().Lookup("timeout").DefValue; wait != rejoinTimeout.String() {
@@ -184,8 +190,8 @@ func TestAPausedLeaderIsRemoved(t *testing.T) {
 	}
 }
 
-// If the leader loses its leadership just before the transfer request, the request is not repeated at its successor, which would transfer leadership
-// back to the member that is about to lose its vote.
+// If the leader loses its leadership just before the transfer request, the request is not repeated at its successor,
+// which would transfer leadership back to the member that is about to lose its vote.
 func TestLeadershipIsNotHandedBack(t *testing.T) {
 	var leader, asked atomic.Int32
 	var ports [2]*httptest.Server

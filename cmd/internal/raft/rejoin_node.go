@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
 
-// rejoinNode restores the members of a node with several broker groups: those that need it if the node runs, and otherwise all. The failure of one does not
-// hold up the others.
+// rejoinNode restores the members of a node with several broker groups: those that need it if the node runs, and
+// otherwise all. The failure of one does not hold up the others.
 func rejoinNode(ctx context.Context, cmd *cobra.Command, members []*localMember) error {
 	var all []*rejoining
 	for _, m := range members {
@@ -55,7 +55,8 @@ type rejoinResult struct {
 	Members []memberResult `json:"members"`
 }
 
-// renewNode sets all directories of a stopped node aside, and returns when the node runs again. It moves none unless every broker group works without the node.
+// renewNode sets all directories of a stopped node aside, and returns when the node runs again. It moves none unless
+// every broker group works without the node.
 func renewNode(ctx context.Context, all []*rejoining) error {
 	for _, r := range all {
 		f, err := r.lookForLeader(ctx)

@@ -2,11 +2,12 @@
 //
 // # What it is not
 //
-// It serves nothing; package process starts, supervises and stops the servers. Only the options of raftmq server for test fixtures (fixture.go) open
-// ports and create a directory here, because the configuration depends on them.
+// It serves nothing; package process starts, supervises and stops the servers. Only the options of raftmq server for
+// test fixtures (fixture.go) open ports and create a directory here, because the configuration depends on them.
 //
 // # Flow
 //
-// Each command merges the cluster file, the environment and its flags into a configuration, and passes it to package process. raftmq server has no
-// cluster file and builds its configuration from flags; the others also pass a function that loads theirs again on SIGHUP.
+// Each command merges the cluster file, the environment and its flags into a configuration, and passes it to package
+// process. raftmq server has no cluster file and builds its configuration from flags; the others also pass a function
+// that loads theirs again on SIGHUP.
 package server

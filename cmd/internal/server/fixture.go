@@ -30,8 +30,8 @@ const (
 	groupsVariable = "RAFTMQ_SERVER_GROUPS"
 )
 
-// openFreePorts listens on a free port for each port flag that was not given, and stores the port in o. The server takes over the listeners, so no other
-// process can get a port in between. The caller closes them, also after an error.
+// openFreePorts listens on a free port for each port flag that was not given, and stores the port in o. The server
+// takes over the listeners, so no other process can get a port in between. The caller closes them, also after an error.
 func (o *serverCommand) openFreePorts(cmd *cobra.Command) (map[string]net.Listener, error) {
 	c := o.base()
 	g, peer := &c.Brokers[0], &c.Brokers[0].Peers[0]
@@ -70,8 +70,8 @@ func makeDataDir(parent string) (dir string, err error) {
 	return dir, nil
 }
 
-// advertisedAddress checks the value of --advertise. For @FILE it waits until the file has a complete line, because a container's mapped port is known
-// only after its start. It returns no address and no error if ctx ends first.
+// advertisedAddress checks the value of --advertise. For @FILE it waits until the file has a complete line, because a
+// container's mapped port is known only after its start. It returns no address and no error if ctx ends first.
 func advertisedAddress(ctx context.Context, value string, stderr io.Writer) (string, error) {
 	file, fromFile := strings.CutPrefix(value, "@")
 	if value == "" {
@@ -118,7 +118,8 @@ func (o *serverCommand) topicsAndGroups(cmd *cobra.Command) (topics []client.Top
 	return topics, groups, nil
 }
 
-// list returns the values of a flag or, if it was not given, of an environment variable, and the name of their source for error messages.
+// list returns the values of a flag or, if it was not given, of an environment variable, and the name of their source
+// for error messages.
 func (o *serverCommand) list(cmd *cobra.Command, flag string, values []string, variable string) (origin string, _ []string) {
 	if cmd.Flags().Changed(flag) {
 		return "--" + flag, values

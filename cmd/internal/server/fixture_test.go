@@ -24,11 +24,13 @@ import (
 
 type readyLine struct{ Namesrv, Broker, GRPC, Admin, Data string }
 
-// startServer runs raftmq server on free ports in this process. stop ends it and checks that it printed nothing after the ready line.
+// startServer runs raftmq server on free ports in this process. stop ends it and checks that it printed nothing after
+// the ready line.
 func startServer(t *testing.T, environ []string, args ...string) (ready readyLine, stop func()) {
 	t.Helper()
 	output, stdout := io.Pipe()
-	env := command.Environment{Args: append([]string{"raftmq", "server", "--free-ports", "-o", "json"}, args...), Environ: environ, Stdout: stdout, Stderr: t.Output()}
+	env := command.Environment{Args: append([]string{"raftmq", "server", "--free-ports", "-o", "json"}, args...),
+		Environ: environ, Stdout: stdout, Stderr: t.Output()}
 	root := &cobra.Command{Use: "raftmq"}
 	root.AddCommand(New(env))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -109,7 +111,8 @@ func TestExistingTopicsAreNotChanged(t *testing.T) {
 	wantQueues(t, connect(t, client.Options{NameServers: []string{ready.Namesrv}}), "orders", 4)
 }
 
-// The advertised port is one that the test holds and never serves, as a mapped port is unreachable from inside a container.
+// The advertised port is one that the test holds and never serves, as a mapped port is unreachable from inside a
+// container.
 func TestAdvertisedAddressIsReadFromAFile(t *testing.T) {
 	mapped, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// The NameServer and the broker are reachable at the host that --host advertises, and the broker registers with its own NameServer.
+// The NameServer and the broker are reachable at the host that --host advertises, and the broker registers with its own
+// NameServer.
 func TestServerListensOnTheAdvertisedHost(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "::1", "127.0.0.2", "localhost", "10.0.0.1", "fd00::1", "broker.example.com"} {
 		o := &serverCommand{host: host, namesrvPort: 9876, clientPort: 10911, raftPort: 40911, adminPort: 8082}
@@ -29,7 +30,8 @@ func TestServerListensOnTheAdvertisedHost(t *testing.T) {
 	}
 }
 
-// docker run -p forwards to the container's interface, not to its loopback, while the address advertised to clients on the host is 127.0.0.1.
+// docker run -p forwards to the container's interface, not to its loopback, while the address advertised to clients on
+// the host is 127.0.0.1.
 func TestContainerServesPublishedPorts(t *testing.T) {
 	dockerfile, err := os.ReadFile("../../../deploy/Dockerfile")
 	if err != nil {

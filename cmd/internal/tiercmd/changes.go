@@ -45,7 +45,8 @@ func (c *change) archive(cmd *cobra.Command) (groupStatus, error) {
 	return g, err
 }
 
-// confirmed asks the question, and then calls do with the leader. The time for the answer does not count towards --timeout.
+// confirmed asks the question, and then calls do with the leader. The time for the answer does not count towards
+// --timeout.
 func (c *change) confirmed(cmd *cobra.Command, group, question string, do func(context.Context, console.Client) error) error {
 	if !c.yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
 		return command.Usagef("nothing changed; answer y, or add --yes")

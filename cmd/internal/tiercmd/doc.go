@@ -2,12 +2,13 @@
 //
 // # What it is not
 //
-// It never opens the object store, and needs no credentials for it. The leaders do the work (broker/internal/archive), through their admin ports.
+// It never opens the object store, and needs no credentials for it. The leaders do the work (broker/internal/archive),
+// through their admin ports.
 //
 // # Flow
 //
-// status.go prints what the members report, and the findings of the health rules. verify.go has each leader check its archive, step by step. changes.go has the
-// commands that give something up.
+// status.go prints what the members report, and the findings of the health rules. verify.go has each leader check its
+// archive, step by step. changes.go has the commands that give something up.
 //
 // # Invariants
 //

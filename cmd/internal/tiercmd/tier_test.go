@@ -28,7 +28,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// startMember runs a broker group of one member in this process, and archives three messages of the topic orders. It returns the member and its admin port.
+// startMember runs a broker group of one member in this process, and archives three messages of the topic orders. It
+// returns the member and its admin port.
 func startMember(t *testing.T, store *memstore.Store) (*broker.Broker, string) {
 	listen := func() net.Listener {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -42,7 +43,8 @@ func startMember(t *testing.T, store *memstore.Store) (*broker.Broker, string) {
 	b, err := broker.New(broker.Options{
 		Cluster: "c", Name: "g", Node: "n0", Advertise: clients.Addr().String(), Listener: clients, NameServers: nameServers,
 		FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t), Tier: broker.TierOptions{Store: store},
-		Raft: raftlog.Options{Listener: raft, Secret: []byte("the Raft secret of g"), SegmentBytes: 4 << 20, Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}}},
+		Raft: raftlog.Options{Listener: raft, Secret: []byte("the Raft secret of g"), SegmentBytes: 4 << 20,
+			Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}}},
 	})
 	must(t, err)
 	var running sync.WaitGroup

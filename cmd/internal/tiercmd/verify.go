@@ -114,7 +114,8 @@ func parseTime(flag, text string) (time.Time, error) {
 	return at, nil
 }
 
-// verifyGroup adds all steps of one broker group to r. It prints damaged objects as they are found, and the progress to standard error.
+// verifyGroup adds all steps of one broker group to r. It prints damaged objects as they are found, and the progress to
+// standard error.
 func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *verifyResult) error {
 	leader, err := command.LeaderClient(nodes, r.Group)
 	if err != nil {
@@ -137,7 +138,8 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 		if check.Cursor = step.Cursor; step.Cursor == "" {
 			return nil
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: checked %s of %s, up to %s\n", r.Group, command.RoundSize(r.Bytes), command.RoundSize(r.Bytes+step.RemainingBytes), when.Zoned(step.Reached.Local()))
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: checked %s of %s, up to %s\n",
+			r.Group, command.RoundSize(r.Bytes), command.RoundSize(r.Bytes+step.RemainingBytes), when.Zoned(step.Reached.Local()))
 	}
 }
 

@@ -72,8 +72,8 @@ func Location(c *config.Config) string {
 
 func prefix(c *config.Config) string { return cmp.Or(c.Tier.Prefix, c.Cluster) }
 
-// ReloadKeys gives a store that was opened with one configuration the credentials of the next one. If the next one has another location, which takes
-// a restart, the store keeps its credentials.
+// ReloadKeys gives a store that was opened with one configuration the credentials of the next one. If the next one has
+// another location, which takes a restart, the store keeps its credentials.
 func ReloadKeys(store objectstore.Store, opened, next *config.Config) error {
 	if r, ok := store.(readOnly); ok {
 		store = r.Store
@@ -105,7 +105,8 @@ func Probe(ctx context.Context, store objectstore.Store) error {
 	return err
 }
 
-// defaultRoots returns nil for the system trust store. If that is empty, as in raftmq's container image, it returns Mozilla's CAs.
+// defaultRoots returns nil for the system trust store. If that is empty, as in raftmq's container image, it returns
+// Mozilla's CAs.
 func defaultRoots() *x509.CertPool {
 	if system, err := x509.SystemCertPool(); err == nil && !system.Equal(x509.NewCertPool()) {
 		return nil
@@ -133,7 +134,8 @@ func loadRoots(file string) (*x509.CertPool, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(config.PlainText(text))) {
-		return nil, config.Problems{{Key: "tier.ca_file", Origin: file, Message: "tier ca_file has no PEM certificate", Hint: "openssl x509 -inform der -in FILE converts a DER file"}}
+		return nil, config.Problems{{Key: "tier.ca_file", Origin: file, Message: "tier ca_file has no PEM certificate",
+			Hint: "openssl x509 -inform der -in FILE converts a DER file"}}
 	}
 	return roots, nil
 }

@@ -56,7 +56,8 @@ func TestBucketUsesCAFilePrefixAndReloadedKeys(t *testing.T) {
 	defer server.Close()
 	dir := t.TempDir()
 	c := config.Default()
-	c.Tier = config.Tier{Bucket: "archive", Endpoint: server.URL, Region: "us-east-1", AccessKeyFile: filepath.Join(dir, "key"), SecretKey: "secret", CAFile: filepath.Join(dir, "ca")}
+	c.Tier = config.Tier{Bucket: "archive", Endpoint: server.URL, Region: "us-east-1", AccessKeyFile: filepath.Join(dir, "key"),
+		SecretKey: "secret", CAFile: filepath.Join(dir, "ca")}
 	must(t, os.WriteFile(c.Tier.AccessKeyFile, []byte("first\n"), 0o600))
 	must(t, os.WriteFile(c.Tier.CAFile, []byte("text"), 0o600))
 	if _, err := Open(&c); err == nil || !strings.Contains(err.Error(), "no PEM certificate") {

@@ -28,12 +28,14 @@ type Identity struct {
 
 // NewAuthority makes one that counts until a time.
 func NewAuthority(name string, until time.Time) (*Authority, error) {
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, IsCA: true, BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	own, err := issue(template, nil)
 	return &Authority{own}, err
 }
 
-// LoadAuthority reads one from its files. While an authority is replaced its file has two certificates: that of the key counts.
+// LoadAuthority reads one from its files. While an authority is replaced its file has two certificates: that of the key
+// counts.
 func LoadAuthority(certificates, key string) (*Authority, error) {
 	pair, err := loadPair(certificates, key)
 	if err != nil {
@@ -47,7 +49,8 @@ func LoadAuthority(certificates, key string) (*Authority, error) {
 
 // Issue makes an identity for who is reached at hosts, or reaches others.
 func (a *Authority) Issue(name string, hosts []string, until time.Time) (*Identity, error) {
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, KeyUsage: x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)

@@ -45,8 +45,9 @@ type stamp struct {
 // lookEvery is how often files are looked at, at most.
 const lookEvery = time.Second
 
-// Load reads the files. The certificate has to be for hosts, at which others reach this process. changed is called when the files were read again: those that
-// cannot be used, or whose certificate clients would refuse, do not take the place of good ones.
+// Load reads the files. The certificate has to be for hosts, at which others reach this process. changed is called when
+// the files were read again: those that cannot be used, or whose certificate clients would refuse, do not take the
+// place of good ones.
 func Load(f Files, hosts []string, changed func(error)) (*Certificates, error) {
 	c := &Certificates{files: f, hosts: hosts, changed: changed, looked: time.Now(), stamps: stampsOf(f)}
 	var err error
@@ -117,7 +118,8 @@ func (c *Certificates) now() held {
 
 var errNoCertificate = errors.New("no certificate is configured")
 
-// Server returns the settings of a side that accepts connections. client says whether the other side needs a certificate; protocols are offered by ALPN.
+// Server returns the settings of a side that accepts connections. client says whether the other side needs a
+// certificate; protocols are offered by ALPN.
 func (c *Certificates) Server(client tls.ClientAuthType, protocols ...string) *tls.Config {
 	var newest atomic.Pointer[settings] // each connection keeps those that it began with
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -128,7 +130,8 @@ func (c *Certificates) Server(client tls.ClientAuthType, protocols ...string) *t
 		if s := newest.Load(); s != nil && s.of == h {
 			return s.config, nil
 		}
-		s := &settings{of: h, config: &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*h.certificate}, ClientAuth: client, ClientCAs: h.authorities, NextProtos: protocols}}
+		s := &settings{of: h, config: &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*h.certificate},
+			ClientAuth: client, ClientCAs: h.authorities, NextProtos: protocols}}
 		newest.Store(s)
 		return s.config, nil
 	}}

@@ -17,7 +17,8 @@ type keyFile struct {
 	certificates []*x509.Certificate
 	distrusted   []*x509.Certificate // those of certificates whose OpenSSL trust settings exclude TLS
 	keys         []crypto.Signer
-	// unread are the forms in the file that are recognized but not read. They explain why a key or certificate is missing (forms.go).
+	// unread are the forms in the file that are recognized but not read. They explain why a key or certificate is missing
+	// (forms.go).
 	unread []form
 	// certificateErr and keyErr say why a certificate or a key in the file could not be parsed.
 	certificateErr, keyErr error
@@ -46,7 +47,8 @@ func readKeyFile(name string) (*keyFile, error) {
 	return f, nil
 }
 
-// pemCleaner undoes what editors and cat do to PEM. PEM is ASCII, so that dropping byte-order marks and zero bytes decodes UTF-16 of either byte order.
+// pemCleaner undoes what editors and cat do to PEM. PEM is ASCII, so that dropping byte-order marks and zero bytes
+// decodes UTF-16 of either byte order.
 var pemCleaner = strings.NewReplacer("\x00", "", "\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "", "\r\n", "\n", "\r", "\n")
 
 func pemText(data []byte) []byte {
@@ -93,7 +95,8 @@ func (f *keyFile) addCertificate(der []byte) {
 	}
 }
 
-// trustedForTLS reads the trust settings of a TRUSTED CERTIFICATE (X509_CERT_AUX in OpenSSL). System bundles in that form also list revoked and e-mail-only CAs.
+// trustedForTLS reads the trust settings of a TRUSTED CERTIFICATE (X509_CERT_AUX in OpenSSL). System bundles in that
+// form also list revoked and e-mail-only CAs.
 func trustedForTLS(der []byte) bool {
 	var settings struct {
 		Trust  []asn1.ObjectIdentifier `asn1:"optional"`

@@ -6,9 +6,10 @@
 //
 // # Flow
 //
-// Certificates (certificates.go) reads the files and reads them again when they change: decode.go parses a file, pair.go matches key and
-// certificate and orders the chain, and forms.go explains the forms that need a conversion. Listen (listener.go) wraps a listener: the first byte of a connection says
-// whether a TLS handshake begins. It is looked at and not taken, so a plain connection is handed on as it came.
+// Certificates (certificates.go) reads the files and reads them again when they change: decode.go parses a file,
+// pair.go matches key and certificate and orders the chain, and forms.go explains the forms that need a conversion.
+// Listen (listener.go) wraps a listener: the first byte of a connection says whether a TLS handshake begins. It is
+// looked at and not taken, so a plain connection is handed on as it came.
 //
 // # Invariants
 //
@@ -17,5 +18,6 @@
 //
 // # Concurrency
 //
-// Certificates may be used by any number of goroutines. A listener owns one for each connection that has sent nothing yet.
+// Certificates may be used by any number of goroutines. A listener owns one for each connection that has sent nothing
+// yet.
 package tlsport

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// faultOf returns why those who check a certificate refuse it at a time, if they reach its process at hosts; nil: nothing is wrong. what names the certificate.
+// faultOf returns why those who check a certificate refuse it at a time, if they reach its process at hosts; nil:
+// nothing is wrong. what names the certificate.
 func faultOf(what string, leaf *x509.Certificate, now time.Time, hosts []string) error {
 	switch {
 	case leaf == nil:
@@ -39,7 +40,8 @@ func hostsOf(leaf *x509.Certificate) string {
 	return strings.Join(hosts, ", ")
 }
 
-// explain says what is wrong with the certificate of an address, if that is what err is about. authorities names those who are believed.
+// explain says what is wrong with the certificate of an address, if that is what err is about. authorities names those
+// who are believed.
 func explain(err error, address, authorities string) error {
 	what := "certificate of " + address
 	var invalid x509.CertificateInvalidError

@@ -14,7 +14,8 @@ import (
 // form is a kind of content that is recognized in order to explain it, but is not read.
 type form struct {
 	what string
-	// toCertificates and toKey are the shell commands that extract those as PEM, if the form can hold them. IN and OUT stand for the files.
+	// toCertificates and toKey are the shell commands that extract those as PEM, if the form can hold them. IN and OUT
+	// stand for the files.
 	toCertificates, toKey string
 	advice                string // what to do instead
 }
@@ -31,16 +32,19 @@ var (
 	encryptedPKCS8DER = form{what: "an encrypted PKCS#8 private key in DER", toKey: "openssl pkcs8 -inform DER -in IN -out OUT"}
 	pkcs7PEM          = form{what: "a PKCS#7 bundle", toCertificates: "openssl pkcs7 -print_certs -in IN -out OUT"}
 	pkcs7DER          = form{what: "a PKCS#7 bundle in DER", toCertificates: "openssl pkcs7 -inform DER -print_certs -in IN -out OUT"}
-	pkcs12Store       = form{what: "a PKCS#12 store", toCertificates: "openssl pkcs12 -in IN -nokeys -out OUT", toKey: "openssl pkcs12 -in IN -nocerts -nodes -out OUT"}
-	pkcs12Legacy      = form{what: "a PKCS#12 store with RC2 encryption (leave out -legacy before OpenSSL 3)", toCertificates: "openssl pkcs12 -legacy -in IN -nokeys -out OUT", toKey: "openssl pkcs12 -legacy -in IN -nocerts -nodes -out OUT"}
-	javaKeyStore      = form{what: "a Java key store (JKS or JCEKS)", toCertificates: "keytool -list -rfc -keystore IN >OUT", toKey: unpackKeyStore}
-	signingRequest    = form{what: "a certificate signing request (CSR)", advice: "use the certificate that the CA issued for it, and the private key that it was made with"}
-	publicKey         = form{what: "a public key", advice: "TLS needs a certificate and its private key"}
-	openSSHKey        = form{what: "an OpenSSH private key", advice: "use the key that the certificate was issued for"}
-	revocationList    = form{what: "a certificate revocation list (CRL)"}
-	damagedPEM        = form{what: "a PEM block that is truncated, indented or otherwise damaged", advice: "copy the file again"}
-	noContent         = form{what: "nothing"}
-	unknownContent    = form{what: "data in an unknown format", advice: "expected PEM or DER"}
+	pkcs12Store       = form{what: "a PKCS#12 store", toCertificates: "openssl pkcs12 -in IN -nokeys -out OUT",
+		toKey: "openssl pkcs12 -in IN -nocerts -nodes -out OUT"}
+	pkcs12Legacy = form{what: "a PKCS#12 store with RC2 encryption (leave out -legacy before OpenSSL 3)",
+		toCertificates: "openssl pkcs12 -legacy -in IN -nokeys -out OUT", toKey: "openssl pkcs12 -legacy -in IN -nocerts -nodes -out OUT"}
+	javaKeyStore   = form{what: "a Java key store (JKS or JCEKS)", toCertificates: "keytool -list -rfc -keystore IN >OUT", toKey: unpackKeyStore}
+	signingRequest = form{what: "a certificate signing request (CSR)",
+		advice: "use the certificate that the CA issued for it, and the private key that it was made with"}
+	publicKey      = form{what: "a public key", advice: "TLS needs a certificate and its private key"}
+	openSSHKey     = form{what: "an OpenSSH private key", advice: "use the key that the certificate was issued for"}
+	revocationList = form{what: "a certificate revocation list (CRL)"}
+	damagedPEM     = form{what: "a PEM block that is truncated, indented or otherwise damaged", advice: "copy the file again"}
+	noContent      = form{what: "nothing"}
+	unknownContent = form{what: "data in an unknown format", advice: "expected PEM or DER"}
 )
 
 // pemForms are the unread forms by the label of their PEM block.
@@ -64,7 +68,8 @@ const (
 	oidPKCS12RC2       = "\x06\x0a\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x06"
 )
 
-// binaryForm recognizes content that is neither PEM nor a certificate or key in DER. Containers are recognized by their first bytes, since they may be BER.
+// binaryForm recognizes content that is neither PEM nor a certificate or key in DER. Containers are recognized by their
+// first bytes, since they may be BER.
 func binaryForm(data []byte) form {
 	head := string(data[:min(len(data), 32)])
 	var encrypted struct {
@@ -110,7 +115,8 @@ func (f *keyFile) noKey() error {
 	return f.missing("private key", "-key.pem", func(u form) string { return u.toKey })
 }
 
-// missing says what f holds instead of what is wanted and, if a form in it has a conversion, the command that writes a file with suffix beside it.
+// missing says what f holds instead of what is wanted and, if a form in it has a conversion, the command that writes a
+// file with suffix beside it.
 func (f *keyFile) missing(wanted, suffix string, conversion func(form) string) error {
 	for _, u := range f.unread {
 		if command := conversion(u); command != "" {

@@ -83,7 +83,8 @@ func TestKeyAndCertificateFormsAreRead(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if _, err := intermediate.certificate.Verify(x509.VerifyOptions{Roots: h.authorities}); err != nil || !slices.EqualFunc(h.certificate.Certificate, want, bytes.Equal) {
+		if _, err := intermediate.certificate.Verify(x509.VerifyOptions{Roots: h.authorities}); err != nil ||
+			!slices.EqualFunc(h.certificate.Certificate, want, bytes.Equal) {
 			t.Errorf("%s: the chain is incomplete or out of order; %v", name, err)
 		}
 	}

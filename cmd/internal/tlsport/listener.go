@@ -26,8 +26,8 @@ const (
 	handshakeFor = 10 * time.Second
 )
 
-// Listen returns a listener that speaks TLS with who begins it. Connections in plain text are those of ln, or closed, as mode has it. failed is told of clients
-// with whom that could not be agreed on.
+// Listen returns a listener that speaks TLS with who begins it. Connections in plain text are those of ln, or closed,
+// as mode has it. failed is told of clients with whom that could not be agreed on.
 func Listen(ln net.Listener, mode Mode, server *tls.Config, failed func(client net.Addr, err error)) net.Listener {
 	if mode == Disabled {
 		return ln

@@ -10,7 +10,8 @@ import (
 	"slices"
 )
 
-// loadPair reads a certificate with its chain, and its private key. Without keyName the key is expected in the certificate's file.
+// loadPair reads a certificate with its chain, and its private key. Without keyName the key is expected in the
+// certificate's file.
 func loadPair(certificateName, keyName string) (*tls.Certificate, error) {
 	certificates, err := readKeyFile(certificateName)
 	if err != nil {
@@ -42,7 +43,8 @@ func loadPair(certificateName, keyName string) (*tls.Certificate, error) {
 		keys.name, certificates.name, certificates.certificates[0].Subject)
 }
 
-// chainOf orders certificates as TLS sends them: leaf, then each one's issuer. The others follow in the order of the file, since a peer may need a cross-signed one.
+// chainOf orders certificates as TLS sends them: leaf, then each one's issuer. The others follow in the order of the
+// file, since a peer may need a cross-signed one.
 func chainOf(leaf *x509.Certificate, all []*x509.Certificate) (chain [][]byte) {
 	rest := slices.Clone(all)
 	for next := leaf; ; {

@@ -8,8 +8,8 @@ import (
 // selfMadeLife is how long a self-made certificate counts. Each start of a process makes a new one.
 const selfMadeLife = 10 * 365 * 24 * time.Hour
 
-// SelfMade returns the settings of a server that has no certificate: it makes one that nobody vouches for. Clients that check certificates refuse it. For the others
-// it hides what is said, and does not prove to whom.
+// SelfMade returns the settings of a server that has no certificate: it makes one that nobody vouches for. Clients that
+// check certificates refuse it. For the others it hides what is said, and does not prove to whom.
 func SelfMade(protocols ...string) (*tls.Config, error) {
 	until := time.Now().Add(selfMadeLife)
 	authority, err := NewAuthority("raftmq, self-made", until)

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Who believes any certificate is served by TLS. BoringSSL, which the client for Java uses, wants a signature to be among the uses of the key.
+// Who believes any certificate is served by TLS. BoringSSL, which the client for Java uses, wants a signature to be
+// among the uses of the key.
 func TestSelfMade(t *testing.T) {
 	server, err := SelfMade("h2")
 	if err != nil {

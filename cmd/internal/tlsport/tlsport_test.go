@@ -40,7 +40,8 @@ func (i *issuer) issueFor(dir, name string, until time.Time, hosts ...string) Fi
 	key, err := one.Key()
 	f := Files{Certificate: filepath.Join(dir, "node.pem"), Key: filepath.Join(dir, "node.key"), CA: filepath.Join(dir, "ca.pem")}
 	for path, text := range map[string][]byte{f.Certificate: one.Certificate(), f.Key: key, f.CA: i.authority.Certificate()} {
-		// A file counts as changed by its size and modification time, and some kernels advance that time only every few milliseconds.
+		// A file counts as changed by its size and modification time, and some kernels advance that time only every few
+		// milliseconds.
 		err = errors.Join(err, os.WriteFile(path, text, 0o600), os.Chtimes(path, time.Time{}, time.Now()))
 	}
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// This test needs OpenSSL 3 and keytool: go test -tags keytools -run TestFilesOfOpenSSLAndKeytool ./cmd/internal/tlsport
+// This test needs OpenSSL 3 and keytool: go test -tags keytools -run TestFilesOfOpenSSLAndKeytool
+// ./cmd/internal/tlsport
 
 const makeFiles = `set -e
 P=pass:changeit

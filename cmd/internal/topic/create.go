@@ -19,7 +19,8 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// topicCreateCommand holds the flags of topic create. A flag that is omitted leaves that setting of an existing topic unchanged.
+// topicCreateCommand holds the flags of topic create. A flag that is omitted leaves that setting of an existing topic
+// unchanged.
 type topicCreateCommand struct {
 	client     command.Client
 	cluster    string
@@ -114,7 +115,8 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 	result := creation{Topic: topic}
 	for i := range changed {
 		c := &changed[i]
-		b := brokerCreation{Address: c.Addr, Created: c.Was == nil, After: topicSettings{c.Is.ReadQueueNums, c.Is.WriteQueueNums, permName(c.Is.Perm), c.Is.Attributes}}
+		b := brokerCreation{Address: c.Addr, Created: c.Was == nil,
+			After: topicSettings{c.Is.ReadQueueNums, c.Is.WriteQueueNums, permName(c.Is.Perm), c.Is.Attributes}}
 		if c.Was != nil {
 			b.Before = &topicSettings{c.Was.ReadQueueNums, c.Was.WriteQueueNums, permName(c.Was.Perm), c.Was.Attributes}
 		}
@@ -214,7 +216,8 @@ func (o *topicCreateCommand) run(ctx context.Context, cmd *cobra.Command, c *cli
 	})
 }
 
-// printChanges prints what has changed in each broker group, and returns err. everywhere says that the change was meant for all broker groups.
+// printChanges prints what has changed in each broker group, and returns err. everywhere says that the change was meant
+// for all broker groups.
 func printChanges(cmd *cobra.Command, topic string, changed []client.TopicChanged, err error, everywhere bool) error {
 	if errors.Is(err, client.ErrUnread) {
 		return command.Usagef("%w\nnothing was changed; wait until they are consumed (raftmq topic create --help), or add --hide-unread", err)

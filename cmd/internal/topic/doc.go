@@ -2,13 +2,15 @@
 //
 // # What it is not
 //
-// It does not use the admin ports: it talks to NameServers and brokers as any RocketMQ client does. Consumer groups are in package group.
+// It does not use the admin ports: it talks to NameServers and brokers as any RocketMQ client does. Consumer groups are
+// in package group.
 //
 // # Flow
 //
 // topic.go lists, describes and deletes topics, and create.go creates or updates one. resize.go expands and resizes.
 // produce.go sends arguments or input lines. consume.go reads every
-// queue, or joins a consumer group, and passes the messages to the printer of print.go. light.go has what differs for light queues and lite topics.
+// queue, or joins a consumer group, and passes the messages to the printer of print.go. light.go has what differs for
+// light queues and lite topics.
 //
 // # Invariants
 //

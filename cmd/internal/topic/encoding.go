@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// asUTF8 removes a byte order mark from the start of in, and converts UTF-16 that has one to UTF-8. Other input may be binary, and stays as it is.
-// It blocks until the first byte arrives.
+// asUTF8 removes a byte order mark from the start of in, and converts UTF-16 that has one to UTF-8. Other input may be
+// binary, and stays as it is. It blocks until the first byte arrives.
 func asUTF8(in io.Reader) io.Reader {
 	r := bufio.NewReader(in)
 	first, err := r.Peek(1)

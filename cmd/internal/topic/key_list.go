@@ -29,8 +29,8 @@ func (k *keyList) Set(text string) error {
 func (k *keyList) String() string { return strings.Join(*k, ",") }
 func (k *keyList) Type() string   { return "strings" }
 
-// propertyList is a flag with pairs of NAME=VALUE. Several may be separated by commas as in a CSV file. Quotes within a pair
-// are literal.
+// propertyList is a flag with pairs of NAME=VALUE. Several may be separated by commas as in a CSV file. Quotes within a
+// pair are literal.
 type propertyList map[string]string
 
 func (p *propertyList) Set(text string) error {

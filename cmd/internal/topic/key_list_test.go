@@ -11,7 +11,8 @@ func TestKeysMayHaveQuotes(t *testing.T) {
 		text string
 		want []string
 	}{
-		{"a", []string{"a"}}, {"a,b", []string{"a", "b"}}, {`"a,b",c`, []string{"a,b", "c"}}, {"", nil}, {`say "hi"`, []string{`say "hi"`}}, {`5" disk`, []string{`5" disk`}},
+		{"a", []string{"a"}}, {"a,b", []string{"a", "b"}}, {`"a,b",c`, []string{"a,b", "c"}}, {"", nil},
+		{`say "hi"`, []string{`say "hi"`}}, {`5" disk`, []string{`5" disk`}},
 		{`"""quoted"""`, []string{`"quoted"`}}, {`it's`, []string{`it's`}}, {"{\"id\":7}", []string{`{"id":7}`}},
 	} {
 		var k keyList

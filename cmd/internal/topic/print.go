@@ -69,7 +69,8 @@ type messageView struct {
 }
 
 func viewMessage(q client.Queue, m *message.Message) messageView {
-	v := messageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp), Properties: message.ParseProperties(m.Properties)}
+	v := messageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp),
+		Properties: message.ParseProperties(m.Properties)}
 	if err := client.Decompress(m); err != nil {
 		v.Unreadable = fmt.Sprintf("%d bytes, %v", len(m.Body), err)
 	} else {
@@ -78,7 +79,8 @@ func viewMessage(q client.Queue, m *message.Message) messageView {
 	return v
 }
 
-// json returns the view for JSON output. A body that is not valid UTF-8 is base64-encoded, because JSON would replace the invalid bytes.
+// json returns the view for JSON output. A body that is not valid UTF-8 is base64-encoded, because JSON would replace
+// the invalid bytes.
 func (v messageView) json() messageView {
 	if !utf8.ValidString(v.Body) {
 		v.Body, v.Encoding = base64.StdEncoding.EncodeToString([]byte(v.Body)), "base64"

@@ -64,7 +64,8 @@ func TestRetryWarningsAreRateLimited(t *testing.T) {
 	})
 }
 
-// A queue of an unavailable broker group is retried for as long as other queues are being read. If none is, the command fails.
+// A queue of an unavailable broker group is retried for as long as other queues are being read. If none is, the command
+// fails.
 func TestUnavailableQueueIsRetried(t *testing.T) {
 	for name, reading := range map[string]bool{"others are read": true, "none is read": false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -103,7 +103,8 @@ complete, the command takes the steps itself and must keep running.`,
 	flags.Int32Var(&o.target.PerGroup, "queues", 0, "`N` write queues per broker group")
 	flags.Int32Var(&o.target.Total, "total-queues", 0, "`N` write queues, divided among the broker groups (default: as many as now)")
 	flags.StringVar(&o.groups, "groups", "", "the number of broker `GROUPS`, or their names separated by commas (default: the present ones)")
-	flags.StringSliceVar(&o.resizer.Skip, "skip-consumer-group", nil, "do not wait for this consumer `GROUP`, which may then see messages out of order; repeatable")
+	flags.StringSliceVar(&o.resizer.Skip, "skip-consumer-group", nil,
+		"do not wait for this consumer `GROUP`, which may then see messages out of order; repeatable")
 	flags.DurationVar(&o.resizer.Patience, "wait", 2*time.Minute, "maximum time that each step waits for consumers and broker groups")
 	flags.BoolVar(&o.cancel, "cancel", false, "cancel the resize that is in progress")
 	flags.BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
@@ -138,7 +139,8 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 		return err
 	}
 	if !plan.Reached {
-		question := fmt.Sprintf("Resize topic %s from %s to %s? It will refuse sends for at least %.0f s.", r.Topic, plan.From, plan.To, placement.RouteDelay.Seconds())
+		question := fmt.Sprintf("Resize topic %s from %s to %s? It will refuse sends for at least %.0f s.",
+			r.Topic, plan.From, plan.To, placement.RouteDelay.Seconds())
 		if !plan.Begun && !o.yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
 			return command.Usagef("nothing changed; answer y, or add --yes")
 		}

@@ -25,7 +25,8 @@ func TestDrain(t *testing.T) {
 	leader := func() string { return commandtest.AwaitLeader(t, dir) }
 	refused := func(node, why string) {
 		t.Helper()
-		if r := commandtest.Run(t, "node", "drain", node, "--dir", dir); r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, why) || !strings.Contains(r.Stderr, "nothing was changed") {
+		if r := commandtest.Run(t, "node", "drain", node, "--dir", dir); r.Code != command.ExitUnhealthy ||
+			!strings.Contains(r.Stderr, why) || !strings.Contains(r.Stderr, "nothing was changed") {
 			t.Errorf("drain of %s: %+v", node, r)
 		}
 	}
@@ -35,7 +36,8 @@ func TestDrain(t *testing.T) {
 		Node string
 		Safe bool
 	}
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "node", "drain", first, "--dir", dir, "-o", "json")), &said); err != nil || said.Node != first || !said.Safe {
+	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "node", "drain", first, "--dir", dir, "-o", "json")), &said); err != nil ||
+		said.Node != first || !said.Safe {
 		t.Errorf("drain of the leader: %+v, %v", said, err)
 	}
 	second := leader()
@@ -58,7 +60,8 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestDrainsAtTheSameMoment drains two nodes of each of two broker groups at once, by the command and directly at the admin ports.
+// TestDrainsAtTheSameMoment drains two nodes of each of two broker groups at once, by the command and directly at the
+// admin ports.
 func TestDrainsAtTheSameMoment(t *testing.T) {
 	dir := commandtest.StartCluster(t, commandtest.ClusterOptions{Groups: 2, RaftTimeout: commandtest.StableTimeout}).Dir
 	d, err := dev.Open(dir)

@@ -29,7 +29,8 @@ func runs(version, wanted string) bool {
 	return version == wanted || release == wanted
 }
 
-// newest is the version that an upgrade leads to when nobody says it: "" while all nodes run the same one, else the newest release of those that run.
+// newest is the version that an upgrade leads to when nobody says it: "" while all nodes run the same one, else the
+// newest release of those that run.
 func newest(all []*node) (string, error) {
 	var versions []string
 	for _, n := range all {
@@ -47,8 +48,8 @@ func newest(all []*node) (string, error) {
 	return versions[0], nil
 }
 
-// order has the nodes that do not answer first, then those that an earlier run has drained, the followers, and last those that lead: so each group has one
-// election.
+// order has the nodes that do not answer first, then those that an earlier run has drained, the followers, and last
+// those that lead: so each group has one election.
 func order(all []*node) []*node {
 	rank := func(n *node) int {
 		switch {
@@ -85,7 +86,8 @@ func planTable(steps []*step) [][]string {
 	rows := [][]string{{"NODE", "GROUPS", "LEADS", "RUNS", "ACTION"}}
 	for _, s := range steps {
 		action := map[string]string{"restart": "drain and restart", "start": "start (not responding)", "leave": "none (already upgraded)"}[s.Action]
-		rows = append(rows, []string{s.Node, command.OrDash(strings.Join(s.Groups, ",")), command.OrDash(strings.Join(s.Leads, ",")), command.OrDash(s.Before), action})
+		rows = append(rows, []string{s.Node, command.OrDash(strings.Join(s.Groups, ",")), command.OrDash(strings.Join(s.Leads, ",")),
+			command.OrDash(s.Before), action})
 	}
 	return rows
 }

@@ -20,7 +20,8 @@ func nodes(specs ...string) (all []*node) {
 	return all
 }
 
-// TestLeadersComeLast: so that a group has one election; a node that an earlier run left drained or down comes first, and what is new is left alone.
+// TestLeadersComeLast: so that a group has one election; a node that an earlier run left drained or down comes first,
+// and what is new is left alone.
 func TestLeadersComeLast(t *testing.T) {
 	for _, tt := range []struct {
 		name   string

@@ -80,7 +80,8 @@ func (u *upgrade) next(ctx context.Context, left []*step) (*step, error) {
 	return s, nil
 }
 
-// found returns whose turn it is as soon as that node answers, or the others do not hear from it, either: one that runs has clients, however slow its admin port is.
+// found returns whose turn it is as soon as that node answers, or the others do not hear from it, either: one that runs
+// has clients, however slow its admin port is.
 func (u *upgrade) found(ctx context.Context, left []*step) (s *step, n *node, err error) {
 	err = wait.Until(ctx, func() bool {
 		c := u.credentials.LookAt(ctx, u.ports)

@@ -21,8 +21,8 @@ func (r *restarts) restart(_ context.Context, n *node) error {
 	return nil
 }
 
-// A node that misses questions is not taken for dead while the others hear from it: it has clients, and the group may need it while another member catches up. The
-// user hears why it has to wait.
+// A node that misses questions is not taken for dead while the others hear from it: it has clients, and the group may
+// need it while another member catches up. The user hears why it has to wait.
 func TestASlowAnswerIsNoDeadNode(t *testing.T) {
 	t.Run("one", func(t *testing.T) {
 		slowAnswers(t, 1, &step{Node: "n2", Action: "restart", planned: &node{name: "n2", version: "0.1.0"}})

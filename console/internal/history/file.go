@@ -11,8 +11,9 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// The file is a gzip stream, whose checksum detects corruption. All numbers are little-endian. It holds fileMagic, store.lossyUntil (i64) and, for each
-// series: kind (u8), length of the name (u16), name, and the fields of the series in their order. Any change of the ranges or columns needs a new fileMagic.
+// The file is a gzip stream, whose checksum detects corruption. All numbers are little-endian. It holds fileMagic,
+// store.lossyUntil (i64) and, for each series: kind (u8), length of the name (u16), name, and the fields of the series
+// in their order. Any change of the ranges or columns needs a new fileMagic.
 const fileMagic = "raftmq history 2\n"
 
 // fileMagicWithoutIDs begins a file of release 0.4, whose series lack topicID.

@@ -33,7 +33,8 @@ func newFixture() *fixture {
 
 func (f *fixture) record(current bool) {
 	p := broker.TopicProgress{Topic: "t", TopicID: 1, Position: f.consumed, Resets: f.resets, Lag: f.stored - f.consumed, Oldest: f.now.Add(-time.Minute)}
-	f.Record(f.now, broker.Sample{Topics: []broker.TopicSample{{Name: "t", ID: 1, Stored: f.stored}}, Consumers: []broker.ConsumerSample{{Name: "c", Topics: []broker.TopicProgress{p}}}}, current)
+	f.Record(f.now, broker.Sample{Topics: []broker.TopicSample{{Name: "t", ID: 1, Stored: f.stored}},
+		Consumers: []broker.ConsumerSample{{Name: "c", Topics: []broker.TopicProgress{p}}}}, current)
 }
 
 // run lets time pass with messages per second in and out.
@@ -144,7 +145,8 @@ func TestNodes(t *testing.T) {
 	f := newFixture()
 	started, members := f.now, []string{"n0", "n1"}
 	usage := func(fast, slow, free int64) broker.Usage {
-		return broker.Usage{Started: started, MessagesIn: fast + slow, DiskTotal: 100, DiskFree: free, SendLatency: []broker.LatencyBucket{{Seconds: 0.002, Count: fast}, {Seconds: 0.004, Count: fast + slow}}}
+		return broker.Usage{Started: started, MessagesIn: fast + slow, DiskTotal: 100, DiskFree: free,
+			SendLatency: []broker.LatencyBucket{{Seconds: 0.002, Count: fast}, {Seconds: 0.004, Count: fast + slow}}}
 	}
 	step := func(all map[string]broker.Usage) {
 		f.run(Interval, 0, 0)
@@ -210,7 +212,8 @@ func TestSizeBound(t *testing.T) {
 	expect(t, "points", points, pointsPerSeries)
 }
 
-// BenchmarkRecord fills every range of 1,000 busy topics and 2,000 lagging consumer groups with random values, and reports memory and file size.
+// BenchmarkRecord fills every range of 1,000 busy topics and 2,000 lagging consumer groups with random values, and
+// reports memory and file size.
 func BenchmarkRecord(b *testing.B) {
 	sample := broker.Sample{Topics: make([]broker.TopicSample, 1000), Consumers: make([]broker.ConsumerSample, 2000)}
 	for i := range sample.Consumers {

@@ -22,7 +22,8 @@ type nodeSnapshot struct {
 // Nodes returns the newest usage of each member that answered, by node. The map must not be modified.
 func (r *Recorder) Nodes() map[string]broker.Usage { return r.nodes.Load().usage }
 
-// RecordNodes adds the usage of the members that answered, and keeps that map. The series of nodes that are not among members are dropped.
+// RecordNodes adds the usage of the members that answered, and keeps that map. The series of nodes that are not among
+// members are dropped.
 func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, members []string) {
 	rows := map[key]row{}
 	var sends []broker.LatencyBucket // of all nodes since their previous reports
@@ -38,7 +39,8 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 		requests := unknownRow
 		if before := r.reports[node]; before.continuedBy(&u, now) {
 			since, seconds := combine(u.SendLatency, before.SendLatency, -1), float32(now.Sub(before.at).Seconds())
-			requests = row{float32(u.MessagesIn-before.MessagesIn) / seconds, float32(u.MessagesOut-before.MessagesOut) / seconds, quantile(since, 0.5), quantile(since, 0.99)}
+			requests = row{float32(u.MessagesIn-before.MessagesIn) / seconds, float32(u.MessagesOut-before.MessagesOut) / seconds,
+				quantile(since, 0.5), quantile(since, 0.99)}
 			sends = combine(since, sends, 1)
 		}
 		outlook := unknownRow
@@ -97,7 +99,8 @@ func combine(a, b []broker.LatencyBucket, factor int64) []broker.LatencyBucket {
 	return sum
 }
 
-// quantile returns a quantile of a cumulative histogram in milliseconds, interpolated within its bucket as Prometheus does. It is unknown without samples.
+// quantile returns a quantile of a cumulative histogram in milliseconds, interpolated within its bucket as Prometheus
+// does. It is unknown without samples.
 func quantile(buckets []broker.LatencyBucket, q float64) float32 {
 	if len(buckets) == 0 || buckets[len(buckets)-1].Count <= 0 {
 		return unknown

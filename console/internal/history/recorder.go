@@ -65,8 +65,8 @@ func (s *Snapshot) current(k key) Current {
 	return Current{In: values[columnIn], Out: values[columnOut], LagSeconds: values[columnLagSeconds]}
 }
 
-// Record adds a sample of the replicated state. If current is false, the member may be behind its leader. Such a sample only becomes the Snapshot, so that
-// catching up does not look like a burst of traffic.
+// Record adds a sample of the replicated state. If current is false, the member may be behind its leader. Such a sample
+// only becomes the Snapshot, so that catching up does not look like a burst of traffic.
 func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
 	stored := make(map[uint32]broker.TopicSample, len(s.Topics))
 	progress := make(map[subscription]broker.TopicProgress, len(r.progress))
@@ -112,8 +112,8 @@ func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
 	r.latest.Store(&Snapshot{At: now, Consumers: s.Consumers, rows: rows})
 }
 
-// storedBetween returns how many messages a topic has received between two samples. before is zero for a new topic. The result is 0 if queues were added, because
-// a queue that was removed earlier comes back with its old messages.
+// storedBetween returns how many messages a topic has received between two samples. before is zero for a new topic. The
+// result is 0 if queues were added, because a queue that was removed earlier comes back with its old messages.
 func storedBetween(before, after broker.TopicSample) int64 {
 	if before.Queues > 0 && after.Queues > before.Queues {
 		return 0
@@ -121,8 +121,8 @@ func storedBetween(before, after broker.TopicSample) int64 {
 	return max(0, after.Stored-before.Stored)
 }
 
-// consumed returns how many messages a consumer group has consumed between two samples. Offsets that were reset, or that skipped messages which retention
-// had removed, are not consumption.
+// consumed returns how many messages a consumer group has consumed between two samples. Offsets that were reset, or
+// that skipped messages which retention had removed, are not consumption.
 func consumed(before, after broker.TopicProgress, arrived int64) int64 {
 	if after.Resets != before.Resets {
 		return 0
@@ -198,7 +198,8 @@ func (r *Recorder) chart(of Range, now time.Time, keys ...key) *Chart {
 	return c
 }
 
-// end returns the Unix time at which charts end. That is the newest sample if it is recent, so that the last point is not empty.
+// end returns the Unix time at which charts end. That is the newest sample if it is recent, so that the last point is
+// not empty.
 func (s *Snapshot) end(now time.Time) int64 {
 	if now.Sub(s.At).Abs() <= bridgedMax {
 		return s.At.Unix()
@@ -206,7 +207,8 @@ func (s *Snapshot) end(now time.Time) int64 {
 	return now.Unix()
 }
 
-// Lag returns the lag of a consumer group during a window that ends now, oldest first and evenly spaced, with NaN where it was not measured.
+// Lag returns the lag of a consumer group during a window that ends now, oldest first and evenly spaced, with NaN where
+// it was not measured.
 func (r *Recorder) Lag(consumer string, window time.Duration, now time.Time) []float64 {
 	points, _ := r.window(key{kindConsumer, consumer}, window, now)
 	lag := make([]float64, len(points))
@@ -216,7 +218,8 @@ func (r *Recorder) Lag(consumer string, window time.Duration, now time.Time) []f
 	return lag
 }
 
-// DiskFree returns the free bytes of a node during a window that ends now, oldest first and step apart, with NaN where they were not measured.
+// DiskFree returns the free bytes of a node during a window that ends now, oldest first and step apart, with NaN where
+// they were not measured.
 func (r *Recorder) DiskFree(node string, window time.Duration, now time.Time) (free []float64, step time.Duration) {
 	points, step := r.window(key{kindStorage, node}, window, now)
 	for _, p := range points {

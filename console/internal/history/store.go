@@ -61,7 +61,8 @@ const (
 	kindCount
 )
 
-// column is one value of a row. A point that covers several samples has their maximum if peak is set, and otherwise their mean.
+// column is one value of a row. A point that covers several samples has their maximum if peak is set, and otherwise
+// their mean.
 type column struct {
 	name string
 	peak bool
@@ -173,7 +174,8 @@ func (s *series) add(unix int64, values row, of *[width]column) {
 	}
 }
 
-// addSince records a sample, and repeats it for the intervals that a short pause since the previous sample has left empty.
+// addSince records a sample, and repeats it for the intervals that a short pause since the previous sample has left
+// empty.
 func (s *series) addSince(unix int64, values row, of *[width]column) {
 	const step = int64(Interval / time.Second)
 	if unix-s.updated <= int64(bridgedMax/time.Second) {
@@ -189,12 +191,13 @@ type store struct {
 	mu      sync.RWMutex
 	series  map[key]*series
 	tracked int // the number of series that count towards TrackedMax
-	// lossyUntil is the Unix time up to which a topic or consumer group without a series may have been active all the same.
+	// lossyUntil is the Unix time up to which a topic or consumer group without a series may have been active all the
+	// same.
 	lossyUntil int64
 }
 
-// recordTraffic records the total, and the rows of all existing topics and consumer groups. The series of deleted ones are dropped, also if a new topic has
-// taken the name: topicIDs has the current id for the key of each topic.
+// recordTraffic records the total, and the rows of all existing topics and consumer groups. The series of deleted ones
+// are dropped, also if a new topic has taken the name: topicIDs has the current id for the key of each topic.
 func (st *store) recordTraffic(unix int64, total row, rows map[key]row, topicIDs map[key]uint64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -262,7 +265,8 @@ func (st *store) drop(k key) {
 	}
 }
 
-// idleSeries returns the past of a topic or consumer group that has no series: zero wherever the total was measured and nothing was left untracked.
+// idleSeries returns the past of a topic or consumer group that has no series: zero wherever the total was measured and
+// nothing was left untracked.
 func (st *store) idleSeries() *series {
 	s, total := newSeries(), st.series[key{kind: kindTotal}]
 	if total == nil {
@@ -285,7 +289,8 @@ func (st *store) idleSeries() *series {
 	return s
 }
 
-// read returns the points of a range that ends at a Unix time, oldest first. tracked is false if there is no such series.
+// read returns the points of a range that ends at a Unix time, oldest first. tracked is false if there is no such
+// series.
 func (st *store) read(k key, r Range, end int64) (points []row, tracked bool) {
 	st.mu.RLock()
 	defer st.mu.RUnlock()

@@ -1,4 +1,5 @@
-// Command consumer prints the messages of the topic "orders" until it is stopped. It connects to the gRPC endpoint in ROCKETMQ_ENDPOINT.
+// Command consumer prints the messages of the topic "orders" until it is stopped. It connects to the gRPC endpoint in
+// ROCKETMQ_ENDPOINT.
 package main
 
 import (

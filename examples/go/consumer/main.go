@@ -1,4 +1,5 @@
-// Command consumer prints the messages of the topic "orders" until it is stopped. It reads the NameServer addresses from NAMESRV_ADDR.
+// Command consumer prints the messages of the topic "orders" until it is stopped. It reads the NameServer addresses
+// from NAMESRV_ADDR.
 package main
 
 import (

@@ -19,7 +19,8 @@ func TestFilters(t *testing.T) {
 		f    Filter
 		want bool
 	}{
-		{Filter{}, true}, {Filter{Key: "two"}, true}, {Filter{Key: "ID1"}, true}, {Filter{Key: "on"}, false}, {Filter{Topic: "orders"}, true}, {Filter{Topic: "order"}, false},
+		{Filter{}, true}, {Filter{Key: "two"}, true}, {Filter{Key: "ID1"}, true}, {Filter{Key: "on"}, false},
+		{Filter{Topic: "orders"}, true}, {Filter{Topic: "order"}, false},
 		{Filter{Since: time.UnixMilli(1_700_000_100_000)}, true}, {Filter{Since: time.UnixMilli(1_700_000_100_001)}, false},
 	} {
 		if tt.f.Matches(&l) != tt.want {
@@ -57,10 +58,12 @@ func TestWhatIsSentAgain(t *testing.T) {
 	}
 }
 
-// The topic of some letters is deleted, and one is too long by now: the others are sent. A broker that does not answer ends the run.
+// The topic of some letters is deleted, and one is too long by now: the others are sent. A broker that does not answer
+// ends the run.
 func TestALetterThatCannotBeSentHoldsUpNoOther(t *testing.T) {
 	down := errors.New("no answer")
-	fails := map[string]error{"deleted": fmt.Errorf("%w: no such topic", client.ErrNoRoute), "long": &client.ResponseError{Code: protocol.MessageIllegal}, "nowhere": errNoOrigin, "down": down}
+	fails := map[string]error{"deleted": fmt.Errorf("%w: no such topic", client.ErrNoRoute),
+		"long": &client.ResponseError{Code: protocol.MessageIllegal}, "nowhere": errNoOrigin, "down": down}
 	for _, tt := range []struct {
 		keys  string
 		sent  string

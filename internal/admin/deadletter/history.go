@@ -23,7 +23,8 @@ type History struct {
 	failed sync.Map // topic → error; a topic whose search has failed is not searched again
 }
 
-// List returns the dead letters in the same order. A failed search does not fail the listing, since a user may be allowed to read only the dead letters.
+// List returns the dead letters in the same order. A failed search does not fail the listing, since a user may be
+// allowed to read only the dead letters.
 func (h *History) List(ctx context.Context, all []Found) []Listed {
 	listed := make([]Listed, len(all))
 	var g errgroup.Group

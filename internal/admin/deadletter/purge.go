@@ -9,7 +9,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Purge deletes a consumer group's dead-letter topic in every broker group, unless dry is set. It returns the number of dead letters just before that.
+// Purge deletes a consumer group's dead-letter topic in every broker group, unless dry is set. It returns the number of
+// dead letters just before that.
 func Purge(ctx context.Context, c *client.Client, group string, dry bool) (count int64, err error) {
 	topic := message.DLQTopic(group)
 	var queues []client.QueueStats

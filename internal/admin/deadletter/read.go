@@ -88,7 +88,8 @@ func (r *Reader) queues(ctx context.Context) (queues []client.Queue, err error) 
 	return queues, cmp.Or(err, unreadable)
 }
 
-// readable refuses a topic that a broker lets nobody read, as those up to 4.9.0 make it: its dead letters would seem not to be there.
+// readable refuses a topic that a broker lets nobody read, as those up to 4.9.0 make it: its dead letters would seem
+// not to be there.
 func readable(route *client.Route, topic string) error {
 	for i := range route.Brokers {
 		if b := &route.Brokers[i]; b.Perm&protocol.PermRead == 0 {

@@ -24,8 +24,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Properties of a message that was sent again: the dead letter that it was, and the run of the command. Without the latter a broker could take what is sent
-// once more for a retry of the first.
+// Properties of a message that was sent again: the dead letter that it was, and the run of the command. Without the
+// latter a broker could take what is sent once more for a retry of the first.
 const (
 	propertyDeadLetter = message.PropertyDeadLetter
 	propertyResent     = "DEAD_LETTER_RESENT"
@@ -68,11 +68,12 @@ var (
 	errLightPop   = errors.New("it was popped from a light queue, whose pops do not read the retry topic; use raftmq group reset --topic with that light queue")
 )
 
-// Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter that cannot be sent holds up no other; the error
-// at the end names the first of them. A dry run leaves them out.
+// Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter
+// that cannot be sent holds up no other; the error at the end names the first of them. A dry run leaves them out.
 func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
 	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
-	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor, CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
+	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor,
+		CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
 	err := s.Reader.Read(ctx, func(all []Found) error {
 		return s.together(slices.DeleteFunc(all, s.cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
 	})
@@ -177,8 +178,8 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 	return true, nil
 }
 
-// send sends m, which is made of f. A consumer that pops reads its retry topic only in the broker groups of the original
-// topic. So m stays in the broker group of f, even if that is being retired, unless the topic has left it.
+// send sends m, which is made of f. A consumer that pops reads its retry topic only in the broker groups of the
+// original topic. So m stays in the broker group of f, even if that is being retired, unless the topic has left it.
 func (s *Resender) send(ctx context.Context, f *Found, m *client.Message) (client.SendResult, error) {
 	if s.ToTopic {
 		if route, err := s.Reader.Client.Route(ctx, m.Topic); err == nil && route.FixedLayout == "" { // else Send finds the queue
@@ -223,9 +224,12 @@ func (s *Resender) mark(l *Letter) string {
 
 // ours are the properties that brokers and clients write for one delivery.
 var ours = []string{
-	message.PropertyWait, message.PropertyDelay, message.PropertyRealTopic, message.PropertyRealQueueID, message.PropertyTransaction, message.PropertyProducerGroup,
-	message.PropertyReconsumeTime, message.PropertyMaxReconsumeTimes, message.PropertyRegion, message.PropertyTraceOn, message.PropertyUniqueKey, message.PropertyCluster,
-	message.PropertyPopCheckpoint, message.PropertyTimerDelaySec, message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis, message.PropertyDLQOriginTopic,
+	message.PropertyWait, message.PropertyDelay, message.PropertyRealTopic, message.PropertyRealQueueID,
+	message.PropertyTransaction, message.PropertyProducerGroup,
+	message.PropertyReconsumeTime, message.PropertyMaxReconsumeTimes, message.PropertyRegion, message.PropertyTraceOn,
+	message.PropertyUniqueKey, message.PropertyCluster,
+	message.PropertyPopCheckpoint, message.PropertyTimerDelaySec, message.PropertyTimerDelayMillis,
+	message.PropertyTimerDeliverMillis, message.PropertyDLQOriginTopic,
 	message.PropertyDLQOriginMessageID, message.PropertyCheckImmunitySecond, "MIN_OFFSET", "MAX_OFFSET",
 }
 
@@ -284,9 +288,11 @@ func (s *Resender) isCopyOf(f *Found, c *message.Message) bool {
 // withID returns the messages of a topic that have a unique id, the newest first.
 func (s *Resender) withID(ctx context.Context, topic, id string) (found []*message.Message, err error) {
 	err = s.Reader.ask(ctx, func(ctx context.Context) (err error) {
-		// The end is later than any message, and another one each time: a broker does not answer a question again that comes by way of another member soon after.
+		// The end is later than any message, and another one each time: a broker does not answer a question again that comes
+		// by way of another member soon after.
 		end := math.MaxInt64 - time.Now().UnixMicro()
-		found, err = s.Reader.Client.Admin().QueryMessages(ctx, &protocol.QueryMessageHeader{Topic: topic, Key: id, MaxNum: copiesMax, EndTimestamp: end, UniqueKey: true})
+		found, err = s.Reader.Client.Admin().QueryMessages(ctx,
+			&protocol.QueryMessageHeader{Topic: topic, Key: id, MaxNum: copiesMax, EndTimestamp: end, UniqueKey: true})
 		if client.IsCode(err, protocol.TopicNotExist) {
 			return nil
 		}
@@ -307,7 +313,8 @@ func (e liteGroupError) Error() string {
 
 func (liteGroupError) Is(target error) bool { return target == ErrOrderly }
 
-// Check refuses a retry topic that nobody reads, or that would give everything back, as far as the consumers say how they consume.
+// Check refuses a retry topic that nobody reads, or that would give everything back, as far as the consumers say how
+// they consume.
 func (s *Resender) Check(ctx context.Context) error {
 	if s.ToTopic {
 		return nil
@@ -352,7 +359,8 @@ func (s *Resender) arrived(ctx context.Context, r client.SendResult) error {
 	return s.diverted
 }
 
-// cameBack reports whether a dead letter is what a broker made of one that was sent again, without a consumer: the first is still there.
+// cameBack reports whether a dead letter is what a broker made of one that was sent again, without a consumer: the
+// first is still there.
 func (s *Resender) cameBack(f Found) bool {
 	return f.Attempts == 0 && strings.HasPrefix(f.Properties[propertyDeadLetter], s.Reader.Group+"/")
 }

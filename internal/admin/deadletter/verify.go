@@ -11,9 +11,9 @@ import (
 
 var errUnverified = errors.New("its origin cannot be verified")
 
-// verified returns what may be sent to the topic that a dead letter names. That is the letter itself, unless the broker has marked it: a user who may not send to that
-// topic has composed it, as orderly consumers do with what they give up. Then it is the original message in that topic, so that nobody publishes there by way of
-// an administrator.
+// verified returns what may be sent to the topic that a dead letter names. That is the letter itself, unless the broker
+// has marked it: a user who may not send to that topic has composed it, as orderly consumers do with what they give up.
+// Then it is the original message in that topic, so that nobody publishes there by way of an administrator.
 func (s *Resender) verified(ctx context.Context, f *Found) (*Found, error) {
 	user, marked := f.Properties[message.PropertyUnverifiedOrigin]
 	if !marked || f.Topic == "" {

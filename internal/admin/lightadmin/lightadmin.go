@@ -30,9 +30,11 @@ const GroupField = "offsetOfGroup"
 
 // Request is the header of all three requests.
 type Request struct {
-	// Topic is the light queue, with its prefix %LMQ%; topicattr.LiteQueue returns that of a lite topic. For CodeList it is the parent topic, or empty for all.
+	// Topic is the light queue, with its prefix %LMQ%; topicattr.LiteQueue returns that of a lite topic. For CodeList it
+	// is the parent topic, or empty for all.
 	Topic string
-	// Prefix selects the names of CodeList. Unless it begins with %, it leaves out %LMQ%; for a parent of type LITE it then selects among the lite topics.
+	// Prefix selects the names of CodeList. Unless it begins with %, it leaves out %LMQ%; for a parent of type LITE it
+	// then selects among the lite topics.
 	Prefix string
 	After  string // the last name, or for CodeDescribe the last consumer group, of the previous page
 	Limit  int    // of a page; 0 means LimitDefault
@@ -41,7 +43,8 @@ type Request struct {
 
 // AppendFields implements protocol.Header.
 func (r *Request) AppendFields(dst protocol.Fields) protocol.Fields {
-	for _, f := range (protocol.Fields{{Key: "topic", Value: r.Topic}, {Key: "prefix", Value: r.Prefix}, {Key: "after", Value: r.After}, {Key: GroupField, Value: r.Group}}) {
+	for _, f := range (protocol.Fields{{Key: "topic", Value: r.Topic}, {Key: "prefix", Value: r.Prefix},
+		{Key: "after", Value: r.After}, {Key: GroupField, Value: r.Group}}) {
 		if f.Value != "" {
 			dst = append(dst, f)
 		}
@@ -82,8 +85,8 @@ type Page struct {
 	Total  int     `json:"total"` // of the parent topic or the broker group, whatever the prefix
 }
 
-// Details is a light queue with a page of its consumers, in the order of their names: the consumer groups that have an offset in it, or are bound to the parent
-// of a lite topic. Those that the client may not see are left out.
+// Details is a light queue with a page of its consumers, in the order of their names: the consumer groups that have an
+// offset in it, or are bound to the parent of a lite topic. Those that the client may not see are left out.
 type Details struct {
 	Queue
 	Consumers   []Consumer   `json:"consumers"`
@@ -116,7 +119,8 @@ type Inspector interface {
 // QueuePrefix begins the name of every light queue.
 const QueuePrefix = "%LMQ%"
 
-// ParseName returns the light queue that a user means: a lite topic is written PARENT/NAME, and a light queue with or without its prefix.
+// ParseName returns the light queue that a user means: a lite topic is written PARENT/NAME, and a light queue with or
+// without its prefix.
 func ParseName(text string) string {
 	if parent, name, isLite := strings.Cut(text, "/"); isLite {
 		return topicattr.LiteQueue(parent, name)
@@ -142,7 +146,8 @@ func Describe(ctx context.Context, leader admin.Leader, r Request) (Details, err
 	return query[Details](ctx, leader, CodeDescribe, r)
 }
 
-// Delete removes a light queue with its consumer offsets from the leader's broker group. Its messages stay in the parent topic.
+// Delete removes a light queue with its consumer offsets from the leader's broker group. Its messages stay in the
+// parent topic.
 func Delete(ctx context.Context, leader admin.Leader, r Request) error {
 	_, err := leader.Invoke(ctx, CodeDelete, &r, nil)
 	return err

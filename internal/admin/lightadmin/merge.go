@@ -33,7 +33,8 @@ func Unreachable(broker string, err error) Source {
 	}
 }
 
-// Sources returns the broker groups of a cluster, including those that are expected but not registered. Their requests are retried across a fail-over.
+// Sources returns the broker groups of a cluster, including those that are expected but not registered. Their requests
+// are retried across a fail-over.
 func Sources(ctx context.Context, c *client.Client) ([]Source, error) {
 	brokers, err := c.Admin().Cluster(ctx, "")
 	if err != nil {
@@ -95,7 +96,8 @@ type Listed struct {
 	Queue
 }
 
-// ListAll returns the first r.Limit names of all broker groups. A broker group that fails is listed in Missing. It is an error only if all of them fail.
+// ListAll returns the first r.Limit names of all broker groups. A broker group that fails is listed in Missing. It is
+// an error only if all of them fail.
 func ListAll(ctx context.Context, sources []Source, r Request) (Listing, error) {
 	pages, missing, err := askAll(sources, func(s Source) (Page, error) { return s.List(ctx, r) })
 	l, more := Listing{Queues: []Listed{}, Missing: missing}, false
@@ -106,7 +108,8 @@ func ListAll(ctx context.Context, sources []Source, r Request) (Listing, error) 
 		}
 	}
 	slices.SortStableFunc(l.Queues, func(a, b Listed) int { return strings.Compare(a.Name, b.Name) })
-	// Each broker group has sent its first r.Limit names, so none of them has a further name among the first r.Limit of all (invariant 2).
+	// Each broker group has sent its first r.Limit names, so none of them has a further name among the first r.Limit of
+	// all (invariant 2).
 	names := 0
 	for i, q := range l.Queues {
 		if i == 0 || q.Name != l.Queues[i-1].Name {
@@ -151,7 +154,8 @@ type answered[T any] struct {
 	err    error
 }
 
-// askAll returns the answers in the order of the broker groups' names. The error is ErrNotFound only if every broker group has said so.
+// askAll returns the answers in the order of the broker groups' names. The error is ErrNotFound only if every broker
+// group has said so.
 func askAll[T any](sources []Source, ask func(Source) (T, error)) (answers []answered[T], missing []Missing, err error) {
 	all := make([]answered[T], len(sources))
 	var asking sync.WaitGroup

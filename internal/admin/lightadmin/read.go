@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Reader reads the light queues of one broker group, and stores no offsets. Package client cannot, because a light queue has no route. It is an
-// admin.QueueIndex.
+// Reader reads the light queues of one broker group, and stores no offsets. Package client cannot, because a light
+// queue has no route. It is an admin.QueueIndex.
 type Reader struct{ Leader admin.Leader }
 
 // pullMessages is the most messages that one Pull returns.

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// HomeQueue returns the queue of a parent topic to which the gRPC proxy sends the messages of a lite topic. Like the proxy, it first gives the parent topic a
-// fixed layout if it has none.
+// HomeQueue returns the queue of a parent topic to which the gRPC proxy sends the messages of a lite topic. Like the
+// proxy, it first gives the parent topic a fixed layout if it has none.
 func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) (home client.Queue, err error) {
 	if _, err := c.Route(ctx, parent); err != nil {
 		return home, err

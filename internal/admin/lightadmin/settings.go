@@ -36,7 +36,8 @@ const (
 // Modes lists the modes, beginning with the default.
 var Modes = []string{ModeShared, ModeExclusive, ModeWildcard}
 
-// BindingOf returns the parent topic and the mode of a consumer group with these attributes. Both are empty if it is no lite group.
+// BindingOf returns the parent topic and the mode of a consumer group with these attributes. Both are empty if it is no
+// lite group.
 func BindingOf(attributes map[string]string) (parent, mode string) {
 	switch c := topicattr.LiteGroupOf(attributes); {
 	case c.Parent == "":

@@ -12,8 +12,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Create creates or updates a topic in the selected broker groups, as [client.Admin.ChangeTopic] does. It never takes a broker group away from a topic, and
-// adds none to an ordered one. If ordered is set, a new topic gets a fixed layout. After a failure it can be repeated.
+// Create creates or updates a topic in the selected broker groups, as [client.Admin.ChangeTopic] does. It never takes a
+// broker group away from a topic, and adds none to an ordered one. If ordered is set, a new topic gets a fixed layout.
+// After a failure it can be repeated.
 func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Selection, ordered bool) ([]client.TopicChanged, error) {
 	s, err := c.surveyAll(ctx, change.Name)
 	if err != nil {
@@ -43,7 +44,8 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	return c.grow(ctx, s, change, chosen)
 }
 
-// Expand adds the named broker groups to a topic that is not ordered, or as many as it needs to have sel.Count. The zero Selection adds all.
+// Expand adds the named broker groups to a topic that is not ordered, or as many as it needs to have sel.Count. The
+// zero Selection adds all.
 func (c Cluster) Expand(ctx context.Context, topic string, sel Selection) ([]client.TopicChanged, error) {
 	s, err := c.surveyAll(ctx, topic)
 	if err != nil {
@@ -62,7 +64,8 @@ func (c Cluster) Expand(ctx context.Context, topic string, sel Selection) ([]cli
 	return c.grow(ctx, s, client.TopicChange{Name: topic}, chosen)
 }
 
-// grow applies change to the broker groups that have write queues of the topic, and copies the topic to the others of chosen.
+// grow applies change to the broker groups that have write queues of the topic, and copies the topic to the others of
+// chosen.
 func (c Cluster) grow(ctx context.Context, s *survey, change client.TopicChange, chosen []string) ([]client.TopicChanged, error) {
 	present := s.groups(isWritable)
 	added := slices.DeleteFunc(slices.Clone(chosen), func(group string) bool { return slices.Contains(present, group) })
@@ -98,7 +101,8 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 	return c.requireHolders(ctx, s) // one that is down may know that the topic is ordered
 }
 
-// createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So no producer ever sees a part of them.
+// createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So
+// no producer ever sees a part of them.
 func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string) ([]client.TopicChanged, error) {
 	queues, none := int32(8), int32(0)
 	if change.WriteQueues != nil {

@@ -1,10 +1,11 @@
-// Package placement decides which broker groups have a topic's queues: it places, expands and resizes topics, and retires broker groups. docs/resize.md
-// describes it for operators.
+// Package placement decides which broker groups have a topic's queues: it places, expands and resizes topics, and
+// retires broker groups. docs/resize.md describes it for operators.
 //
 // # What it is not
 //
-// It keeps no state. The phase of a resize is an attribute of the topic, and that of a retirement is a setting, both written through the cluster catalog.
-// Package broker/internal/placement serves the requests, and runs the steps on the catalog's leader. No message is ever copied.
+// It keeps no state. The phase of a resize is an attribute of the topic, and that of a retirement is a setting, both
+// written through the cluster catalog. Package broker/internal/placement serves the requests, and runs the steps on the
+// catalog's leader. No message is ever copied.
 //
 // # Flow
 //
@@ -23,9 +24,11 @@
 //
 //  1. A resize changes the write queues only after all broker groups of the topic refuse sends.
 //  2. Sends resume no sooner than RouteDelay after the NameServers have had the queues that then apply.
-//  3. Sends to new queues resume only after every consumer group has consumed what the topic held at the end of that delay.
+//  3. Sends to new queues resume only after every consumer group has consumed what the topic held at the end of that
+//     delay.
 //  4. Read queues never shrink, so scheduled and half messages are released into queues that are still read.
-//  5. Every change names the version or state that it was planned on, and has no effect on another. So any number of commands may run, die and be repeated.
+//  5. Every change names the version or state that it was planned on, and has no effect on another. So any number of
+//     commands may run, die and be repeated.
 //  6. Unless it is forced, a broker group is retired only after it has refused sends and has nothing left to deliver.
 //
 // # Concurrency

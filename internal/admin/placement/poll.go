@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// RouteDelay is how long producers may use an old route. Stock clients ask every 30 s, so it allows for one request that fails.
+// RouteDelay is how long producers may use an old route. Stock clients ask every 30 s, so it allows for one request
+// that fails.
 const RouteDelay = 65 * time.Second
 
 const (

@@ -18,8 +18,8 @@ const (
 	CodeHoldings int32 = 32_122
 	// CodeSetState takes a StateChange. It may go to any broker group that follows the catalog.
 	CodeSetState int32 = 32_123
-	// CodeFixLayout makes the write queues of a LITE topic its fixed layout, unless it has one. It has no body, and must go to a broker group that has the topic.
-	// The gRPC proxy sends it before the first message.
+	// CodeFixLayout makes the write queues of a LITE topic its fixed layout, unless it has one. It has no body, and must
+	// go to a broker group that has the topic. The gRPC proxy sends it before the first message.
 	CodeFixLayout int32 = 32_124
 
 	// CodeResize and CodeRetire record the wish of an Operation. They must go to the catalog group.
@@ -30,7 +30,8 @@ const (
 	CodeRetireProgress int32 = 32_158
 )
 
-// FieldBrokerGroups in a request with CodeFixLayout is the number of broker groups in the sender's route. Without a catalog, only a single one can fix a layout.
+// FieldBrokerGroups in a request with CodeFixLayout is the number of broker groups in the sender's route. Without a
+// catalog, only a single one can fix a layout.
 const FieldBrokerGroups = "brokerGroups"
 
 // The states of a broker group, in the order of a retirement.

@@ -24,7 +24,8 @@ type Resizer struct {
 	KeepOptions bool // a resize in progress keeps the Skip and Patience that were recorded for it
 }
 
-// Target describes the write queues after a resize. By default the topic keeps its broker groups and the total number of its queues.
+// Target describes the write queues after a resize. By default the topic keeps its broker groups and the total number
+// of its queues.
 type Target struct {
 	Groups   Selection
 	PerGroup int32
@@ -46,7 +47,8 @@ var ErrCancelled = errors.New("the resize was cancelled")
 // errCompleted means that a cancellation came too late.
 var errCompleted = errors.New("another command has completed the resize")
 
-// Plan returns the resize that leads to target. It changes nothing. If a resize is in progress, target must be its target or zero.
+// Plan returns the resize that leads to target. It changes nothing. If a resize is in progress, target must be its
+// target or zero.
 func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 	s, err := r.surveyAll(ctx, r.Topic)
 	if err != nil {
@@ -153,8 +155,8 @@ func (s *survey) hasLayout(l topicattr.Layout) bool {
 	return t.Layout == l.String() && s.writeQueues().String() == t.Layout
 }
 
-// agrees reports whether all broker groups have the same version of the placement. They differ while a change spreads, if one has created the topic on first
-// use since, and if an adoption has merged them in the middle of a resize.
+// agrees reports whether all broker groups have the same version of the placement. They differ while a change spreads,
+// if one has created the topic on first use since, and if an adoption has merged them in the middle of a resize.
 func (s *survey) agrees() bool {
 	_, t := s.newest()
 	return len(s.groups(func(s *Status) bool { return hasTopic(s) && s.Topic.Version != t.Version })) == 0
@@ -340,7 +342,8 @@ func (r *resizing) advance(ctx context.Context, plan *Plan) error {
 	return r.change(ctx, s, rs.To, rs.To.String(), nil)
 }
 
-// revert takes the next step of a cancellation if it is due. It waits for no consumer group, because no message was sent to the new queues.
+// revert takes the next step of a cancellation if it is due. It waits for no consumer group, because no message was
+// sent to the new queues.
 func (r *resizing) revert(ctx context.Context) error {
 	s, t, err := r.look(ctx)
 	if err != nil {
@@ -377,8 +380,8 @@ func (r *resizing) awaitRoutes(ctx context.Context, now time.Time) error {
 	return awaitProducers(r.published, now)
 }
 
-// awaitConsumers returns an error until all consumer groups have consumed what the topic held at the first call for this version. Later messages do not
-// count, so that a steady stream of them cannot hold up the resize.
+// awaitConsumers returns an error until all consumer groups have consumed what the topic held at the first call for
+// this version. Later messages do not count, so that a steady stream of them cannot hold up the resize.
 func (r *resizing) awaitConsumers(s *survey) error {
 	first, lag := r.ends == nil, map[string]int64{}
 	if first {

@@ -13,11 +13,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// quietTime is how long a closed broker group must hold and store nothing. One look is not enough, because a message that moves between a queue and a
-// staging topic can escape it.
+// quietTime is how long a closed broker group must hold and store nothing. One look is not enough, because a message
+// that moves between a queue and a staging topic can escape it.
 const quietTime = 5 * time.Second
 
-// lostTime is how long a broker group must have no leader before a forced retirement skips all steps. An election or a restart takes less.
+// lostTime is how long a broker group must have no leader before a forced retirement skips all steps. An election or a
+// restart takes less.
 const lostTime = 30 * time.Second
 
 // Retirer takes a broker group out of the cluster for good.
@@ -45,7 +46,8 @@ type retiring struct {
 	emptySince time.Time // zero if the broker group holds something
 }
 
-// look asks all broker groups for their state. It returns the leader through which to change the catalog, and whether the broker group is retired.
+// look asks all broker groups for their state. It returns the leader through which to change the catalog, and whether
+// the broker group is retired.
 func (r *Retirer) look(ctx context.Context) (s *survey, via string, retired bool, err error) {
 	if s, err = r.surveyAll(ctx, ""); err != nil {
 		return nil, "", false, err
@@ -118,7 +120,8 @@ func (r *Retirer) checkStart(ctx context.Context, s *survey) ([]HeldTopic, error
 
 func (r *Retirer) start() *retiring { return &retiring{Retirer: r, poller: r.poller()} }
 
-// Drive is Run, but takes the steps in this process. After an error the broker group stays in the state that it has reached.
+// Drive is Run, but takes the steps in this process. After an error the broker group stays in the state that it has
+// reached.
 func (r *Retirer) Drive(ctx context.Context) error {
 	run := r.start()
 	return run.run(ctx, run.advance)
@@ -264,7 +267,8 @@ func (r *retiring) requireOthers(ctx context.Context, s *survey, topic string) e
 	return (&survey{topic: topic, status: s.status, failed: s.failed}).requireEach(status.Holders)
 }
 
-// copyTopics creates the topics that no other active broker group can be sent to, each in the one with the fewest queues.
+// copyTopics creates the topics that no other active broker group can be sent to, each in the one with the fewest
+// queues.
 func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic) error {
 	for _, t := range topics {
 		route, err := r.Client.RefreshRoute(ctx, t.Name)

@@ -245,8 +245,8 @@ func ParseSelection(text string) (Selection, error) {
 
 func (sel Selection) isZero() bool { return sel.Count == 0 && len(sel.Names) == 0 }
 
-// choose returns the broker groups of a selection, sorted. A number prefers those that have write queues of the topic, and then those with the fewest
-// queues. The zero Selection gives all that are not being retired.
+// choose returns the broker groups of a selection, sorted. A number prefers those that have write queues of the topic,
+// and then those with the fewest queues. The zero Selection gives all that are not being retired.
 func (s *survey) choose(sel Selection) ([]string, error) {
 	active := s.groups(isActive)
 	for _, name := range sel.Names {
@@ -282,7 +282,8 @@ func (h *versionRequest) AppendFields(dst protocol.Fields) protocol.Fields {
 	return h.RouteHeader.AppendFields(dst).Set(topicattr.LayoutVersionField, "true")
 }
 
-// requirePublished returns an error unless every NameServer that answers has at least that version of a topic's placement.
+// requirePublished returns an error unless every NameServer that answers has at least that version of a topic's
+// placement.
 func (c Cluster) requirePublished(ctx context.Context, topic string, version int64) error {
 	silent := 0
 	for _, addr := range c.Client.NameServers() {

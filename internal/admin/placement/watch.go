@@ -177,7 +177,8 @@ func (r *Resizer) Run(ctx context.Context, plan *Plan) error {
 }
 
 // Cancel ends a resize, and returns once the topic accepts sends to its old queues again. Broker groups that are down
-// follow when they return. It reports whether there was a resize. Where the brokers cannot take the steps, it is Revert.
+// follow when they return. It reports whether there was a resize. Where the brokers cannot take the steps, it is
+// Revert.
 func (r *Resizer) Cancel(ctx context.Context) (found bool, err error) {
 	if _, err := r.surveyAll(ctx, r.Topic); err != nil { // a wrong address fails at once
 		return false, err

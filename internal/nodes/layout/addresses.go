@@ -67,7 +67,8 @@ func (l *Layout) usedPorts(host string) map[int]bool {
 	return used
 }
 
-// listenAddress returns a listen address for a new node on host that resembles the one of an existing node. It returns "" if that has none.
+// listenAddress returns a listen address for a new node on host that resembles the one of an existing node. It returns
+// "" if that has none.
 func listenAddress(like, host string, stride int, used map[int]bool) string {
 	if like == "" {
 		return ""
@@ -83,8 +84,8 @@ func listenAddress(like, host string, stride int, used map[int]bool) string {
 	return join(bind, port)
 }
 
-// addMember gives g a member on a node. It comes last, because the first member of a list may bootstrap the broker group. A node that had a member of g
-// before gets the same ports again.
+// addMember gives g a member on a node. It comes last, because the first member of a list may bootstrap the broker
+// group. A node that had a member of g before gets the same ports again.
 func (l *Layout) addMember(g *Group, node string) {
 	var m Member
 	if former := g.Member(node); former != nil {
@@ -96,7 +97,8 @@ func (l *Layout) addMember(g *Group, node string) {
 	g.Members = append(slices.DeleteFunc(g.Members, func(other Member) bool { return other.Node == node }), m)
 }
 
-// newMember chooses the first free ports from the broker group's usual ones on. If the members share a client address, the new one does, too.
+// newMember chooses the first free ports from the broker group's usual ones on. If the members share a client address,
+// the new one does, too.
 func (l *Layout) newMember(g *Group, n *Node) Member {
 	usual := l.Groups[0].Members[0]
 	if len(g.Members) > 0 {

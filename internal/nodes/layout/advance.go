@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// Advance returns the layout after the phases that are complete have ended and the moves that can begin have begun. It returns nil if nothing changes.
+// Advance returns the layout after the phases that are complete have ended and the moves that can begin have begun. It
+// returns nil if nothing changes.
 func Advance(l *Layout, o *Observed) *Layout {
 	next := l.successor()
 	next.advance(o)
@@ -97,7 +98,8 @@ func (o *Observed) isDrained(m *Move) bool {
 	return o.member(m.From, m.Group).Drained == m.ID || o.Complete && !o.isUp(m.From) || o.problem(m.From) != ""
 }
 
-// obstacle says why a pending move cannot begin, or returns "". earlier are the pending moves before it. A node copies one member at a time.
+// obstacle says why a pending move cannot begin, or returns "". earlier are the pending moves before it. A node copies
+// one member at a time.
 func (l *Layout) obstacle(m Move, earlier []Move, o *Observed) string {
 	g := l.Group(m.Group)
 	switch former, copying := g.Member(m.To), l.copyingOn(m.To, o); {

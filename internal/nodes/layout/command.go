@@ -56,7 +56,8 @@ func (c *Command) plans() bool {
 // places reports whether the command takes the cluster beyond what its cluster file says.
 func (c *Command) places() bool { return c.plans() || c.AddNode != nil || c.AddGroup != nil }
 
-// NewGroup is a broker group to create. Without Nodes it gets as many members as the catalog group, on the emptiest nodes.
+// NewGroup is a broker group to create. Without Nodes it gets as many members as the catalog group, on the emptiest
+// nodes.
 type NewGroup struct {
 	Name  string   `json:"name"`
 	Nodes []string `json:"nodes,omitempty"`
@@ -341,7 +342,8 @@ func (l draft) cancel(o *Observed) {
 	}
 }
 
-// cancelMove makes a move remove its new member instead of the old one, unless the leader may already have removed that.
+// cancelMove makes a move remove its new member instead of the old one, unless the leader may already have removed
+// that.
 func (l draft) cancelMove(g *Group) {
 	if m := g.Move; m != nil && m.To != "" && m.Phase != Removing {
 		g.Move = &Move{Group: g.Name, From: m.To, Phase: Draining, ID: l.Version}

@@ -1,9 +1,10 @@
-// Package layout says which nodes a cluster has and where the members of its broker groups run, and plans changes to that. docs/nodes.md is the manual.
+// Package layout says which nodes a cluster has and where the members of its broker groups run, and plans changes to
+// that. docs/nodes.md is the manual.
 //
 // # What it is not
 //
-// It does no I/O and reads no clock. Package broker/internal/nodes stores the layout in the cluster catalog, and package cmd/internal/agent carries it out on
-// each node.
+// It does no I/O and reads no clock. Package broker/internal/nodes stores the layout in the cluster catalog, and
+// package cmd/internal/agent carries it out on each node.
 //
 // # Flow
 //
@@ -24,8 +25,10 @@
 //
 // # Invariants
 //
-//  1. A broker group has at most one move under way. The move replaces or removes one member, and the old member is removed only after the new one votes.
-//  2. A member is marked as removed only after its broker group has committed the removal. Only that mark lets a node delete the member's data.
+//  1. A broker group has at most one move under way. The move replaces or removes one member, and the old member is
+//     removed only after the new one votes.
+//  2. A member is marked as removed only after its broker group has committed the removal. Only that mark lets a node
+//     delete the member's data.
 //  3. A node gets a member of a broker group again only after it has deleted the earlier one.
 //  4. A port is never given to another broker group, so a client with an old route cannot reach the wrong one.
 //  5. Within a lineage the layout follows the changes that an operator makes in Raft, and never undoes them.

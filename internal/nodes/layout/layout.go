@@ -54,9 +54,11 @@ type Node struct {
 	State    NodeState `json:"state"`
 	ID       string    `json:"id,omitempty"` // of its directory; a wiped disk has another
 
-	// Registered says that the node has confirmed its addresses and those of its members. No other node's file changes them.
+	// Registered says that the node has confirmed its addresses and those of its members. No other node's file changes
+	// them.
 	Registered bool `json:"registered,omitempty"`
-	// Views apply to all its members. A port in them stands for the client port ViewPort, and the others keep their distance.
+	// Views apply to all its members. A port in them stands for the client port ViewPort, and the others keep their
+	// distance.
 	Views    Views `json:"views,omitempty"`
 	ViewPort int   `json:"viewPort,omitempty"`
 }
@@ -234,8 +236,8 @@ func (l *Layout) Final() *Layout {
 	return f
 }
 
-// Merge adds the nodes, broker groups and members that only a cluster file has, and takes over the file's addresses. It returns the broker groups that
-// have gained a member.
+// Merge adds the nodes, broker groups and members that only a cluster file has, and takes over the file's addresses. It
+// returns the broker groups that have gained a member.
 func (l *Layout) Merge(file *Layout) (grown []string) {
 	l.NameServers = file.NameServers
 	for _, n := range file.Nodes {

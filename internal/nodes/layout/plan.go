@@ -21,8 +21,9 @@ type plannedGroup struct {
 	changes       int
 }
 
-// Plan returns the moves that take all members off the leaving nodes, once the moves under way are complete. Only active nodes for which usable is true get
-// members. With balance, the moves also spread each broker group over the zones, and then even out the numbers of members as far as the zones allow.
+// Plan returns the moves that take all members off the leaving nodes, once the moves under way are complete. Only
+// active nodes for which usable is true get members. With balance, the moves also spread each broker group over the
+// zones, and then even out the numbers of members as far as the zones allow.
 //
 // It is an error if a broker group that survives the loss of any zone would no longer do so.
 func Plan(l *Layout, balance bool, usable func(node string) bool) ([]Move, error) {
@@ -129,8 +130,8 @@ func (p *planner) survivesZoneLoss(nodes []string) bool {
 	return !slices.ContainsFunc(nodes, func(node string) bool { return len(nodes)-p.sharingZone(nodes, node) <= len(nodes)/2 })
 }
 
-// bestTarget returns the node for a further member beside others: in the zone with the fewest of them, the one with the fewest members. It returns "" if there
-// is none that has the space.
+// bestTarget returns the node for a further member beside others: in the zone with the fewest of them, the one with the
+// fewest members. It returns "" if there is none that has the space.
 func (p *planner) bestTarget(group string, others []string) string {
 	candidates := slices.DeleteFunc(without(p.targets, others...), func(node string) bool { return !p.space.fits(group, node) })
 	if len(candidates) == 0 {
@@ -169,8 +170,8 @@ func (p *planner) spreadZones() (moved bool) {
 	return moved
 }
 
-// evenOut moves one member to a node that has at least two fewer, and reports false if the zones allow no such move. It prefers the broker group with the
-// fewest changes, because the moves of one broker group cannot run at the same time.
+// evenOut moves one member to a node that has at least two fewer, and reports false if the zones allow no such move. It
+// prefers the broker group with the fewest changes, because the moves of one broker group cannot run at the same time.
 func (p *planner) evenOut() bool {
 	byLoad := slices.SortedStableFunc(slices.Values(p.targets), func(a, b string) int { return p.load[a] - p.load[b] })
 	for _, from := range slices.Backward(byLoad) {
@@ -196,7 +197,8 @@ func (p *planner) evenOut() bool {
 	return false
 }
 
-// movesOf pairs the nodes that a broker group loses with those that it gains, so that no member moves twice. The pair that is best for the zones goes first.
+// movesOf pairs the nodes that a broker group loses with those that it gains, so that no member moves twice. The pair
+// that is best for the zones goes first.
 func (p *planner) movesOf(g *plannedGroup) (moves []Move) {
 	for now := g.before; ; {
 		var pairs []Move

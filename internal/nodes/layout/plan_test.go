@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// build returns a layout of nodes n0, n1, … in the given zones, and of broker groups g0, g1, … on the nodes with the given numbers.
+// build returns a layout of nodes n0, n1, … in the given zones, and of broker groups g0, g1, … on the nodes with the
+// given numbers.
 func build(zones []string, groups ...[]int) *Layout {
 	l := &Layout{ID: "test", Version: 1}
 	for i, zone := range zones {

@@ -231,7 +231,8 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 			return // too few nodes are left
 		}
 		for _, s := range status.Groups {
-			if g := w.l.Group(s.Name); w.leader(w.raft[s.Name]) == "" && g.Creation == nil || slices.ContainsFunc(g.Members, func(m Member) bool { return m.Held != "" }) {
+			if g := w.l.Group(s.Name); w.leader(w.raft[s.Name]) == "" && g.Creation == nil ||
+				slices.ContainsFunc(g.Members, func(m Member) bool { return m.Held != "" }) {
 				return
 			}
 		}

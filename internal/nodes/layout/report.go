@@ -9,7 +9,8 @@ import (
 // DownAfter is for how long a node must be silent to count as down.
 const DownAfter = 15 * time.Second
 
-// Report is what a node sends to the catalog's leader. It has either a Step, which is answered at once, or the node's state, which is a long poll.
+// Report is what a node sends to the catalog's leader. It has either a Step, which is answered at once, or the node's
+// state, which is a long poll.
 type Report struct {
 	Node string `json:"node"`
 	// Cluster and NodeID are those in the node's directory.

@@ -79,7 +79,8 @@ func Describe(l *Layout, o *Observed) *Status {
 	}
 	for _, name := range l.nodeNames() {
 		n := l.Node(name)
-		ns := NodeStatus{Name: name, Host: n.Host, Zone: n.Zone, Admin: n.Admin, State: n.State, Up: o.isUp(name), Groups: append([]string{}, l.groupsOn(name)...), Leads: []string{}}
+		ns := NodeStatus{Name: name, Host: n.Host, Zone: n.Zone, Admin: n.Admin, State: n.State, Up: o.isUp(name),
+			Groups: append([]string{}, l.groupsOn(name)...), Leads: []string{}}
 		for _, group := range ns.Groups {
 			m := o.member(name, group)
 			if m.Term != 0 && m.Term == o.leader(l.Group(group)).Term {

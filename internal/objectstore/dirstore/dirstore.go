@@ -14,7 +14,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// requestsMax bounds the goroutines that a hanging file system can hold. Further requests wait until one of them returns.
+// requestsMax bounds the goroutines that a hanging file system can hold. Further requests wait until one of them
+// returns.
 const requestsMax = 32
 
 // Store implements objectstore.Store.
@@ -71,7 +72,8 @@ func (s *Store) onObject(ctx context.Context, name string, request func(file str
 	return data, nil
 }
 
-// checkRoot is called before each request, and again before a request concludes that something does not exist (invariant 1).
+// checkRoot is called before each request, and again before a request concludes that something does not exist
+// (invariant 1).
 func (s *Store) checkRoot() error {
 	info, err := s.fs.Stat(s.root)
 	switch {
@@ -133,7 +135,8 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[objectstore.O
 	}
 }
 
-// readDir returns, in order, the objects in dir that begin with prefix and the directories that can hold such objects. The name of a directory ends with "/".
+// readDir returns, in order, the objects in dir that begin with prefix and the directories that can hold such objects.
+// The name of a directory ends with "/".
 func (s *Store) readDir(dir, prefix string) ([]objectstore.Object, error) {
 	names, err := s.fs.List(path.Join(s.root, dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -17,7 +17,8 @@ import (
 const (
 	// temporaryName has the time of creation in seconds since 1970, and random text. It is not a valid object name.
 	temporaryName = ".upload-%d-%s"
-	// temporaryAgeMax is the age at which a temporary file counts as left by a crash. If its write is still running, that write fails.
+	// temporaryAgeMax is the age at which a temporary file counts as left by a crash. If its write is still running, that
+	// write fails.
 	temporaryAgeMax = 24 * time.Hour
 	// publishAttempts bounds how often a write creates a directory that concurrent deletions remove again.
 	publishAttempts = 10
@@ -97,7 +98,8 @@ func (s *Store) link(temporary, file string) error {
 	if err == nil {
 		return nil
 	}
-	// NFS repeats a request whose response was lost, and then reports an error for a link that it has made. See O_EXCL in open(2).
+	// NFS repeats a request whose response was lost, and then reports an error for a link that it has made. See O_EXCL in
+	// open(2).
 	own, ownErr := s.fs.Stat(temporary)
 	found, foundErr := s.fs.Stat(file)
 	switch {

@@ -22,7 +22,8 @@ import (
 // attemptsMax is small, because the callers have their own loops that outlast an outage.
 const attemptsMax = 4
 
-// retry calls request until it succeeds, fails in a way that another attempt cannot change, or has failed attemptsMax times.
+// retry calls request until it succeeds, fails in a way that another attempt cannot change, or has failed attemptsMax
+// times.
 func (s *Store) retry(ctx context.Context, request func() error) error {
 	var failure error
 	for attempt := 1; ctx.Err() == nil; attempt++ {
@@ -34,7 +35,8 @@ func (s *Store) retry(ctx context.Context, request func() error) error {
 			break
 		}
 		failure = s.explain(err)
-		if attempt == attemptsMax || errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) || errors.Is(failure, objectstore.ErrMisconfigured) {
+		if attempt == attemptsMax || errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) ||
+			errors.Is(failure, objectstore.ErrMisconfigured) {
 			return failure
 		}
 		pause := s.backoff << (attempt - 1)

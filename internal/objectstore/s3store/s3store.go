@@ -68,7 +68,8 @@ func New(o Options) (*Store, error) {
 		s.prefix = o.Prefix + "/"
 	}
 	s.SetKeys(o.Keys)
-	s.transport = &transport{next: newHTTPTransport(o.RootCAs), stallTimeout: stallTimeout, oss: s3utils.IsAliyunOSSEndpoint(*endpoint), keys: &s.keys, region: o.Region}
+	s.transport = &transport{next: newHTTPTransport(o.RootCAs), stallTimeout: stallTimeout, oss: s3utils.IsAliyunOSSEndpoint(*endpoint),
+		keys: &s.keys, region: o.Region}
 	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:        credentials.New(&s.keys),
 		Secure:       endpoint.Scheme == "https",
@@ -164,8 +165,9 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (dat
 // preallocateMax bounds the memory that the headers of a response can claim before its bytes arrive.
 const preallocateMax = 128 << 20
 
-// readRange reads the requested bytes from a response body of bodyBytes, which is -1 if the response does not say. A response without contentRange has the
-// whole object: HTTP lets a server ignore Range, and OSS does so if the range ends beyond the object.
+// readRange reads the requested bytes from a response body of bodyBytes, which is -1 if the response does not say. A
+// response without contentRange has the whole object: HTTP lets a server ignore Range, and OSS does so if the range
+// ends beyond the object.
 func readRange(body io.Reader, bodyBytes int64, contentRange string, offset, length int64) ([]byte, error) {
 	skip, objectBytes := offset, bodyBytes
 	if contentRange != "" {

@@ -88,7 +88,8 @@ func (t *transport) adapt(request *http.Request) *http.Request {
 	return signer.SignV4(*request, keys.Access, keys.Secret, "", t.region)
 }
 
-// checkNotFound refuses a 404 response that is not an S3 error, because minio-go would report it as NoSuchKey (invariant 2).
+// checkNotFound refuses a 404 response that is not an S3 error, because minio-go would report it as NoSuchKey
+// (invariant 2).
 func checkNotFound(response *http.Response) (*http.Response, error) {
 	body, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
 	response.Body.Close()
@@ -125,7 +126,8 @@ func (b *watchedBody) Close() error {
 	return b.body.Close()
 }
 
-// revocableReader is the body of a PUT. net/http can go on reading a body after the request has failed, when the data is the caller's again.
+// revocableReader is the body of a PUT. net/http can go on reading a body after the request has failed, when the data
+// is the caller's again.
 type revocableReader struct {
 	mu      sync.Mutex
 	data    []byte

@@ -190,7 +190,8 @@ func endedContext(t *testing.T, store objectstore.Store) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, getErr := store.Get(ctx, "ended", 0, 1)
-	for i, err := range []error{getErr, store.Put(ctx, "ended", nil), store.PutIfAbsent(ctx, "ended", nil), store.Delete(ctx, "ended"), ListError(ctx, store, "")} {
+	for i, err := range []error{getErr, store.Put(ctx, "ended", nil), store.PutIfAbsent(ctx, "ended", nil),
+		store.Delete(ctx, "ended"), ListError(ctx, store, "")} {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("call %d: %v", i, err)
 		}

@@ -105,7 +105,8 @@ func TestEveryChangeOfAnObjectIsNoticed(t *testing.T) {
 	}
 }
 
-// fill writes, for each of the snapshots, its part, its manifest with the same number as group time, and a chunk of the ten entries after it.
+// fill writes, for each of the snapshots, its part, its manifest with the same number as group time, and a chunk of the
+// ten entries after it.
 func fill(t *testing.T, h History, snapshots ...offset.Index) {
 	for _, snapshot := range snapshots {
 		m := &Manifest{Snapshot: snapshot, Term: 1, Through: snapshot + 1, GroupTime: int64(snapshot)}

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 )
 
-// list returns the objects of dir whose names begin with prefix, ordered by owner and index. It leaves out names that this package does not write.
+// list returns the objects of dir whose names begin with prefix, ordered by owner and index. It leaves out names that
+// this package does not write.
 func list(ctx context.Context, s objectstore.Store, a tier.Archive, dir, prefix string) (all []listed, err error) {
 	for object, err := range s.List(ctx, prefix) {
 		if err != nil {
@@ -49,7 +50,8 @@ func (h History) Snapshots(ctx context.Context) (all []offset.Index, err error) 
 	return all, err
 }
 
-// List lists the manifests and then the chunks. In this order, a listing has every chunk that its manifests need, even if a leader writes meanwhile.
+// List lists the manifests and then the chunks. In this order, a listing has every chunk that its manifests need, even
+// if a leader writes meanwhile.
 func (h History) List(ctx context.Context) (l Listing, err error) {
 	if l.Snapshots, err = h.Snapshots(ctx); err != nil {
 		return l, err
@@ -91,5 +93,6 @@ func (l Listing) ChainAfter(after offset.Index) Chain {
 
 // MissingChunk is the error for a gap from first to last in the chunks of h.
 func (h History) MissingChunk(first, last offset.Index) *ObjectError {
-	return &ObjectError{fmt.Sprintf("%s%020d-*", h.dir(chunksDir), first), fmt.Errorf("%w: no chunk continues the log from entry %d towards entry %d", errMissing, first, last)}
+	return &ObjectError{fmt.Sprintf("%s%020d-*", h.dir(chunksDir), first),
+		fmt.Errorf("%w: no chunk continues the log from entry %d towards entry %d", errMissing, first, last)}
 }

@@ -61,8 +61,8 @@ func unseal(name string, b []byte) ([]byte, error) {
 	return b[nameEnd:end], nil
 }
 
-// A request may take requestTimeout, and an upload as much longer as it needs at slowestRate, in bytes per second. The limit keeps a connection that hangs
-// from stopping the backup.
+// A request may take requestTimeout, and an upload as much longer as it needs at slowestRate, in bytes per second. The
+// limit keeps a connection that hangs from stopping the backup.
 const (
 	requestTimeout = 30 * time.Second
 	slowestRate    = 256 << 10

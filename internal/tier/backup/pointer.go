@@ -8,8 +8,8 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 )
 
-// A pointer is an object without payload, named GROUP/backups/ARCHIVE. With pointers, a restore finds the archives of a broker group without listing their
-// objects, also if the broker group had another name when it began its archive.
+// A pointer is an object without payload, named GROUP/backups/ARCHIVE. With pointers, a restore finds the archives of a
+// broker group without listing their objects, also if the broker group had another name when it began its archive.
 
 func pointersDir(group string) string { return group + "/backups/" }
 

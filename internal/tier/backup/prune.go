@@ -7,8 +7,9 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Prune deletes everything before the oldest manifest to keep, and with earlierOwners also the backups of those. That manifest is the newest one that has a
-// successor and was written at group time writtenBy (ms) or earlier. Prune calls owns before each deletion, and stops at its error. An interrupted Prune can be repeated.
+// Prune deletes everything before the oldest manifest to keep, and with earlierOwners also the backups of those. That
+// manifest is the newest one that has a successor and was written at group time writtenBy (ms) or earlier. Prune calls
+// owns before each deletion, and stops at its error. An interrupted Prune can be repeated.
 func (h History) Prune(ctx context.Context, writtenBy int64, earlierOwners bool, owns func(context.Context) error) error {
 	keep, ok, err := h.oldestToKeep(ctx, writtenBy)
 	if err != nil || !ok {
@@ -38,7 +39,8 @@ func (h History) Prune(ctx context.Context, writtenBy int64, earlierOwners bool,
 	return nil
 }
 
-// oldestToKeep returns the snapshot of the oldest manifest to keep. ok is false if everything is to be kept. A damaged manifest replaces nothing.
+// oldestToKeep returns the snapshot of the oldest manifest to keep. ok is false if everything is to be kept. A damaged
+// manifest replaces nothing.
 func (h History) oldestToKeep(ctx context.Context, writtenBy int64) (snapshot offset.Index, ok bool, err error) {
 	manifests, err := list(ctx, h.Store, h.Archive, manifestsDir, h.dir(manifestsDir))
 	if err != nil || len(manifests) == 0 {

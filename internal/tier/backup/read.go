@@ -10,7 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// Manifest reads the manifest of a snapshot. Like all methods that read, it returns an *ObjectError if an object cannot be used.
+// Manifest reads the manifest of a snapshot. Like all methods that read, it returns an *ObjectError if an object cannot
+// be used.
 func (h History) Manifest(ctx context.Context, snapshot offset.Index) (*Manifest, error) {
 	name := h.ManifestName(snapshot)
 	payload, err := get(ctx, h.Store, name)

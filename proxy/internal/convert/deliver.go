@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Delivery is a stored message as clients of RocketMQ 5 read it, without a receipt. Every text is valid UTF-8 and every time within the range of its
-// type: clients refuse a whole answer for one field.
+// Delivery is a stored message as clients of RocketMQ 5 read it, without a receipt. Every text is valid UTF-8 and every
+// time within the range of its type: clients refuse a whole answer for one field.
 func Delivery(m *message.Message) *pb.Message {
 	properties := message.ParseProperties(m.Properties)
 	system := systemProperties(m, properties)

@@ -10,10 +10,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// inflatedMax bounds what a compressed body may grow to, as in package client. A larger one is delivered as it is stored, so it blocks no queue.
+// inflatedMax bounds what a compressed body may grow to, as in package client. A larger one is delivered as it is
+// stored, so it blocks no queue.
 const inflatedMax = 64 << 20
 
-// plainBody is the body without its compression, since no way to compress is read by all clients. One that is not what its flag says stays as it is.
+// plainBody is the body without its compression, since no way to compress is read by all clients. One that is not what
+// its flag says stays as it is.
 func plainBody(m *message.Message) []byte {
 	if m.SysFlag&message.FlagCompressed == 0 {
 		return m.Body

@@ -10,7 +10,8 @@ const (
 	PropertyLiteTopic    = "__LITE_TOPIC"
 )
 
-// reserved are the properties that brokers and clients set for themselves: applications may not send them, and do not see them.
+// reserved are the properties that brokers and clients set for themselves: applications may not send them, and do not
+// see them.
 // Source: MessageConst.STRING_HASH_SET, and the names from __SHARDINGKEY on, which RocketMQ's proxy shows.
 var reserved = setOf(`
 	TRACE_ON MSG_REGION KEYS TAGS WAIT DELAY RETRY_TOPIC REAL_TOPIC REAL_QID TRAN_MSG PGROUP MIN_OFFSET MAX_OFFSET

@@ -118,7 +118,8 @@ func TestCompressedBodies(t *testing.T) {
 
 // TestWhateverIsStoredCanBeSent has what clients of RocketMQ 4 may store and a protobuf message may not hold.
 func TestWhateverIsStoredCanBeSent(t *testing.T) {
-	m := stored("UNIQ_KEY", "\xff", "TAGS", "\xfe\x80", "KEYS", "a\xc3 b", "k\xff", "v\xff", "__SHARDINGKEY", "\xf0", "TRACE_CONTEXT", "\xf0", "__BORNHOST", "\xf0",
+	m := stored("UNIQ_KEY", "\xff", "TAGS", "\xfe\x80", "KEYS", "a\xc3 b", "k\xff", "v\xff", "__SHARDINGKEY", "\xf0",
+		"TRACE_CONTEXT", "\xf0", "__BORNHOST", "\xf0",
 		"TIMER_DELIVER_MS", "soon", "_SYS_MSG_PRIORITY_", "99999999999", "DLQ_ORIGIN_TOPIC", "\xf1", "DLQ_ORIGIN_MESSAGE_ID", "\xf1", "__LITE_TOPIC", "\xf1")
 	m.BornTimestamp, m.StoreTimestamp = -1<<63, 1<<62
 	got := Delivery(m)

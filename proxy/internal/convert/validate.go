@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Limits of a message. A message beyond one is refused at once, in the words of RocketMQ's proxy, and holds nothing else up.
+// Limits of a message. A message beyond one is refused at once, in the words of RocketMQ's proxy, and holds nothing
+// else up.
 //
 // Source: GrpcValidator and SendMessageActivity of RocketMQ's proxy.
 const (
@@ -73,7 +74,8 @@ func (l Limits) Check(m *pb.Message) error {
 	case system.DeliveryTimestamp != nil && !system.DeliveryTimestamp.IsValid(), system.DeliveryTimestamp != nil && ahead > l.DelayMax:
 		return Refuse(pb.Code_ILLEGAL_DELIVERY_TIME, "the max delay time of message is too large, max is %v: it is due in %v", l.DelayMax, ahead.Round(time.Second))
 	case system.GetOrphanedTransactionRecoveryDuration().AsDuration() > recoveryMax:
-		return Refuse(pb.Code_BAD_REQUEST, "the max transaction recovery time of message is too large, max is %v: it is %v", recoveryMax, system.OrphanedTransactionRecoveryDuration.AsDuration())
+		return Refuse(pb.Code_BAD_REQUEST, "the max transaction recovery time of message is too large, max is %v: it is %v",
+			recoveryMax, system.OrphanedTransactionRecoveryDuration.AsDuration())
 	}
 	if err := checkLiteMessage(system); err != nil {
 		return err
@@ -112,7 +114,8 @@ func checkProperties(m *pb.Message) error {
 	case n > userPropertiesMax:
 		return Refuse(pb.Code_MESSAGE_PROPERTIES_TOO_LARGE, "too many user properties, max is %d: the message has %d", userPropertiesMax, n)
 	case size > userPropertyBytesMax:
-		return Refuse(pb.Code_MESSAGE_PROPERTIES_TOO_LARGE, "the total size of user property is too large, max is %d bytes: with tag and keys it is %d", userPropertyBytesMax, size)
+		return Refuse(pb.Code_MESSAGE_PROPERTIES_TOO_LARGE, "the total size of user property is too large, max is %d bytes: with tag and keys it is %d",
+			userPropertyBytesMax, size)
 	}
 	return nil
 }
@@ -167,7 +170,8 @@ func CheckLiteTopic(name string) error {
 	return nil
 }
 
-// checkLiteMessage refuses a message for a lite topic that has an illegal name, or that also asks for another kind of delivery.
+// checkLiteMessage refuses a message for a lite topic that has an illegal name, or that also asks for another kind of
+// delivery.
 func checkLiteMessage(system *pb.SystemProperties) error {
 	if system.GetLiteTopic() == "" && system.GetMessageType() != pb.MessageType_LITE {
 		return nil

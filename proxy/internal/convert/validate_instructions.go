@@ -22,7 +22,8 @@ func checkInstructions(m *pb.Message) error {
 	return checkDigest(system.GetBodyDigest(), m.GetBody())
 }
 
-// checkDeclaredType refuses a message that lacks the field which its type needs. It would be stored as a normal message.
+// checkDeclaredType refuses a message that lacks the field which its type needs. It would be stored as a normal
+// message.
 func checkDeclaredType(system *pb.SystemProperties) error {
 	declared, missing := system.GetMessageType(), ""
 	switch _, known := pb.MessageType_name[int32(declared)]; {
@@ -40,7 +41,8 @@ func checkDeclaredType(system *pb.SystemProperties) error {
 	return Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a message of type %v needs a %s", declared, missing)
 }
 
-// checkDigest verifies the checksum of a body, if the producer sent one. Clients write it in hexadecimal, in either case, some without leading zeros.
+// checkDigest verifies the checksum of a body, if the producer sent one. Clients write it in hexadecimal, in either
+// case, some without leading zeros.
 func checkDigest(digest *pb.Digest, body []byte) error {
 	if digest.GetChecksum() == "" {
 		return nil

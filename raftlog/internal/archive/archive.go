@@ -70,7 +70,8 @@ type Reader struct {
 // NewReader returns a Reader.
 func NewReader(r io.Reader) *Reader { return &Reader{src: r, tar: tar.NewReader(r)} }
 
-// Next goes on to the next part, which Read reads. It returns io.EOF itself when all parts were read and have their sums.
+// Next goes on to the next part, which Read reads. It returns io.EOF itself when all parts were read and have their
+// sums.
 func (r *Reader) Next() (name string, size int64, err error) {
 	if err := r.finish(); err != nil {
 		return "", 0, err

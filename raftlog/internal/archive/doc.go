@@ -6,8 +6,8 @@
 //
 // # Flow
 //
-// A Writer takes parts whose sizes are known and adds the sums last, so nothing is held in memory. A Reader hands the parts out in order and compares the sums
-// when it meets them.
+// A Writer takes parts whose sizes are known and adds the sums last, so nothing is held in memory. A Reader hands the
+// parts out in order and compares the sums when it meets them.
 //
 // # Invariants
 //

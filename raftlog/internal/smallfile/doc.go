@@ -6,7 +6,8 @@
 //
 // # Flow
 //
-// A small file holds one value. Write puts the new one beside the old one, fsyncs it, renames it, and fsyncs the directory. Read checks it.
+// A small file holds one value. Write puts the new one beside the old one, fsyncs it, renames it, and fsyncs the
+// directory. Read checks it.
 //
 //	content | u32 CRC-32C of content
 //

@@ -6,8 +6,9 @@
 //
 // # Flow
 //
-// Open checks the whole file, since a member that forgets a vote can vote twice. hashicorp/raft reads and writes through the Store, which is its
-// StableStore. It writes the term and the candidate of a vote one after the other, and the Store puts both on the disk as one value.
+// Open checks the whole file, since a member that forgets a vote can vote twice. hashicorp/raft reads and writes
+// through the Store, which is its StableStore. It writes the term and the candidate of a vote one after the other, and
+// the Store puts both on the disk as one value.
 //
 // # Invariants
 //

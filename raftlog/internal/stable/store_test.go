@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestHalfAVoteIsNoVote: raft stores the term of a vote and its candidate one after the other. A crash between them must not
-// leave a vote in the new term for the old candidate.
+// TestHalfAVoteIsNoVote: raft stores the term of a vote and its candidate one after the other. A crash between them
+// must not leave a vote in the new term for the old candidate.
 func TestHalfAVoteIsNoVote(t *testing.T) {
 	dir := t.TempDir()
 	s := openTest(t, dir)
@@ -55,7 +55,8 @@ func TestTheStoreAnswersAsRaftExpects(t *testing.T) {
 	for _, key := range []string{KeyTerm, keyVoteTerm, keyVoteCand, "anything"} {
 		_, err := s.Get([]byte(key))
 		_, err64 := s.GetUint64([]byte(key))
-		if (key != KeyTerm && key != keyVoteTerm && (err == nil || err.Error() != "not found")) || (key != keyVoteCand && (err64 == nil || err64.Error() != "not found")) {
+		if (key != KeyTerm && key != keyVoteTerm && (err == nil || err.Error() != "not found")) ||
+			(key != keyVoteCand && (err64 == nil || err64.Error() != "not found")) {
 			t.Errorf("%s: %v, %v", key, err, err64)
 		}
 	}

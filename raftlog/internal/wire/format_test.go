@@ -13,7 +13,8 @@ func TestTheCodesOfThePageAreThoseOfTheCode(t *testing.T) {
 	kinds := map[string]frameKind{
 		"append": frameAppend, "append answer": frameAppendAnswer, "heartbeat": frameHeartbeat, "vote": frameVote, "pre-vote": framePreVote,
 		"vote answer": frameVoteAnswer, "TimeoutNow": frameTimeoutNow, "TimeoutNow answer": frameTimeoutNowAnswer, "install": frameInstall,
-		"install answer": frameInstallAnswer, "chunk": frameChunk, "probe": frameProbe, "probe answer": frameProbeAnswer, "assign": frameAssign, "assign answer": frameAssignAnswer,
+		"install answer": frameInstallAnswer, "chunk": frameChunk, "probe": frameProbe, "probe answer": frameProbeAnswer,
+		"assign": frameAssign, "assign answer": frameAssignAnswer,
 		"want": frameWant, "room": frameRoom, "room answer": frameRoomAnswer,
 	}
 	rows := formatpage.Rows(t, page, "Frames")[1:]

@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// DialGuest opens a stream to whichever member of another group listens at addr. Both sides prove that they know that group's secret. A guest has no server
-// id, lineage or standing, and the member remembers nothing about it.
+// DialGuest opens a stream to whichever member of another group listens at addr. Both sides prove that they know that
+// group's secret. A guest has no server id, lineage or standing, and the member remembers nothing about it.
 func (n *Network) DialGuest(ctx context.Context, addr, group string, secret []byte) (net.Conn, error) {
 	return DialGuest(ctx, n.conf.Dial, n.conf.Level, addr, group, secret)
 }
 
-// DialGuest is Network.DialGuest for a caller that is no member of any group. level is the highest feature level that it knows.
+// DialGuest is Network.DialGuest for a caller that is no member of any group. level is the highest feature level that
+// it knows.
 func DialGuest(ctx context.Context, dial func(context.Context, string) (net.Conn, error), level uint32, addr, group string, secret []byte) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

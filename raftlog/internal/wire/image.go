@@ -20,7 +20,8 @@ import (
 //	→ chunk …   bytes of the state; an empty chunk ends them
 //	← answer …  working, at least each second while the receiver switches; then done | refused
 //
-// An answer is u8 code, u64 term, u8+reason. A member that lacks an image asks for a copy on another kind of connection:
+// An answer is u8 code, u64 term, u8+reason. A member that lacks an image asks for a copy on another kind of
+// connection:
 //
 //	→ want      u64 index
 //	← install   as above, of term 0
@@ -41,7 +42,8 @@ const (
 	imageHeadMax   = 80 << 20         // a description has a whole entry of the log in it
 )
 
-// Image is the state of a member at one entry. Reading it fails instead of ending if the bytes are not those that were written.
+// Image is the state of a member at one entry. Reading it fails instead of ending if the bytes are not those that were
+// written.
 type Image interface {
 	io.ReadCloser
 	// Describe returns what the receiver has to know of the image.
@@ -78,7 +80,8 @@ func (l *link) sendInstall(term uint64, image Image) error {
 }
 
 // InstallSnapshot implements raft.Transport. It returns when the peer has switched to the image, which data is.
-func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *raft.InstallSnapshotRequest, r *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *raft.InstallSnapshotRequest,
+	r *raft.InstallSnapshotResponse, data io.Reader) error {
 	image, ok := data.(Image)
 	if !ok {
 		return fmt.Errorf("BUG: raft sends a snapshot of type %T", data)
@@ -180,7 +183,8 @@ func (l *link) readOffer() (*Offer, error) {
 	return &Offer{From: l.from, Term: term, Image: s.src, link: l, rest: func() {}}, s.err
 }
 
-// Take has the state of the image sent, at most bytesMax bytes, and writes it to w. From then on the leader is told that this member works.
+// Take has the state of the image sent, at most bytesMax bytes, and writes it to w. From then on the leader is told
+// that this member works.
 func (o *Offer) Take(w io.Writer, bytesMax int64) error {
 	if o.work == nil {
 		return o.link.receiveChunks(w, bytesMax)

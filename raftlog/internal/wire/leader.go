@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// leader is what the leader's heartbeats say of its log (design D8): a follower whose replication has stalled while heartbeats
-// come in must not look fresh.
+// leader is what the leader's heartbeats say of its log (design D8): a follower whose replication has stalled while
+// heartbeats come in must not look fresh.
 type leader struct {
 	mu      sync.Mutex
 	id      raft.ServerID

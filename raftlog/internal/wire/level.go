@@ -11,11 +11,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The feature level of a group says which entries its log may hold; what each level brings is the applier's to know. Every program says in its
-// handshakes which levels it knows. So the leader raises the level of the group only when every member knows it. A program that is
-// too old for its group is told so, and is sent no entries that would stop it.
+// The feature level of a group says which entries its log may hold; what each level brings is the applier's to know.
+// Every program says in its handshakes which levels it knows. So the leader raises the level of the group only when
+// every member knows it. A program that is too old for its group is told so, and is sent no entries that would stop it.
 //
-// The level stands in the nonce, behind a mark: programs of level 1 do not look there, and have random bytes in its place.
+// The level stands in the nonce, behind a mark: programs of level 1 do not look there, and have random bytes in its
+// place.
 //
 //	0   mark[8]
 //	8   u32 level

@@ -15,7 +15,8 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 )
 
-// TestAStreamEndsOneWay: a member has said all over a stream, and answers still come to it. They reset nothing: the other one gets everything, and its end.
+// TestAStreamEndsOneWay: a member has said all over a stream, and answers still come to it. They reset nothing: the
+// other one gets everything, and its end.
 func TestAStreamEndsOneWay(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -64,7 +65,8 @@ func (c *plainWriteCounter) Write(b []byte) (int, error) {
 	return c.link.Write(b)
 }
 
-// Package remoting finds WriteBuffers by a type assertion, so the compiler would not notice if the name or the signature changed on one side only.
+// Package remoting finds WriteBuffers by a type assertion, so the compiler would not notice if the name or the
+// signature changed on one side only.
 func TestRemotingUsesTheVectoredWriteOfAStream(t *testing.T) {
 	near, far := net.Pipe()
 	stream := &plainWriteCounter{link: newLink(&Network{}, near, "", purposeStream, true)}
@@ -83,7 +85,8 @@ func TestRemotingUsesTheVectoredWriteOfAStream(t *testing.T) {
 	}
 }
 
-// A TLS connection is unusable after a write has timed out, so remoting must not put one deadline on a whole batch of frames.
+// A TLS connection is unusable after a write has timed out, so remoting must not put one deadline on a whole batch of
+// frames.
 func TestASlowTLSStreamStaysOpenWhileItMakesProgress(t *testing.T) {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {

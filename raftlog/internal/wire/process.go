@@ -18,8 +18,9 @@ func newProcess() uint64 {
 	return binary.BigEndian.Uint64(b[:]) | 1
 }
 
-// Gone reports whether a process of the peer has died: nobody listens where it was, or another process answers there. It looks again when a connection was
-// accepted and then broke: a dying process may hold its listener for longer than its connections.
+// Gone reports whether a process of the peer has died: nobody listens where it was, or another process answers there.
+// It looks again when a connection was accepted and then broke: a dying process may hold its listener for longer than
+// its connections.
 func (p *Peer) Gone(process uint64) bool {
 	ctx, cancel := context.WithTimeout(p.net.ctx, p.net.conf.HeartbeatTimeout) // not longer than raft's timers wait
 	defer cancel()
@@ -101,7 +102,8 @@ func (p *Peer) look() processState {
 	return state
 }
 
-// processAt asks which process of the peer answers at addr. One that recovers answers, too, as this is a bootstrap connection.
+// processAt asks which process of the peer answers at addr. One that recovers answers, too, as this is a bootstrap
+// connection.
 func (p *Peer) processAt(ctx context.Context, addr string) (uint64, error) {
 	conn, err := p.net.conf.Dial(ctx, addr)
 	if err != nil {

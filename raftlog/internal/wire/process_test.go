@@ -29,7 +29,8 @@ func memberOn(h *netsim.Host, id raft.ServerID, other everybodyAt) *Network {
 	}
 	return New(Config{
 		ID: id, Group: "g", Secret: []byte("secret"), Listener: l, Dial: h.Dial, Book: other,
-		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, GroupLevel: func() uint32 { return 1 }, Level: 1, Logger: hclog.NewNullLogger(),
+		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, GroupLevel: func() uint32 { return 1 },
+		Level: 1, Logger: hclog.NewNullLogger(),
 	}, Member{
 		Lineage:  func() commitlog.UUID { return commitlog.UUID{1} },
 		Standing: func() (held offset.Index, term uint64, commit offset.Index) { return 0, 0, 0 },
@@ -37,7 +38,8 @@ func memberOn(h *netsim.Host, id raft.ServerID, other everybodyAt) *Network {
 	})
 }
 
-// TestADyingProcessIsGone: it accepts and answers nothing, and its listener closes later than the connection whose end made the other member look.
+// TestADyingProcessIsGone: it accepts and answers nothing, and its listener closes later than the connection whose end
+// made the other member look.
 func TestADyingProcessIsGone(t *testing.T) {
 	for _, takes := range []time.Duration{0, 10 * time.Millisecond, 30 * time.Millisecond, 200 * time.Millisecond} {
 		t.Run(fmt.Sprint(takes), func(t *testing.T) {

@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// wakeful is how long ago raft must have called a pipeline before it may rest: calls that follow each other faster are no polls.
+	// wakeful is how long ago raft must have called a pipeline before it may rest: calls that follow each other faster are
+	// no polls.
 	wakeful = 10 * time.Millisecond
 	// restFor is how soon a follower is told again what it knows.
 	restFor = 10 * time.Second
 )
 
-// pipelines are the open ones of a Transport. raft polls each of them every 20 to 40 ms, whether there is anything to say or not, and each poll wakes the
-// process. A pipeline whose follower knows everything therefore holds such a call back until the log grows.
+// pipelines are the open ones of a Transport. raft polls each of them every 20 to 40 ms, whether there is anything to
+// say or not, and each poll wakes the process. A pipeline whose follower knows everything therefore holds such a call
+// back until the log grows.
 type pipelines struct {
 	mu   sync.Mutex
 	open []*pipeline
@@ -64,8 +66,9 @@ func (t *Transport) Stir() {
 	}
 }
 
-// rest holds raft's call back while the follower knows everything: until Stir, or the end of the connection or of the instance. A process that takes the place
-// of the follower's ends the connection, see acquaint. Meanwhile a, the call, is repeated each restFor.
+// rest holds raft's call back while the follower knows everything: until Stir, or the end of the connection or of the
+// instance. A process that takes the place of the follower's ends the connection, see acquaint. Meanwhile a, the call,
+// is repeated each restFor.
 func (p *pipeline) rest(a *raft.AppendEntriesRequest, now time.Time) error {
 	polled := now.Sub(p.called) >= wakeful
 	p.called = now

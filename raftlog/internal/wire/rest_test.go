@@ -14,14 +14,16 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// restingPipeline is one to a follower that has the entries up to 5 and was just told what is committed. It comes with the follower's side of its connection.
+// restingPipeline is one to a follower that has the entries up to 5 and was just told what is committed. It comes with
+// the follower's side of its connection.
 func restingPipeline(ctx context.Context, commit uint64) (*pipeline, net.Conn) {
 	near, far := net.Pipe()
 	answered := make(chan struct{})
 	close(answered)
 	n := New(Config{Logger: hclog.NewNullLogger()}, Member{})
 	p := &pipeline{t: &Transport{net: n, ctx: ctx}, peer: n.Peer("b"), link: newLink(n, near, "b", purposeAppend, true),
-		sent: make(chan *appendFuture, pipelineDepth), results: make(chan raft.AppendFuture, 1), closed: make(chan struct{}), stir: wait.NewBell(), called: time.Now(),
+		sent: make(chan *appendFuture, pipelineDepth), results: make(chan raft.AppendFuture, 1), closed: make(chan struct{}),
+		stir: wait.NewBell(), called: time.Now(),
 		told: told{last: 5, commit: commit, at: time.Now(), done: answered}}
 	p.t.pipelines.add(p)
 	return p, far
@@ -76,7 +78,8 @@ func TestARestMissesNothing(t *testing.T) {
 	})
 }
 
-// TestARestWaitsForRaftToSeeTheLog: raft hears of an entry only after the log has it, on a busy machine some polls later.
+// TestARestWaitsForRaftToSeeTheLog: raft hears of an entry only after the log has it, on a busy machine some polls
+// later.
 func TestARestWaitsForRaftToSeeTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := restingPipeline(t.Context(), 5)

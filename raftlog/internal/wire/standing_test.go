@@ -38,8 +38,10 @@ func TestWhatIsHeldAgainstAnInstance(t *testing.T) {
 	known := func() *Peer {
 		p := &Peer{id: "a@1"}
 		p.adopt(standing{process: 1, held: 5, term: 3, commit: 7})
-		p.record(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: 9}, {Index: 10}}}, &raft.AppendEntriesResponse{Term: 4, Success: false}, time.Now())
-		p.record(&raft.AppendEntriesRequest{Term: 4, PrevLogEntry: 8, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: 9}, {Index: 10}}}, &raft.AppendEntriesResponse{Term: 4, Success: true}, time.Now())
+		p.record(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: 9}, {Index: 10}}},
+			&raft.AppendEntriesResponse{Term: 4, Success: false}, time.Now())
+		p.record(&raft.AppendEntriesRequest{Term: 4, PrevLogEntry: 8, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: 9}, {Index: 10}}},
+			&raft.AppendEntriesResponse{Term: 4, Success: true}, time.Now())
 		return p
 	}
 	tests := []struct {

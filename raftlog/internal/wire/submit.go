@@ -14,8 +14,9 @@ type pendingAnswer struct {
 	requests int                     // of the leader's, which all get the answer
 }
 
-// submitAppends hands append requests to raft until received is closed. A leader sends few entries a request, and raft fsyncs each request by itself. So what
-// arrives while raft is busy joins the request that waits for it: one fsync covers them all, and a member with a slow disk keeps pace.
+// submitAppends hands append requests to raft until received is closed. A leader sends few entries a request, and raft
+// fsyncs each request by itself. So what arrives while raft is busy joins the request that waits for it: one fsync
+// covers them all, and a member with a slow disk keeps pace.
 func (n *Network) submitAppends(received <-chan *raft.AppendEntriesRequest, pending chan<- pendingAnswer) {
 	a := <-received
 	for a != nil {
@@ -37,8 +38,8 @@ func (n *Network) submit(a *raft.AppendEntriesRequest, received <-chan *raft.App
 	t.raft.Room(t.ctx.Done())
 	answers := make(chan raft.RPCResponse, 1)
 	for {
-		// What lies behind the entries that a request covers may be the tail of a former leader. Raft takes min(leaderCommit, index of last new entry), Figure 2;
-		// hashicorp/raft the end of its own log instead of the latter.
+		// What lies behind the entries that a request covers may be the tail of a former leader. Raft takes min(leaderCommit,
+		// index of last new entry), Figure 2; hashicorp/raft the end of its own log instead of the latter.
 		a.LeaderCommitIndex = min(a.LeaderCommitIndex, uint64(lastOf(a)))
 		select {
 		case t.consumer <- raft.RPC{Command: a, RespChan: answers}:
@@ -77,7 +78,8 @@ func lastOf(a *raft.AppendEntriesRequest) offset.Index {
 	return offset.Index(a.PrevLogEntry)
 }
 
-// answerAppends writes until pending is closed. After a failure it goes on reading pending, so that the reader never waits.
+// answerAppends writes until pending is closed. After a failure it goes on reading pending, so that the reader never
+// waits.
 func (n *Network) answerAppends(l *link, pending <-chan pendingAnswer) {
 	failed := false
 	for p := range pending {

@@ -33,13 +33,15 @@ func TestJoin(t *testing.T) {
 		"another leader":       {request(5, 1, 4, 1, 2), newer, nil},
 		"too much":             {request(5, 1, 4, 1, 2), large, nil},
 	} {
-		if joined := join(tt.a, tt.b); joined != (tt.want != nil) || joined && !reflect.DeepEqual(tt.a.Entries, tt.want.Entries) || joined && tt.a.LeaderCommitIndex != tt.want.LeaderCommitIndex {
+		if joined := join(tt.a, tt.b); joined != (tt.want != nil) || joined && !reflect.DeepEqual(tt.a.Entries, tt.want.Entries) ||
+			joined && tt.a.LeaderCommitIndex != tt.want.LeaderCommitIndex {
 			t.Errorf("%s: %v, %+v", name, joined, tt.a)
 		}
 	}
 }
 
-// TestSubmittedRequestsStayInOrder: whatever raft takes at once, it sees every entry once and in order, and each request of the leader is answered.
+// TestSubmittedRequestsStayInOrder: whatever raft takes at once, it sees every entry once and in order, and each
+// request of the leader is answered.
 func TestSubmittedRequestsStayInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 50 {

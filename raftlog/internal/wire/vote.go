@@ -80,8 +80,9 @@ func (t *Transport) askForVote(command any) (flags uint8, term uint64) {
 	return flags, term
 }
 
-// CampaignUnlessVoted is TimeoutSelf, unless this member has voted for another one in a term after the given one. It reports whether the member stands for
-// election. It first waits for the outcome of a vote request that raft is handling, which takes two fsyncs.
+// CampaignUnlessVoted is TimeoutSelf, unless this member has voted for another one in a term after the given one. It
+// reports whether the member stands for election. It first waits for the outcome of a vote request that raft is
+// handling, which takes two fsyncs.
 func (t *Transport) CampaignUnlessVoted(after uint64) bool {
 	t.voting <- struct{}{}
 	defer func() { <-t.voting }()

@@ -1,12 +1,15 @@
-// Command publish loads a NATS JetStream cluster by the rules of `raftmq bench produce`, so that their figures can stand side by side.
+// Command publish loads a NATS JetStream cluster by the rules of `raftmq bench produce`, so that their figures can
+// stand side by side.
 //
 //	publish SERVERS SIZES CONCURRENCIES WARMUP DURATION    publish 127.0.0.1:4222,127.0.0.1:4223 1KiB,100 1,16 1s 4s
 //
-// A closed loop: so many messages are in flight over four connections to the leader of a stream with three replicas, and each is followed by
-// the next. Messages that are sent after the warm-up and within the duration are measured, whenever their acknowledgements come. For each
-// combination it prints size, messages in flight, messages a second and the percentiles 50, 99 and 99.9 in µs, separated by tabs.
+// A closed loop: so many messages are in flight over four connections to the leader of a stream with three replicas,
+// and each is followed by the next. Messages that are sent after the warm-up and within the duration are measured,
+// whenever their acknowledgements come. For each combination it prints size, messages in flight, messages a second and
+// the percentiles 50, 99 and 99.9 in µs, separated by tabs.
 //
-// Acknowledgements are asked for by plain requests, and not through the asynchronous publisher of the NATS client, to keep the tool's own cost small.
+// Acknowledgements are asked for by plain requests, and not through the asynchronous publisher of the NATS client, to
+// keep the tool's own cost small.
 package main
 
 import (

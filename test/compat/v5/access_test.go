@@ -22,7 +22,8 @@ type login struct{ user, password string }
 var (
 	// operator is the super user of the commands and of RocketMQ's proxy.
 	operator = login{"operator", "operator-secret"}
-	// application is the user of the clients. It may only publish and subscribe, and only to the topics and consumer groups of the tests.
+	// application is the user of the clients. It may only publish and subscribe, and only to the topics and consumer
+	// groups of the tests.
 	application = login{"application", "application-secret"}
 )
 
@@ -47,7 +48,8 @@ func zoneOf(client string) string {
 	return "Etc/GMT+12"
 }
 
-// requireCredentials creates the users and turns authentication and authorization on. The password files are written to dir.
+// requireCredentials creates the users and turns authentication and authorization on. The password files are written to
+// dir.
 func (g *group) requireCredentials(dir string) error {
 	for _, l := range []login{operator, application} {
 		if err := os.WriteFile(filepath.Join(dir, l.user), []byte(l.password), 0o600); err != nil {
@@ -70,8 +72,8 @@ func (g *group) requireCredentials(dir string) error {
 	return nil
 }
 
-// checkRefusals returns an error if a broker refused a request that no test meant to be refused. Clients do not report the refusal of what is done in the
-// background, such as a heartbeat.
+// checkRefusals returns an error if a broker refused a request that no test meant to be refused. Clients do not report
+// the refusal of what is done in the background, such as a heartbeat.
 func (g *group) checkRefusals() error {
 	out, err := g.raftmq("acl", "check", "-o", "json", "--dir", g.dir)
 	var report struct {

@@ -47,7 +47,8 @@ const (
 	examplesOffset   = 80
 	mappedOffset     = 90
 
-	// parallel replaces the default of -parallel, the number of cores: the cases mostly wait for timers of the clients and the brokers.
+	// parallel replaces the default of -parallel, the number of cores: the cases mostly wait for timers of the clients and
+	// the brokers.
 	parallel = "16"
 )
 
@@ -57,8 +58,9 @@ const namesrvBlock = `namesrv {
 }
 `
 
-// brokerBlock takes the name of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine causes no election.
-// Followers notice a killed leader by its closed connections, without a timeout. They hold requests through a split vote, which takes up to twice the timeout.
+// brokerBlock takes the name of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine
+// causes no election. Followers notice a killed leader by its closed connections, without a timeout. They hold requests
+// through a split vote, which takes up to twice the timeout.
 const brokerBlock = `broker %[1]q {
   raft {
     heartbeat_timeout = "20s"
@@ -99,7 +101,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// run returns an error if the tests cannot start, or a request was refused unexpectedly. The testing package takes their result from m.
+// run returns an error if the tests cannot start, or a request was refused unexpectedly. The testing package takes
+// their result from m.
 func run(m *testing.M) error {
 	work, err := os.MkdirTemp("", "v5")
 	if err != nil {
@@ -140,7 +143,8 @@ func run(m *testing.M) error {
 	return cluster.checkRefusals()
 }
 
-// dataParent prefers a file system in memory. A member leaves its broker group while one fsync takes over a second, and a disk that other tests share can be that slow.
+// dataParent prefers a file system in memory. A member leaves its broker group while one fsync takes over a second, and
+// a disk that other tests share can be that slow.
 func dataParent() string {
 	const memory, bytesNeeded = "/dev/shm", 4 << 30
 	var stat syscall.Statfs_t
@@ -191,7 +195,8 @@ func (g *group) start(file string) error {
 	return nil
 }
 
-// remove kills the nodes first: a leader that is stopped together with its followers may wait for an election timeout to hand over.
+// remove kills the nodes first: a leader that is stopped together with its followers may wait for an election timeout
+// to hand over.
 func (g *group) remove() {
 	for i := range 3 * *brokerGroups {
 		g.raftmq("dev", "kill", fmt.Sprint("n", i), "--dir", g.dir) // fails if the node does not run
@@ -359,7 +364,8 @@ func (g *group) mqadmin(t *testing.T, args ...string) {
 	})
 }
 
-// settle is how long a healthy cluster and its clients may take on a busy machine. Only a failing test waits for so long.
+// settle is how long a healthy cluster and its clients may take on a busy machine. Only a failing test waits for so
+// long.
 const settle = 3 * time.Minute
 
 // eventually repeats an attempt until it succeeds, and fails the test with the last error after settle.

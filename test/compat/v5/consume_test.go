@@ -115,7 +115,8 @@ func pushes(t *testing.T, d *driver) {
 	d.awaitBodies(t, group, want)
 	for _, m := range d.got(group) {
 		slices.Sort(m.Keys)
-		if m.Topic != topic || m.Tag != "a" || !slices.Equal(m.Keys, []string{"k1", "k2"}) || m.Properties["color"] != "red" || len(m.Properties) != 1 || m.Attempt != 1 || m.ID == "" {
+		if m.Topic != topic || m.Tag != "a" || !slices.Equal(m.Keys, []string{"k1", "k2"}) || m.Properties["color"] != "red" ||
+			len(m.Properties) != 1 || m.Attempt != 1 || m.ID == "" {
 			t.Errorf("%+v", m)
 		}
 	}
@@ -126,8 +127,10 @@ func older(t *testing.T, d *driver) {
 	topic, group := d.topic(t, 4), cluster.consumers(t)
 	d.must(t, "push", o{"group": group, "topic": topic, "filter": "*"})
 	sent := time.Now().UnixMilli()
-	cluster.must(t, "topic", "produce", topic, "-m", "now", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "-n", cluster.namesrv, "--timeout", settle.String())
-	cluster.must(t, "topic", "produce", topic, "-m", "late", "--tag", "a", "--key", "k1,k2", "--property", "color=red", "--delay-level", "2", "-n", cluster.namesrv, "--timeout", settle.String())
+	cluster.must(t, "topic", "produce", topic, "-m", "now", "--tag", "a", "--key", "k1,k2", "--property", "color=red",
+		"-n", cluster.namesrv, "--timeout", settle.String())
+	cluster.must(t, "topic", "produce", topic, "-m", "late", "--tag", "a", "--key", "k1,k2", "--property", "color=red",
+		"--delay-level", "2", "-n", cluster.namesrv, "--timeout", settle.String())
 	eventually(t, func() error { // the command sends again after a second without an answer, so the topic may have a message twice
 		count, err := cluster.count(topic)
 		got := bodies(d.got(group))

@@ -1,14 +1,17 @@
-// Package v5 puts the stock clients for gRPC to the test: those for Java, Go, Node and Python, against a three-node group of its own.
+// Package v5 puts the stock clients for gRPC to the test: those for Java, Go, Node and Python, against a three-node
+// group of its own.
 //
 // # What it is not
 //
-// It has no case for one client alone: each client has a driver that does what it reads, and every case runs with all of them. The clients for the remoting
-// protocol are package compat's. It is a module of its own, since no process may link the types of the protocol twice.
+// It has no case for one client alone: each client has a driver that does what it reads, and every case runs with all
+// of them. The clients for the remoting protocol are package compat's. It is a module of its own, since no process may
+// link the types of the protocol twice.
 //
 // # Drivers
 //
-// A driver (go/, java/, node/, python/; scripts/compat-v5.sh builds and runs them) reads requests from its input, a JSON object on each line. "n" numbers them:
-// the answer has the same number, and an "error" if it failed. What a push consumer is given comes on lines without a number.
+// A driver (go/, java/, node/, python/; scripts/compat-v5.sh builds and runs them) reads requests from its input, a
+// JSON object on each line. "n" numbers them: the answer has the same number, and an "error" if it failed. What a push
+// consumer is given comes on lines without a number.
 //
 //	{"n":1,"do":"send","topic":"T","body":"b","tag":"a","keys":["k"],"lane":"message group","after":1500,"properties":{"k":"v"}}   answer: id, handle
 //	{"n":2,"do":"send","topic":"T","body":"b check=commit","verdict":"none"}       a transaction: commit, rollback, or none until the server asks
@@ -22,22 +25,25 @@
 //	{"n":10,"do":"litePush","group":"G/2","topic":"T"}                              "/2" tells consumers of one group apart; Java also has "liteSimple"
 //	{"n":11,"do":"subscribe","group":"G/2","lite":"L","from":"offset","at":3}       "from" (Java, Node) is min, max, offset, tail or time; also "unsubscribe"
 //
-// A send may have a "priority" or a "lite" topic. Times are milliseconds. The listener of a push consumer does what the body says: "x fails=2" fails at the first
-// two attempts, "x takes=500" takes half a second, and "x suspends=3000" suspends its lite topic for three seconds when the driver first sees it.
+// A send may have a "priority" or a "lite" topic. Times are milliseconds. The listener of a push consumer does what the
+// body says: "x fails=2" fails at the first two attempts, "x takes=500" takes half a second, and "x suspends=3000"
+// suspends its lite topic for three seconds when the driver first sees it.
 //
 // # Examples
 //
-// TestExamples compiles and runs the programs in examples/, including those for the remoting protocol, with the libraries that this package and package
-// compat have fetched.
+// TestExamples compiles and runs the programs in examples/, including those for the remoting protocol, with the
+// libraries that this package and package compat have fetched.
 //
 // # Credentials
 //
-// Authentication is on (access_test.go). The clients' user may only publish and subscribe, and each client runs in the time zone UTC+14 or UTC-12. A run fails
-// if a broker refused a request that no test meant to be refused. TestQuickStarts, TestExamples and every test with -anonymous run without credentials.
+// Authentication is on (access_test.go). The clients' user may only publish and subscribe, and each client runs in the
+// time zone UTC+14 or UTC-12. A run fails if a broker refused a request that no test meant to be refused.
+// TestQuickStarts, TestExamples and every test with -anonymous run without credentials.
 //
 // # Concurrency
 //
-// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The leader is killed before they start.
+// A driver works on all its requests side by side. Cases run in parallel: most of their time is waiting. The leader is
+// killed before they start.
 //
 // # Environment
 //

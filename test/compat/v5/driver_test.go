@@ -61,8 +61,8 @@ type driver struct {
 
 const scripts = "../../../scripts/compat-v5.sh"
 
-// requestTimeout replaces the clients' default of 3 s. A client that gives up on a slow machine sends again and may store a message twice,
-// which the tests could not tell from a fault of the brokers.
+// requestTimeout replaces the clients' default of 3 s. A client that gives up on a slow machine sends again and may
+// store a message twice, which the tests could not tell from a fault of the brokers.
 var requestTimeout = flag.Duration("request-timeout", time.Minute, "request timeout of the clients in whole seconds; their own default is 3s")
 
 // builds has a function for each client that builds its driver on the first call.
@@ -207,7 +207,8 @@ func (d *driver) topic(t *testing.T, queues int, messages ...string) string {
 	if !d.typed {
 		return cluster.topic(t, queues)
 	}
-	// RocketMQ's proxy has its own short timeout, after which the client sends again. It is a 4.x client of the brokers, so it needs a window.
+	// RocketMQ's proxy has its own short timeout, after which the client sends again. It is a 4.x client of the brokers,
+	// so it needs a window.
 	name := cluster.topic(t, queues, "--dedup-window", "10m")
 	cluster.takes(t, name, append(messages, "MIXED")[0])
 	return name

@@ -16,7 +16,8 @@ const examplesDir = "../../../examples"
 // example is a directory below examples/ with a producer and a consumer.
 type example struct {
 	name string
-	// compile builds the programs in source into out, with the libraries that the compatibility tests have fetched. It returns their command lines.
+	// compile builds the programs in source into out, with the libraries that the compatibility tests have fetched. It
+	// returns their command lines.
 	compile func(t *testing.T, source, out string) (producer, consumer []string)
 }
 
@@ -42,8 +43,8 @@ var examples = []example{
 	}},
 }
 
-// TestExamples runs each producer of the manual against a new server, and then the consumer, which must receive the message. The examples run one after
-// the other because they all use the same topic and consumer group.
+// TestExamples runs each producer of the manual against a new server, and then the consumer, which must receive the
+// message. The examples run one after the other because they all use the same topic and consumer group.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	entries, err := os.ReadDir(examplesDir)
@@ -70,7 +71,8 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// runUntil runs a program that must print want. An endless program is killed at that point; any other must also exit with status 0.
+// runUntil runs a program that must print want. An endless program is killed at that point; any other must also exit
+// with status 0.
 func runUntil(t *testing.T, env, args []string, want string, endless bool) error {
 	ctx, cancel := context.WithTimeout(t.Context(), settle)
 	defer cancel()
@@ -109,7 +111,8 @@ func compileGo(t *testing.T, source, out string) (producer, consumer []string) {
 	return []string{filepath.Join(out, "producer")}, []string{filepath.Join(out, "consumer")}
 }
 
-// compileJava calls javac directly, which saves a start of Maven. TestExamplesUseTheTestedClients in internal/lint checks the versions in the pom.xml.
+// compileJava calls javac directly, which saves a start of Maven. TestExamplesUseTheTestedClients in internal/lint
+// checks the versions in the pom.xml.
 func compileJava(t *testing.T, source, out, jars, producerClass, consumerClass string) (producer, consumer []string) {
 	file := func(class string) string {
 		return filepath.Join(source, "src/main/java", strings.ReplaceAll(class, ".", "/")+".java")

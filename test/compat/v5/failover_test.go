@@ -17,7 +17,8 @@ type participant struct {
 	lite   *liteLoad // may be nil
 }
 
-// The leader dies under load: every acknowledged message is delivered, and none twice; lite topics keep their order. The node is started again before the other tests run.
+// The leader dies under load: every acknowledged message is delivered, and none twice; lite topics keep their order.
+// The node is started again before the other tests run.
 func TestLeaderDies(t *testing.T) {
 	topic := cluster.topic(t, 8)
 	all := startParticipants(t, topic)
@@ -43,7 +44,8 @@ func TestLeaderDies(t *testing.T) {
 	}
 }
 
-// startParticipants starts a push consumer and a producer of each client, and of a Go client that reaches the brokers through "raftmq proxy".
+// startParticipants starts a push consumer and a producer of each client, and of a Go client that reaches the brokers
+// through "raftmq proxy".
 func startParticipants(t *testing.T, topic string) (all []participant) {
 	port, warmUp, parent := cluster.ports+ownProxyOffset, cluster.topic(t, 1), cluster.parentTopic(t)
 	serveOwnProxy(t, port)
@@ -79,7 +81,8 @@ func startParticipants(t *testing.T, topic string) (all []participant) {
 	return all
 }
 
-// sendAcrossKill sends messages before, while and after the leader is killed, and starts its node again. It returns their bodies, sorted.
+// sendAcrossKill sends messages before, while and after the leader is killed, and starts its node again. It returns
+// their bodies, sorted.
 func sendAcrossKill(t *testing.T, producers []participant, topic string) (sent []string) {
 	const before, after, inFlightMax = 200, 400, 100
 	leader := cluster.leader(t)

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// fixtures are the directories below examples/ with a test that starts its own broker. Each command line runs in that directory, and must print passed.
+// fixtures are the directories below examples/ with a test that starts its own broker. Each command line runs in that
+// directory, and must print passed.
 var fixtures = []struct {
 	name, passed string
 	command      func(t *testing.T, home string) []string
@@ -26,7 +27,8 @@ var fixtures = []struct {
 		return []string{"mvn", "-B", "-Dtarget=" + buildFixture(t, "junit"), "-DargLine=" + options + " -Duser.home=" + home, "test"}
 	}},
 	{"pytest", "1 passed", func(t *testing.T, home string) []string {
-		return []string{"env", "HOME=" + home, "PYTHONPATH=" + filepath.Join(buildFixture(t, "pytest"), "lib"), "python3", "-B", "-m", "pytest", "-p", "no:cacheprovider"}
+		return []string{"env", "HOME=" + home, "PYTHONPATH=" + filepath.Join(buildFixture(t, "pytest"), "lib"), "python3",
+			"-B", "-m", "pytest", "-p", "no:cacheprovider"}
 	}},
 }
 
@@ -59,7 +61,8 @@ func TestExamplesOfFixtures(t *testing.T) {
 	}
 }
 
-// TestExamplesBehindMappedPorts follows RaftmqContainer.java of examples/junit, with TCP forwarders in the place of a container's port mappings.
+// TestExamplesBehindMappedPorts follows RaftmqContainer.java of examples/junit, with TCP forwarders in the place of a
+// container's port mappings.
 func TestExamplesBehindMappedPorts(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"go", "go-grpc"} {

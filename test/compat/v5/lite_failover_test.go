@@ -10,7 +10,8 @@ import (
 // liteTopicsEach is enough for every participant to have lite topics in each of two broker groups.
 const liteTopicsEach = 6
 
-// liteLoad is a participant's share of the lite traffic in TestLeaderDies: it sends to lite topics of its own in turn, and consumes them.
+// liteLoad is a participant's share of the lite traffic in TestLeaderDies: it sends to lite topics of its own in turn,
+// and consumes them.
 type liteLoad struct {
 	*driver
 	parent, group string
@@ -18,7 +19,8 @@ type liteLoad struct {
 	sent          deliveries
 }
 
-// startLiteLoad starts the consumer. Its group is exclusive, so the ownership of the lite topics has to survive the leader too.
+// startLiteLoad starts the consumer. Its group is exclusive, so the ownership of the lite topics has to survive the
+// leader too.
 func startLiteLoad(t *testing.T, d *driver, parent string) *liteLoad {
 	l := &liteLoad{driver: d, parent: parent, group: cluster.liteConsumers(t, parent, ",+lite.sub.model=Exclusive"), sent: deliveries{}}
 	l.names = numbered(l.group, liteTopicsEach)

@@ -54,7 +54,8 @@ func (g *group) parentTopic(t *testing.T) string {
 	return name
 }
 
-// liteConsumers creates a consumer group that is bound to a parent topic. attributes has further ones, each after a comma; options are those of mqadmin.
+// liteConsumers creates a consumer group that is bound to a parent topic. attributes has further ones, each after a
+// comma; options are those of mqadmin.
 func (g *group) liteConsumers(t *testing.T, parent, attributes string, options ...string) string {
 	t.Helper()
 	return g.consumers(t, append(options, "--attributes", "+lite.bind.topic="+parent+attributes)...)
@@ -104,7 +105,8 @@ func (d *driver) awaitLite(t *testing.T, name string, want deliveries) {
 	})
 }
 
-// liteOrder has messages from before and after the subscription. A slow and a failing message hold up those behind them.
+// liteOrder has messages from before and after the subscription. A slow and a failing message hold up those behind
+// them.
 func liteOrder(t *testing.T, d *driver, ordered string) {
 	parent := cluster.parentTopic(t)
 	group := cluster.liteConsumers(t, parent, "", "-o", ordered)

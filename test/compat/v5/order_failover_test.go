@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// A push consumer with a filter starts before its group becomes ordered. The leader dies while it works through three message groups, in which one message
-// fails and runs of other tags lie between the messages. A message may come twice, but never before its predecessor or after its successor.
+// A push consumer with a filter starts before its group becomes ordered. The leader dies while it works through three
+// message groups, in which one message fails and runs of other tags lie between the messages. A message may come twice,
+// but never before its predecessor or after its successor.
 func TestOrderSurvivesTheLeader(t *testing.T) {
 	const count = 20
 	d, topic, group := driverOf(t, "go"), cluster.topic(t, 2), cluster.consumers(t)

@@ -13,14 +13,15 @@ const (
 	peerProxyJars = "rocketmq"
 )
 
-// RocketMQ's own proxy finds in these brokers what it needs: clients can do through it all that they can do without. The proxy signs its requests
-// as the super user.
+// RocketMQ's own proxy finds in these brokers what it needs: clients can do through it all that they can do without.
+// The proxy signs its requests as the super user.
 func TestBehindRocketMQsProxy(t *testing.T) {
 	t.Parallel()
 	build(t, peerProxyJars)
 	port := cluster.ports + peerProxyOffset
 	proxy := exec.Command(peerProxy, fmt.Sprint(port), filepath.Join("target", peerProxyJars), cluster.namesrv)
-	proxy.Env = append(operator.ifAuthenticated().environment(), "PROXY_HEAP=512m", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1") // the optimizing compiler costs more than it saves here
+	// the optimizing compiler costs more than it saves here
+	proxy.Env = append(operator.ifAuthenticated().environment(), "PROXY_HEAP=512m", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
 	serve(t, proxy)
 	awaitPort(t, port)
 	for _, client := range []string{"go", "java"} {

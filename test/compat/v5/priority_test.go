@@ -48,7 +48,8 @@ func (s priorityServer) create(t *testing.T, flags ...string) (topic, group stri
 	return topic, group
 }
 
-// startSimple starts a simple consumer of a new priority topic, and returns once it has received a message, and so has offsets.
+// startSimple starts a simple consumer of a new priority topic, and returns once it has received a message, and so has
+// offsets.
 func (s priorityServer) startSimple(t *testing.T, d *driver) (topic, group string) {
 	topic, group = s.create(t, "--broker", s.broker)
 	eventually(t, func() error {
@@ -156,7 +157,8 @@ func TestPrioritiesOfRocketMQ(t *testing.T) {
 	})
 }
 
-// All clients send with priorities and consume while the leader is killed. Each gets every acknowledged message, with its priority.
+// All clients send with priorities and consume while the leader is killed. Each gets every acknowledged message, with
+// its priority.
 func TestPrioritiesWhileTheLeaderDies(t *testing.T) {
 	if !*withPriorities {
 		t.Skip("needs -priorities")
@@ -183,7 +185,8 @@ func TestPrioritiesWhileTheLeaderDies(t *testing.T) {
 	complete := func(client string, got map[string]string) error {
 		for body, p := range priorities {
 			if seen, ok := got[body]; !ok || seen != p && client != "go" {
-				return fmt.Errorf("%s client has %d of %d messages; %s was delivered: %t, with priority %q instead of %s", client, len(got), len(priorities), body, ok, seen, p)
+				return fmt.Errorf("%s client has %d of %d messages; %s was delivered: %t, with priority %q instead of %s",
+					client, len(got), len(priorities), body, ok, seen, p)
 			}
 		}
 		return nil
@@ -215,7 +218,8 @@ type remotingRun struct {
 	output [][]string
 }
 
-// startRemoting starts the process, and checks that it has consumed the backlog of each broker group from the highest priority to the lowest.
+// startRemoting starts the process, and checks that it has consumed the backlog of each broker group from the highest
+// priority to the lowest.
 func (s priorityServer) startRemoting(t *testing.T, topic string) *remotingRun {
 	const version, backlog = "5.5.0", 24
 	if out, err := exec.Command(compatJava, version, "build").CombinedOutput(); err != nil {

@@ -132,7 +132,8 @@ func recalls(t *testing.T, d *driver) {
 	t.Fatalf("%s client: no recall was answered before its message was due", d.client)
 }
 
-// recallsWithin recalls a scheduled message. It returns false if the recall failed after the message was due, which says nothing about the brokers.
+// recallsWithin recalls a scheduled message. It returns false if the recall failed after the message was due, which
+// says nothing about the brokers.
 func (d *driver) recallsWithin(t *testing.T, delay time.Duration) bool {
 	topic := d.topic(t, 4)
 	due := time.Now().Add(delay)

@@ -8,7 +8,8 @@ import (
 
 var behindOwnProxy = flag.Bool("own-proxy", false, `also run every case through "raftmq proxy"`)
 
-// serveOwnProxy runs "raftmq proxy" until the test ends. It has no credentials of its own: it passes on those of its clients.
+// serveOwnProxy runs "raftmq proxy" until the test ends. It has no credentials of its own: it passes on those of its
+// clients.
 func serveOwnProxy(t *testing.T, port int) {
 	t.Helper()
 	serve(t, exec.Command(cluster.binary, "proxy", "--namesrv", cluster.namesrv, "--listen", loopback(port)))

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// What the quick starts of RocketMQ's documentation do works with one process and another address: the clients keep their settings but for the request
-// timeout, the name is localhost, and nobody has made topic or group before.
+// What the quick starts of RocketMQ's documentation do works with one process and another address: the clients keep
+// their settings but for the request timeout, the name is localhost, and nobody has made topic or group before.
 func TestQuickStarts(t *testing.T) {
 	t.Parallel()
 	port := cluster.ports + quickStartOffset
@@ -31,7 +31,8 @@ func TestQuickStarts(t *testing.T) {
 	}
 }
 
-// serveSingleNode runs "raftmq server" on seven ports until the test ends. The first port is for gRPC. It returns the address of the NameServer.
+// serveSingleNode runs "raftmq server" on seven ports until the test ends. The first port is for gRPC. It returns the
+// address of the NameServer.
 func serveSingleNode(t *testing.T, port int) string {
 	t.Helper()
 	server := exec.Command(cluster.binary, "server", "--data", t.TempDir(), "--grpc-port", fmt.Sprint(port), "--namesrv-port", fmt.Sprint(port+1),

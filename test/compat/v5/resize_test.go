@@ -10,8 +10,9 @@ import (
 
 var resizeWith = flag.String("resize", "", "the client with which TestOrderSurvivesAResize runs, such as go")
 
-// A producer sends to twelve message groups in turn, and an ordered push consumer is slow in half of them, while the topic grows from two queues in one
-// broker group to three in each. A message may come twice, but never before its predecessor or after its successor.
+// A producer sends to twelve message groups in turn, and an ordered push consumer is slow in half of them, while the
+// topic grows from two queues in one broker group to three in each. A message may come twice, but never before its
+// predecessor or after its successor.
 func TestOrderSurvivesAResize(t *testing.T) {
 	if *resizeWith == "" {
 		t.Skip("-resize names no client")

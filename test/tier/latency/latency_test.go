@@ -30,12 +30,14 @@ var (
 
 const (
 	messageBytes = 1024
-	// inFlightMax keeps a machine that is too slow for the rate from collapsing under retries. It shows as latency instead.
+	// inFlightMax keeps a machine that is too slow for the rate from collapsing under retries. It shows as latency
+	// instead.
 	inFlightMax = 1024
 )
 
-// BenchmarkSendDuringUploads sends at a fixed rate, with the same snapshot points in both cases. It reports the p99 of all sends, and with a tier also of
-// those that began between a snapshot point and its upload's end. The store discards data objects, so the cost of HTTP and TLS is not included.
+// BenchmarkSendDuringUploads sends at a fixed rate, with the same snapshot points in both cases. It reports the p99 of
+// all sends, and with a tier also of those that began between a snapshot point and its upload's end. The store discards
+// data objects, so the cost of HTTP and TLS is not included.
 func BenchmarkSendDuringUploads(b *testing.B) {
 	for _, tier := range []bool{false, true} {
 		b.Run(fmt.Sprint("tier=", tier), func(b *testing.B) {
@@ -68,7 +70,8 @@ func p99(latencies []time.Duration) float64 {
 	return latencies[len(latencies)*99/100].Seconds() * 1000
 }
 
-// send measures each latency from the time at which the send was due, so that a stall counts for all the sends that it delays.
+// send measures each latency from the time at which the send was due, so that a stall counts for all the sends that it
+// delays.
 func send(b *testing.B, members []*broker.Broker, cl *client.Client) (all, uploading []time.Duration) {
 	bodies := make([]byte, 8<<20)
 	rand.Read(bodies)

@@ -53,7 +53,8 @@ func (a *archive) add(name, text string, err error) {
 	a.parts = append(a.parts, part{name, len(text)})
 }
 
-// lack remembers what could not be had. Problems of a configuration are told without the lines in which they are: a misspelt key may have a secret.
+// lack remembers what could not be had. Problems of a configuration are told without the lines in which they are: a
+// misspelt key may have a secret.
 func (a *archive) lack(what string, err error) {
 	text := err.Error()
 	var problems config.Problems

@@ -142,7 +142,8 @@ broker "g" {
 					t.Errorf("%s lacks %q:\n%.2000s", file, want, files[file])
 				}
 			}
-			if loads := name == "a cluster file"; strings.Contains(files["config.hcl"], `broker "g"`) != loads || strings.Contains(files["missing.txt"], "config.hcl: ") == loads {
+			if loads := name == "a cluster file"; strings.Contains(files["config.hcl"], `broker "g"`) != loads ||
+				strings.Contains(files["missing.txt"], "config.hcl: ") == loads {
 				t.Errorf("configuration: %.500s\nmissing: %s", files["config.hcl"], files["missing.txt"])
 			}
 		})

@@ -32,8 +32,8 @@ func addEnvironment(a *archive, environ []string) {
 	a.add("environment.txt", strings.Join(lines, ""), nil)
 }
 
-// addConfiguration adds the effective configuration, and returns it; nil if the file cannot be loaded. Then the problems have to do: what a loader does not
-// understand may have secrets anywhere.
+// addConfiguration adds the effective configuration, and returns it; nil if the file cannot be loaded. Then the
+// problems have to do: what a loader does not understand may have secrets anywhere.
 func addConfiguration(a *archive, file string, environ []string) *config.Config {
 	c, err := config.Load(config.Source{File: file, Env: environ})
 	if err != nil {
@@ -45,7 +45,8 @@ func addConfiguration(a *archive, file string, environ []string) *config.Config 
 	return &c.Config
 }
 
-// learnConfiguration has the archive keep out the secrets that a configuration has or leads to, those of the environment too.
+// learnConfiguration has the archive keep out the secrets that a configuration has or leads to, those of the
+// environment too.
 func (r *redactor) learnConfiguration(c *config.Config) {
 	for _, g := range c.Brokers {
 		secret, _ := g.Raft.LoadSecret() // one that cannot be read here cannot get in

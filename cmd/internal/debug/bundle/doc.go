@@ -6,11 +6,13 @@
 //
 // # Flow
 //
-// The parts are gathered one after the other: configuration.go, cluster.go, machine.go, logs.go. Each is text that goes through the redactor (redact.go) into
-// the archive (archive.go). What cannot be had is said in the archive, too: a cluster that is broken is what bundles are for.
+// The parts are gathered one after the other: configuration.go, cluster.go, machine.go, logs.go. Each is text that goes
+// through the redactor (redact.go) into the archive (archive.go). What cannot be had is said in the archive, too: a
+// cluster that is broken is what bundles are for.
 //
 // # Invariants
 //
 //  1. Every byte of the archive has passed the redactor, names of files too.
-//  2. No secret of the cluster file, its secret files, the token file or the environment is in the archive, in any usual encoding.
+//  2. No secret of the cluster file, its secret files, the token file or the environment is in the archive, in any
+//     usual encoding.
 package bundle

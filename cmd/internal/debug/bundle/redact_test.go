@@ -42,7 +42,8 @@ func TestWhatIsKnownIsMaskedInAnyForm(t *testing.T) {
 	r.learn(" " + secret + "\n")
 	r.learn("abc") // would take a part of many words away
 	for _, text := range []string{
-		secret, `pa\"ss\\wörd/+1`, `pa%22ss%5Cw%C3%B6rd%2F%2B1`, base64.StdEncoding.EncodeToString([]byte(secret)), base64.RawURLEncoding.EncodeToString([]byte(secret)),
+		secret, `pa\"ss\\wörd/+1`, `pa%22ss%5Cw%C3%B6rd%2F%2B1`,
+		base64.StdEncoding.EncodeToString([]byte(secret)), base64.RawURLEncoding.EncodeToString([]byte(secret)),
 	} {
 		if got := strings.TrimRight(r.clean("x "+text), "="); got != "x ********" {
 			t.Errorf("%s: %s", text, got)

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Find returns the interface for floating addresses: the one called name, or without a name, the first one whose network
-// contains one of them.
+// Find returns the interface for floating addresses: the one called name, or without a name, the first one whose
+// network contains one of them.
 func Find(name string, addresses []netip.Addr) (*net.Interface, error) {
 	fixed, err := fixedAddresses()
 	if err != nil {

@@ -23,7 +23,8 @@ func (l *link) Tickle(local, client netip.AddrPort) error {
 	return err
 }
 
-// bareACK returns an IPv4 packet with an empty TCP segment. The kernel fills in the length and checksum of the IP header.
+// bareACK returns an IPv4 packet with an empty TCP segment. The kernel fills in the length and checksum of the IP
+// header.
 func bareACK(from, to netip.AddrPort) []byte {
 	const headerBytes, flagACK = 20, 0x10
 	packet := make([]byte, 2*headerBytes)
@@ -59,8 +60,8 @@ func (l *link) Reset(conn net.Conn) {
 	})
 }
 
-// destroy aborts a connection as ss --kill does. Unlike netlink.SocketDestroy it names the socket's cookie: the addresses
-// of a connection that has just ended would match the listener.
+// destroy aborts a connection as ss --kill does. Unlike netlink.SocketDestroy it names the socket's cookie: the
+// addresses of a connection that has just ended would match the listener.
 func destroy(fd int, local, client *net.TCPAddr) error {
 	cookie, err := unix.GetsockoptUint64(fd, unix.SOL_SOCKET, unix.SO_COOKIE)
 	if err != nil {

@@ -63,8 +63,8 @@ func (d *driver) ask(request map[string]any) error {
 	return <-answer
 }
 
-// read passes on answers and deliveries until the process ends. gRPC clients do not tell where a message is stored, so its message id stands for its
-// position: a message that was stored twice counts as delivered again.
+// read passes on answers and deliveries until the process ends. gRPC clients do not tell where a message is stored, so
+// its message id stands for its position: a message that was stored twice counts as delivered again.
 func (d *driver) read(out io.Reader, open *ledger) {
 	for lines := json.NewDecoder(out); ; {
 		var line struct {

@@ -21,7 +21,8 @@ func (d *driver) subscription(r *request) (*rmq.Config, map[string]*rmq.FilterEx
 	return &config, map[string]*rmq.FilterExpression{r.Topic: rmq.NewFilterExpressionWithType(r.Filter, kind)}
 }
 
-// listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many.
+// listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500"
+// suspends once for so many.
 func (d *driver) listener(group string) rmq.PushConsumerOption {
 	return rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: func(m *rmq.MessageView) rmq.ConsumerResult {
 		d.write(answer{Got: []message{view(group, m)}})
@@ -60,7 +61,8 @@ func (d *driver) startPush(name string, c rmq.PushConsumer) error {
 	return nil
 }
 
-// litePush starts a push consumer of lite topics. This client asks for a fixed invisibility timeout instead of renewals.
+// litePush starts a push consumer of lite topics. This client asks for a fixed invisibility timeout instead of
+// renewals.
 func (d *driver) litePush(r *request) error {
 	config := d.config
 	config.ConsumerGroup, _, _ = strings.Cut(r.Group, "/")
