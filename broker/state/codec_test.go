@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
@@ -280,7 +281,7 @@ func TestDecodedIsWhatWasEncoded(t *testing.T) {
 	sub, _ := commitlog.DecodeSubRecord(commands()[2].bytes, true)
 	topic, _, _ := decodePutTopic(sub.Payload)
 	if want := (Topic{Name: "orders", ReadQueues: 8, WriteQueues: 4, Perm: 6, FilterType: "SINGLE_TAG", SysFlag: 1, Order: true,
-		Attributes: map[string]string{"message.type": "FIFO", "a": ""}}); !reflect.DeepEqual(*topic, want) {
+		Attributes: map[string]string{"message.type": "FIFO", "a": ""}, described: topicattr.Describe("orders", true, topic.Attributes)}); !reflect.DeepEqual(*topic, want) {
 		t.Errorf("topic %+v, want %+v", *topic, want)
 	}
 	sub, _ = commitlog.DecodeSubRecord(commands()[0].bytes, true)
