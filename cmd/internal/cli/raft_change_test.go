@@ -62,13 +62,13 @@ func TestEveryChangeOfMembers(t *testing.T) {
 		}
 		do(trouble.begin)
 		living := c.follower(other)
-		was := c.members()
+		was, aside := c.members(), len(c.aside())
 		for _, change := range []string{"remove-peer", "demote", "rejoin"} {
 			if change == "rejoin" {
 				commandtest.MustRun(t, "dev", "kill", living, "--dir", c.dir)
 			}
 			r := commandtest.Run(t, "raft", change, living, "--dir", c.dir, "--timeout", "20s")
-			if r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, "nothing was changed") || len(c.aside()) > 0 {
+			if r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, "nothing was changed") || len(c.aside()) > aside {
 				t.Errorf("%s of one while another is %s: %+v", change, trouble.name, r)
 			}
 			if change == "rejoin" {
@@ -84,7 +84,12 @@ func TestEveryChangeOfMembers(t *testing.T) {
 		do(trouble.end)
 		commandtest.MustRun(t, "raft", "add-peer", other, address[other], "--dir", c.dir)
 		c.serves()
-		if is := c.members(); !slices.Equal(is, was) {
+		// If its node has learned of the removal in between, it has set the data aside and returns as a new instance.
+		instance := regexp.MustCompile(other + `@\w+`)
+		same := func(a, b string) bool {
+			return instance.ReplaceAllString(a, other) == instance.ReplaceAllString(b, other)
+		}
+		if is := c.members(); !slices.EqualFunc(is, was, same) {
 			t.Errorf("after %s was %s, removed and added: members %v, before %v", other, trouble.name, is, was)
 		}
 	}
