@@ -73,7 +73,7 @@ func newApplications(c cluster) (all []*application) {
 		for _, consumer := range topicattr.Consumers {
 			n := len(all)
 			all = append(all, &application{cluster: c, client: c.NewClient("shop", password), rules: rules, consumer: consumer, number: n,
-				topic: fmt.Sprint("orders", n), group: fmt.Sprint("billing", n), lightQueue: fmt.Sprint("%LMQ%device", n)})
+				topic: fmt.Sprint("orders", n), group: fmt.Sprint("billing", n), lightQueue: "%LMQ%device" + fmt.Sprint(n)})
 		}
 	}
 	return all

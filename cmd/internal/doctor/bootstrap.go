@@ -11,6 +11,6 @@ func bootstrap(r *report, c *config.Config) {
 		r.warn("cluster file", "bootstrap", "the cluster exists, but nodes that lose their disks and cannot reach it would create a new one",
 			"set bootstrap = false in the cluster file of every node")
 	default:
-		r.ok("cluster file", "bootstrap", "empty nodes only join cluster "+string(l.Cluster))
+		r.ok("cluster file", "bootstrap", "empty nodes only join cluster %s", l.Cluster)
 	}
 }
