@@ -43,7 +43,7 @@ var arrows = map[string][]string{
 	"internal/admin/placement":   {"client", "remoting", "remoting/protocol", "remoting/message", "internal/topicattr", "internal/admin"},
 	"internal/namesrvkv":         {},
 	"internal/topicattr":         {"internal/when"},
-	"broker/state/compacted":     {"consumequeue", "internal/offset", "remoting/message"},
+	"broker/state/compacted":     {"consumequeue", "internal/offset", "internal/topicattr", "remoting/message"},
 	"internal/deadletter":        {},
 	"cmd/internal/events":        {"cmd/internal/command", "internal/when", "console"},
 	"cmd/internal/doctor":        {"cmd/internal/tlsport", "cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
