@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -90,15 +91,20 @@ func TestWithoutNotificationsTheNamedGroupGetsALongPoll(t *testing.T) {
 		req, a, done := receiveRequest(""), &answerStream{ctx: s.client(t.Context())}, make(chan error)
 		req.AutoRenew, req.InvisibleDuration = false, durationpb.New(time.Minute)
 		go func() { done <- s.proxy.ReceiveMessage(req, a) }()
+		var longPoll *remoting.Request // answered last, or the other broker group might never be asked
 		for range 3 {
 			var h protocol.PopMessageHeader
 			r := <-s.pops
 			if s.decode(&h, r); h.PollTime > 0 {
-				s.give(r, 10)
+				longPoll = r
 			} else {
 				r.ReplyCode(protocol.PollingTimeout, "")
 			}
 		}
+		if longPoll == nil {
+			t.Fatal("no long poll")
+		}
+		s.give(longPoll, 10)
 		if err := <-done; err != nil || len(a.got) != 3 {
 			t.Errorf("%v, %v", a.got, err)
 		}
