@@ -50,7 +50,6 @@ func (c *Cluster) Finish(l *Load) Result {
 
 // verify stops all nodes and reads their files.
 func (c *Cluster) verify(h *history.History) {
-	committed := c.commitIndex()
 	var dirs []string
 	for _, n := range c.Nodes {
 		if code, err := n.Terminate(); err != nil || code != 0 {
@@ -63,8 +62,7 @@ func (c *Cluster) verify(h *history.History) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		out, err := exec.Command(path, append([]string{"debug", what}, dirs...)...).CombinedOutput()
-		if err != nil && !differOnlyAfter(committed, dirs[0], string(out)) {
+		if out, err := exec.Command(path, append([]string{"debug", what}, dirs...)...).CombinedOutput(); err != nil {
 			h.Fail("K13 replicas", "debug %s: %v\n%s", what, err, out)
 		}
 	}
