@@ -84,12 +84,17 @@ func TestEveryChangeOfMembers(t *testing.T) {
 		do(trouble.end)
 		commandtest.MustRun(t, "raft", "add-peer", other, address[other], "--dir", c.dir)
 		c.serves()
-		// If its node has learned of the removal in between, it has set the data aside and returns as a new instance.
-		instance := regexp.MustCompile(other + `@\w+`)
-		same := func(a, b string) bool {
-			return instance.ReplaceAllString(a, other) == instance.ReplaceAllString(b, other)
+		is := c.members()
+		// A node that has learned of the removal has set its data aside. Then, and only then, it is a new instance.
+		if setAside := c.aside(); len(setAside) > aside {
+			at := slices.IndexFunc(was, func(id string) bool { return strings.HasPrefix(id, other+"@") })
+			voter := regexp.MustCompile(`^` + other + `@\w+\+$`)
+			if len(setAside) != aside+1 || len(is) != len(was) || is[at] == was[at] || !voter.MatchString(is[at]) {
+				t.Fatalf("want a new instance of %s: members %v, before %v, set aside %v", other, is, was, setAside)
+			}
+			was[at] = is[at]
 		}
-		if is := c.members(); !slices.EqualFunc(is, was, same) {
+		if !slices.Equal(is, was) {
 			t.Errorf("after %s was %s, removed and added: members %v, before %v", other, trouble.name, is, was)
 		}
 	}
