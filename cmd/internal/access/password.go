@@ -26,6 +26,7 @@ func (p *password) read(cmd *cobra.Command, env command.Environment, user string
 		if err != nil {
 			return "", command.Usagef("--password-file: %w", err)
 		}
+		command.WarnOfPassword(cmd, p.file, secret)
 		return secret, nil
 	}
 	if command.IsTerminal(env.Stdin) {
@@ -35,6 +36,7 @@ func (p *password) read(cmd *cobra.Command, env command.Environment, user string
 	if line = strings.TrimRight(line, "\r\n"); line == "" {
 		return "", command.Usagef("no password on standard input; provide it there, or use --password-file FILE")
 	}
+	command.WarnOfPassword(cmd, "standard input", line)
 	return line, nil
 }
 

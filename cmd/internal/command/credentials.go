@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
@@ -96,22 +95,6 @@ func toolsLogin(file string) (Login, error) {
 	return Login{tools.AccessKey, tools.SecretKey, file}, nil
 }
 
-// ReadSecret returns the first line of a file that has a password.
-func ReadSecret(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	secret, rest, _ := strings.Cut(config.PlainText(text), "\n")
-	switch {
-	case secret == "":
-		return "", fmt.Errorf("the first line of %s is empty; it must contain the password", file)
-	case strings.TrimSpace(rest) != "":
-		return "", fmt.Errorf("%s has more than one line; it must contain only the password", file)
-	}
-	return secret, nil
-}
-
 // Explain adds to a refusal what to set, if the broker did not know who asked, or that user may not.
 func (l *Login) Explain(err error) error {
 	switch {
@@ -122,6 +105,9 @@ func (l *Login) Explain(err error) error {
 	case l.AccessKey == "":
 		return fmt.Errorf("%w\nthe cluster requires authentication: set %s and %s, or use --access-key and --secret-key-file",
 			err, accessKeyVariable, secretKeyVariable)
+	}
+	if doubt := config.PasswordDoubt(l.SecretKey); doubt != "" {
+		err = fmt.Errorf("%w\nthe password %s", err, doubt)
 	}
 	return fmt.Errorf("%w\nthe user name came from %s", err, l.from)
 }
