@@ -138,6 +138,7 @@ func (m *machine) changeLeases(p *leasePayload, r *raftlog.Result, change func(t
 		return
 	}
 	r.Code = OK
+	m.subscriptionMovedLocked(p.group, p.topic, p.queue, max(consumer.offset, 0))
 	for messages := p.messages; len(messages.src) > 0; {
 		message, fence := offset.Queue(messages.int64()), messages.int64()
 		if one := l.at(message); one == nil || one.fence != fence || !change(t, l, message, one) {

@@ -49,6 +49,7 @@ func (m *machine) commitOffsetLocked(c *offsetPayload) {
 		return
 	}
 	m.putRecord(tableOffsets, is.key, offsetValue(is.offset, is.generation))
+	m.subscriptionMovedLocked(c.group, c.topic, c.queue, c.offset)
 	m.offsetMovedLocked(string(c.group), string(c.topic), c.queue, is)
 }
 
@@ -71,6 +72,7 @@ func (m *machine) applyResetOffset(_ entry, payload []byte, r *raftlog.Result) {
 	if is := offsetsOf(m).find(c.group, c.topic, c.queue); is != nil {
 		generation = is.generation
 	}
+	m.subscriptionMovedLocked(c.group, c.topic, c.queue, c.offset)
 	m.removeLeasesLocked(string(c.group), string(c.topic), c.queue)
 	is := offsetsOf(m).set(string(c.group), string(c.topic), c.queue, c.offset, generation+1+generation%2)
 	m.putRecord(tableOffsets, is.key, offsetValue(is.offset, is.generation))

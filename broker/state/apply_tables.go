@@ -122,6 +122,9 @@ func (m *machine) applyDeleteGroup(e entry, payload []byte, r *raftlog.Result) {
 		m.removeOffsetsLocked(func(group string, _ topicQueue) bool { return group == name })
 		lightOf(m).RemoveGroup(name)
 	}
+	for topic := range subscriptionsOf(m)[name] {
+		m.removeSubscriptionLocked(name, topic)
+	}
 	if m.groups.get(name) == nil {
 		r.Code = NoSuchGroup
 		return
@@ -135,16 +138,23 @@ func (m *machine) applyDeleteGroup(e entry, payload []byte, r *raftlog.Result) {
 
 // removeOffsetsLocked removes the consumer offsets that match. It needs m.mu.
 func (m *machine) removeOffsetsLocked(match func(group string, q topicQueue) bool) {
-	for group, of := range offsetsOf(m) {
-		for q, c := range of {
-			if match(group, q) {
-				delete(of, q)
-				m.removeRecord(tableOffsets, c.key)
-				m.removeLeasesLocked(group, q.topic, q.queue)
-			}
+	for group := range offsetsOf(m) {
+		m.removeOffsetsOfLocked(group, match)
+	}
+}
+
+// removeOffsetsOfLocked removes the matching offsets of one consumer group, and their subscriptions. It needs m.mu.
+func (m *machine) removeOffsetsOfLocked(group string, match func(group string, q topicQueue) bool) {
+	of := offsetsOf(m)[group]
+	for q, c := range of {
+		if match(group, q) {
+			delete(of, q)
+			m.removeRecord(tableOffsets, c.key)
+			m.removeLeasesLocked(group, q.topic, q.queue)
+			m.removeSubscriptionLocked(group, q.topic)
 		}
-		if len(of) == 0 {
-			delete(offsetsOf(m), group)
-		}
+	}
+	if len(of) == 0 {
+		delete(offsetsOf(m), group)
 	}
 }

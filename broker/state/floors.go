@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 )
@@ -68,6 +69,9 @@ func (m *machine) leaveFloorLocked(name string, next offset.Queue, wallTime int6
 	f := floor{next: max(next, floorsOf(m)[name].next), deleted: wallTime}
 	floorsOf(m)[name] = f
 	m.putRecord(tableFloors, name, f.value())
+	for group := range subscriptionsOf(m) {
+		m.removeSubscriptionLocked(group, name)
+	}
 	for group, of := range offsetsOf(m) {
 		subscribed := false
 		for q, c := range of {
@@ -79,6 +83,7 @@ func (m *machine) leaveFloorLocked(name string, next offset.Queue, wallTime int6
 			}
 		}
 		if subscribed {
+			m.putSubscriptionLocked(group, name, subscription.Record{Status: subscription.Deleted})
 			for queue, at := range map[int32]offset.Queue{WholeTopic: Undecided, 0: f.next + m.numbering().base()} {
 				c := offsetsOf(m).set(group, name, queue, at, 0)
 				m.putRecord(tableOffsets, c.key, offsetValue(at, 0))
