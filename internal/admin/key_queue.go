@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -15,13 +16,35 @@ import (
 // their queues, the keys of m stand in for a message group, and in one of type FIFO they are set as that. A topic of
 // which no broker tells counts as compacted, because a key in the wrong queue would stay there for ever.
 func KeyQueue(ctx context.Context, c *client.Client, m *client.Message) (*client.Queue, error) {
+	return new(KeyRouter).Queue(ctx, c, m)
+}
+
+// KeyRouter is KeyQueue for many messages: it asks for the kind of each topic once, and then uses the client's cached
+// route. It is safe for concurrent use.
+type KeyRouter struct {
+	kinds sync.Map // topic → keyedKind
+}
+
+type keyedKind struct {
+	topicattr.Kind
+	fifo bool
+}
+
+// Queue returns what KeyQueue does.
+func (r *KeyRouter) Queue(ctx context.Context, c *client.Client, m *client.Message) (*client.Queue, error) {
 	key := client.Key{MessageGroup: m.Properties[message.PropertyShardingKey], Keys: cmp.Or(strings.Join(m.Keys, " "), m.Properties[message.PropertyKeys])}
 	if key == (client.Key{}) {
 		return nil, nil
 	}
+	cached, _ := r.kinds.Load(m.Topic)
+	kind, known := cached.(keyedKind)
+	lookUp := c.RefreshRoute
+	if known {
+		lookUp = c.Route
+	}
 	var route client.Route
 	err := client.Insist(ctx, func() error {
-		fresh, err := c.RefreshRoute(ctx, m.Topic)
+		fresh, err := lookUp(ctx, m.Topic)
 		if err == nil {
 			route = *fresh
 		} else if !errors.Is(err, client.ErrNoRoute) { // else the send creates the topic, or fails too
@@ -29,12 +52,17 @@ func KeyQueue(ctx context.Context, c *client.Client, m *client.Message) (*client
 		}
 		return nil
 	})
+	if !known {
+		if kind, known = kindIn(ctx, c, &route); known {
+			r.kinds.Store(m.Topic, kind)
+		}
+	}
 	if key.MessageGroup == "" {
 		key.MessageGroup = key.Keys
-		switch kind, fifo := kindIn(ctx, c, &route); {
+		switch {
 		case !kind.Is(topicattr.Compacted | topicattr.Ordered):
 			return nil, err
-		case fifo && !kind.Is(topicattr.Compacted):
+		case kind.fifo && !kind.Is(topicattr.Compacted):
 			m.Properties = topicattr.With(m.Properties, message.PropertyShardingKey, key.Keys)
 		case route.Selector == "":
 			route.Selector = string(topicattr.Hash) // its other producers are 4.x clients
@@ -46,17 +74,18 @@ func KeyQueue(ctx context.Context, c *client.Client, m *client.Message) (*client
 	return nil, err
 }
 
-// kindIn returns the kind of a route's topic, and whether it has the type FIFO.
-func kindIn(ctx context.Context, c *client.Client, route *client.Route) (kind topicattr.Kind, fifo bool) {
+// kindIn returns the kind of a route's topic, and whether a broker has told it.
+func kindIn(ctx context.Context, c *client.Client, route *client.Route) (_ keyedKind, told bool) {
+	var kind topicattr.Kind
 	if route.FixedLayout != "" {
 		kind = topicattr.Ordered
 	}
 	for _, b := range route.Brokers {
 		if addr, ok := route.Leader(b.Name); ok {
 			if t, err := c.Admin().TopicAt(ctx, addr, route.Topic); err == nil && t != nil {
-				return kind | topicattr.KindOf(route.Topic, t.Order, t.Attributes), t.Attributes[topicattr.AttributeType] == topicattr.TypeFIFO
+				return keyedKind{kind | topicattr.KindOf(route.Topic, t.Order, t.Attributes), t.Attributes[topicattr.AttributeType] == topicattr.TypeFIFO}, true
 			}
 		}
 	}
-	return topicattr.Compacted, false
+	return keyedKind{Kind: topicattr.Compacted}, false
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	view "github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -53,6 +54,7 @@ type Resender struct {
 
 	producer *client.Producer
 	started  string // when this run began
+	keys     admin.KeyRouter
 	unfit    unfit
 	gone     sync.Map // topics that letters came from and no NameServer knows, with the error that says so
 
@@ -182,8 +184,18 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 // original topic. So m stays in the broker group of f, even if that is being retired, unless the topic has left it.
 func (s *Resender) send(ctx context.Context, f *Found, m *client.Message) (client.SendResult, error) {
 	if s.ToTopic {
+		key := client.KeyOf(f.Message.Properties)
+		if key.MessageGroup == "" && key.LiteTopic == "" {
+			asking, cancel := context.WithTimeout(ctx, s.Reader.Timeout)
+			defer cancel()
+			if q, err := s.keys.Queue(asking, s.Reader.Client, m); err != nil {
+				return client.SendResult{}, err
+			} else if q != nil {
+				return s.producer.SendTo(ctx, *q, m)
+			}
+		}
 		if route, err := s.Reader.Client.Route(ctx, m.Topic); err == nil && route.FixedLayout == "" { // else Send finds the queue
-			if q, ok := route.QueueOf(client.KeyOf(f.Message.Properties)); ok {
+			if q, ok := route.QueueOf(key); ok {
 				return s.producer.SendTo(ctx, q, m)
 			}
 		}
