@@ -105,6 +105,7 @@ type Change struct {
 	With    string // details as name=value pairs; must not contain secrets
 	By      string // authenticated user; empty if there is none
 	From    string // host of the client
+	Action  string // id of the command or click, which may cause several changes; may be empty
 }
 
 // NoteChange records an EventChange for a change that did not arrive through the client port; those that do are

@@ -134,7 +134,7 @@ func (a *Admin) onLeaders(ctx context.Context, cluster string, do func(addr stri
 			failures = append(failures, fmt.Errorf("broker %s: %w", b.Name, err))
 		}
 	}
-	return errors.Join(failures...)
+	return JoinFailures(len(brokers), failures)
 }
 
 // TopicSpec describes a topic to create or change. Zero fields take the defaults in brackets.

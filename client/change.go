@@ -81,7 +81,7 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 		done = append(done, t)
 	}
 	a.client.ForgetRoute(c.Name)
-	return done, errors.Join(failures...)
+	return done, JoinFailures(len(all), failures)
 }
 
 // withUnmetRetention adds protocol.UnmetRetentionField to a header.

@@ -41,7 +41,13 @@ type Options struct {
 	// Relay, if set, sends the requests of [Client.Invoke], and so those of [Admin], in place of the client's own
 	// connections. It returns errors as Invoke does [none].
 	Relay func(ctx context.Context, addr string, code int32, header protocol.Header, body []byte) (*remoting.Command, error)
+	// Action is sent with the admin requests of [Client.Invoke], so that the audit log shows them as one action. It should
+	// be random [none].
+	Action string
 }
+
+// FieldAction is the extField that carries [Options.Action].
+const FieldAction = "raftmqAction"
 
 // EnsureDefaults fills zero fields.
 func (o *Options) EnsureDefaults() {
@@ -127,7 +133,11 @@ func (c *Client) Invoke(ctx context.Context, addr string, code int32, header pro
 	ask := func(ctx context.Context, addr string) (*remoting.Command, error) {
 		ctx, cancel := withRequestTimeout(ctx, c)
 		defer cancel()
-		resp, err := c.remoting.Invoke(ctx, addr, command(code, header, body))
+		req := command(code, header, body)
+		if info, known := protocol.Lookup(code); c.opts.Action != "" && (!known || info.Class == protocol.Admin) {
+			req.Ext = req.Ext.Set(FieldAction, c.opts.Action)
+		}
+		resp, err := c.remoting.Invoke(ctx, addr, req)
 		if err != nil {
 			return nil, fmt.Errorf("request %d to %s: %w", code, addr, err)
 		}

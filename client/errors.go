@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/remoting"
@@ -62,6 +64,31 @@ func IsCode(err error, codes ...int32) bool {
 	}
 	return false
 }
+
+// JoinFailures joins the errors of a request to several broker groups, each wrapped once to name its broker group. If
+// all that were asked refused it for the same reason, the text gives the reason once and names none of them.
+func JoinFailures(asked int, failures []error) error {
+	joined, reasons := errors.Join(failures...), make([]string, len(failures))
+	for i, err := range failures {
+		answer, refused := errors.AsType[*ResponseError](err)
+		if !refused {
+			return joined
+		}
+		reasons[i] = strings.ReplaceAll(cmp.Or(errors.Unwrap(err), err).Error(), answer.Addr+" answered", "the brokers answered")
+	}
+	if asked < 2 || len(failures) < asked || len(slices.Compact(reasons)) > 1 {
+		return joined
+	}
+	return &commonError{reasons[0], joined}
+}
+
+type commonError struct {
+	reason string
+	all    error
+}
+
+func (e *commonError) Error() string { return e.reason }
+func (e *commonError) Unwrap() error { return e.all }
 
 // IsUnauthorized reports whether err says that a broker does not know the user who asked, or that no rule allows it: another attempt would end alike.
 func IsUnauthorized(err error) bool {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -44,7 +43,7 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 		}
 		maps.Copy(all, part)
 	}
-	return all, errors.Join(failures...)
+	return all, JoinFailures(len(route.Brokers), failures)
 }
 
 // MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves

@@ -2,7 +2,9 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/subtle"
 	"io"
 	"net/http"
@@ -26,6 +28,8 @@ type caller struct {
 	key        *access.Key // of the password, or the one that verified the user's signature
 	signatures signatures
 
+	action string // identifies the click in the audit log; a page may send several requests for it
+
 	clientHost string       // the host on whose behalf a node sends the request, "" if the sender is not known to be a node
 	addresses  []netip.Addr // the rules must allow the user at each of them
 
@@ -33,6 +37,8 @@ type caller struct {
 	logins     []*broker.Login // all of them limit the answer; none if nothing does
 	privileged bool            // the caller would also be admitted to a protected route with the same permission
 }
+
+const headerAction = "X-Raftmq-Action"
 
 type callerKey struct{}
 
@@ -72,6 +78,7 @@ func bufferBody(r *http.Request) ([]byte, error) {
 
 func (a *authorizer) identify(r *http.Request, signed signatures) *caller {
 	c := &caller{signatures: signed, addresses: []netip.Addr{parseHost(r.RemoteAddr)}}
+	c.action = cmp.Or(r.Header.Get(headerAction), rand.Text())
 	bearer, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	c.token = hasBearer(r) && a.token != "" && subtle.ConstantTimeCompare([]byte(bearer), []byte(a.token)) == 1 || signed.verify(signedWithToken, []byte(a.token))
 	c.admin = c.token && r.Header.Get(headerDelegated) == ""

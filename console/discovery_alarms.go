@@ -114,41 +114,11 @@ func (c *Nodes) alarms() (all []*Sentence) {
 
 // Alarm returns a finding as raftmq cluster status reports it, or nil if that command does not report it.
 func Alarm(f health.Finding) *Sentence {
-	node, group, why := f.Params["node"], f.Params["group"], f.Detail
-	switch f.ID {
-	case health.NoLeader.ID:
-		return say("no_leader", "broker group {group} has no serving leader", "group", group)
-	case health.Unregistered.ID:
-		return say("unregistered", "{node} leads {group} and is registered at no NameServer, so that clients do not find it: {why}",
-			"node", node, "group", group, "why", why)
-	case health.DiskFull.ID:
-		return say("disk_refuses", "{node} of {group} refuses sends: {why}", "node", node, "group", group, "why", why)
-	case health.LogDamaged.ID:
-		return say("damaged", "{node} of {group} is {why}; it leaves as soon as the others suffice, then: raftmq raft rejoin {node}", "node", node, "group", group, "why", why)
-	case health.MemberFailed.ID:
-		return say("member_failed", "{node} of {group} has stopped: {why}; if its data is damaged, bring it back with: raftmq raft rejoin {node} --group {group}", "node", node, "group", group, "why", why)
-	case health.SplitGroup.ID:
-		return say("two_groups", "{node} leads another {group}, which was founded or recovered apart from that of {leader}; stop the nodes that are not in the group, then on each: raftmq raft rejoin",
-			"node", node, "group", group, "leader", f.Params["leader"])
-	case health.FewVoters.ID:
-		return say("few_voters", "broker group {group} is without fault tolerance: {voters} of {meant} members vote; bring them back with raftmq raft rejoin, or add-peer",
-			"group", group, "voters", f.Params["voters"], "meant", f.Params["expected"])
-	case health.LostDirectory.ID:
-		return say("lost_directory", "{node} of {group} runs with an empty directory and is not the member {member} any more; unless raftmq cluster moves shows its repair, bring it back with: raftmq raft rejoin {node}", "node", node, "group", group, "member", why)
-	case health.MemberStuck.ID:
-		return say("stuck", "{node} of {group} answers the leader and has taken no entry for {time}: see its log and its disk",
-			"node", node, "group", group, "time", why)
-	case health.MemberRefused.ID:
-		return say("peer_refused", "{node} of {group} is refused by the others: {why}; bring it back with: raftmq raft rejoin {node}",
-			"node", node, "group", group, "why", why)
-	case health.NodeDown.ID, health.NodeDownTolerated.ID, health.NodeDownNoQuorum.ID:
-		if f.Params["address"] == "" { // otherwise Nodes.Silent has its port
-			return say("member_silent", "{node} of {group} does not answer its leader", "node", node, "group", group)
-		}
-	case health.NameServerMissingLeader.ID:
-		return say("half_registered", "NameServer {address} does not know the leader of {groups}; clients that ask only this one do not find it: {why}", "address", f.Params["address"], "groups", group, "why", why)
+	kind, text, parts := f.Alarm()
+	if kind == "" {
+		return nil
 	}
-	return nil
+	return newSentence(kind, text, parts)
 }
 
 // lostDirectory reports whether the node of member p runs, but as another instance.

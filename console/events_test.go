@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 )
 
 func TestSentencesOfEvents(t *testing.T) {
@@ -44,7 +45,7 @@ func TestSentencesOfEvents(t *testing.T) {
 		"10.0.0.5 downloaded a backup from n2":   {Node: "n2", Kind: broker.EventBackup, Fields: map[string]string{"to": "10.0.0.5"}},
 		"n0 of_a_later_release a=1 b=2":          {Node: "n0", Kind: "of_a_later_release", Fields: map[string]string{"b": "2", "a": "1"}},
 	} {
-		if got := describeEvent(&e); got != want {
+		if got := eventtext.Describe(&e); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -93,7 +94,7 @@ func TestEventsOfSomeKinds(t *testing.T) {
 		}
 		q, err := parseEventQuery(values)
 		numbers := []uint64{}
-		for _, e := range filterKinds(q.Kinds, all()) {
+		for _, e := range eventtext.FilterKinds(q.Kinds, all()) {
 			numbers = append(numbers, e.Number)
 		}
 		if got := fmt.Sprint(numbers); err != nil || got != want {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 )
 
 // configHandler serves the effective configuration and its reload.
@@ -135,6 +136,6 @@ func (h *configHandler) reload(w http.ResponseWriter, r *http.Request) {
 		reply(w, http.StatusConflict, failure(err))
 		return
 	}
-	h.local.auditAll(r, requestReload)
+	h.local.auditAll(r, eventtext.Reload)
 	reply(w, http.StatusOK, Reloaded{Changed: append([]string{}, what.Changed...), Restart: append([]string{}, what.Restart...)})
 }

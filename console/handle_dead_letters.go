@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -266,7 +267,7 @@ func (h *consumerHandler) resendDeadLetters() http.HandlerFunc {
 		done.Sent, done.Before = again.Sent()
 		o.changed = !asked.DryRun && (done.Sent > 0 || o.track(err) != nil && o.changed)
 		if done.Sent > 0 && !asked.DryRun {
-			h.local.auditMessages(r, i, requestResend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
+			h.local.auditMessages(r, i, eventtext.Resend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
 			if err != nil {
 				err = &causedSentence{partlySent(done.Sent, asked.Again, err), err}
 			}

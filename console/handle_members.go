@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -79,7 +80,7 @@ func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 		if err == nil && body.Voter { // the limits must not return if the member is demoted
 			n.LimitCopy(body.Node, raftlog.CopyLimits{})
 		}
-		return h.local.auditMembership(r, requestAddMember, body.Node, err)
+		return h.local.auditMembership(r, eventtext.AddMember, body.Node, err)
 	})
 }
 
@@ -89,7 +90,7 @@ func (h *memberHandler) removeMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		return h.local.auditMembership(r, requestRemoveMember, member, h.wishes.remove(ctx, n, member))
+		return h.local.auditMembership(r, eventtext.RemoveMember, member, h.wishes.remove(ctx, n, member))
 	})
 }
 
@@ -99,7 +100,7 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		return h.local.auditMembership(r, requestDemoteMember, member, h.wishes.demote(ctx, n, member))
+		return h.local.auditMembership(r, eventtext.DemoteMember, member, h.wishes.demote(ctx, n, member))
 	})
 }
 
@@ -126,7 +127,7 @@ func (h *memberHandler) boundary(w http.ResponseWriter, r *http.Request) {
 		h.topology.replyRaftError(w, m, err)
 		return
 	}
-	auditChange(r, m, requestImage, "index="+strconv.FormatUint(uint64(index), 10))
+	auditChange(r, m, eventtext.Snapshot, "index="+strconv.FormatUint(uint64(index), 10))
 	h.logger.Info("boundary made", "brokerName", m.Status().Name, "index", index)
 	reply(w, http.StatusOK, Boundary{Index: uint64(index)})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -264,7 +265,7 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if o.track(err) != nil {
 			return nil, err
 		}
-		h.local.auditMessages(r, i, requestSend, "Topic:"+topic, "id="+pairs[0].Value)
+		h.local.auditMessages(r, i, eventtext.Send, "Topic:"+topic, "id="+pairs[0].Value)
 		var stored protocol.SendMessageResponseHeader
 		if err := stored.Decode(resp.Ext); err != nil {
 			return nil, err

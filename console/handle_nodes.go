@@ -8,6 +8,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
 
@@ -90,7 +91,7 @@ func (h *nodeHandler) getDrain(w http.ResponseWriter, _ *http.Request) {
 
 func (h *nodeHandler) drain(w http.ResponseWriter, r *http.Request) {
 	if d := h.requireDrainer(w); d != nil {
-		h.local.auditAll(r, requestDrain)
+		h.local.auditAll(r, eventtext.Drain)
 		d.Drain()
 		reply(w, http.StatusOK, d.Drained())
 	}
@@ -98,7 +99,7 @@ func (h *nodeHandler) drain(w http.ResponseWriter, r *http.Request) {
 
 func (h *nodeHandler) undrain(w http.ResponseWriter, r *http.Request) {
 	if d := h.requireDrainer(w); d != nil {
-		h.local.auditAll(r, requestUndrain)
+		h.local.auditAll(r, eventtext.Undrain)
 		d.Undrain()
 		reply(w, http.StatusOK, d.Drained())
 	}

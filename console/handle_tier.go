@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -154,15 +155,15 @@ func findLoss(r tierRequest, o tierObject) (broker.TierLoss, error) {
 }
 
 func skipObject(r tierRequest, o tierObject) (struct{}, error) {
-	return r.audit(requestSkipObject, "object="+o.Object, r.admin.Skip(r.Context(), o.Object))
+	return r.audit(eventtext.SkipObject, "object="+o.Object, r.admin.Skip(r.Context(), o.Object))
 }
 
 func takeOverArchive(r tierRequest, _ struct{}) (struct{}, error) {
-	return r.audit(requestTakeOver, "archive="+r.member.Status().Tier.Archive, r.admin.TakeOver(r.Context()))
+	return r.audit(eventtext.TakeOver, "archive="+r.member.Status().Tier.Archive, r.admin.TakeOver(r.Context()))
 }
 
 func discardArchive(r tierRequest, a tierArchive) (struct{}, error) {
-	return r.audit(requestDiscard, "archive="+a.Archive, r.admin.Discard(r.Context(), a.Archive))
+	return r.audit(eventtext.Discard, "archive="+a.Archive, r.admin.Discard(r.Context(), a.Archive))
 }
 
 // TierClient is a Client for the requests about the second tier.

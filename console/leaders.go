@@ -44,7 +44,7 @@ var changePolicy = admin.Policy{Retry: true, Timeout: readTimeout}
 // apply makes a change in the named broker groups, or in all of the cluster if there are no names. An error means that
 // nothing was changed.
 func (l *leaders) apply(r *http.Request, names []string, do change) (admin.Results, error) {
-	c, err := client.New(client.Options{NameServers: []string{routesAddress}, Dial: l.dial, Timeout: lookupTimeout,
+	c, err := client.New(client.Options{NameServers: []string{routesAddress}, Dial: l.dial, Timeout: lookupTimeout, Action: callerOf(r).action,
 		AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey)})
 	if err != nil {
 		return nil, err

@@ -14,9 +14,11 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
+	"github.com/raftmq/raftmq/internal/health"
 )
 
-// sentences are the texts of all calls of say, by kind.
+// sentences are the texts of all calls of say and of all alarms, by kind.
 func sentences(t *testing.T) map[string]string {
 	t.Helper()
 	names, err := filepath.Glob("*.go")
@@ -24,6 +26,11 @@ func sentences(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	all := map[string]string{}
+	for _, r := range health.Rules() {
+		if r.AlarmKind != "" {
+			all[r.AlarmKind] = r.AlarmText
+		}
+	}
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -102,7 +109,7 @@ func TestEverySentenceIsSaidInChinese(t *testing.T) {
 		}
 	}
 	told := entries(t, "web/src/words/audit.ts")
-	for _, request := range slices.Sorted(maps.Keys(requestPhrases)) {
+	for _, request := range slices.Sorted(maps.Keys(eventtext.Phrases)) {
 		if told[request] == "" {
 			t.Errorf("audit.ts lacks %s", request)
 		}
@@ -114,7 +121,7 @@ func TestEverySentenceIsSaidInChinese(t *testing.T) {
 	kinds := append([]string{broker.EventElection, broker.EventStarted, broker.EventStopped, broker.EventStalled,
 		broker.EventDiskFull, broker.EventDiskFree, broker.EventDamaged,
 		broker.EventRepaired, broker.EventRepairing, broker.EventObjectDamaged, broker.EventAddressTaken, broker.EventAddressReturned,
-		broker.EventLevel, broker.EventUnread}, changeKinds...)
+		broker.EventLevel, broker.EventUnread}, eventtext.ChangeKinds...)
 	for _, kind := range kinds {
 		if !strings.Contains(string(happened), "\n    "+kind+": ") {
 			t.Errorf("events.ts lacks events of kind %s", kind)

@@ -54,7 +54,7 @@ const memberAddress = "member"
 
 func newOperator(m inspectable, r *http.Request, group string) (*operator, error) {
 	c, err := client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey), Timeout: readTimeout,
-		NameServers: []string{routesAddress},
+		NameServers: []string{routesAddress}, Action: callerOf(r).action,
 		Dial: func(_ context.Context, address string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
 			if address == routesAddress {

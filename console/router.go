@@ -96,7 +96,7 @@ func serveQuery[T any](rt *router, missing error, query func(i *broker.Inspector
 const headerAnyNode = "X-Any-Node"
 
 // proxiedHeaders are copied to a proxied request. Origin headers are not, because this node has checked them.
-var proxiedHeaders = []string{"Authorization", "Content-Type", "Accept"}
+var proxiedHeaders = []string{"Authorization", "Content-Type", "Accept", headerAction}
 
 // proxy forwards a request for a broker group without a local member to a node that has one, which authorizes the
 // caller again. It returns false if it has not written a response.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -356,9 +357,9 @@ func (c *testCluster) observe() string {
 	for _, m := range raft.Members {
 		seen = append(seen, fmt.Sprint(m.ID, m.Voter))
 	}
-	for _, e := range filterKinds(changeKinds, broker.History(leader.broker.State().Events(0))) {
+	for _, e := range eventtext.FilterKinds(eventtext.ChangeKinds, broker.History(leader.broker.State().Events(0))) {
 		if e.Fields["request"] != "MARKER" {
-			seen = append(seen, describeEvent(&e))
+			seen = append(seen, eventtext.Describe(&e))
 		}
 	}
 	return strings.Join(seen, "\n")

@@ -108,7 +108,7 @@ func (all Results) Errors() (errs []error) {
 	return errs
 }
 
-// Err joins the errors, each with the name of its broker group. It is nil if the operation is done everywhere.
+// Err joins the errors as [client.JoinFailures] does. It is nil if the operation is done everywhere.
 func (all Results) Err() error {
 	var errs []error
 	for _, r := range all {
@@ -116,7 +116,7 @@ func (all Results) Err() error {
 			errs = append(errs, fmt.Errorf("broker group %s: %w", r.Name, r.Err))
 		}
 	}
-	return errors.Join(errs...)
+	return client.JoinFailures(len(all), errs)
 }
 
 // Operation sends requests to the leader of one broker group, one at a time.
@@ -138,6 +138,9 @@ func (l Leader) Query(ctx context.Context, code int32, header protocol.Header, i
 	}
 	return into.Decode(resp.Body)
 }
+
+// FieldAction is the extField by which the audit log recognizes the requests of one command or click.
+const FieldAction = client.FieldAction
 
 // WithField adds an extField to a header, which may be nil.
 type WithField struct {

@@ -21,6 +21,7 @@ type Change struct {
 	With    string
 	By      string
 	From    string
+	Action  string
 }
 
 // LastBackup returns the time of the broker group's newest backup event, or the zero time if there is none.
@@ -40,7 +41,7 @@ func (rec *Recorder) RecordChange(c Change) {
 	rec.lastChange, rec.lastChangeAt = c, now
 	rec.mu.Unlock()
 	if !repeated {
-		rec.recordAt(now, AdminChange, "request", c.Request, "on", c.On, "with", c.With, "by", c.By, "from", c.From)
+		rec.recordAt(now, AdminChange, "request", c.Request, "on", c.On, "with", c.With, "by", c.By, "from", c.From, "action", c.Action)
 	}
 }
 
@@ -64,12 +65,27 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 		return
 	}
 	c := Change{Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))), On: strings.Join(on, " "),
-		With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r)), From: r.Origin()}
+		With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r) + formatPause(r)), From: r.Origin(), Action: actionOf(r)}
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}
 	c.By = r.Account.UserName()
 	r.OnSuccess = func() { rec.RecordChange(c) }
+}
+
+// actionOf returns the id that a tool gives to all requests of one command or click, or "".
+func actionOf(r *rpc.Request) string {
+	id, _ := r.Ext.Get(admin.FieldAction)
+	return rpc.TruncateTo(id, 32)
+}
+
+// formatPause distinguishes a request that leaves a consumer group paused from other updates.
+func formatPause(r *rpc.Request) string {
+	var g protocol.SubscriptionGroupConfig
+	if r.Code != protocol.CodeUpdateAndCreateSubscriptionGroup || g.Decode(r.Body) != nil || g.ConsumeEnable {
+		return ""
+	}
+	return "consumeEnable=false"
 }
 
 // auditedResourcesMax is how many topics or consumer groups of one request are listed. More would not fit into a field

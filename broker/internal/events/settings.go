@@ -16,7 +16,7 @@ func (rec *Recorder) RecordSettings(changed map[string]string, r *rpc.Request) {
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
 		all = append(all, name+"="+changed[name])
 	}
-	rec.Record(SettingsChanged, "changed", strings.Join(all, " "), "by", r.Actor(), "from", r.Origin())
+	rec.Record(SettingsChanged, "changed", strings.Join(all, " "), "by", r.Actor(), "from", r.Origin(), "action", actionOf(r))
 }
 
 // reloadable lists the options whose change by Broker.Reload is recorded, with their keys in the configuration file.

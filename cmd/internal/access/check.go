@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strconv"
@@ -102,7 +103,7 @@ user.`,
 			if err != nil {
 				return err
 			}
-			c, err := client.New(client.Options{Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey})
+			c, err := client.New(client.Options{Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey, Action: rand.Text()})
 			if err != nil {
 				return err
 			}
@@ -155,7 +156,7 @@ func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error 
 	for _, group := range f.Unseen() {
 		failures = append(failures, fmt.Errorf("broker group %s: nothing was changed there, because none of its admin ports is reachable; specify one with --admin, or run the command on one of its nodes", group))
 	}
-	return errors.Join(failures...)
+	return client.JoinFailures(len(f.Groups())+len(f.Unseen()), failures)
 }
 
 // setAt asks any member that answers; followers pass it on to their leader.

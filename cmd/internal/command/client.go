@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -146,7 +147,7 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 		}
 	}
 	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, ExpectedGroups: expected,
-		AccessKey: login.AccessKey, SecretKey: login.SecretKey})
+		AccessKey: login.AccessKey, SecretKey: login.SecretKey, Action: rand.Text()})
 	if err != nil {
 		return Usagef("%w (%s)", err, from)
 	}

@@ -34,7 +34,9 @@ func New(env command.Environment) *cobra.Command {
 available after the node that recorded them is gone.
 
 An election event shows the previous leader, the cause, and for how long there was no leader. Times come from
-the nodes' clocks.`,
+the nodes' clocks.
+
+A change has one row, and GROUP names the broker groups that recorded it. -o json lists each of their events.`,
 		Example: `  raftmq events --since 2h
   raftmq events --from "2026-01-31 03:00" --to "2026-01-31 04:00"
   raftmq events --changes --since 24h
@@ -89,7 +91,7 @@ func (o *options) run(cmd *cobra.Command) error {
 		return err
 	}
 	if !o.follow {
-		return o.output.Print(cmd, all, func() { table(cmd.OutOrStdout(), all) })
+		return o.output.Print(cmd, all, func() { table(cmd.OutOrStdout(), all, r.groups) })
 	}
 	return o.goOn(cmd, &r, all)
 }
@@ -101,11 +103,10 @@ func (o *options) goOn(cmd *cobra.Command, r *reader, all []event) error {
 	cmd.SetContext(ctx)
 	tick := time.NewTicker(followInterval)
 	defer tick.Stop()
+	open := openRows{}
 	for {
-		for _, e := range all {
-			if err := o.line(cmd.OutOrStdout(), e); err != nil {
-				return err
-			}
+		if err := o.printNew(cmd.OutOrStdout(), all, open, r.groups); err != nil {
+			return err
 		}
 		select {
 		case <-ctx.Done():
@@ -119,18 +120,31 @@ func (o *options) goOn(cmd *cobra.Command, r *reader, all []event) error {
 	}
 }
 
-func (o *options) line(out io.Writer, e event) error {
+// printNew prints events for --follow. A row is printed again only if its text has changed.
+func (o *options) printNew(out io.Writer, all []event, open openRows, groups int) error {
 	if o.output.Format == "json" {
-		return json.NewEncoder(out).Encode(e)
+		for _, e := range all {
+			if err := json.NewEncoder(out).Encode(e); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	_, err := fmt.Fprintf(out, "%s  %s  %s\n", when.Zoned(e.Time.Local()), command.Plain(e.Group), command.Plain(e.Text))
-	return err
+	for _, r := range open.add(all) {
+		if text := r.text(); text != r.printed {
+			r.printed = text
+			if _, err := fmt.Fprintf(out, "%s  %s  %s\n", when.Zoned(r.events[0].Time.Local()), command.Plain(r.groups(groups)), command.Plain(text)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
-func table(out io.Writer, all []event) {
+func table(out io.Writer, all []event, groups int) {
 	rows := [][]string{{"TIME", "GROUP", "WHAT HAPPENED"}}
-	for _, e := range all {
-		rows = append(rows, []string{when.Zoned(e.Time.Local()), e.Group, e.Text})
+	for _, r := range (openRows{}).add(all) {
+		rows = append(rows, []string{when.Zoned(r.events[0].Time.Local()), r.groups(groups), r.text()})
 	}
 	command.Table(out, rows)
 }

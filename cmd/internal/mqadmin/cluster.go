@@ -48,12 +48,13 @@ func (c *call) targets(ctx context.Context) (l admin.Leaders, err error) {
 // change runs an operation on the targets. After each success it prints the address between before and after.
 func (c *call) change(ctx context.Context, op admin.Operation, before, after string) error {
 	leaders, err := c.targets(ctx)
-	for _, result := range leaders.Each(ctx, op) {
-		if err = errors.Join(err, result.Err); result.Err == nil {
+	results := leaders.Each(ctx, op)
+	for _, result := range results {
+		if result.Err == nil {
 			c.printf("%s%s%s\n", before, c.client.LeaderNow(result.Name), after)
 		}
 	}
-	return err
+	return errors.Join(err, client.JoinFailures(len(results), results.Errors()))
 }
 
 // groups are the broker groups of the cluster -c, of all without it. None is an error.

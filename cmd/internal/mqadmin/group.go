@@ -38,13 +38,13 @@ func updateSubGroup(ctx context.Context, c *call) error {
 		}
 	}
 	last := ""
-	return errors.Join(leaders.PutGroup(ctx, change, func(in admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
+	return client.JoinFailures(len(leaders.All), leaders.PutGroup(ctx, change, func(in admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 		c.printf("create subscription group to %s success.\n", c.client.LeaderNow(in.Name))
 		if text := string(g.Encode()); text != last {
 			c.printf("SubscriptionGroupConfig%s\n", text)
 			last = text
 		}
-	}).Errors()...)
+	}).Errors())
 }
 
 // given returns the value of an option, or nil if the command line lacks it.

@@ -179,7 +179,7 @@ func askAll[T any](sources []Source, ask func(Source) (T, error)) (answers []ans
 	case len(answers) == 0 && len(failures) == 0:
 		err = ErrNotFound
 	case len(failures) == len(all):
-		err = errors.Join(failures...)
+		err = client.JoinFailures(len(all), failures)
 	}
 	return answers, missing, err
 }

@@ -39,18 +39,19 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 		addrs, missing = c.Client.Admin().Leaders(ctx, c.Name)
 	}
 	var all, holders []string
+	var failures []error
 	repeated, queues := true, int32(0)
 	for _, addr := range addrs {
 		t, err := c.Client.Admin().TopicAt(ctx, addr, change.Name)
 		if err != nil {
-			missing = errors.Join(missing, fmt.Errorf("topic %s at %s: %w", change.Name, addr, err))
+			failures = append(failures, fmt.Errorf("topic %s at %s: %w", change.Name, addr, err))
 			continue
 		}
 		if all = append(all, addr); t != nil {
 			holders, repeated, queues = append(holders, addr), repeated && hasAll(t, change), queues+t.WriteQueueNums
 		}
 	}
-	if len(all) == 0 {
+	if missing = errors.Join(missing, client.JoinFailures(len(addrs), failures)); len(all) == 0 {
 		return nil, missing
 	}
 	needsLayout := queues == 0 && where.Ordered == nil && kindOf(change).Is(topicattr.Compacted)

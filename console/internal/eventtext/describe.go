@@ -1,4 +1,4 @@
-package console
+package eventtext
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// describeEvent returns the English text of an event.
-func describeEvent(e *state.Event) string {
+// Describe returns the English text of an event.
+func Describe(e *state.Event) string {
 	f := e.Fields
 	switch e.Kind {
 	case broker.EventElection:
