@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -13,25 +14,41 @@ import (
 const insistPause = 100 * time.Millisecond
 
 // Insist calls do until it succeeds, is refused, or ctx ends: a leader that dies meanwhile has a successor in a moment.
-// do must be something that may be done twice. The error is that of the last attempt which had its time.
+// do must be something that may be done twice. When ctx ends, the error is the last answer, not a later timeout.
 func Insist(ctx context.Context, do func() error) error { return insist(ctx, do, final) }
 
 func insist(ctx context.Context, do func() error, final func(error) bool) error {
-	for last := error(nil); ; {
+	var last error
+	var unreported attempts
+	for {
 		err := do()
-		if err == nil || final(err) {
+		switch {
+		case err == nil:
+			return nil
+		case last != nil && saysNothingNew(ctx, err, last):
+			unreported.failed(err)
+		case final(err):
 			return err
+		default:
+			last = err
 		}
-		if last != nil && ctx.Err() != nil {
-			return last
-		}
-		last = err
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(insistPause):
+		if !wait.Sleep(ctx, insistPause) {
+			return unreported.outcome(last)
 		}
 	}
+}
+
+// saysNothingNew reports whether an attempt was cut short by the deadline, or timed out after an earlier one had been
+// answered. Attempts divide the remaining time, so they also time out before the deadline.
+func saysNothingNew(ctx context.Context, err, earlier error) bool {
+	if errors.As(err, new(*ResponseError)) || errors.Is(err, context.Canceled) {
+		return false
+	}
+	return wait.Expired(ctx) || timedOut(err) && !errors.Is(earlier, remoting.ErrNotSent) && !errors.Is(earlier, remoting.ErrConnClosed)
+}
+
+func timedOut(err error) bool {
+	return errors.Is(err, remoting.ErrTimeout) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // final reports whether another attempt would end in the same way.

@@ -62,7 +62,7 @@ func (w wishes) send(ctx context.Context, c layout.Command) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, wishTimeout)
 	defer cancel()
 	for err = w.request(ctx, c); err != nil && wait.Sleep(ctx, 2*electionPoll); {
-		if again := w.request(ctx, c); again == nil || ctx.Err() == nil {
+		if again := w.request(ctx, c); again == nil || !wait.Expired(ctx) {
 			err = again
 		}
 	}

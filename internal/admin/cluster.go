@@ -91,13 +91,21 @@ func ChangeAll(ctx context.Context, c *client.Client, cluster string, op Operati
 	})
 }
 
-// Insist is [client.Insist], but does not retry a missing consumer group or a wrong offset while all broker groups are
-// registered: waiting cannot change these.
+// Definite marks an error that was concluded from the answers of all registered broker groups, such as a name that none
+// of them knows.
+func Definite(err error) error { return definite{err} }
+
+type definite struct{ error }
+
+func (e definite) Unwrap() error { return e.error }
+
+// Insist is [client.Insist], but does not retry a missing consumer group or a Definite error while all broker groups
+// are registered: waiting cannot change these.
 func Insist(ctx context.Context, c *client.Client, do func() error) error {
 	var final error
 	retried := client.Insist(ctx, func() error {
 		err := do()
-		if errors.Is(err, client.ErrNoGroup) || errors.Is(err, ErrNoOffset) || errors.Is(err, ErrManyTopics) {
+		if errors.Is(err, client.ErrNoGroup) || errors.As(err, new(definite)) {
 			if absent, failed := c.Admin().Absent(ctx, ""); failed == nil && len(absent) == 0 {
 				final, err = err, nil
 			}

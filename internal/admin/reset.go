@@ -14,9 +14,9 @@ import (
 
 var (
 	// ErrManyTopics is a reset to an offset that covers several topics. The user must name one.
-	ErrManyTopics = errors.New("resetting to an offset requires a topic")
+	ErrManyTopics = Definite(errors.New("resetting to an offset requires a topic"))
 	// ErrNoOffset is a reset to an offset that none of the selected queues contains.
-	ErrNoOffset = errors.New("no queue has this offset; raftmq topic describe shows the offset ranges")
+	ErrNoOffset = Definite(errors.New("no queue has this offset; raftmq topic describe shows the offset ranges"))
 )
 
 // QueueIndex looks up offsets in queues. A *client.Client asks the leaders; the console reads the state of a local

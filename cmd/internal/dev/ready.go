@@ -19,7 +19,7 @@ func (d *Cluster) WaitReady(ctx context.Context) (Status, error) {
 		if dead = r.firstExited(); dead != "" {
 			return true
 		}
-		if now := d.Status(ctx); ctx.Err() == nil { // else nobody had the time to answer
+		if now := d.Status(ctx); !wait.Expired(ctx) { // else nobody had the time to answer
 			s = now
 			r.markNonMembers(ctx, s)
 		}

@@ -193,7 +193,7 @@ func TestResetOfOneLiteTopicOrLightQueue(t *testing.T) {
 		"gateways --topic chat/c --to last": "no lite topic", "gateways --topic chat/a --to 9": "no such queue or offset",
 		"nobody --topic chat/a --to last": "nobody",
 	} {
-		if r := c.Client(strings.Fields("group reset " + args)...); r.Code == 0 || !strings.Contains(r.Stderr, want) {
+		if r := c.Client(strings.Fields("group reset --timeout 1h " + args)...); r.Code == 0 || !strings.Contains(r.Stderr, want) {
 			t.Errorf("%s: %+v, want %q", args, r, want)
 		}
 	}

@@ -75,7 +75,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 // resetLight is reset for one lite topic or light queue.
 func (c *cluster) resetLight(ctx context.Context, group string, scope admin.Scope, to admin.Target, dry bool) (moves []admin.Move, err error) {
 	scope.Topic = lightadmin.ParseName(scope.Topic)
-	err = client.Insist(ctx, func() (err error) {
+	err = admin.Insist(ctx, c.client, func() (err error) {
 		if !strings.HasPrefix(group, lightadmin.QueuePrefix) { // those need no creation
 			_, err = c.admin.Group(ctx, group)
 		}

@@ -118,7 +118,7 @@ func (s *session) send(change *layout.Command) (*layout.Status, error) {
 	for {
 		status, err := s.sendOnce(ctx, change)
 		switch {
-		case err != nil && reason != nil && ctx.Err() != nil:
+		case err != nil && reason != nil && wait.Expired(ctx):
 			return nil, reason
 		case err != nil:
 			return nil, err

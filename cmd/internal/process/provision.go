@@ -59,9 +59,9 @@ func ensureTopic(ctx context.Context, c *client.Client, broker string, topic cli
 	}
 	_, err := c.Admin().ChangeTopic(ctx, []string{broker}, topic)
 	if err == nil {
-		_ = wait.Until(ctx, func() bool { // on a timeout, the last error says more
-			_, err = c.RefreshRoute(ctx, topic.Name)
-			return err == nil
+		err = wait.Retry(ctx, func() (bool, error) {
+			_, err := c.RefreshRoute(ctx, topic.Name)
+			return client.IsUnauthorized(err), err
 		})
 	}
 	return err

@@ -120,7 +120,9 @@ func (m *memberChanges) leader(ctx context.Context) (*console.NodeMember, error)
 	defer cancel()
 	var f *console.Nodes
 	_ = wait.Until(bounded, func() bool { // LeaderClient reports a missing leader
-		f = m.credentials.LookAt(bounded, m.adminPorts)
+		if now := m.credentials.LookAt(bounded, m.adminPorts); f == nil || !wait.Expired(bounded) {
+			f = now
+		}
 		return f.Leader(m.group) != nil || f.HiddenLeader(m.group) != ""
 	})
 	_, err := command.LeaderClient(f, m.group)

@@ -116,7 +116,7 @@ func (u *upgrade) settled(ctx context.Context) (c *console.Nodes, err error) {
 	missing, said, began := "", "", time.Now()
 	err = wait.Until(ctx, func() bool {
 		c = u.credentials.LookAt(ctx, u.ports)
-		if ctx.Err() != nil {
+		if wait.Expired(ctx) {
 			return false // nobody had the time to answer
 		}
 		if missing = unsettled(c); missing != "" && missing != said && time.Since(began) > quietFor {
@@ -139,7 +139,9 @@ func (u *upgrade) back(ctx context.Context, n *node) (now *node, err error) {
 		now = named(allNodes(ctx, c, u.empty), n.name)
 		switch {
 		case now == nil || !now.answers():
-			last = "it does not answer"
+			if !wait.Expired(ctx) {
+				last = "it does not answer"
+			}
 		case now.started.Equal(n.started):
 			last = "the process has not been restarted"
 		case slices.ContainsFunc(c.Members, func(m console.NodeMember) bool { return m.Node == n.name && !m.Serving }):

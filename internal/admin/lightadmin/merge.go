@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotFound means that the parent topic of a listing, or the light queue to describe, does not exist.
-var ErrNotFound = errors.New("not found")
+var ErrNotFound = admin.Definite(errors.New("not found"))
 
 // Source answers for one broker group. Its functions return ErrNotFound if the broker group lacks what a request names.
 type Source struct {

@@ -45,7 +45,7 @@ func PlanReset(ctx context.Context, c *client.Client, group string, scope admin.
 		moves = append(moves, one...)
 	}
 	if len(moves) == 0 {
-		return nil, fmt.Errorf("%s has no such queue or offset; raftmq light describe shows its offsets", FormatName(scope.Topic))
+		return nil, admin.Definite(fmt.Errorf("%s has no such queue or offset; raftmq light describe shows its offsets", FormatName(scope.Topic)))
 	}
 	return moves, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -77,15 +78,19 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 	p.extend(0)
 	var reported string
 	var reportedAt time.Time
+	var awaited error
 	for {
 		err := step(ctx)
 		switch {
 		case err == nil || isFinal(err):
 			return err
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return endedWaiting(ctx, awaited)
 		case errors.Is(err, errAgain):
 			continue
+		}
+		if !wait.Expired(ctx) {
+			awaited = err
 		}
 		pause, late := p.checkTime(err)
 		if late != nil {
@@ -95,12 +100,18 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 			reported, reportedAt = err.Error(), time.Now()
 			p.say(WaitingPrefix + reported)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if !wait.Sleep(ctx, pause) {
+			return endedWaiting(ctx, awaited)
 		}
 	}
+}
+
+// endedWaiting returns the error of ctx, and at a deadline also what the step was waiting for.
+func endedWaiting(ctx context.Context, awaited error) error {
+	if awaited == nil || ctx.Err() != context.DeadlineExceeded {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%v: %w", awaited, ctx.Err())
 }
 
 // checkTime returns the pause before the next attempt of a step that waits for cause, or the error to give up with.
