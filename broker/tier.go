@@ -20,7 +20,7 @@ type TierStatus struct {
 	//	on              all is well
 	//	failing         a request to the store has failed, or objects are missing
 	//	read_only       the broker group was restored read-only, or runs on an old copy of its disks
-	//	fenced          a restored or recovered copy of the broker group owns the archive
+	//	fenced          another copy of the broker group owns the archive, and this one refuses sends
 	//	misplaced       the archive is not in this member's bucket and prefix
 	//	not_configured  the broker group has an archive, but this member's configuration has no tier
 	State     string
@@ -148,6 +148,7 @@ func newArchiver(m *member) *archive.Archiver {
 		Store: o.Store, Interval: o.Interval, UploadRate: o.UploadRate, DeleteDelay: o.DeleteDelay,
 		Node: m.node, State: m.State, Settings: m.settings, LeaderTerm: m.self.LeaderTerm, Now: m.wallClock.Now, GroupTime: m.groupClock.Now,
 		DiskFree: m.diskFree, Backup: m.backup, Logger: m.logger,
+		ClusterID: m.catalog.ClusterID, CatalogGroup: m.options.Catalog.Group, Started: m.started,
 	})
 }
 

@@ -365,3 +365,10 @@ func (c CatalogTable) Changes(after uint64) (p CatalogPosition, changes []*Catal
 	first := sort.Search(len(changes), func(i int) bool { return changes[i].Revision > after })
 	return p, slices.Clip(changes[first:])
 }
+
+// CatalogRecords returns the catalog's records of one kind.
+func (r *Replay) CatalogRecords(kind string) []*CatalogRecord {
+	s := &State{}
+	s.live.Store(r.machine)
+	return s.Catalog().Records(kind)
+}

@@ -27,18 +27,23 @@ type Claim struct {
 	Ticket  Ticket
 
 	RequiresLogin bool // the broker group has authentication on
+	Fenced        bool // the bucket has told it that another copy has replaced it
 }
 
 // Encode returns the value of ClaimField.
 func (c Claim) Encode() string {
-	return strings.Join([]string{string(c.Cluster), c.Group, c.Lineage.String(), c.Proof, string(c.Ticket), strconv.FormatBool(c.RequiresLogin)}, "/")
+	parts := []string{string(c.Cluster), c.Group, c.Lineage.String(), c.Proof, string(c.Ticket), strconv.FormatBool(c.RequiresLogin)}
+	if c.Fenced {
+		parts = append(parts, "fenced")
+	}
+	return strings.Join(parts, "/")
 }
 
 // ParseClaim reads what Encode returns, and ignores further parts. The result does not alias text.
 func ParseClaim(text string) (Claim, error) {
 	if len(text) <= claimBytesMax && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		if p := strings.Split(strings.Clone(text), "/"); len(p) >= 6 && p[1] != "" && ParseLineage(p[2]) != (Lineage{}) {
-			return Claim{ClusterID(p[0]), p[1], ParseLineage(p[2]), p[3], Ticket(p[4]), p[5] == "true"}, nil
+			return Claim{ClusterID(p[0]), p[1], ParseLineage(p[2]), p[3], Ticket(p[4]), p[5] == "true", len(p) > 6 && p[6] == "fenced"}, nil
 		}
 	}
 	return Claim{}, fmt.Errorf("%s %.64q is not CLUSTER/UUID/LINEAGE/PROOF/TICKET/LOGIN", ClaimField, text)

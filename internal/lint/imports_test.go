@@ -27,7 +27,7 @@ var arrows = map[string][]string{
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/nodes/layout", "internal/wait"},
 	"cmd/internal/process":       {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/preamble", "cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
 	"cmd/internal/command":       {"internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
-	"cmd/internal/backup":        {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
+	"cmd/internal/backup":        {"cmd/internal/founding", "internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},
 	"cmd/internal/commandtest":   {"cmd/internal/command", "cmd/internal/dev", "config", "internal/vfs", "internal/wait"},
@@ -128,7 +128,7 @@ var arrows = map[string][]string{
 	"internal/simcluster":          {"*"},
 	"internal/simcluster/simproxy": {"internal/simcluster", "proxy"},
 
-	"cmd/internal/founding":   {"broker", "config", "raftlog", "remoting", "remoting/protocol", "internal/nodes/*", "internal/vfs"},
+	"cmd/internal/founding":   {"broker/state", "internal/objectstore", "internal/restore", "internal/tier*", "broker", "config", "raftlog", "remoting", "remoting/protocol", "internal/nodes/*", "internal/vfs"},
 	"internal/nodes/nodefile": {"internal/vfs"},
 
 	"test/priority": {},

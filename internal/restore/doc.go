@@ -9,7 +9,8 @@
 //
 // find.go finds the archive of a broker group, and the newest restore point in it. restore.go passes snapshot and
 // chunks to a raftlog.Restorer, replays them through the state machine, claims the archive, and gives the member's
-// directory its name.
+// directory its name. cluster.go finds all broker groups of a cluster, and vacate.go removes the directory of a member
+// that has only waited.
 //
 // # Invariants
 //

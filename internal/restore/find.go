@@ -49,8 +49,17 @@ func FindArchive(ctx context.Context, store objectstore.Store, group string) (ti
 	for _, h := range found {
 		fmt.Fprintf(&list, "\n  %s%s", h.Archive, describeNewest(ctx, h))
 	}
-	return "", fmt.Errorf("%w have a backup of a broker group named %s:%s", ErrAmbiguous, group, &list)
+	return "", &AmbiguousError{group, list.String()}
 }
+
+// AmbiguousError is ErrAmbiguous for the archives of one broker group.
+type AmbiguousError struct{ Group, list string }
+
+func (e *AmbiguousError) Error() string {
+	return fmt.Sprintf("%v have a backup of a broker group named %s:%s", ErrAmbiguous, e.Group, e.list)
+}
+
+func (e *AmbiguousError) Unwrap() error { return ErrAmbiguous }
 
 // describeNewest helps to tell archives apart. It returns "" if the newest manifest cannot be read.
 func describeNewest(ctx context.Context, h backup.History) string {
@@ -78,6 +87,7 @@ type Restore struct {
 	point    point
 	unusable map[string]bool // names of the manifests and chunks to leave out
 	warnings []string
+	inspect  func(*state.Replay) // if set, it gets the restored state, and nothing is kept or claimed
 }
 
 // Prepare selects the newest restore point of o.Archive: the newest manifest of the newest owner that has one, and the

@@ -94,6 +94,10 @@ func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err e
 	if archive == nil || archive.Name != h.Archive || archive.Owner != h.Owner || archive.Boundary < m.Snapshot {
 		return nil, manifest, &backup.ObjectError{Name: manifest, Err: errors.New("the state that it leads to does not own this archive up to its snapshot")}
 	}
+	if r.inspect != nil {
+		r.inspect(replay)
+		return nil, "", nil
+	}
 	result, err := r.finish(ctx, member, archive)
 	return result, "", err
 }

@@ -23,13 +23,14 @@ var (
 
 func (a Archive) ownersPrefix() string { return string(a) + "/owners/" }
 
-func (a Archive) ownerName(owner uint32) string {
+// OwnerName names the object with which a history has claimed an owner number.
+func (a Archive) OwnerName(owner uint32) string {
 	return fmt.Sprintf("%s%010d", a.ownersPrefix(), owner)
 }
 
 // Create makes the history with the given lineage owner 1 of a new archive. It may be repeated.
 func Create(ctx context.Context, store objectstore.Store, a Archive, lineage string) error {
-	if err := store.PutIfAbsent(ctx, a.ownerName(1), []byte(lineage)); !errors.Is(err, objectstore.ErrExists) {
+	if err := store.PutIfAbsent(ctx, a.OwnerName(1), []byte(lineage)); !errors.Is(err, objectstore.ErrExists) {
 		return err
 	}
 	return CheckOwner(ctx, store, a, 1, lineage)
@@ -39,18 +40,18 @@ func Create(ctx context.Context, store objectstore.Store, a Archive, lineage str
 // before each round of writes and before each deletion, with the member's own lineage. Its errors are ErrFenced,
 // ErrNoArchive and those of the store.
 func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner uint32, lineage string) error {
-	claimant, err := store.Get(ctx, a.ownerName(owner), 0, objectstore.ToEnd)
+	claimant, err := store.Get(ctx, a.OwnerName(owner), 0, objectstore.ToEnd)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
-		return fmt.Errorf("object %s is missing: %w", a.ownerName(owner), ErrNoArchive)
+		return fmt.Errorf("object %s is missing: %w", a.OwnerName(owner), ErrNoArchive)
 	case err != nil:
 		return err
 	case string(claimant) != lineage:
-		return fmt.Errorf("%w: see object %s", ErrFenced, a.ownerName(owner))
+		return fmt.Errorf("%w: see object %s", ErrFenced, a.OwnerName(owner))
 	}
-	switch _, err := store.Get(ctx, a.ownerName(owner+1), 0, objectstore.ToEnd); {
+	switch _, err := store.Get(ctx, a.OwnerName(owner+1), 0, objectstore.ToEnd); {
 	case err == nil:
-		return fmt.Errorf("%w: see object %s", ErrFenced, a.ownerName(owner+1))
+		return fmt.Errorf("%w: see object %s", ErrFenced, a.OwnerName(owner+1))
 	case !errors.Is(err, objectstore.ErrNotFound):
 		return err
 	}
@@ -61,16 +62,16 @@ func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner u
 // If the history has claimed such a number before, Claim returns that one, even if it was superseded since. So a
 // repeated call never takes the archive back from a later owner.
 func Claim(ctx context.Context, store objectstore.Store, a Archive, after uint32, lineage string) (uint32, error) {
-	if _, err := store.Get(ctx, a.ownerName(max(after, 1)), 0, objectstore.ToEnd); errors.Is(err, objectstore.ErrNotFound) {
-		return 0, fmt.Errorf("object %s is missing: %w", a.ownerName(max(after, 1)), ErrNoArchive)
+	if _, err := store.Get(ctx, a.OwnerName(max(after, 1)), 0, objectstore.ToEnd); errors.Is(err, objectstore.ErrNotFound) {
+		return 0, fmt.Errorf("object %s is missing: %w", a.OwnerName(max(after, 1)), ErrNoArchive)
 	} else if err != nil {
 		return 0, err
 	}
 	for owner := after + 1; ; owner++ {
-		if err := store.PutIfAbsent(ctx, a.ownerName(owner), []byte(lineage)); !errors.Is(err, objectstore.ErrExists) {
+		if err := store.PutIfAbsent(ctx, a.OwnerName(owner), []byte(lineage)); !errors.Is(err, objectstore.ErrExists) {
 			return owner, err
 		}
-		if claimant, err := store.Get(ctx, a.ownerName(owner), 0, objectstore.ToEnd); err != nil || string(claimant) == lineage {
+		if claimant, err := store.Get(ctx, a.OwnerName(owner), 0, objectstore.ToEnd); err != nil || string(claimant) == lineage {
 			return owner, err
 		}
 	}
@@ -87,4 +88,17 @@ func LastOwner(ctx context.Context, store objectstore.Store, a Archive) (last ui
 		}
 	}
 	return last, nil
+}
+
+// Claimants returns the lineages of the owners above after, in order.
+func Claimants(ctx context.Context, store objectstore.Store, a Archive, after uint32) (lineages []string, _ error) {
+	for next := after + 1; ; next++ {
+		lineage, err := store.Get(ctx, a.OwnerName(next), 0, objectstore.ToEnd)
+		if errors.Is(err, objectstore.ErrNotFound) {
+			return lineages, nil
+		} else if err != nil {
+			return nil, err
+		}
+		lineages = append(lineages, string(lineage))
+	}
 }

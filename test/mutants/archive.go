@@ -46,7 +46,7 @@ var archiveMutants = []mutant{
 	},
 	{
 		name: "later-owner-is-ignored", what: "the old members delete what a restored broker group needs",
-		file: "internal/tier/owners.go", is: "store.Get(ctx, a.ownerName(owner+1), 0,", becomes: "store.Get(ctx, a.ownerName(0), 0,",
+		file: "internal/tier/owners.go", is: "store.Get(ctx, a.OwnerName(owner+1), 0,", becomes: "store.Get(ctx, a.OwnerName(0), 0,",
 		pkg: archiveTests, test: "TestOlderHistoryNeitherWritesNorDeletes",
 	},
 	{

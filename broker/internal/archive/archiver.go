@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
@@ -45,12 +46,17 @@ type Deps struct {
 	DiskFree   func() int64 // bytes, or -1 if unknown
 	Backup     Backup
 	Logger     hclog.Logger
+
+	ClusterID    func() identity.ClusterID
+	CatalogGroup string
+	Started      time.Time // of this member
 }
 
 // Backup is the continuous backup; see continuous.Task.
 type Backup interface {
 	Verify(ctx context.Context, quick bool) (damaged map[string]string, err error)
 	Refresh()
+	Restorable(tier.Archive) time.Time
 }
 
 // Archiver maintains the archive of a broker group.
@@ -62,6 +68,8 @@ type Archiver struct {
 	damage    damageList
 	verifying turn
 	sizes     sizeTable
+
+	soleTerm atomic.Uint64 // the last term in which this leader has passed its probation; see heartbeat.go
 
 	damageNoted wait.Bell
 	repairNow   wait.Bell
@@ -89,6 +97,11 @@ func (a *Archiver) Lead(ctx context.Context) {
 	a.damage.reset(true)
 	defer a.damage.reset(false)
 	var loops sync.WaitGroup
+	loops.Go(func() { (&heartbeat{Archiver: a}).run(ctx) })
+	if !a.AwaitProbation(ctx) {
+		loops.Wait()
+		return
+	}
 	loops.Go(func() { (&uploader{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { (&cleaner{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { watchDamage(ctx, a) })
@@ -259,6 +272,9 @@ func (a *Archiver) Status() Status {
 	case archive == nil:
 		s.State = StateStarting
 		return s
+	case archive.IsFenced():
+		_, reason, _ := archive.Fenced()
+		s.State, s.Problem = StateFenced, fmt.Sprintf("%v: %s", tier.ErrFenced, reason)
 	case a.Store == nil:
 		s.State, s.Problem = StateNotConfigured, errNotConfigured.Error()
 	case archive.ReadOnly && p.err == nil:

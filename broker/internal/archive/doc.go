@@ -9,6 +9,8 @@
 //
 //	archiver.go  the Archiver, its loops and its status
 //	enable.go    each member proves that it reaches the bucket; the leader turns the tier on, or claims it after a restore or a recovery
+//	heartbeat.go the leader writes the cluster manifest, and notices a restore or a copy of the disks
+//	fence.go     a replaced broker group refuses sends; which new history may claim the archive
 //	upload.go    the leader makes snapshot points, uploads the interval before each, and proposes its record
 //	pace.go      how fast it uploads
 //	classes.go   which topics share objects
@@ -39,7 +41,7 @@
 //
 // # Concurrency
 //
-// [Archiver.Run] has one goroutine on each member. [Archiver.Lead] has one for uploads, one for cleanup and repairs,
+// [Archiver.Run] has one goroutine on each member. [Archiver.Lead] has one for heartbeats, one for uploads, one for cleanup and repairs,
 // one that replicates damage, and one for each write in flight. All other methods
 // may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf locks.
 package archive

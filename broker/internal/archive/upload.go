@@ -31,6 +31,7 @@ type uploader struct {
 	newName   tier.Archive // of the archive that enable is about to create
 	abandoned error        // why the upload named by failed cannot be finished in this term
 	failed    uploadName
+	rivalSeen time.Time // when a recovered broker group first found its predecessor running
 }
 
 type uploadName struct {
@@ -59,12 +60,14 @@ func (u *uploader) step(ctx context.Context) (busy bool, err error) {
 	u.newName = ""
 	next, isBehind := u.nextBoundary(archive)
 	switch {
+	case u.inheritsFence(archive.Tier):
+		return true, u.inherit(ctx, archive.Tier)
 	case archive.ReadOnly:
 		return false, nil
 	case !isBehind && u.sealDue():
 		return true, u.seal(ctx)
 	case !archive.OwnedBy(u.Node.Lineage()):
-		return true, u.claim(ctx, archive.Name, archive.Owner)
+		return true, u.inherit(ctx, archive.Tier)
 	case isBehind:
 		return true, u.upload(ctx, archive, next)
 	}

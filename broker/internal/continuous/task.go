@@ -51,6 +51,8 @@ type Deps struct {
 	Now         func() time.Time
 	GroupTime   func() int64 // ms
 	Logger      hclog.Logger
+
+	AwaitProbation func(context.Context) bool // see archive.Archiver
 }
 
 // Task is the leader task that writes and prunes the backup.
@@ -58,6 +60,7 @@ type Task struct {
 	deps    Deps
 	last    atomic.Int64 // ms since 1970
 	refresh atomic.Bool  // see Refresh
+	lastIn  atomic.Value // the tier.Archive to which last applies
 }
 
 // New returns a Task. If there is a store, call its Lead for each term in which this member is the leader.
@@ -73,8 +76,19 @@ func (t *Task) Last() time.Time {
 	return recorded
 }
 
+// Restorable returns the time of this member's last complete round in an archive, or the zero time.
+func (t *Task) Restorable(a tier.Archive) time.Time {
+	if t.lastIn.Load() != a {
+		return time.Time{}
+	}
+	return time.UnixMilli(t.last.Load())
+}
+
 // Lead keeps the backup current until ctx ends. A failed round is repeated after logInterval.
 func (t *Task) Lead(ctx context.Context) {
+	if !t.deps.AwaitProbation(ctx) {
+		return
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { t.prune(ctx) })
@@ -123,6 +137,7 @@ func (t *Task) checkOwner(ctx context.Context, h backup.History) error {
 // time.
 func (t *Task) noteComplete(h backup.History, through offset.Index, at time.Time) {
 	t.last.Store(at.UnixMilli())
+	t.lastIn.Store(h.Archive)
 	if t.deps.Now().Sub(t.deps.Events.LastBackup()) >= eventInterval {
 		t.deps.Events.Record(events.Backup, "through", strconv.FormatUint(uint64(through), 10), "to", "bucket", "archive", string(h.Archive))
 	}

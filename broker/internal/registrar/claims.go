@@ -27,6 +27,7 @@ type Claims struct {
 	History       History
 	Cluster       func() identity.ClusterID
 	RequiresLogin func() bool
+	Fenced        func() bool
 	Secret        []byte // of the Raft group
 
 	name        string
@@ -62,13 +63,13 @@ func (c *Claims) Lost() error {
 func (c *Claims) Own() identity.Claim {
 	return identity.Claim{
 		Cluster: c.Cluster(), Group: c.uuid(), Lineage: identity.ParseLineage(c.History.Lineage()),
-		Ticket: identity.NewTicket(c.clusterName, c.Secret), RequiresLogin: c.RequiresLogin(),
+		Ticket: identity.NewTicket(c.clusterName, c.Secret), RequiresLogin: c.RequiresLogin(), Fenced: c.Fenced(),
 	}.Signed(c.name, c.Secret)
 }
 
 // isOutdated reports whether an earlier result of Own must be registered again.
 func (c *Claims) isOutdated(old identity.Claim) bool {
-	return old.Cluster != c.Cluster() || old.RequiresLogin != c.RequiresLogin()
+	return old.Cluster != c.Cluster() || old.RequiresLogin != c.RequiresLogin() || old.Fenced != c.Fenced()
 }
 
 // note takes the result of a request to a NameServer. Anybody may be able to register, so only a successor that knows

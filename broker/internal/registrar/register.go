@@ -80,6 +80,7 @@ func New(o *settings.Config, client *Client, st *state.State, settings *settings
 		Joining: func() bool { return false },
 	}
 	g.Claims = &Claims{name: o.Name, clusterName: o.Cluster, uuid: func() string { return status().UUID }, logger: logger, refusals: map[string]*outrankedError{}}
+	g.Claims.Fenced = func() bool { return false }
 	g.KV = &KV{registrar: g, state: st}
 	for _, a := range g.addresses {
 		g.wakes = append(g.wakes, wait.NewBell())

@@ -44,10 +44,12 @@ func (s *Settings) RoutePermission() int32 {
 	return s.Permission()
 }
 
-// RequireOpen returns an error if a retirement keeps this broker group from storing a client's message in a topic.
-// Stock producers then try another one.
+// RequireOpen returns an error if a retirement or a fence keeps this broker group from storing a client's message in a
+// topic. Stock producers then try another one.
 func (s *Settings) RequireOpen(topic string) error {
 	switch state := s.Retirement(); {
+	case s.state.IsFenced():
+		return rpc.Refuse(rpc.ErrUnavailable, "broker group %s is fenced: another copy of it has taken over; see raftmq tier status", s.Config().Name)
 	case state == placement.Retired:
 		return rpc.Refuse(rpc.ErrUnavailable, "broker group %s is retired", s.Config().Name)
 	case state == placement.Closed && !message.IsRetryTopic(topic) && !message.IsDLQTopic(topic):

@@ -148,7 +148,7 @@ func (a *Agent) report() *layout.Report {
 	if a.host == nil {
 		return r
 	}
-	r.Own = a.registration()
+	r.Own, r.Restored = a.registration(), a.restored()
 	if room, known := a.Room(); known {
 		r.Room = &room
 	}

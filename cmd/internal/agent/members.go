@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -102,6 +103,22 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err e
 		}
 	}
 	return err
+}
+
+// restored returns layout.Report.Restored.
+func (a *Agent) restored() map[string]string {
+	fsys, running, lineages := a.options.FS, a.host.Groups(), map[string]string{}
+	names, _ := fsys.List(a.options.Dir) // the next report tries again
+	for _, name := range names {
+		dir := path.Join(a.options.Dir, name)
+		if slices.Contains(running, name) || strings.Contains(name, ".") || raftlog.RestoreNote(raftlog.Options{FS: fsys, Dir: dir}) == "" {
+			continue
+		}
+		if lineage, err := raftlog.StoredLineage(fsys, dir); err == nil {
+			lineages[name] = lineage
+		}
+	}
+	return lineages
 }
 
 // deleteData deletes the directory of a member that was removed from the log of a lineage. Data of another lineage may

@@ -86,10 +86,16 @@ func (o *restoreCommand) checkEnded(ctx context.Context, c *config.Config, g *co
 	})
 	nameServers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(from.nameServers, c.Namesrv.Addrs))))
 	if sign := o.signOfLife(ctx, from.name, nameServers, members); sign != "" {
-		return command.Usagef("the restore would replace broker group %s, which is running: %s. Nothing was changed\n"+
-			"to replace it, stop it or add --take-over; %s", command.Plain(from.name), command.Readable(sign), alternative)
+		return stillRuns(from.name, sign, alternative)
 	}
 	return nil
+}
+
+const writesToBucket = "it has just written to the bucket"
+
+func stillRuns(group, sign, alternative string) error {
+	return command.Usagef("the restore would replace broker group %s, which is running: %s. Nothing was changed\n"+
+		"to replace it, stop it or add --take-over; %s", command.Plain(group), command.Readable(sign), alternative)
 }
 
 // signOfLife asks NameServers and members at the same time, and returns what shows that a broker group runs, or "".

@@ -61,7 +61,8 @@ func (o *restoreCommand) flags() string {
 		text  string
 	}{
 		{o.group != "", "group " + o.group}, {o.bucket.archive != "", "archive " + o.bucket.archive}, {o.takeOver, "take-over"},
-		{o.keepOffsets, "keep-offsets"}, {o.bucket.readOnly, "read-only"}, {o.bucket.skipDamaged, "skip-damaged"},
+		{o.keepOffsets, "keep-offsets"}, {o.bucket.readOnly, "read-only"}, {o.bucket.SkipDamaged, "skip-damaged"},
+		{o.bucket.Cluster != "", "cluster-id " + o.bucket.Cluster}, {len(o.bucket.Without) > 0, "without " + strings.Join(o.bucket.Without, ",")},
 	} {
 		if flag.given {
 			text += " --" + flag.text

@@ -12,11 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/cmd/internal/founding"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -55,10 +56,10 @@ A file of a broker group with a tier names its archive, which only one copy can 
 replace the original, or use a cluster file with rehearsal = true in its tier block.
 
 With --from-bucket, give no file. The command restores every broker group whose first node is this one from
-the object store of the cluster file, and says up to which time. It takes the archives over, so the old
-cluster can no longer write to them; while that cluster runs, this needs --take-over. If the command is
-interrupted, run it again. --read-only rehearses this while the old cluster keeps running, with a cluster file
-that has rehearsal = true in its tier block.`,
+the object store of the cluster file, and says up to which time. Broker groups that the file lacks get the
+nodes of its first one. The restore fences the old cluster, which then refuses sends; while that cluster runs,
+this needs --take-over. If the command is interrupted, run it again. --read-only rehearses this while the old
+cluster keeps running, with a cluster file that has rehearsal = true in its tier block.`,
 		Example: `  raftmq backup restore RaftNode00-20260102T030405Z.tar -c cluster.hcl
   raftmq backup restore /backups/*-20260102T030405Z.tar -c cluster.hcl
   zstd -dc RaftNode00.tar.zst | raftmq backup restore - -c cluster.hcl --group RaftNode01
@@ -171,10 +172,13 @@ func (o *restoreCommand) decide(cmd *cobra.Command, c *config.Config, r restorat
 
 func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restoration) (restoreResult, error) {
 	g, b := r.group, r.backup
-	first := g.Peers[0].ID
-	dir := c.MemberDir(first, g.Name)
+	member := founding.FirstMember(c, g)
+	dir := member.Dir
+	if err := vacate(dir); err != nil {
+		return restoreResult{}, err
+	}
 	b.KeepOffsets = o.keepOffsets
-	id, err := b.Restore(options(g, first, dir))
+	id, err := b.Restore(member)
 	if vfs.IsFull(err) {
 		return restoreResult{}, fmt.Errorf("%s: the disk is full, and nothing was kept: %w", c.DataDir, err)
 	}
@@ -214,7 +218,7 @@ func archiveWarning(c *config.Config, archive string) string {
 	text := localPartOnly(archive)
 	switch {
 	case !c.Tier.Enabled():
-		return text + ". The cluster file has no tier block, so they cannot be read and the log cannot shrink. If you add the block, the broker group takes that archive over"
+		return text + ". The cluster file has no tier block, so they cannot be read and the log cannot shrink. If you add the block, the broker group takes that archive over, unless it is a copy"
 	case c.Tier.Rehearsal:
 		return text
 	}
@@ -295,8 +299,7 @@ func (o *restoreCommand) pick(c *config.Config, copied string) (*config.Broker, 
 	return nil, command.Usagef("the cluster file has no broker group %q; add --group %s", wanted, strings.Join(names, "|"))
 }
 
-// vacant returns nil if nothing is known of the group: no member of it answers, and none has a directory on this
-// machine.
+// vacant returns nil if nothing is known of the group: no member of it answers, and none has data on this machine.
 func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.Broker) error {
 	token, _ := c.Admin.LoadToken() // a node that needs it says so
 	f := (&console.Credentials{Token: token}).LookAt(cmd.Context(), command.AdminAddresses(c))
@@ -310,14 +313,28 @@ func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.
 		if m.Group == g.Name && m.Recovered && p != nil && (m.Admin == c.DialAdmin(p.ID) || m.Address == p.Client) {
 			return command.Usagef("%s of %s is running and has data; a backup can only be restored into an empty broker group. Nothing was changed", m.Node, g.Name)
 		}
+		if first := g.Peers[0].ID; m.Group == g.Name && m.Node == first && restore.IsUnused(vfs.OS(), c.MemberDir(first, g.Name)) && m.Role == "waiting" {
+			return command.Usagef("node %s is running. Nothing was changed\n%s", first, stopOrPromote)
+		}
 	}
 	for _, node := range nodesOf(g) {
 		dir := c.MemberDir(node, g.Name)
-		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) && !restore.IsUnused(vfs.OS(), dir) {
 			return errors.Join(command.Usagef("%s already has a directory for %s: %s. Nothing was changed\nstop the node, and move the directory away if nothing in it is needed", node, g.Name, dir), err)
 		}
 	}
 	return command.CheckOwner(cmd, existing(c.NodeDir(g.Peers[0].ID)))
+}
+
+const stopOrPromote = "stop it first, or have the running nodes restore from the bucket with raftmq cluster promote"
+
+// vacate removes what a member has left that was started before the restore.
+func vacate(dir string) error {
+	err := restore.Vacate(vfs.OS(), dir)
+	if errors.Is(err, vfs.ErrLocked) {
+		return command.Usagef("a running node uses %s; %s", dir, stopOrPromote)
+	}
+	return err
 }
 
 // existing is dir, or the first directory above it that is there.
@@ -335,14 +352,6 @@ func nodesOf(g *config.Broker) (nodes []string) {
 		nodes = append(nodes, p.ID)
 	}
 	return nodes
-}
-
-func options(g *config.Broker, node, dir string) raftlog.Options {
-	o := raftlog.Options{FS: vfs.OS(), Dir: dir, Group: g.Name, Name: node, SegmentBytes: int64(g.Store.CommitlogFileSize), Level: state.Level()}
-	for _, p := range g.Peers {
-		o.Peers = append(o.Peers, raftlog.Peer{Name: p.ID, Address: p.Raft})
-	}
-	return o
 }
 
 // restoreResult is the JSON output of raftmq backup restore.

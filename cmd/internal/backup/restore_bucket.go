@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/founding"
 	"github.com/raftmq/raftmq/cmd/internal/tierstore"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/machine"
@@ -24,15 +27,23 @@ import (
 
 // bucketFlags are the flags of a restore from the bucket.
 type bucketFlags struct {
-	on, readOnly, skipDamaged bool
-	archive                   string
+	on, readOnly bool
+	archive      string
+	restore.Selection
 }
 
 func (f *bucketFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.on, "from-bucket", false, "restore from the object store in the cluster file's tier block, instead of from files")
 	cmd.Flags().BoolVar(&f.readOnly, "read-only", false, "with --from-bucket: rehearse, without writing to the bucket or fencing off the running cluster")
 	cmd.Flags().StringVar(&f.archive, "archive", "", "with --from-bucket: the `ARCHIVE` to restore, as GROUP/ID (default: the only one of the broker group's name)")
-	cmd.Flags().BoolVar(&f.skipDamaged, "skip-damaged", false, "with --from-bucket: if an object is damaged or missing, restore the newest state that does not need it")
+	addSelection(cmd, &f.Selection, "with --from-bucket: ")
+}
+
+// addSelection adds the flags that a restore and a promotion share. Their help begins with prefix.
+func addSelection(cmd *cobra.Command, s *restore.Selection, prefix string) {
+	cmd.Flags().BoolVar(&s.SkipDamaged, "skip-damaged", false, prefix+"if an object is damaged or missing, restore the newest state that does not need it")
+	cmd.Flags().StringSliceVar(&s.Without, "without", nil, prefix+"broker `GROUPS` to leave out, with all their messages")
+	cmd.Flags().StringVar(&s.Cluster, "cluster-id", "", prefix+"the `ID` of the cluster, if several have used the bucket and prefix")
 }
 
 // checkArgs checks the files and the flags that depend on --from-bucket.
@@ -42,8 +53,8 @@ func (f *bucketFlags) checkArgs(cmd *cobra.Command, files []string) error {
 		return command.Usagef("--from-bucket takes no file, but got %s", files[0])
 	case f.on:
 		return nil
-	case *f != bucketFlags{}:
-		return command.Usagef("--read-only, --archive and --skip-damaged need --from-bucket")
+	case !reflect.ValueOf(*f).IsZero():
+		return command.Usagef("--read-only, --archive, --skip-damaged, --without and --cluster-id need --from-bucket")
 	}
 	return command.Usage(cobra.MinimumNArgs(1))(cmd, files)
 }
@@ -51,6 +62,7 @@ func (f *bucketFlags) checkArgs(cmd *cobra.Command, files []string) error {
 // bucketRestore is the restore of one broker group from the bucket.
 type bucketRestore struct {
 	group    *config.Broker
+	archive  tier.Archive
 	member   raftlog.Options
 	prepared *restore.Restore // nil if an earlier run of the command has restored the broker group
 	result   *restore.Result
@@ -74,8 +86,7 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	groups, err := o.bucketGroups(c)
-	if err != nil {
+	if err := o.checkBucketFlags(c); err != nil {
 		return err
 	}
 	store, err := o.openBucket(cmd.Context(), c)
@@ -85,22 +96,29 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 	ctx, stop := command.WithSignals(cmd.Context())
 	defer stop()
 	cmd.SetContext(ctx)
-	var all []*bucketRestore
-	for _, g := range groups { // nothing is written before all are checked
-		r, err := o.prepare(cmd, c, store, g)
-		if err != nil {
-			return explain(c, g, err)
+	all, elsewhere, err := o.bucketGroups(cmd, c, store)
+	if err != nil {
+		return err
+	}
+	for _, r := range all { // nothing is written before all are checked
+		if err := o.prepare(cmd, c, store, r); err != nil {
+			return explain(c, r.group, err)
 		}
-		all = append(all, r)
 	}
 	if o.bucket.readOnly {
-		if err := o.checkIsolated(cmd, c, all); err != nil {
-			return err
-		}
+		err = o.checkIsolated(cmd, c, all)
+	} else if !o.takeOver {
+		err = checkSilent(ctx, store, all)
+	}
+	if err != nil {
+		return err
 	}
 	results := bucketResults{Restored: []bucketResult{}}
 	for i, r := range all {
 		if r.prepared != nil {
+			if err := vacate(r.member.Dir); err != nil {
+				return err
+			}
 			if r.result, err = r.prepared.Run(ctx); err != nil && i > 0 {
 				return fmt.Errorf("%w\nthe broker groups above are restored; before you start a node, run the command again for the others", explain(c, r.group, err))
 			} else if err != nil {
@@ -110,41 +128,76 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 		r.print(cmd)
 		results.Restored = append(results.Restored, bucketResult{r.group.Name, r.member.Dir, r.result, nodesOf(r.group)})
 	}
-	o.printNextSteps(cmd, c, groups)
+	o.printNextSteps(cmd, c, all, elsewhere)
 	return command.PrintJSON(cmd, results)
 }
 
-// bucketGroups returns the broker groups to restore on this machine.
-func (o *restoreCommand) bucketGroups(c *config.Config) ([]*config.Broker, error) {
-	if o.group != "" || len(c.Brokers) == 1 && o.node == "" {
-		g, err := o.pick(c, "")
-		if err != nil {
+func (o *restoreCommand) checkBucketFlags(c *config.Config) error {
+	switch archive := o.bucket.archive; {
+	case archive != "" && o.group == "" && len(c.Brokers) > 1:
+		return command.Usagef("--archive names the archive of one broker group; add --group")
+	case archive != "" && objectstore.CheckName(archive) != nil:
+		return command.Usagef("--archive %q is not of the form GROUP/ID", archive)
+	case archive != "" && o.bucket.Cluster != "":
+		return command.Usagef("--archive and --cluster-id both choose the backup; give only one of them")
+	case (archive != "" || o.group != "") && len(o.bucket.Without) > 0:
+		return command.Usagef("--without is for a restore of the whole cluster, and --group and --archive restore one broker group")
+	case o.node != "" && !slices.Contains(c.Nodes(), o.node):
+		return command.Usagef("the cluster file has no node %q; use --node %s", o.node, strings.Join(c.Nodes(), "|"))
+	}
+	return nil
+}
+
+// bucketGroups returns the broker groups to restore on this machine, and those that begin on others.
+func (o *restoreCommand) bucketGroups(cmd *cobra.Command, c *config.Config, store objectstore.Store) (here, elsewhere []*bucketRestore, err error) {
+	isOne := o.group != "" || o.bucket.archive != ""
+	var sources []restore.Source
+	if isOne {
+		sources, err = o.oneSource(cmd, c, store)
+	} else {
+		sources, err = founding.FindSources(cmd.Context(), store, c, o.bucket.Selection)
+	}
+	if err != nil {
+		return nil, nil, explain(c, founding.GroupToRestore(c, cmp.Or(o.group, c.Brokers[0].Name)), err)
+	}
+	for _, source := range sources {
+		g := founding.GroupToRestore(c, source.Group)
+		r := &bucketRestore{group: g, archive: source.Archive, member: founding.FirstMember(c, g)}
+		switch first := r.member.Name; {
+		case o.node == "" && len(here) > 0 && first != here[0].member.Name && devClusterOf(o.settings.File, c.DataDir) == nil:
+			return nil, nil, command.Usagef("the broker groups begin with different nodes, such as %s and %s; run the command on each machine, with --node",
+				here[0].member.Name, first)
+		case o.node == "" || o.node == first || isOne:
+			here = append(here, r)
+		default:
+			elsewhere = append(elsewhere, r)
+		}
+	}
+	if len(here) > 0 {
+		err = o.checkMachine(c, []*config.Broker{here[0].group}, []string{"--from-bucket"})
+	}
+	return here, elsewhere, err
+}
+
+// oneSource returns the source that --group and --archive choose, and names the other broker groups of its cluster.
+func (o *restoreCommand) oneSource(cmd *cobra.Command, c *config.Config, store objectstore.Store) ([]restore.Source, error) {
+	source := restore.Source{Group: cmp.Or(o.group, c.Brokers[0].Name), Archive: tier.Archive(o.bucket.archive)}
+	cluster, err := restore.FindCluster(cmd.Context(), store, o.bucket.Cluster, source.Group)
+	if err != nil && source.Archive == "" {
+		return nil, err
+	}
+	if _, err := o.pick(c, ""); err != nil && !slices.Contains(cluster.Groups, source.Group) {
+		return nil, err
+	}
+	if source.Archive == "" {
+		if source.Archive, err = restore.ArchiveOf(cmd.Context(), store, cluster, source.Group); err != nil {
 			return nil, err
 		}
-		return []*config.Broker{g}, o.checkMachine(c, []*config.Broker{g}, []string{"--from-bucket"})
 	}
-	if o.bucket.archive != "" && len(c.Brokers) > 1 {
-		return nil, command.Usagef("--archive names the archive of one broker group; add --group")
+	if len(cluster.Groups) > 1 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "restoring only %s of the broker groups %s\n", source.Group, command.Readable(strings.Join(cluster.Groups, ", ")))
 	}
-	if o.node != "" && !slices.Contains(c.Nodes(), o.node) {
-		return nil, command.Usagef("the cluster file has no node %q; use --node %s", o.node, strings.Join(c.Nodes(), "|"))
-	}
-	var groups []*config.Broker
-	for i := range c.Brokers {
-		g := &c.Brokers[i]
-		first := g.Peers[0].ID
-		if o.node == "" && first != c.Brokers[0].Peers[0].ID && devClusterOf(o.settings.File, c.DataDir) == nil {
-			return nil, command.Usagef("the broker groups begin with different nodes, such as %s and %s; run the command on each machine, with --node",
-				c.Brokers[0].Peers[0].ID, first)
-		}
-		if o.node == "" || o.node == first {
-			groups = append(groups, g)
-		}
-	}
-	if len(groups) == 0 {
-		return nil, nil
-	}
-	return groups, o.checkMachine(c, groups[:1], []string{"--from-bucket"})
+	return []restore.Source{source}, nil
 }
 
 func (o *restoreCommand) openBucket(ctx context.Context, c *config.Config) (objectstore.Store, error) {
@@ -159,38 +212,46 @@ func (o *restoreCommand) openBucket(ctx context.Context, c *config.Config) (obje
 	return tierstore.OpenOn(machine.Of(ctx), c)
 }
 
-// prepare finds what to restore into g, or what an earlier run has restored.
-func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store objectstore.Store, g *config.Broker) (_ *bucketRestore, err error) {
-	first, archive := g.Peers[0].ID, tier.Archive(o.bucket.archive)
-	r := &bucketRestore{group: g, member: options(g, first, c.MemberDir(first, g.Name))}
+const orRehearse = "for a test, add --read-only and set rehearsal = true in the tier block"
+
+// prepare finds the restore point of r, or what an earlier run has restored.
+func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store objectstore.Store, r *bucketRestore) (err error) {
 	if r.result = restore.Finished(r.member); r.result != nil {
-		return r, o.checkFinished(cmd.Context(), store, r)
+		return o.checkFinished(cmd.Context(), store, r)
 	}
-	if archive != "" && objectstore.CheckName(string(archive)) != nil {
-		return nil, command.Usagef("--archive %q is not of the form GROUP/ID", archive)
-	}
-	if err := o.vacant(cmd, c, g); err != nil {
-		return nil, err
-	}
-	if archive == "" {
-		if archive, err = restore.FindArchive(cmd.Context(), store, g.Name); err != nil {
-			return nil, err
-		}
+	if err := o.vacant(cmd, c, r.group); err != nil {
+		return err
 	}
 	r.prepared, err = restore.Prepare(cmd.Context(), restore.Options{
-		Store: store, Archive: archive, Member: r.member, ReadOnly: o.bucket.readOnly, KeepOffsets: o.keepOffsets, SkipDamaged: o.bucket.skipDamaged,
+		Store: store, Archive: r.archive, Member: r.member, ReadOnly: o.bucket.readOnly, KeepOffsets: o.keepOffsets, SkipDamaged: o.bucket.SkipDamaged,
 	})
 	if err != nil || o.bucket.readOnly {
-		return r, err
+		return err
 	}
 	from := original{nameServers: r.prepared.NameServers(), members: r.prepared.Members()}
-	from.name, _, _ = strings.Cut(string(archive), "/")
+	from.name, _, _ = strings.Cut(string(r.archive), "/")
 	if !o.takeOver {
-		if err := o.checkEnded(cmd.Context(), c, g, from, "for a test, add --read-only and set rehearsal = true in the tier block"); err != nil {
-			return nil, err
+		if err := o.checkEnded(cmd.Context(), c, r.group, from, orRehearse); err != nil {
+			return err
 		}
 	}
-	return r, o.checkMoved(cmd, c, g, from)
+	return o.checkMoved(cmd, c, r.group, from)
+}
+
+// checkSilent returns nil unless the bucket shows that an original is running, as it can where this machine does not
+// reach it.
+func checkSilent(ctx context.Context, store objectstore.Store, all []*bucketRestore) error {
+	var archives []tier.Archive
+	for _, r := range all {
+		if r.prepared != nil {
+			archives = append(archives, r.archive)
+		}
+	}
+	alive, err := bucket.SignOfLife(ctx, store, archives...)
+	if alive != nil {
+		return stillRuns(alive.Group, writesToBucket, orRehearse)
+	}
+	return err
 }
 
 // checkFinished returns nil if the directory that an earlier run has left is what this run asks for, and still owns its
@@ -214,15 +275,21 @@ func (o *restoreCommand) checkFinished(ctx context.Context, store objectstore.St
 // explain adds the broker group, the place and the way forward to an error.
 func explain(c *config.Config, g *config.Broker, err error) error {
 	var (
-		final    *command.ExitError
-		unusable *bucket.ObjectError
+		final     *command.ExitError
+		unusable  *bucket.ObjectError
+		missing   *restore.MissingError
+		ambiguous *restore.AmbiguousError
 	)
 	place := tierstore.Location(c)
 	switch {
 	case errors.As(err, &final):
 		return err
-	case errors.Is(err, restore.ErrAmbiguous):
-		return command.Usagef("%s: %w\nchoose one with --group %s --archive ARCHIVE", place, err, g.Name)
+	case errors.Is(err, restore.ErrSeveralClusters):
+		return command.Usagef("%s: %w\nchoose a cluster with --cluster-id ID, or an archive with --group %s --archive ARCHIVE", place, err, g.Name)
+	case errors.As(err, &ambiguous):
+		return command.Usagef("%s: %w\nchoose one with --group %s --archive ARCHIVE", place, err, ambiguous.Group)
+	case errors.As(err, &missing) && !slices.Contains(missing.Groups, g.Name):
+		return fmt.Errorf("%s: %w. Nothing was changed\nto restore the others, add --without %s", place, err, strings.Join(missing.Groups, ","))
 	case errors.Is(err, restore.ErrNoBackup):
 		return fmt.Errorf("%s: %w\ncheck the tier block's bucket and prefix; the default prefix is the cluster name. --group restores one broker group, and --archive one that had another name", place, err)
 	case errors.As(err, &unusable):
@@ -248,19 +315,24 @@ func (r *bucketRestore) print(cmd *cobra.Command) {
 		verb, r.group.Name, r.result.LastAppended.Format(time.RFC3339), r.result.LastIndex, command.Plain(string(r.result.Archive)), role, r.member.Dir)
 }
 
-func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, restored []*config.Broker) {
+func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, restored, elsewhere []*bucketRestore) {
 	out := cmd.OutOrStdout()
 	if len(restored) == 0 {
 		fmt.Fprintf(out, "nothing to restore on %s: it starts empty, and replicates from the first node of each broker group\n", o.node)
-	} else {
-		warnOfEmptyGroups(cmd, c, restored[0].Peers[0].ID)
+	} else if o.group != "" {
+		warnOfEmptyGroups(cmd, c, restored[0].member.Name)
 	}
-	for i := range c.Brokers {
-		if g := &c.Brokers[i]; o.group == "" && !slices.Contains(restored, g) {
-			fmt.Fprintf(out, "restore %s on %s before you start that node\n", g.Name, g.Peers[0].ID)
-		}
+	warnOfLeftOut(cmd, o.bucket.Without)
+	for _, r := range elsewhere {
+		fmt.Fprintf(out, "restore %s on %s before you start that node\n", r.group.Name, r.member.Name)
 	}
-	for _, g := range restored {
-		fmt.Fprintf(out, "start all nodes of %s now: %s\n", g.Name, strings.Join(nodesOf(g), ", "))
+	for _, r := range restored {
+		fmt.Fprintf(out, "start all nodes of %s now: %s\n", r.group.Name, strings.Join(nodesOf(r.group), ", "))
+	}
+}
+
+func warnOfLeftOut(cmd *cobra.Command, groups []string) {
+	for _, name := range groups {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; if the cluster is to go on without it, run raftmq cluster retire-group %[1]s --force\n", name)
 	}
 }

@@ -22,6 +22,7 @@ func Reconcile(l *Layout, o *Observed) *Layout {
 		next.NameServers = o.File.NameServers
 	}
 	next.admitGroups(o)
+	next.admitRestored(o)
 	for i := range next.Groups {
 		g := &next.Groups[i]
 		if g.Creation != nil {

@@ -35,6 +35,8 @@ type Report struct {
 	// Every node sends its cached layout if the catalog has none.
 	File   *Layout `json:"file,omitempty"`
 	Cached *Layout `json:"cached,omitempty"`
+	// Restored has the lineages, by broker group, of restored directories for which the node has no member.
+	Restored map[string]string `json:"restored,omitempty"`
 	// Own is sent until the layout has it.
 	Own *Registration `json:"own,omitempty"`
 }

@@ -149,6 +149,24 @@ func (l draft) admitGroups(o *Observed) {
 	}
 }
 
+// admitRestored adds the broker groups that were restored although no cluster file lists them. The node with the data
+// comes first, and the catalog group's nodes get the other members.
+func (l draft) admitRestored(o *Observed) {
+	for _, node := range slices.Sorted(maps.Keys(o.Reports)) {
+		restored := o.Reports[node].Restored
+		for _, name := range slices.Sorted(maps.Keys(restored)) {
+			if l.Group(name) != nil || o.Retired[name] || !l.Has(node) || !validName.MatchString(name) {
+				continue
+			}
+			usual := l.Groups[0].Wanted()
+			l.Groups, l.Seeded = append(l.Groups, Group{Name: name, Lineage: restored[name]}), false
+			for _, member := range append([]string{node}, without(usual, node)...)[:max(len(usual), 1)] {
+				l.addMember(l.Group(name), member)
+			}
+		}
+	}
+}
+
 // fileWith returns a cluster file that has a peer: that of its own node, or else the leader's. It may return nil.
 func (o *Observed) fileWith(group, node string) *Layout {
 	files := []*Layout{nil, o.File}

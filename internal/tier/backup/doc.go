@@ -12,7 +12,8 @@
 // (write.go). A restore lists it, selects the newest manifest and the chunks that follow its snapshot (chain.go), and
 // reads them (read.go). prune.go deletes what newer manifests have replaced. A pointer leads from the name of a broker
 // group to its archive (pointer.go). object.go has the envelope of all these objects, and names.go their names.
-// check.go finds the objects that the newest restore point has lost.
+// check.go finds the objects that the newest restore point has lost. cluster.go has the cluster manifest, which lists
+// the broker groups and shows whether they run.
 //
 // # Invariants
 //

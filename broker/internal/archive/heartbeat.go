@@ -1,0 +1,120 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	mathrand "math/rand/v2"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/tier/backup"
+	"github.com/raftmq/raftmq/internal/wait"
+)
+
+// A copy of a broker group's disks has the original's lineage, so the owner's object does not tell the two apart. Their
+// heartbeats do. A leader reads the entry, checks its lease, and then writes. If it reads an entry whose writer has read
+// its own, both have held a lease in turns, which two leaders of one Raft group never do. The member that started later
+// is the copy.
+const (
+	// A member that begins to lead within youngTime of its start may be a copy. It changes nothing in the archive until
+	// its entry has stood for probationTime.
+	youngTime     = 30 * time.Second
+	probationTime = backup.HeartbeatInterval + 2*time.Second
+
+	// heartbeatTimeout keeps a request that hangs from looking like the end of the broker group.
+	heartbeatTimeout = backup.HeartbeatInterval
+)
+
+// heartbeat maintains the broker group's entry in the cluster manifest during one term.
+type heartbeat struct {
+	*Archiver
+	writer, saw string
+	contested   time.Time // when the entry was last found to be another leader's of this history
+}
+
+// run ends with ctx.
+func (h *heartbeat) run(ctx context.Context) {
+	term, isYoung := uint64(h.LeaderTerm()), time.Since(h.Started) < youngTime
+	h.writer = rand.Text()
+	if !isYoung {
+		h.soleTerm.Store(term)
+	}
+	for {
+		pause := checkInterval
+		if archive := h.State.Archive(); archive != nil && archive.OwnedBy(h.Node.Lineage()) {
+			if err := h.beat(ctx, archive.Tier); err != nil { // the other tasks report a store that fails
+				h.Logger.Debug("cluster manifest not written", "error", err)
+			} else if h.soleTerm.Load() == term {
+				pause = backup.HeartbeatInterval - checkInterval
+			}
+		}
+		if time.Since(h.contested) >= probationTime {
+			h.soleTerm.Store(term)
+		}
+		if !wait.Sleep(ctx, pause+mathrand.N(checkInterval/2)) { // in lockstep, one of two writers might never see the other
+			return
+		}
+	}
+}
+
+func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
+	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
+	defer cancel()
+	if err := h.fenceUnlessOwner(ctx, t); err != nil {
+		return err
+	}
+	old, err := backup.ReadEntry(ctx, h.Store, t.Name)
+	if err != nil {
+		return err
+	}
+	if !h.Node.LeaseValid() {
+		return errStale
+	}
+	if old.IsRecent() && old.Owner == t.Owner && old.Writer != h.writer {
+		h.saw, h.contested = old.Writer, time.Now()
+		if old.Saw == h.writer && cmp.Or(old.Started.Compare(h.Started), cmp.Compare(old.Writer, h.writer)) < 0 {
+			return h.fence(ctx, t, "this one runs on a copy of its disks")
+		}
+	}
+	return backup.PutEntry(ctx, h.Store, h.entry(t, cmp.Or(old, &backup.Entry{})))
+}
+
+// entry returns the successor of old.
+func (h *heartbeat) entry(t state.Tier, old *backup.Entry) *backup.Entry {
+	now := time.Now().UTC()
+	e := &backup.Entry{
+		Cluster: h.ClusterID(), Catalog: h.CatalogGroup, Retired: map[string]time.Time{},
+		Group: h.Settings.Config().Name, Archive: t.Name, Owner: t.Owner, Lineage: t.Lineage,
+		Since: cmp.Or(old.Since, now), Alive: now, Restorable: old.Restorable, Writer: h.writer, Saw: h.saw, Started: h.Started.UTC(),
+	}
+	if own := h.Backup.Restorable(t.Name); own.After(e.Restorable) {
+		e.Restorable = own.UTC()
+	}
+	for _, group := range h.State.CatalogCopy().Records(catalogserver.KindBrokerGroup) {
+		e.Groups = append(e.Groups, group.Name)
+	}
+	for _, group := range h.Settings.RetiredGroups() {
+		e.Retired[group] = cmp.Or(old.Retired[group], now)
+	}
+	return e
+}
+
+// AwaitProbation returns true once this leader may change the archive and its backup, or false when ctx ends.
+func (a *Archiver) AwaitProbation(ctx context.Context) bool {
+	for a.State.Archive() != nil && a.soleTerm.Load() != uint64(a.LeaderTerm()) && wait.Sleep(ctx, checkInterval/10) {
+	}
+	return ctx.Err() == nil
+}
+
+// fenceUnlessOwner is checkOwner, but also acts on tier.ErrFenced.
+func (a *Archiver) fenceUnlessOwner(ctx context.Context, t state.Tier) error {
+	err := a.checkOwner(ctx, t)
+	if errors.Is(err, tier.ErrFenced) {
+		return errors.Join(err, a.fence(ctx, t, "see object "+t.Name.OwnerName(t.Owner+1)))
+	}
+	return err
+}
