@@ -51,7 +51,7 @@ func (c *Cluster) Finish(l *Load) Result {
 // verify stops all nodes and reads their files.
 func (c *Cluster) verify(h *history.History) {
 	var dirs []string
-	for _, n := range c.Nodes {
+	for _, n := range c.stopOrder() {
 		if code, err := n.Terminate(); err != nil || code != 0 {
 			h.Fail("K15 liveness", "%s ends after SIGTERM with exit code %d, %v", n.Name, code, err)
 		}
@@ -67,6 +67,18 @@ func (c *Cluster) verify(h *history.History) {
 		}
 	}
 	c.readLogs(h)
+}
+
+// stopOrder returns the nodes with the leader last, so that their logs end without conflicting uncommitted entries. A
+// leader that stops first hands over, which starts an election. Once a follower of three members has stopped, a
+// candidate needs the leader's vote, and therefore its whole log.
+func (c *Cluster) stopOrder() []*Node {
+	for {
+		c.AwaitHealthy(healthyWithin)
+		if leader := c.Leader(); leader != nil {
+			return append(c.Followers(leader), leader)
+		}
+	}
 }
 
 var alarming = regexp.MustCompile(`(?m)^(panic:|fatal error:|.*\bBUG\b).*$`)
