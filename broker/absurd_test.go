@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -32,6 +33,7 @@ var absurdBodies = []string{"", "x", "{", "null", "[]", "[[]]", `{"consumerDataS
 // TestRN4_AbsurdRequests sends every request with values that mean nothing, one or several at a time. Each is answered, by no panic; whoever asks
 // decently afterwards is served, and nothing that was sent has become the name of a file.
 func TestRN4_AbsurdRequests(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		_ = g.client.Close()
 		g.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("127.0.0.1").Dial}) // may administer

@@ -28,7 +28,7 @@ func (c *faultyClock) now() time.Time {
 // TestWrongClocks lets the wall clock of a leader go wrong in every way and looks at all that is decided by time: how
 // long messages are kept, when delayed ones come, and what they are stamped with.
 func TestWrongClocks(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const kept, delay, jump = 6 * time.Minute, 3 * time.Minute, 100 * time.Hour
 	put := func(by time.Duration) func(*faultyClock) { return func(c *faultyClock) { c.ahead.Store(int64(by)) } }
 	for _, tt := range []struct {

@@ -67,7 +67,7 @@ func readHook(fs *vfs.Mem, f func()) (remove func()) {
 }
 
 func TestConsumerAtTheTailNeedsNoDisk(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.send(0, "T", 0, "", "the first", protocol.Success)
 		g.drain(0, "T", 0) // makes the group

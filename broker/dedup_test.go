@@ -38,7 +38,7 @@ func (g *testGroup) withWindow(i int, window string) {
 }
 
 func TestWhichSendsAreDuplicates(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	x, xy := single(unique("A"), "x"), batchOf(part("A", "x"), part("B", "y"))
 	anonymous := batchOf(message.BatchPart{Body: []byte("x")}, part("B", "y"))
 	for name, tt := range map[string]struct {
@@ -101,7 +101,7 @@ func TestWhichSendsAreDuplicates(t *testing.T) {
 // Whatever happens to leaders and connections between the sends of one message object: without a window each is a
 // message, and with one only the first of each content.
 func TestSendsAgainstModel(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const window = time.Minute
 	steps := rapid.SliceOfN(rapid.IntRange(0, 9), 25, 25)
 	for seed := range 12 {
@@ -196,7 +196,7 @@ func TestASendThatIsRetriedThroughADiskStallIsStoredOnce(t *testing.T) {
 }
 
 func TestTheWindowEndsAndMayBeSetForAllTopics(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, func(o *Options) { o.DedupWindow = time.Minute }, func(t *testing.T, g *testGroup) {
 		g.withWindow(0, "")
 		a := single(unique("A"), "x")

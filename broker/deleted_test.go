@@ -60,7 +60,7 @@ const boundedTable = "member.registrar.topics.changes"
 // TestWhatWasDeletedIsForgotten: topics, groups and clients come and go, and nothing of them stays in the memory of the
 // leader.
 func TestWhatWasDeletedIsForgotten(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const many = 50
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()

@@ -50,7 +50,7 @@ func (g *testGroup) copies(i int, body string) (n int) {
 // A send that meets the end of the leader gets through with three attempts, under whichever name it begins, and with a
 // de-duplication window is stored once.
 func TestASendOutlivesItsLeader(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	for fault, ends := range map[string]func(g *testGroup, leader int){
 		"killed":    func(g *testGroup, leader int) { g.kill(leader) },
 		"restarted": func(g *testGroup, leader int) { g.kill(leader); g.start(leader) },

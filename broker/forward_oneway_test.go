@@ -15,7 +15,7 @@ import (
 // word. Each is stored once, whether the leader had stored it or not. It runs in a bubble of testing/synctest, as all
 // tests with three members do.
 func TestSendsThatWantNoAnswerOutliveTheLeader(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	for name, ends := range map[string]func(g *testGroup, leader, follower int){
 		"it hands over":         func(g *testGroup, leader, _ int) { g.handOver(leader, (leader+1)%3) },
 		"it stops":              func(g *testGroup, leader, _ int) { g.stop(leader) },

@@ -137,7 +137,7 @@ func freesAFullDisk(t *testing.T, freeMin int64, removesNothing bool) {
 // Waiting messages fill the disk until sends are refused. All that are due are delivered, and sends are accepted again. As with the default sizes, an interval
 // of the log is larger than the reserve.
 func TestADiskThatWaitingMessagesHaveFilledEmptiesAgain(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const minute, day = "TIMER_DELAY_SEC\x0160\x02", "TIMER_DELAY_SEC\x0186400\x02"
 	for name, kinds := range map[string][]string{
 		"delay level":                 {"DELAY\x015\x02"},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -273,6 +274,7 @@ func TestWhatWouldBeRefused(t *testing.T) {
 // A flood of wrong passwords is counted by reason, and costs a line of the log every few seconds, which names user and
 // address and no password.
 func TestFloodOfWrongPasswords(t *testing.T) {
+	race.SkipSlow(t)
 	const flood = 10_000
 	registry := prometheus.NewRegistry()
 	keep, log := logOf(hclog.Warn)

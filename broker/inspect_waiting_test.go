@@ -13,7 +13,7 @@ import (
 
 // Every member says which messages wait, and until when, and the same of each by itself.
 func TestMessagesThatNobodyGetsYet(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.waitTransactions()
 		g.send(leader, "T", 0, "", "makes the topic", protocol.Success)

@@ -24,7 +24,7 @@ func smallMessages(n int, properties func(i int) string) []byte {
 // TestABatchIsLimitedByItsBytes: RocketMQ's example SplitBatchProducer sends 12,466 messages at a time, and its broker
 // takes as many as fit into 4 MiB when they are stored: of the smallest ones of a stock client 28,000.
 func TestABatchIsLimitedByItsBytes(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	example := func(i int) string { return fmt.Sprintf("KEYS\x01OrderID%d\x02TAGS\x01Tag\x02", i) }
 	none := func(int) string { return "" }
 	three(t, func(t *testing.T, g *testGroup, leader int) {

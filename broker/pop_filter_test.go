@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/pop"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -17,6 +18,7 @@ func inGroup(group, tag string) string {
 // TestPopSkipsALongRunOfFilteredMessages: one receive finds the message behind the run, and needs few log entries for
 // that.
 func TestPopSkipsALongRunOfFilteredMessages(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		const run = pop.OrderedScanMax + 100
 		for i := range run {

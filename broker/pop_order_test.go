@@ -73,7 +73,7 @@ func TestAnOrderedGroupGoesBack(t *testing.T) {
 
 // TestALongMessageGroupBlocksNoOther: who has its first message is dead, and thousands wait behind it.
 func TestALongMessageGroupBlocksNoOther(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		send := func(of string, count int) {
 			for range count {

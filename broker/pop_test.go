@@ -375,7 +375,7 @@ func TestPopFilters(t *testing.T) {
 
 // TestAPopThatWaitsFindsARareMessage: more messages that its filter refuses lie before it than one answer may span.
 func TestAPopThatWaitsFindsARareMessage(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for range pop.OffsetSpanMax + 2*pull.UnitsPerRead {
 			g.send(0, "T", 0, "TAGS\x01no\x02", "x", protocol.Success)
@@ -488,6 +488,7 @@ func TestPeekAndNotification(t *testing.T) {
 
 // TestAPeekReadsNoMoreThanItSends: what it needs does not follow what lies in the topic.
 func TestAPeekReadsNoMoreThanItSends(t *testing.T) {
+	race.SkipSlow(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		const messages = 5000
 		for range messages {

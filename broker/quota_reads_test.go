@@ -40,7 +40,7 @@ func TestThrottledPopsReachEveryQueue(t *testing.T) {
 
 // Pulls whose turn comes at the same time must still wait until a slow link has taken the earlier responses.
 func TestThrottledPullsRespectBackpressure(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		const queues, size = 16, 1 << 20
 		g.eventually("the feature level", func() bool { return g.members[0].broker.State().FeatureLevel() >= state.LevelCatalog })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -27,6 +28,7 @@ func lockOfSize(count int) []byte {
 
 // A client repeats a request as fast as it is answered. The log grows at the user's rate, later copies included.
 func TestTheLogGrowsAtTheRateOfTheQuota(t *testing.T) {
+	race.SkipSlow(t)
 	const rate, window = 40_000, 5 * time.Second
 	aloneAndThroughAFollower(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
 		shop, body := g.tenant("shop"), strings.Repeat("x", rate/5)
@@ -74,6 +76,7 @@ func TestTheLogGrowsAtTheRateOfTheQuota(t *testing.T) {
 }
 
 func TestChangesOfStateAreRefusedUntilTheDebtIsPaid(t *testing.T) {
+	race.SkipSlow(t)
 	if testing.Short() {
 		t.Skip("slow")
 	}

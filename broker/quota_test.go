@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/quota"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -107,6 +108,7 @@ func aloneAndThroughAFollower(t *testing.T, test func(t *testing.T, g *testGroup
 const quotaWarmUp, quotaWindow = 2 * time.Second, 4 * time.Second
 
 func TestTenTimesTheSendQuotaGetsTheQuota(t *testing.T) {
+	race.SkipSlow(t)
 	const perSecond = 10 // sends
 	aloneAndThroughAFollower(t, func(t *testing.T, g *testGroup, root *tenant, leader, at int) {
 		shop, pay := g.tenant("shop"), g.tenant("pay")

@@ -41,6 +41,7 @@ func topicList(names ...string) []byte {
 
 // A NameServer of ours, beside one that knows nothing of changes, is told each change by itself, also by a new leader.
 func TestRegistrationCostsWhatChanged(t *testing.T) {
+	race.SkipSlow(t)
 	synctest.Test(t, func(t *testing.T) {
 		var written atomic.Int64
 		g := newTestGroup(t, 3, func(o *Options) {
@@ -128,7 +129,7 @@ func TestRegistrationCostsWhatChanged(t *testing.T) {
 
 // What a NameServer has after any mixture of changes and whole tables is the table, whichever versions it was told.
 func TestChangesAddUpToTheTable(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		m := g.members[0].broker.member.Load()
 		log := m.registrar.Topics

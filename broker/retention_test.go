@@ -41,7 +41,7 @@ func TestRetentionByAgePassesOverDamage(t *testing.T) {
 
 // TestRetentionGoesOnWithoutAnImage loses the image of one boundary, with which a log of one member can then never begin.
 func TestRetentionGoesOnWithoutAnImage(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const size = 1 << 20
 	for name, limit := range map[string]func(*Options){
 		"by age":       func(o *Options) { o.Retention = 4 * time.Minute },

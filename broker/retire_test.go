@@ -14,7 +14,7 @@ import (
 
 // A client that keeps the address of a leader which is told to stop fails no request until it asks for the route again.
 func TestARetiredLeaderServesOldRoutes(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.send(leader, "T", 0, "", "first", protocol.Success)
 		var stop atomic.Bool

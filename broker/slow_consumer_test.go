@@ -80,7 +80,7 @@ func (c *slowConsumer) consume(queues int, from int64, size int) {
 // takes them: nothing is sent twice, and no request times out, although all of them together take longer than clients
 // wait. So it is with messages that were there, in memory or on disk, and with those that come while it waits.
 func TestAConsumerBehindASlowLinkCatchesUp(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const queues, size = 40, 1 << 20
 	for _, seconds := range []int{5, 100} { // for all
 		for _, hot := range []int64{1 << 20, 1 << 30} {
@@ -138,7 +138,7 @@ func TestParkedPullsHoldUpNoRequest(t *testing.T) {
 // TestLargeSendsThroughAFollower: after a hand-over producers go on sending to the former leader, which forwards.
 // However much is under way, each send is answered as if the leader had been asked.
 func TestLargeSendsThroughAFollower(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		follower := (leader + 1) % 3
 		g.send(follower, "T", 0, "", "x", protocol.Success)

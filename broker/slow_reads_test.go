@@ -14,7 +14,7 @@ import (
 // TestSlowReadsHoldUpNobody: one client asks for much that lies on a disk which turns, of the leader and through a
 // follower. The requests of others that need no disk are answered as if it did not.
 func TestSlowReadsHoldUpNobody(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 3, func(o *Options) { o.Raft.TailCacheBytes = 1 })
 		leader := g.leader()

@@ -307,7 +307,7 @@ func reveals(req, resp *remoting.Command) bool {
 // The user shop sends every request with every name, id, position, receipt and property of the user pay, whose clients
 // run meanwhile. So does a client without credentials.
 func TestTwoTenants(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	everyWay(t, func(t *testing.T, g *testGroup, admin *tenant, leader, at int) {
 		s, shop, anybody, sent := newScene(g, admin, leader), g.tenant("shop"), g.tenant(""), 0
 		s.pay.got() // the notice that it has joined its group

@@ -105,7 +105,7 @@ func TestTimedMessagesAreRecalled(t *testing.T) {
 
 // Timed messages that wait do not keep the log, and come all the same, once.
 func TestTheLogIsNotKeptForTimedMessages(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const size = 1 << 20
 	one(t, func(o *Options) {
 		o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = size, size, size
@@ -137,7 +137,7 @@ func TestTheLogIsNotKeptForTimedMessages(t *testing.T) {
 
 // Large timed messages do not keep the log, either.
 func TestTheLogIsNotKeptForLargeTimedMessages(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const size = 1 << 20
 	one(t, func(o *Options) {
 		o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = 80*size, 16*size, size
@@ -159,7 +159,7 @@ func TestTheLogIsNotKeptForLargeTimedMessages(t *testing.T) {
 
 // Whatever dies, each timed message comes once, and not early.
 func TestTimedMessagesAcrossFailOvers(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			three(t, func(t *testing.T, g *testGroup, _ int) {
@@ -196,7 +196,7 @@ func TestTimedMessagesAcrossFailOvers(t *testing.T) {
 
 // What is due at once needs several entries, which are under way together when the leader dies.
 func TestManyTimedMessagesAreDueAtOnce(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const count = 60
 	for _, alive := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, time.Minute} { // after the messages are due
 		t.Run(alive.String(), func(t *testing.T) {
@@ -225,6 +225,7 @@ func TestManyTimedMessagesAreDueAtOnce(t *testing.T) {
 
 // Timed messages that are more than the log may have are not written again and again.
 func TestTimedMessagesBeyondTheLimitOfTheLog(t *testing.T) {
+	race.SkipSlow(t)
 	const size = 1 << 20
 	one(t, func(o *Options) {
 		o.BoundaryBytes, o.Raft.SegmentBytes, o.RetentionBytes = size, size, size
@@ -249,7 +250,7 @@ func TestTimedMessagesBeyondTheLimitOfTheLog(t *testing.T) {
 
 // What came at its time once does not wait again: a consumer that gives it up sends it with all its properties.
 func TestATimedMessageWaitsOnce(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		g.send(0, "T", 1, "TIMER_DELAY_SEC\x013600\x02", "x", protocol.Success)
@@ -317,7 +318,7 @@ func TestTheLogIsNotKeptForADamagedTimedMessage(t *testing.T) {
 // A wall clock that is an hour ahead delivers nothing an hour early: whether it jumps while its member leads, or was
 // wrong before that one had to lead.
 func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const delay, ahead, within = 30 * time.Minute, time.Hour, 2 * clock.TimelineSlack
 	send := func(g *testGroup, i int, due time.Time) {
 		g.send(i, "T", 1, fmt.Sprintf("TIMER_DELAY_MS\x01%d\x02", time.Until(due).Milliseconds()), "relative", protocol.Success)
@@ -409,7 +410,7 @@ func TestMessagesThatWaitAndAClockThatIsAhead(t *testing.T) {
 // A clock that was ahead when messages came keeps none of those waiting that are to come after a time, nor
 // transactions: it may have been set right since, or its member may be dead. What is to come at a time waits for that.
 func TestMessagesThatWaitAfterAClockThatWasAhead(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	for _, dies := range []bool{false, true} {
 		t.Run(fmt.Sprint("its member dies: ", dies), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -281,7 +281,7 @@ func TestADamagedHalfMessageIsGivenUp(t *testing.T) {
 
 // Many transactions that are due at once are asked about as fast as their producer answers, and not faster.
 func TestManyTransactionsAreDueAtOnce(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	const count = 12 * txn.ChecksPerScan
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
@@ -313,7 +313,7 @@ func TestManyTransactionsAreDueAtOnce(t *testing.T) {
 // A transaction whose producer never knows is given up after 15 checks; one whose producers are gone waits two hours
 // for them.
 func TestTransactionsThatNobodyEnds(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		p := newTransactional(g, 0)
@@ -454,7 +454,7 @@ func TestHalfMessagesThatCannotBeCommitted(t *testing.T) {
 
 // A producer that asks for more time than a transaction may have is asked when that is over, and not given up unheard.
 func TestTransactionsWithALongTime(t *testing.T) {
-	race.SkipSlow(t)
+	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()
 		p := newTransactional(g, 0)

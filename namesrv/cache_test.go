@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -236,6 +237,7 @@ func (h *history) checkTopicList() {
 
 // TestCachedResponsesEqualAScan checks invariant 8 after every step of random histories.
 func TestCachedResponsesEqualAScan(t *testing.T) {
+	race.SkipSlow(t)
 	topics := append([]string{"", protocol.DoorName("g0", 1), protocol.DoorName("g0", 2)}, historyTopics...)
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

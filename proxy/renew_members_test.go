@@ -8,12 +8,14 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A push consumer loses the follower through which it got its messages and continues through the leader. Nobody else
 // gets them while it keeps them.
 func TestAPushConsumerKeepsItsMessagesThroughAnotherMember(t *testing.T) {
+	race.SkipLong(t)
 	for _, tt := range []struct {
 		name    string
 		ordered bool

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 func transactional(s *pb.SystemProperties) { s.MessageType = pb.MessageType_TRANSACTION }
@@ -105,6 +106,7 @@ func TestAProducerIsAskedAboutItsTransaction(t *testing.T) {
 }
 
 func TestRecall(t *testing.T) {
+	race.SkipLong(t)
 	bubble(t, 1, func(t *testing.T, c *cluster) {
 		app := c.dial(0)
 		in := func(d time.Duration) func(*pb.SystemProperties) {

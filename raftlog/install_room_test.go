@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -32,6 +33,7 @@ func TestAnInstallOnADiskThatTheOldLogFills(t *testing.T) {
 // TestAnInstallThatIsInterruptedOnAFullDisk: the process dies at one step of the reset of its log after the other, and
 // the disk is full when it starts again.
 func TestAnInstallThatIsInterruptedOnAFullDisk(t *testing.T) {
+	race.SkipSlow(t)
 	steps := int64(0)
 	for met := true; met; steps++ {
 		met = false
@@ -81,6 +83,7 @@ func TestAnInstallThatIsInterruptedOnAFullDisk(t *testing.T) {
 // TestAnInstallWithoutRoom: while a member takes an image in, its disk begins to refuse room for files and names, each
 // time at a later step. The member waits until there is room.
 func TestAnInstallWithoutRoom(t *testing.T) {
+	race.SkipSlow(t)
 	steps := int64(0)
 	for met := true; met; steps++ {
 		met = false
@@ -125,6 +128,7 @@ func TestAnInstallWithoutRoom(t *testing.T) {
 // TestAnInstallWhoseFirstEntryIsLarge: the entry that asked for the image came with many others, and the old log leaves
 // little room for it.
 func TestAnInstallWhoseFirstEntryIsLarge(t *testing.T) {
+	race.SkipSlow(t)
 	for room := int64(48 << 10); room <= 60<<10; room += 2 << 10 {
 		bubble(t, func(t *testing.T, c *testCluster) {
 			want := c.sendTexts("a", 20)

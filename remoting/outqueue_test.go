@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/netsim"
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 // TestTheStreamIsWhole adds frames of all sizes to a queue, ends calls at any moment, and changes their bodies then, as
 // callers do. What the writer gets is a stream of whole frames with the bodies as they were, and nothing stays counted.
 func TestTheStreamIsWhole(t *testing.T) {
+	race.SkipSlow(t)
 	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		var total atomic.Int64

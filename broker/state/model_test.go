@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -492,6 +493,7 @@ func (r *run) sameElsewhere(t *rapid.T) {
 }
 
 func TestStateAgainstModel(t *testing.T) {
+	race.SkipSlow(t)
 	base := vfs.MemDir(t)
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {

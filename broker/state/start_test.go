@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -117,6 +118,7 @@ func TestDamagedFilesAreMadeAgain(t *testing.T) {
 
 // Whatever happens to bytes of state.db, a start gives the right state or says that it cannot.
 func TestFlippedBytesOfTheDatabase(t *testing.T) {
+	race.SkipSlow(t)
 	m := newMember(t)
 	m.story()
 	m.checkpoint()

@@ -12,3 +12,12 @@ func SkipSlow(t testing.TB) {
 		t.Skip("slow with the race detector; RACE_SLOW=1 runs it")
 	}
 }
+
+// SkipLong is SkipSlow, and also skips the test under -short. Its package needs a stage that has neither.
+func SkipLong(t testing.TB) {
+	t.Helper()
+	SkipSlow(t)
+	if testing.Short() {
+		t.Skip("too long for -short")
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -192,6 +193,7 @@ func TestSegmentsEndDespiteRestarts(t *testing.T) {
 // and started again. The log takes what it has preallocated, refuses the rest without failing, frees space through
 // retention, and goes on.
 func TestDiskFillsAtEachPointOfGrowth(t *testing.T) {
+	race.SkipSlow(t)
 	for bytes := int64(0); bytes < 3*fullBytes; bytes += payloadBytes {
 		for _, restart := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/raftmq/raftmq/internal/race"
 )
 
 func TestRegisterBodyGolden(t *testing.T) {
@@ -84,6 +86,7 @@ func TestCompressedRegister(t *testing.T) {
 
 // TestRN8_Inflation (R-N8): a small body may announce and become a large one.
 func TestRN8_Inflation(t *testing.T) {
+	race.SkipSlow(t)
 	start := func() *binaryRegister { return new(binaryRegister).text(sevenText) }
 	for name, body := range map[string][]byte{
 		"17 MiB of zeros":           new(binaryRegister).text(strings.Repeat("\x00", 17<<20)).deflate(),

@@ -58,10 +58,14 @@ var build = stage{name: "build", script: `go build -o "${TEST_BINARY:-raftmq}" .
 // lessGC trades memory for CPU time. The real-time suites do without it, so that their nodes run as users' do.
 const lessGC = "GOGC=400 GOMEMLIMIT=4GiB "
 
+// hoursOfRetention names the two tests that take as long as the rest of test/tier.
+const hoursOfRetention = "TestUnacknowledgedMessageDelaysExpiry|TestShortenedRetentionCanBeUndoneForAWhile"
+
 // quick is "make test". It needs nothing but Go. The packages that it leaves out have stages of their own.
 func quick() []phase {
 	return []phase{{lanes: 1, stages: []stage{
-		{name: "test", tests: &goTest{env: lessGC, flags: "-short", packages: "$(go list ./... | grep -v -e /test/catalog -e /test/tier -e /test/fulldisk)"}},
+		{name: "test", tests: &goTest{env: lessGC, flags: "-short -p 3",
+			packages: "$(go list ./... | grep -v -E '/test/(catalog|tier|fulldisk|light|priority)|/cmd/internal/(agent|histories|contract)')"}},
 	}}}
 }
 
@@ -73,7 +77,7 @@ func checks(campaign bool) []phase {
 		}
 		return inCI
 	}
-	raceEnv := "CGO_ENABLED=1 " + pick("", "RACE_SLOW=1")
+	raceEnv := "CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 " + pick("", "RACE_SLOW=1")
 	busy := phase{lanes: 2, stages: []stage{
 		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane
 		// to itself.
@@ -81,12 +85,12 @@ func checks(campaign bool) []phase {
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
-		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip Histories",
+		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip 'Histories|" + hoursOfRetention + "'",
 			packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
 		{name: "contract", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/contract"}},
 		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
-		{name: "features", tests: &goTest{flags: "-timeout 20m", packages: "./test/light ./test/priority ./config/..."}},
+		{name: "features", tests: &goTest{env: lessGC, flags: "-timeout 20m", packages: "./broker ./proxy ./test/light ./test/priority ./config/..."}},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
@@ -104,7 +108,7 @@ func checks(campaign bool) []phase {
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
 		{name: "lint", script: lessGC + "scripts/form.sh" + pick("", " -all-releases")},
-		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=4 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
+		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 		{name: "cross", script: lessGC + "scripts/cross.sh"},
 		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh"},
@@ -136,6 +140,8 @@ func search(full bool) []phase {
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
 		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize",
 			packages: ".", args: "-groups 2 -resize go"}},
+		{name: "long-retention", tests: &goTest{flags: "-timeout 20m -run '" + hoursOfRetention + "'", packages: "./test/tier"}},
+		{name: "alerts", tests: &goTest{flags: "-timeout 20m -run TestEachRuleFires", packages: "./cmd/internal/boards", args: "-all-rules"}},
 		{name: "catalog-losses", tests: &goTest{flags: "-timeout 20m -run TestRepeatedLosses", packages: "./test/catalog", args: "-losses " + seeds(50)}},
 		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},
 		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'",

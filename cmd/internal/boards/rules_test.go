@@ -1,12 +1,15 @@
 package boards
 
 import (
+	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -117,7 +120,7 @@ func TestEachRuleFires(t *testing.T) {
 	if err := writeRules(&rules); err != nil {
 		t.Fatal(err)
 	}
-	cases := []map[string]any{ruleTest(healthy, "", "")}
+	cases := []ruleCase{ruleTest(healthy, "", "")}
 	for _, a := range alerts {
 		if a.name == "RaftmqLogHeld" { // it never fires alone
 			continue
@@ -156,16 +159,29 @@ func TestEachRuleFires(t *testing.T) {
 	}
 	cases = append(cases, ruleTest(dead, "RaftmqNoLeader", ofGroup))
 
-	text, err := yaml.Marshal(map[string]any{"rule_files": []string{"rules.yaml"}, "evaluation_interval": "1m", "tests": cases})
-	if err != nil {
+	var all ruleFile
+	generated := []byte(rules.String())
+	if err := errors.Join(yaml.Unmarshal(generated, &all), os.WriteFile(filepath.Join(dir, "rules.yaml"), generated, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for name, content := range map[string]string{"rules.yaml": rules.String(), "tests.yaml": string(text)} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
+	write := func(name string, content any) string {
+		text, err := yaml.Marshal(content)
+		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
+		return name
 	}
-	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "tests.yaml"}} {
+	tests := []string{"test", "rules"}
+	for i, c := range cases {
+		file := "rules.yaml"
+		if group := all.Groups[0]; !*allRules && len(c.firing) > 0 {
+			group.Rules = slices.DeleteFunc(slices.Clone(group.Rules), func(r rule) bool { return !slices.Contains(c.firing, r.Alert) })
+			file = write(fmt.Sprint("rules", i, ".yaml"), ruleFile{[]ruleGroup{group}})
+		}
+		test := map[string]any{"rule_files": []string{file}, "evaluation_interval": "1m", "tests": []any{c.test}}
+		tests = append(tests, write(fmt.Sprint("test", i, ".yaml"), test))
+	}
+	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, tests} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = dir
 		if said, err := cmd.CombinedOutput(); err != nil {
@@ -174,21 +190,32 @@ func TestEachRuleFires(t *testing.T) {
 	}
 }
 
+// The cost of evaluating every rule for every trouble grows with the square of their number.
+var allRules = flag.Bool("all-rules", false, "also check that each trouble fires no other rule")
+
+// ruleCase is a test of promtool, with the rules that must fire in it.
+type ruleCase struct {
+	test   map[string]any
+	firing []string
+}
+
 // ruleTest is one test of promtool: of all rules only the one called fires does, with labels.
-func ruleTest(series map[string]string, fires, labels string) map[string]any {
+func ruleTest(series map[string]string, fires, labels string) ruleCase {
 	return rulesTest(series, map[string]string{fires: labels})
 }
 
 // rulesTest is ruleTest for several rules, each with its labels.
-func rulesTest(series, firing map[string]string) map[string]any {
+func rulesTest(series, firing map[string]string) ruleCase {
 	var input []map[string]string
 	for name, values := range series {
 		input = append(input, map[string]string{"series": name, "values": values})
 	}
 	var checks []map[string]any
+	var names []string
 	for _, a := range alerts {
 		expected := []any{}
 		if labels, fires := firing[a.name]; fires {
+			names = append(names, a.name)
 			with := labelsOf(labels)
 			fill := func(text string) string {
 				text = strings.Replace(text, "{{ $value | humanizeDuration }}", "2h 0m 30s", 1) // when the disks of these tests are full
@@ -200,7 +227,7 @@ func rulesTest(series, firing map[string]string) map[string]any {
 		}
 		checks = append(checks, map[string]any{"eval_time": "180m", "alertname": a.name, "exp_alerts": expected})
 	}
-	return map[string]any{"name": fmt.Sprint("trouble: ", firing), "interval": "1m", "input_series": input, "alert_rule_test": checks}
+	return ruleCase{map[string]any{"name": fmt.Sprint("trouble: ", firing), "interval": "1m", "input_series": input, "alert_rule_test": checks}, names}
 }
 
 var (
