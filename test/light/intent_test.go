@@ -63,6 +63,35 @@ func TestOnlyAPermissionMakesASendACopy(t *testing.T) {
 	})
 }
 
+func TestOnlyAMigrationCanMarkACopyOfItsTopic(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		tenant, operator := c.startWithTenants()["a"], c.at()
+		for i, tt := range []struct {
+			target
+			producerGroup, mark string
+			kept                bool
+		}{
+			{operator, topicattr.MigrationProducer, "a@b@0@7", true},
+			{operator, "forwarder", "a@b@0@7", false},
+			{tenant, topicattr.MigrationProducer, "a@b@0@7", false},
+			{tenant, "forwarder", "other@b@0@7", true},
+			{tenant, "forwarder", "a", true},
+		} {
+			queue := fmt.Sprint("%LMQ%a", i)
+			properties := encodeProperties(message.PropertyMirroredFrom, tt.mark, message.PropertyMultiDispatch, queue)
+			header := fields{"a", tt.producerGroup, "b", "a", "e", 0, "i", properties}
+			c.Must(tt.ask(protocol.CodeSendMessageV2, header, []byte("single")))
+			batch := message.AppendBatchPart(nil, message.BatchPart{Body: []byte("batch"), Properties: properties})
+			c.Must(tt.ask(protocol.CodeSendBatchMessage, append(header, "m", true), batch))
+			for _, m := range operator.wantPopped(queue, deviceGroup, time.Second, "single batch") {
+				if _, kept := message.Property(m.Properties, message.PropertyMirroredFrom); kept != tt.kept {
+					t.Errorf("case %d, %s: properties %q", i, m.Body, m.Properties)
+				}
+			}
+		}
+	})
+}
+
 func TestAPendingMessageKeepsItsLightQueue(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		c.configure(func(o *broker.Options) { o.LightQueuesMax, o.LightQueueIdle = 3, time.Second })

@@ -13,9 +13,10 @@ type Properties struct {
 	UniqueKey, Tags, Keys, delay string
 	ReplyTo                      string // REPLY_TO_CLIENT: the client that waits for a reply
 	CancelID                     string // TIMER_DEL_UNIQKEY: the id of the scheduled message to cancel
-	HasInstructions              bool   // a property is present that package produce may have to refuse
-	Transaction                  bool   // TRAN_MSG=true
-	Scheduled                    bool   // a timer property asks for a delivery time or an arbitrary delay
+	MigratedFrom                 string
+	HasInstructions              bool // a property is present that package produce may have to refuse
+	Transaction                  bool // TRAN_MSG=true
+	Scheduled                    bool // a timer property asks for a delivery time or an arbitrary delay
 	PopCheckpoint                bool
 	HasBrokerProperties          bool // CLUSTER, MSG_REGION or TRACE_ON, which the broker sets, is already present
 }
@@ -47,6 +48,8 @@ func ScanProperties(properties string) (p Properties) {
 			p.CancelID, p.HasInstructions = value, true
 		case message.PropertyPriority, message.PropertyLiteTopic, message.PropertyMultiDispatch, message.PropertyInnerNum, PropertyReserved:
 			p.HasInstructions = true
+		case message.PropertyMirroredFrom:
+			p.MigratedFrom = value
 		case message.PropertyPopCheckpoint:
 			p.PopCheckpoint = true
 		case message.PropertyCluster, message.PropertyRegion, message.PropertyTraceOn:

@@ -47,6 +47,19 @@ func (d *draft) claimsMigration() bool {
 	return d.mark(topicattr.MigrationProducer, message.PropertyMirroredFrom) != ""
 }
 
+// withoutFalseMark removes a MIGRATED_FROM that names the topic of the send, unless `raftmq migrate` sends it. That
+// command would take the message for one of its copies, and move consumer groups past it. Its user is one who may
+// record its progress.
+func (s *sender) withoutFalseMark(d *draft, properties, mark string) string {
+	if topic, _, named := strings.Cut(mark, "@"); !named || topic != d.header.Topic || d.intent == migration {
+		return properties
+	}
+	if d.claimsMigration() && !s.auth.Check(d.r.Account, d.r.Client.Addr(), rpc.GroupResource(topicattr.MigrationProducer), access.Sub).Denied() {
+		return properties
+	}
+	return message.RemoveProperty(properties, message.PropertyMirroredFrom)
+}
+
 // resentFrom returns the dead-letter topic from which the send claims to come, or "".
 func (d *draft) resentFrom() string {
 	if group, _, ok := strings.Cut(d.mark(deadletter.ProducerGroup, message.PropertyDeadLetter), "/"); ok {

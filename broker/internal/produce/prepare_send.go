@@ -128,6 +128,7 @@ func (s *sender) fill(d *draft, topic string) error {
 	}
 	h.Properties = s.markOrigin(d, h.Properties)
 	d.props = ingest.ScanProperties(h.Properties)
+	h.Properties = s.withoutFalseMark(d, h.Properties, d.props.MigratedFrom)
 	if err := checkInstructions(d.intent, h.Properties, &d.props, d.hasPriorities); err != nil {
 		return err
 	}
@@ -270,6 +271,7 @@ func (s *sender) fillPart(d *draft, part *message.BatchPart) error {
 		}
 	}
 	sent := ingest.ScanProperties(part.Properties)
+	part.Properties = s.withoutFalseMark(d, part.Properties, sent.MigratedFrom)
 	if err := checkInstructions(d.intent, part.Properties, &sent, d.hasPriorities); err != nil {
 		return err
 	}
