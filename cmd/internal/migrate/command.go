@@ -23,6 +23,7 @@ type options struct {
 	Options
 	from, to string
 	dryRun   bool
+	check    bool
 	output   command.Output
 
 	env  command.Environment
@@ -62,6 +63,7 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 	cmd.Flags().BoolVar(&o.All, "all", false, "also copy messages that all consumer groups have read, if the old cluster still has them")
 	cmd.Flags().BoolVar(&o.Once, "once", false, "exit when every queue has been copied to its end")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what is left to copy without copying it")
+	cmd.Flags().BoolVar(&o.check, "check", false, "fail unless nothing is left to copy and nothing waits in the old cluster")
 	cmd.Flags().BoolVar(&o.IgnoreGivenUp, "ignore-given-up", false, "do not wait for transactions that the old cluster has given up; they are still reported")
 	cmd.Flags().StringSliceVar(&o.IgnoreBrokers, "ignore-broker", nil, "do not report the broker `NAME` as missing: it has left the old cluster permanently; may be repeated")
 	o.user.Add(cmd)
@@ -118,8 +120,19 @@ func (o *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return login.Explain(err)
 	}
-	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()) }); err != nil || o.dryRun {
+	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()) }); err != nil {
 		return err
+	}
+	return o.outcome(r)
+}
+
+// outcome decides the exit code.
+func (o *options) outcome(r *Report) error {
+	switch {
+	case o.check && r.Left+r.Delayed > 0:
+		return command.Unhealthyf("the old cluster is still needed: %s", r.line())
+	case o.dryRun && !o.check:
+		return nil
 	}
 	return r.verdict()
 }

@@ -21,3 +21,13 @@ func TestReportShowsErrorsWithoutGoInternals(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckFailsWhileTheOldClusterIsNeeded(t *testing.T) {
+	for _, r := range []Report{{complete: true}, {Delayed: 1, complete: true}, {Left: 1, complete: true}} {
+		for _, o := range []*options{{}, {dryRun: true}, {check: true}, {check: true, dryRun: true}} {
+			if err := o.outcome(&r); (err != nil) != (o.check && r.Left+r.Delayed > 0) {
+				t.Errorf("%s with check %t, dry run %t: %v", r.line(), o.check, o.dryRun, err)
+			}
+		}
+	}
+}
