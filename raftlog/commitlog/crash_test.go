@@ -251,6 +251,7 @@ func crashDuringRecovery(t *testing.T, steps []step, options func(vfs.FS) Option
 func TestFailEveryOperation(t *testing.T) { forEachScenario(t, failEveryOperation) }
 
 func failEveryOperation(t *testing.T, steps []step, options func(vfs.FS) Options) {
+	race.SkipSlow(t)
 	every := func(*vfs.Op) bool { return true }
 	needsSpace := func(op *vfs.Op) bool {
 		return op.Kind == vfs.OpWrite || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpCreate || op.Kind == vfs.OpRename || op.Kind == vfs.OpMkdirAll || op.Kind == vfs.OpRemoveAll
