@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"context"
+
 	"github.com/raftmq/raftmq/broker/internal/admin"
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
@@ -20,6 +22,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/schedule"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/txn"
+	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -90,6 +93,9 @@ var features = []feature{
 			Topics: m.topics, Scheduled: m.scheduled, Backlog: m.backlog, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
+			FindCopies: func(ctx context.Context, q msgtrace.Query, v msgtrace.Viewer) msgtrace.Copies {
+				return m.inspector().FindCopies(ctx, q, v)
+			},
 			WithoutStaticTopics: func() []string { return registrar.WithoutStaticTopics(m.registrar) },
 		}
 	}),

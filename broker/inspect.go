@@ -42,14 +42,18 @@ type Inspector struct {
 // Inspector returns an Inspector for this member, or nil until the member has recovered.
 func (b *Broker) Inspector() *Inspector {
 	if m := b.member.Load(); m != nil {
-		return &Inspector{
-			state: m.State, backlog: m.backlog, clients: m.clients,
-			groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
-			lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
-			LightQueues: m.lightQueues.Inspector(),
-		}
+		return m.inspector()
 	}
 	return nil
+}
+
+func (m *member) inspector() *Inspector {
+	return &Inspector{
+		state: m.State, backlog: m.backlog, clients: m.clients,
+		groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
+		lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
+		LightQueues: m.lightQueues.Inspector(),
+	}
 }
 
 // summaryWait is how long a summary waits for the object store. After that it leaves out the times and sizes of

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -148,6 +149,8 @@ var probes = map[int32]probe{
 	lightadmin.CodeList:     {fields: "topic=$topic"},
 	lightadmin.CodeDescribe: {fields: "topic=$topic", answer: protocol.InvalidParameter}, // test/light has the tenants of light queues
 	lightadmin.CodeDelete:   {fields: "topic=$topic", answer: protocol.InvalidParameter},
+
+	msgtrace.CodeFindCopies: {body: `{"key":"k","topic":"$topic"}`},
 
 	loss.CodeOfTopic:       {fields: "topic=$topic", body: `{"scope":"all"}`},
 	loss.CodeOfBrokerGroup: {body: `{"scope":"all"}`},

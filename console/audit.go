@@ -40,13 +40,13 @@ func (l localMembers) auditAll(r *http.Request, request string) {
 
 // auditMessages records messages that were sent through the admin port. The user is recorded only if access control has
 // verified it.
-func (l localMembers) auditMessages(r *http.Request, i *broker.Inspector, request, on, with string) {
+func (l localMembers) auditMessages(r *http.Request, i *broker.Inspector, o *operator, request, on, with string) {
 	c := broker.Change{Request: request, On: on, With: with, From: clientOf(r)}
 	if i.Checks() {
 		c.By = r.Header.Get(headerAccessKey)
 	}
 	for _, m := range l {
-		if m.Status().Name == r.PathValue("group") {
+		if m.Status().Name == o.broker {
 			recordChange(m, c)
 		}
 	}

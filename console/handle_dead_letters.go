@@ -221,59 +221,73 @@ type Resend struct {
 	Offsets *[]int64 `json:"offsets,omitempty"` // a selection, by the offsets of the dead letters; a pointer keeps Resend comparable
 	Again   bool     `json:"again,omitempty"`   // include dead letters that were resent before
 	DryRun  bool     `json:"dry_run,omitempty"` // only say what would happen
+	// In replaces Offsets in POST /v1/consumers/{consumer}/resend: the selected offsets by broker group, or null for all.
+	In *map[string][]int64 `json:"in,omitempty"`
 }
 
 // Resent is the response to a Resend.
 type Resent struct {
-	Sent    int64               `json:"sent"`    // or, in a dry run, would be
-	Before  int64               `json:"before"`  // skipped because they were resent before
-	Letters []deadletter.Letter `json:"letters"` // the first of those that were sent
+	Sent    int64               `json:"sent"`              // or, in a dry run, would be
+	Before  int64               `json:"before"`            // skipped because they were resent before
+	Letters []deadletter.Letter `json:"letters"`           // the first of those that were sent
+	Missing []string            `json:"missing,omitempty"` // broker groups that are down, whose dead letters were left out
 }
 
 // resentShown is the maximum number of dead letters in a response.
 const resentShown = 32
 
-func (h *consumerHandler) resendDeadLetters() http.HandlerFunc {
-	return serveChange(h.router, func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, asked Resend) (*Resent, error) {
-		group := r.PathValue("consumer")
-		var selection []int64
-		if asked.Offsets != nil {
-			selection = *asked.Offsets
+func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, asked Resend) (*Resent, error) {
+	group := r.PathValue("consumer")
+	var selection []int64
+	if asked.Offsets != nil {
+		selection = *asked.Offsets
+	}
+	var in map[string][]int64
+	inCluster := r.PathValue("group") == ""
+	invalid := asked.Offsets != nil && (inCluster || len(selection) == 0 || len(selection) > selectionMax)
+	if asked.In != nil {
+		in = *asked.In
+	}
+	for name, offsets := range in {
+		invalid = invalid || offsets != nil && len(offsets) == 0 || len(offsets) > selectionMax || !inCluster || !slices.Contains(h.topology.groups(), name)
+	}
+	since, err := parseTime(asked.Since)
+	switch {
+	case err != nil:
+		return nil, badParameter{"since", err}
+	case asked.To != "group" && asked.To != "topic":
+		return nil, badParameter{"to", say("bad_target", "use group or topic")}
+	case invalid: // an empty selection must not mean all
+		return nil, errSelection
+	case !inCluster && i.Consumer(group) == nil:
+		return nil, badParameter{"consumer", errNoConsumer}
+	}
+	reader := deadletter.Reader{Client: o.client, Group: group,
+		Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection, In: in}, Timeout: readTimeout}
+	again := deadletter.Resender{Reader: reader, ToTopic: asked.To == "topic", Again: asked.Again, Dry: asked.DryRun}
+	if err := again.Check(ctx); err != nil {
+		return nil, explainOrderly(err)
+	}
+	done := &Resent{Letters: []deadletter.Letter{}}
+	if done.Missing, err = o.client.Admin().Absent(ctx, ""); err != nil {
+		return nil, err
+	}
+	done.Missing = slices.DeleteFunc(done.Missing, func(name string) bool { _, selected := in[name]; return in != nil && !selected })
+	err = again.Run(ctx, func(l *deadletter.Letter) error {
+		if len(done.Letters) < resentShown {
+			done.Letters = append(done.Letters, excerpt(l))
 		}
-		since, err := parseTime(asked.Since)
-		switch {
-		case err != nil:
-			return nil, badParameter{"since", err}
-		case asked.To != "group" && asked.To != "topic":
-			return nil, badParameter{"to", say("bad_target", "use group or topic")}
-		case asked.Offsets != nil && (len(selection) == 0 || len(selection) > selectionMax): // an empty selection must not mean all
-			return nil, errSelection
-		case i.Consumer(group) == nil:
-			return nil, badParameter{"consumer", errNoConsumer}
-		}
-		reader := deadletter.Reader{Client: o.client, Group: group,
-			Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection}, Timeout: readTimeout}
-		again := deadletter.Resender{Reader: reader, ToTopic: asked.To == "topic", Again: asked.Again, Dry: asked.DryRun}
-		if err := again.Check(ctx); err != nil {
-			return nil, explainOrderly(err)
-		}
-		done := &Resent{Letters: []deadletter.Letter{}}
-		err = again.Run(ctx, func(l *deadletter.Letter) error {
-			if len(done.Letters) < resentShown {
-				done.Letters = append(done.Letters, excerpt(l))
-			}
-			return nil
-		})
-		done.Sent, done.Before = again.Sent()
-		o.changed = !asked.DryRun && (done.Sent > 0 || o.track(err) != nil && o.changed)
-		if done.Sent > 0 && !asked.DryRun {
-			h.local.auditMessages(r, i, eventtext.Resend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
-			if err != nil {
-				err = &causedSentence{partlySent(done.Sent, asked.Again, err), err}
-			}
-		}
-		return done, explainOrderly(err)
+		return nil
 	})
+	done.Sent, done.Before = again.Sent()
+	o.changed = !asked.DryRun && (done.Sent > 0 || o.track(err) != nil && o.changed)
+	if done.Sent > 0 && !asked.DryRun {
+		h.local.auditMessages(r, i, o, eventtext.Resend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
+		if err != nil {
+			err = &causedSentence{partlySent(done.Sent, asked.Again, err), err}
+		}
+	}
+	return done, explainOrderly(err)
 }
 
 // partlySent says how many letters were sent before one failed, and how to go on.

@@ -135,18 +135,12 @@ func orNotFound[T any](answer T, found bool) (T, error) {
 }
 
 func (h *lightQueueHandler) askPeer(ctx context.Context, r *http.Request, group string, req lightadmin.Request, answer any) error {
-	at := h.peers.adminOfGroup(r, group)
-	if at == "" {
-		return errors.New("none of its admin ports answers")
-	}
 	path := groupPath(group, "topics", r.PathValue("topic"), "light-queues")
 	if queue := r.PathValue("queue"); queue != "" {
 		path += "/" + url.PathEscape(queue)
 	}
 	query := url.Values{"prefix": {req.Prefix}, "after": {req.After}, "limit": {strconv.Itoa(req.Limit)}}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	err := h.peers.onBehalfOf(r).Client(at).call(ctx, http.MethodGet, path+"?"+query.Encode(), nil, answer)
+	err := h.peers.getFromGroup(ctx, r, group, path+"?"+query.Encode(), answer)
 	// Another 404 comes from a node of an earlier release, or from one that has no member of the broker group any more.
 	if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Sentence != nil &&
 		(refused.Sentence.Kind == errNoTopic.Kind || refused.Sentence.Kind == errNoLightQueue.Kind) {

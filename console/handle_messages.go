@@ -265,11 +265,40 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if o.track(err) != nil {
 			return nil, err
 		}
-		h.local.auditMessages(r, i, eventtext.Send, "Topic:"+topic, "id="+pairs[0].Value)
+		h.local.auditMessages(r, i, o, eventtext.Send, "Topic:"+topic, "id="+pairs[0].Value)
 		var stored protocol.SendMessageResponseHeader
 		if err := stored.Decode(resp.Ext); err != nil {
 			return nil, err
 		}
 		return &Sent{ID: stored.MsgID, Queue: stored.QueueID, Offset: stored.QueueOffset}, nil
 	})
+}
+
+// sendToCluster chooses the broker group and the queue as raftmq topic produce does.
+func (h *messageHandler) sendToCluster(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, asked NewMessage) (*Sent, error) {
+	if err := asked.check(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*readTimeout)
+	defer cancel()
+	m := &client.Message{Topic: r.PathValue("topic"), Body: []byte(asked.Body), Tags: asked.Tag, Keys: strings.Fields(asked.Keys),
+		UniqueID: new(message.UniqueIDs).Next()}
+	if asked.Priority != nil {
+		m.Properties = map[string]string{message.PropertyPriority: strconv.Itoa(int(*asked.Priority))}
+	}
+	q, err := admin.KeyQueue(ctx, o.client, m)
+	if err != nil {
+		return nil, err
+	}
+	var stored client.SendResult
+	if p := o.client.NewProducer(client.ProducerOptions{Group: consoleGroup, NoAutoCreate: true, RetryFor: readTimeout}); q != nil {
+		stored, err = p.SendTo(ctx, *q, m)
+	} else {
+		stored, err = p.Send(ctx, m)
+	}
+	if o.track(err) != nil {
+		return nil, err
+	}
+	h.local.auditMessages(r, i, o, eventtext.Send, "Topic:"+m.Topic, "id="+m.UniqueID)
+	return &Sent{ID: stored.OffsetID, Queue: stored.Queue.ID, Offset: int64(stored.QueueOffset)}, nil
 }

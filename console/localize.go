@@ -49,7 +49,7 @@ var (
 	errNoBroker   = say("no_broker", "no broker runs in this process")
 	errNoTopic    = say("no_topic", "this topic does not exist")
 	errNoConsumer = say("no_consumer", "this consumer group does not exist")
-	errNoMessage  = say("no_message", "this broker group has no message with this id")
+	errNoMessage  = say("no_message", "no message with this id was found")
 )
 
 func badBody(err error) error {

@@ -1,13 +1,19 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -56,12 +62,11 @@ func newOperator(m inspectable, r *http.Request, group string) (*operator, error
 	c, err := client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey), Timeout: readTimeout,
 		NameServers: []string{routesAddress}, Action: callerOf(r).action,
 		Dial: func(_ context.Context, address string) (net.Conn, error) {
-			ours, theirs := net.Pipe()
-			if address == routesAddress {
-				localNameServer{group, m.Inspector()}.serve(theirs)
-				return ours, nil
+			if address != routesAddress {
+				return connectLocally(m, r), nil
 			}
-			go m.ServeConn(context.WithoutCancel(r.Context()), localConn{theirs, addressOf(r)}) // until the client closes it
+			ours, theirs := net.Pipe()
+			localNameServer{group, m.Inspector()}.serve(theirs)
 			return ours, nil
 		}})
 	return &operator{client: c, broker: group, clientHost: callerOf(r).clientHost}, err
@@ -97,36 +102,98 @@ func addressOf(r *http.Request) *net.TCPAddr {
 	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 }
 
-// serveChange returns a handler that decodes the request body, calls do with an operator for the broker group in the
-// path, and replies with the result.
-func serveChange[B, A any](rt *router, do func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body B) (A, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		i, m := rt.inspector(w, r)
-		if i == nil {
-			return
-		}
-		var body B
-		if err := decode(r, &body); err != nil {
-			reply(w, http.StatusBadRequest, failure(err))
-			return
-		}
-		o, err := newOperator(m, r, r.PathValue("group"))
-		if err != nil {
-			reply(w, http.StatusInternalServerError, failure(err))
-			return
-		}
-		defer o.client.Close()
-		answer, err := do(r.Context(), o, i, r, body)
-		if o.changed { // also if a part of it failed
-			rt.logger.Info("changed in the console", "brokerName", r.PathValue("group"), "request", r.Method+" "+r.URL.Path,
-				"client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey))
-		}
-		if err != nil {
-			reply(w, refusedStatus(err), o.failure(err))
-			return
-		}
-		reply(w, http.StatusOK, answer)
+// clusterOperator returns an operator whose client has the routes of the whole cluster. As in applyAsTenant, it reaches
+// a broker group through the local member, and others only for a caller who may update the cluster.
+func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, error) {
+	var names []string
+	for _, server := range l.local.registrations() {
+		names = append(names, server.Address)
 	}
+	dial, o := l.dial, &operator{broker: home}
+	if dial == nil {
+		dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}
+	}
+	var err error
+	o.client, err = client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey),
+		NameServers: names, Insist: readTimeout,
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			if slices.Contains(names, address) {
+				return dial(ctx, address)
+			}
+			groups, err := o.client.Admin().Cluster(ctx, l.local.cluster())
+			for _, g := range groups {
+				if m := l.local.recovered(g.Name); m != nil && slices.Contains(slices.Collect(maps.Values(g.Addrs)), address) {
+					return connectLocally(m, r), nil
+				}
+			}
+			if refusal := callerOf(r).may(clusterResource, access.Update); refusal != nil {
+				return nil, cmp.Or(err, admin.Denied(refusal))
+			}
+			return dial(ctx, address)
+		}})
+	return o, err
+}
+
+func connectLocally(m inspectable, r *http.Request) net.Conn {
+	ours, theirs := net.Pipe()
+	go m.ServeConn(context.WithoutCancel(r.Context()), localConn{theirs, addressOf(r)}) // until the client closes it
+	return ours
+}
+
+// operation makes the change that a request asks for. i belongs to the local member of o.broker.
+type operation[B, A any] func(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, body B) (A, error)
+
+// serveChange returns a handler that calls do with an operator for the broker group in the path.
+func serveChange[B, A any](rt *router, do operation[B, A]) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if i, m := rt.inspector(w, r); i != nil {
+			do.serve(w, r, i, rt.logger, func() (*operator, error) { return newOperator(m, r, r.PathValue("group")) })
+		}
+	}
+}
+
+// serveClusterChange returns a handler that calls do with an operator for the whole cluster.
+func serveClusterChange[B, A any](l *leaders, do operation[B, A]) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		for _, group := range l.topology.groups() {
+			if m := l.local.recovered(group); m != nil {
+				do.serve(w, r, m.Inspector(), l.logger, func() (*operator, error) { return l.clusterOperator(r, group) })
+				return
+			}
+		}
+		reply(w, http.StatusNotFound, failure(errNoBroker))
+	}
+}
+
+// serve decodes the request body, runs the operation, and replies with the result.
+func (do operation[B, A]) serve(w http.ResponseWriter, r *http.Request, i *broker.Inspector, logger hclog.Logger, connect func() (*operator, error)) {
+	var body B
+	if err := decode(r, &body); err != nil {
+		reply(w, http.StatusBadRequest, failure(err))
+		return
+	}
+	o, err := connect()
+	if err != nil {
+		reply(w, http.StatusInternalServerError, failure(err))
+		return
+	}
+	defer o.client.Close()
+	answer, err := do(r.Context(), o, i, r, body)
+	if o.changed { // also if a part of it failed
+		logger.Info("changed in the console", "brokerName", r.PathValue("group"), "request", r.Method+" "+r.URL.Path,
+			"client", r.RemoteAddr, "user", r.Header.Get(headerAccessKey))
+	}
+	if errors.Is(err, client.ErrMessage) || errors.Is(err, client.ErrNoGroup) {
+		reply(w, http.StatusBadRequest, failure(err))
+		return
+	}
+	if err != nil {
+		reply(w, refusedStatus(err), o.failure(err))
+		return
+	}
+	reply(w, http.StatusOK, answer)
 }
 
 // failure is brokerFailure, and says whether the change may still take effect.

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -159,6 +160,17 @@ func (ps *peers) adminOfGroup(r *http.Request, group string) string {
 		}
 	}
 	return ""
+}
+
+// getFromGroup reads a path, with the rights of r's caller, from a node that has a member of a broker group.
+func (ps *peers) getFromGroup(ctx context.Context, r *http.Request, group, path string, answer any) error {
+	at := ps.adminOfGroup(r, group)
+	if at == "" {
+		return errors.New("none of its admin ports answers")
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	return ps.onBehalfOf(r).Client(at).call(ctx, http.MethodGet, path, nil, answer)
 }
 
 // withProxyDeadline limits a proxied request. A read gets a timeout, so that a page soon turns from a hanging node to

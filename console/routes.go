@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -74,7 +75,17 @@ func (h *handlers) api() []route {
 		{method: put, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Create | access.Update), serve: changeInGroups(h.leaders, putConsumer),
 			summary: "Create or update a consumer group in some or all broker groups", body: ConsumerChange{}, answer: Changed{}, query: []string{"groups"}},
 		{method: remove, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Delete), serve: changeInGroups(h.leaders, h.consumers.deleteConsumer), summary: "Delete a consumer group in some or all broker groups; with force=true even if clients are connected", answer: Changed{}, query: []string{"groups", "force"}},
+		{method: post, path: "/v1/topics/{topic}/messages", requires: onTopic(access.Pub), body: NewMessage{}, answer: Sent{},
+			serve: serveClusterChange(h.leaders, h.messages.sendToCluster), summary: "Send a message to any queue of a topic, or to that of its key"},
+		{method: post, path: "/v1/consumers/{consumer}/resend", requires: onDeadLetters(access.Sub), body: Resend{}, answer: Resent{},
+			serve: serveClusterChange(h.leaders, h.consumers.resendDeadLetters), summary: "Resend the dead letters of all broker groups, or preview that"},
+		{method: post, path: "/v1/consumers/{consumer}/redeliver", requires: onConsumerGroup(access.Sub), body: redelivery{}, answer: msgtrace.Origin{},
+			serve: serveClusterChange(h.leaders, h.messages.redeliver), summary: "Deliver a message again to one consumer group"},
+		{method: get, path: "/v1/messages/{message}/trace", requires: filtered().protect(), serve: h.messages.getTrace,
+			summary: "Trace the messages with an id or a key through all broker groups", answer: msgtrace.Result{}, query: []string{"topic"}},
 
+		{method: get, path: "/v1/groups/{group}/copies", requires: filtered().protect(), serve: h.messages.getCopies(),
+			summary: "Get a broker group's part of a trace, in an internal format", query: []string{"key", "id", "topic", "since", "archive"}},
 		{method: get, path: "/v1/groups/{group}/health", requires: filtered(), serve: h.findings.getGroupHealth(),
 			summary: "List the problems of a broker group's consumer groups, backups and disk trends", answer: health.Report{},
 			query: append([]string{"consumer"}, thresholdParameters...)},
@@ -188,7 +199,8 @@ func (h *handlers) api() []route {
 		{method: post, path: "/v1/groups/{group}/consumers/{consumer}/reset", requires: onConsumerGroup(access.Update),
 			serve: h.consumers.resetConsumer(), summary: "Reset a consumer group's offsets, or preview the reset", body: Reset{}, answer: Moved{}},
 		{method: post, path: "/v1/groups/{group}/consumers/{consumer}/resend", requires: onDeadLetters(access.Sub),
-			serve: h.consumers.resendDeadLetters(), summary: "Resend a consumer group's dead letters, or preview that", body: Resend{}, answer: Resent{}},
+			serve: serveChange(h.router, h.consumers.resendDeadLetters), summary: "Resend a consumer group's dead letters, or preview that",
+			body: Resend{}, answer: Resent{}},
 		{method: get, path: "/v1/groups/{group}/clients", requires: view, serve: h.clients.getClients(),
 			summary: "List the clients of all members", answer: []broker.Client{}},
 	}

@@ -28,6 +28,7 @@
 //	adopt.go    brings a cluster into the catalog
 //
 // Package placement puts and resizes topics, and retires broker groups. Package deadletter resends dead letters.
+// Package msgtrace traces messages.
 //
 // # Invariants
 //

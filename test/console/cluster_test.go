@@ -53,7 +53,7 @@ func TestPagesCoverAllBrokerGroups(t *testing.T) {
 	p.reads("stored in RaftNode01")
 
 	p.visit("/groups/billing?tab=dead-letters")
-	p.reads("Lag\n6", "RaftNode01 (1)", "a dead letter")
+	p.reads("Lag\n6", "1 in total", "a dead letter")
 	p.press("Reset offsets")
 	p.set("Reset to", "last")
 	p.press("Preview")
@@ -62,7 +62,7 @@ func TestPagesCoverAllBrokerGroups(t *testing.T) {
 	p.reads("6 messages were skipped.", "Lag\n0")
 
 	p.visit("/events")
-	p.holds(`new Set([...document.querySelectorAll("tbody tr")].map(row => row.cells[2].innerText)).size === 3`)
+	p.holds(`["All", "RaftNode00", "RaftNode01", "RaftNode02"].every(name => [...document.querySelectorAll("td")].some(cell => cell.innerText === name))`)
 	p.visit("/nodes/n1")
 	p.holds(`document.querySelectorAll("tbody tr").length === 3`)
 	cluster.must(t, "dev", "kill", "n1", "--dir", cluster.dir)

@@ -123,6 +123,17 @@ func TestPartialTopicEditIsReported(t *testing.T) {
 	p.reads("Applied in 1 of 2 broker groups", "b: no member here")
 }
 
+func TestARefusalOfAllBrokerGroupsIsShownOnce(t *testing.T) {
+	t.Parallel()
+	responses := fakeCluster("a", "b")
+	responses["PUT /v1/groups/a/topics/orders"] = errorStatus(http.StatusBadRequest)
+	responses["PUT /v1/groups/b/topics/orders"] = errorStatus(http.StatusBadRequest)
+	p := openFake(t, responses, "/topics/orders")
+	p.press("Edit topic")
+	p.press("Save changes")
+	p.holds(`document.querySelector("dialog .notice.critical")?.innerText.trim() === "Bad Request"`)
+}
+
 // A broker group that could not be asked may have a topic of that name, which must not be overwritten.
 func TestPartialNameCheckCreatesNothing(t *testing.T) {
 	t.Parallel()
@@ -144,14 +155,15 @@ func TestPartialResendIsReported(t *testing.T) {
 	const at = "/v1/groups/a/consumers/billing"
 	responses := fakeCluster("a", "b")
 	responses[at+"/dead-letters"] = while(&down, unreachableGroup{}, responses[at+"/dead-letters"])
-	responses["POST "+at+"/resend"] = inTurn(json.RawMessage(`{"sent":1,"before":0,"letters":[]}`), errorStatus(http.StatusBadGateway))
+	responses["POST /v1/consumers/billing/resend"] = inTurn(json.RawMessage(`{"sent":1,"before":0,"letters":[],"missing":["b"]}`),
+		errorStatus(http.StatusBadGateway))
 	p := openFake(t, responses, "/groups/billing?tab=dead-letters")
 	p.press("Resend all")
 	p.press("Preview")
-	p.reads("1 dead letter would be resent.")
+	p.reads("1 dead letter would be resent.", "leaves out the dead letters in b")
 	p.press("Resend")
 	down.Store(true)
-	p.reads("no member here", "Bad Gateway", "This applies only to broker group a.")
+	p.reads("no member here", "Bad Gateway")
 	p.lacks("nothing has changed yet")
 	p.lacks("older release")
 }

@@ -126,7 +126,7 @@ func TestTasks(t *testing.T) {
 			w.tab("Dead letters")
 			w.click("Resend all")
 			w.click("Preview")
-			w.finds("lost parcel", "raftmq dlq resend --broker RaftNode00 --to group carriers")
+			w.finds("lost parcel", "raftmq dlq resend --to group carriers")
 			w.click("Resend")
 			w.finds("1 dead letter was resent.")
 		}},

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -49,10 +50,12 @@ type Deps struct {
 	Events              *events.Recorder
 	Metrics             *stats.Metrics
 	Catalog             *catalog.Catalog
+	FindCopies          func(context.Context, msgtrace.Query, msgtrace.Viewer) msgtrace.Copies
 }
 
 // Feature lists the handlers of this package.
 var Feature = rpc.Feature[Deps]{
+	rpc.Factory(newTraces),
 	rpc.Factory(newBrokerAdmin), rpc.Factory(newTopicAdmin), rpc.Factory(newGroupAdmin), rpc.Factory(newViews), rpc.Factory(newConsumerStats),
 	rpc.Factory(newBrokerStats), rpc.Factory(newConsumerStatus), rpc.Factory(newRelays), rpc.Factory(newQueueInspection), rpc.Factory(newSubscriptionAdmin),
 	rpc.Factory(newTableExport), rpc.Factory(newRuntimeInfo), rpc.Factory(newReplicaStatus), rpc.Factory(newController), rpc.Factory(newStopConfirmer),

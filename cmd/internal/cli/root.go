@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/events"
 	"github.com/raftmq/raftmq/cmd/internal/group"
 	"github.com/raftmq/raftmq/cmd/internal/light"
+	"github.com/raftmq/raftmq/cmd/internal/messagecmd"
 	"github.com/raftmq/raftmq/cmd/internal/migrate"
 	"github.com/raftmq/raftmq/cmd/internal/nodes"
 	"github.com/raftmq/raftmq/cmd/internal/quota"
@@ -65,6 +66,7 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"use", topic.New(env)}, {"use", newMQAdmin(env)},
 		{"use", group.New(env)},
 		{"use", dlq.New(env)},
+		{"use", messagecmd.New(env)},
 		{"use", light.New(env, topic.NewLightConsume(env))},
 		{"use", benchcmd.New(env)},
 		{"operate", access.NewUser(env)}, {"operate", access.NewACL(env)},

@@ -82,6 +82,12 @@ func (f *Client) AddBroker(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.broker, "broker", "", "use only this `BROKER` group (default: all)")
 }
 
+// TakeBroker returns --broker, and lets the client see all broker groups, for a command that applies the flag itself.
+func (f *Client) TakeBroker() (name string) {
+	name, f.broker = f.broker, ""
+	return name
+}
+
 // Login is the user who sends the requests.
 func (f *Client) Login() (Login, error) {
 	if f.login != nil {

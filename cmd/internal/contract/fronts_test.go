@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -106,18 +108,34 @@ var fronts = []front{
 }
 
 // request sends a step to the console of the first node.
-func (c cluster) request(s step) error {
-	o := console.Options{Dial: c.Nodes[0].Process().Net.Dial, Groups: func() []string { return []string{"g0", "g1", "g2"} }}
-	for _, m := range c.Nodes[0].Members {
+func (c cluster) request(s step) error { return c.askConsole(c.Nodes[0], s.route, new(any)) }
+
+func (c cluster) askConsole(node *simcluster.Node, route string, answer any) error {
+	o := console.Options{Dial: node.Process().Net.Dial, Groups: func() []string { return []string{"g0", "g1", "g2"} }}
+	for _, m := range node.Members {
 		o.Brokers = append(o.Brokers, m.Broker())
 	}
-	words := append(strings.Fields(s.route), "")
+	words := append(strings.Fields(route), "")
 	r, w := httptest.NewRequestWithContext(c.Ctx, words[0], "http://localhost/v1"+words[1], strings.NewReader(words[2])), httptest.NewRecorder()
 	r.RemoteAddr, r.Header = simcluster.ClientHost+":1", http.Header{"X-Access-Key": {"root"}, "X-Secret-Key": {password}}
 	if console.New(o).Handler().ServeHTTP(w, r); w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"failure"`) {
 		return fmt.Errorf("%d %s", w.Code, w.Body)
 	}
-	return nil
+	return json.Unmarshal(w.Body.Bytes(), answer)
+}
+
+// auditRows returns the texts of the changes since a time, by the row in which the audit log shows them.
+func (c cluster) auditRows(since time.Time) map[string][]string {
+	rows := map[string][]string{}
+	for _, g := range c.Groups {
+		var events []console.Event
+		c.Must(c.askConsole(g.Members[0].Node, "GET /groups/"+g.Name+"/events?kind=changes&from="+since.UTC().Format(time.RFC3339Nano), &events))
+		for _, e := range events {
+			row := cmp.Or(e.Action, fmt.Sprint(g.Name, "/", e.Number))
+			rows[row] = append(rows[row], e.Text)
+		}
+	}
+	return rows
 }
 
 // stored returns what admin changes store, without ids and versions.
@@ -175,7 +193,10 @@ func TestFrontsStoreTheSame(t *testing.T) {
 					for line := range strings.FieldsFuncSeq(s.given, func(r rune) bool { return r == ';' }) {
 						c.must(line)
 					}
-					before, err, after := c.stored(), f.change(c, s), c.stored()
+					before, began, err, after := c.stored(), time.Now().Add(-time.Millisecond), f.change(c, s), c.stored()
+					if rows := c.auditRows(began); len(rows) > 1 || len(rows) == 0 && !maps.Equal(before, after) {
+						c.T.Errorf("%s has the audit rows %q, want one", s.command, rows)
+					}
 					got := difference(before, after)
 					if err != nil {
 						got += "refused"

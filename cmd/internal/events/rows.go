@@ -19,7 +19,7 @@ const (
 var sharedKinds = []string{"change", "settings", "drained", "undrained"}
 
 // row is one line of the table: an event, or all events of one action. console/web/src/pages/events.tsx has the same
-// rules.
+// rules, for a few more kinds.
 type row struct {
 	events  []event
 	printed string // the text, once --follow has printed it

@@ -152,7 +152,13 @@ func (o *topicConsumeCommand) pullAll(ctx context.Context, c *client.Client, p *
 }
 
 // sameText reports whether two errors say the same, as those of all queues do when a user may not read a topic.
-func sameText(a, b error) bool { return a != nil && b != nil && a.Error() == b.Error() }
+func sameText(a, b error) bool {
+	var first, second *client.ResponseError
+	if errors.As(a, &first) && errors.As(b, &second) { // whichever brokers they are from
+		return first.Code == second.Code && first.Remark == second.Remark
+	}
+	return a != nil && b != nil && a.Error() == b.Error()
+}
 
 // pull prints the messages of one queue until ctx ends. A failed pull is repeated: a new leader may be on its way.
 func (o *topicConsumeCommand) pull(ctx context.Context, c *client.Client, consumer *client.PullConsumer, p *printer, q client.Queue, from admin.Target) error {

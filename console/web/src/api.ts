@@ -107,12 +107,19 @@ function syncClock(response: Response): Response {
   return response;
 }
 
+let action = "";
+
+/** beginAction gives the changes from now on a new id, by which the audit log shows the requests of one click as one row. */
+export function beginAction() {
+  action = [...crypto.getRandomValues(new Uint32Array(3))].map((n) => n.toString(36)).join("");
+}
+
 /** request sends a request and returns the response body. */
 export async function request<T>(method: string, where: string, body?: unknown): Promise<T> {
   const response = syncClock(
     await fetch(where, {
       method,
-      headers: { ...headers(login()), ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
+      headers: { ...headers(login()), "X-Raftmq-Action": action, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
       body: body === undefined ? undefined : JSON.stringify(body),
     }),
   );
@@ -123,12 +130,18 @@ export async function request<T>(method: string, where: string, body?: unknown):
   return answer as T;
 }
 
-/** download saves a response as a file. A plain link would not send the credentials. */
-export async function download(where: string, name: string) {
-  const response = await fetch(where, { headers: headers(login()) });
-  if (!response.ok) throw noted(failure(response.status, await response.json().catch(() => ({})), response.statusText));
+/** download saves some responses as one file, with the header line of CSV once. A plain link would not send the credentials. */
+export async function download(paths: string[], name: string) {
+  const parts: Blob[] = [];
+  for (const where of paths) {
+    const response = await fetch(where, { headers: headers(login()) });
+    if (!response.ok) throw noted(failure(response.status, await response.json().catch(() => ({})), response.statusText));
+    const part = await response.blob();
+    const firstLine = new Uint8Array(await part.slice(0, 1024).arrayBuffer()).indexOf(10) + 1;
+    parts.push(parts.length > 0 && name.endsWith(".csv") ? part.slice(firstLine) : part);
+  }
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(await response.blob());
+  link.href = URL.createObjectURL(new Blob(parts, { type: parts[0]?.type }));
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

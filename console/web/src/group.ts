@@ -72,7 +72,7 @@ export function useChangeEach() {
     const done = results.flatMap((r) => (r.status === "fulfilled" ? [r.value] : []));
     const left = results.flatMap((r, i) => (r.status === "rejected" ? [{ group: groups[i], failure: toFailure(r.reason) }] : []));
     if (left.length === 0) return done;
-    if (groups.length === 1) throw left[0].failure;
+    if (done.length === 0 && left.every((l) => l.failure.message === left[0].failure.message)) throw left[0].failure;
     const why = left.map(({ group, failure }) => group + ": " + translate(failure.message, failure.sentence)).join("; ");
     throw new Error(preview ? why : t("partlyApplied", { done: done.length, all: groups.length, why }));
   };

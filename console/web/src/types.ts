@@ -44,7 +44,7 @@ export interface Message {
 }
 export interface Fate { group: string; fate: string; clients: number; before?: number; client?: string; filter?: string; deliveries?: number; due?: string }
 export interface Moved { moves: { topic: string; queue: number; before: number; after: number }[]; again: number; left_out: number }
-export interface Event { number: number; time: string; node: string; kind: string; text: string; fields?: Record<string, string> }
+export interface Event { number: number; time: string; node: string; kind: string; text: string; fields?: Record<string, string>; action?: string; minor?: boolean }
 export interface Rule { resource: string; actions: string[]; deny?: boolean; from?: string[]; default?: boolean }
 export interface User { name: string; super?: boolean; disabled?: boolean; rules: Rule[] }
 export interface Access { on: boolean; users: User[] }
@@ -60,11 +60,13 @@ export interface Setting { key: string; value: string; origin: string; waits?: s
 export interface NodeConfiguration {
   admin: string; error?: string; node: string; settings: Setting[] | null; overrides: { group: string; name: string; value: string; key: string }[] | null;
 }
-export interface DeadLetter { topic?: string; keys?: string; tag?: string; died: string; attempts: number; queue: number; offset: number; encoding: string; body: string }
+export interface DeadLetter { broker: string; topic?: string; keys?: string; tag?: string; died: string; attempts: number; queue: number; offset: number; encoding: string; body: string }
 export interface DeadLetters { total: number; letters: (DeadLetter & { position: number; size: number })[]; next?: number }
-export interface Resent { sent: number; before: number; letters: DeadLetter[] }
+export interface Resent { sent: number; before: number; letters: DeadLetter[]; missing?: string[] }
+export interface Step { kind: string; time?: string; group?: string; attempts?: number; due?: string; producer?: string; checks?: number; offset_id?: string; broker?: string; queue: number; offset: number }
+export interface Trace { id: string; topic: string; sender: string; steps: Step[]; groups: Fate[] }
+export interface Traces { messages: Trace[]; incomplete?: string[] }
 export interface Held { kind: string; topic: string; position: number; keys?: string; stored: string; due?: string; producer?: string; checks?: number }
-export interface Ended { kind: string; topic?: string; position?: number }
 export interface Waiting { counts: Record<string, number>; first: Held[] }
 export interface History {
   step: number; times: number[]; values: Record<string, (number | null)[] | undefined>; latest: Record<string, number | undefined>; untracked?: boolean;

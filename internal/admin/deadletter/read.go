@@ -22,6 +22,8 @@ type Filter struct {
 	Since time.Time
 	// Offsets selects dead letters by their offsets in queue 0, the only queue that brokers write them to.
 	Offsets []int64
+	// In limits a Reader to some broker groups, and has the Offsets for each.
+	In map[string][]int64
 }
 
 // Matches reports whether a dead letter passes the filter.
@@ -52,6 +54,19 @@ var errBehind = errors.New("a member of the broker group lacks messages that wer
 // ErrEnough ends the reading without an error.
 var ErrEnough = errors.New("enough")
 
+// LimitTo makes r read only the dead letters of one broker group, unless the name is "".
+func (r *Reader) LimitTo(ctx context.Context, broker string) error {
+	if broker == "" {
+		return nil
+	}
+	r.Filter.In = map[string][]int64{broker: nil}
+	all, err := r.Client.Admin().Cluster(ctx, "")
+	if err == nil && !slices.ContainsFunc(all, func(b client.ClusterBroker) bool { return b.Name == broker }) {
+		return fmt.Errorf("%w: no broker group %s is registered", client.ErrNoRoute, broker)
+	}
+	return err
+}
+
 // Read hands over the dead letters that are there when it begins, as they come from each queue.
 func (r *Reader) Read(ctx context.Context, take func([]Found) error) error {
 	queues, err := r.queues(ctx)
@@ -60,7 +75,14 @@ func (r *Reader) Read(ctx context.Context, take func([]Found) error) error {
 	}
 	consumer := r.Client.NewPullConsumer(message.ToolsConsumerGroup)
 	for _, q := range queues {
-		if err := r.readQueue(ctx, consumer, q, take); err != nil {
+		one, selected := *r, true
+		if r.Filter.In != nil {
+			one.Filter.Offsets, selected = r.Filter.In[q.Broker]
+		}
+		if !selected {
+			continue
+		}
+		if err := one.readQueue(ctx, consumer, q, take); err != nil {
 			if errors.Is(err, ErrEnough) {
 				return nil
 			}

@@ -73,15 +73,34 @@ var (
 // Run sends what the reader finds. After an error it may be run again: what was sent is found by its mark. A letter
 // that cannot be sent holds up no other; the error at the end names the first of them. A dry run leaves them out.
 func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
-	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
-	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor,
-		CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
+	s.start()
 	err := s.Reader.Read(ctx, func(all []Found) error {
 		return s.together(slices.DeleteFunc(all, s.cameBack), func(f *Found) (bool, error) { return s.one(ctx, f) }, show)
 	})
 	if err == nil && s.unfit.count > 0 && !s.Dry {
 		err = fmt.Errorf("%d cannot be sent, the first: %w", s.unfit.count, s.unfit.first)
 	}
+	return err
+}
+
+func (s *Resender) start() {
+	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
+	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor,
+		CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
+}
+
+// Redeliver sends m, a message of an ordinary topic in a broker group, to the consumer group of r as a dead letter is
+// resent.
+func Redeliver(ctx context.Context, r Reader, broker string, m *message.Message) error {
+	s := Resender{Reader: r, Again: true}
+	if err := s.Check(ctx); err != nil {
+		return err
+	}
+	s.start()
+	_ = client.Decompress(m)                                     // an unknown compression is refused below
+	f := Found{View(client.Queue{Broker: broker, ID: -1}, m), m} // no dead letter has this queue in its mark
+	f.Topic = m.Topic
+	_, err := s.one(ctx, &f)
 	return err
 }
 
@@ -201,7 +220,7 @@ func (s *Resender) send(ctx context.Context, f *Found, m *client.Message) (clien
 		}
 		return s.producer.Send(ctx, m)
 	}
-	target := client.Queue{Topic: message.DLQTopic(s.Reader.Group), Broker: f.Broker}
+	target := client.Queue{Topic: f.Message.Topic, Broker: f.Broker}
 	read, err := s.readQueues(ctx, f.Topic)
 	if err != nil {
 		return client.SendResult{}, err

@@ -131,7 +131,7 @@ func (s *survey) err() error {
 	for _, group := range slices.Sorted(maps.Keys(s.failed)) {
 		all = append(all, s.failed[group])
 	}
-	return errors.Join(all...)
+	return client.JoinFailures(len(s.failed)+len(s.status), all)
 }
 
 // require returns an error unless the broker group has answered.

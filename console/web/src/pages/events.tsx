@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { path, request } from "../api";
 import { type Parts, useShown, useWatchShown } from "../group";
-import { type InGroup, rowsOf } from "../merge";
+import { type InGroup, joined, rowsOf } from "../merge";
 import { CurrentLanguage, type TextKey, useText } from "../text";
 import type { Event } from "../types";
 import { Command } from "../ui/command";
@@ -10,7 +10,6 @@ import { useAction } from "../ui/forms";
 import { Badge, Empty, ErrorNotice, Loaded, Page, Time, type Tone } from "../ui/layout";
 import { type Column, Table } from "../ui/table";
 import { eventInChinese } from "../words/events";
-import { useGroupColumn } from "./columns";
 
 export function EventsPage() {
   const t = useText();
@@ -74,10 +73,45 @@ const categories: Record<string, [TextKey, Tone?] | undefined> = {
   level: ["upgrade"], settings: ["change"], change: ["change"], backup: ["backup", "ok"], unread: ["retention", "warning"],
 };
 
-export function EventTable(props: { label: string; events: InGroup<Event>[]; compact?: boolean; tools?: ComponentChildren; footer?: ComponentChildren }) {
+/** Row is an event, with all events of the same action. */
+type Row = InGroup<Event> & { events: InGroup<Event>[] };
+
+const sharedKinds = ["change", "settings", "drained", "undrained", "started", "stopped", "level"];
+
+/** joinEvents makes one row of the events of an action, and of equal events of different broker groups, by the rules of cmd/internal/events/rows.go. */
+function joinEvents(events: InGroup<Event>[]): Row[] {
+  const rows: Row[] = [];
+  const open = new Map<string, Row>();
+  const accepts = (row: Row, e: InGroup<Event>) => {
+    const apart = Date.parse(e.time) - Date.parse(row.time);
+    return e.action ? apart <= 60_000 : sharedKinds.includes(e.kind) && apart <= 5000 && row.events.every((other) => other.brokerGroup !== e.brokerGroup);
+  };
+  for (const e of [...events].reverse()) {
+    const row = open.get(e.action ?? e.text);
+    if (row && accepts(row, e)) row.events.push(e);
+    else {
+      rows.push({ ...e, events: [e] });
+      open.set(e.action ?? e.text, rows[rows.length - 1]);
+    }
+  }
+  return rows.reverse();
+}
+
+/** changesOf returns the events of a row that no other repeats or implies. */
+function changesOf({ events }: Row): Event[] {
+  const major = events.filter((e) => !e.minor);
+  return joined(major.length > 0 ? major : events, ({ fields: f }) => JSON.stringify([f?.request, f?.on, f?.with, f?.changed]), (first) => first);
+}
+
+/** EventTable shows events that are sorted newest first, in at most limit rows. */
+export function EventTable(props: { label: string; events: InGroup<Event>[]; limit?: number; compact?: boolean; tools?: ComponentChildren; footer?: ComponentChildren }) {
   const t = useText();
   const language = useContext(CurrentLanguage);
-  const brokerGroup = useGroupColumn();
+  const shown = useShown();
+  const names = (row: Row, field: "brokerGroup" | "node") => [...new Set(row.events.map((e) => e[field]))].sort();
+  const recordedIn = (row: Row) => (names(row, "brokerGroup").length === shown.length ? t("inAllGroups") : names(row, "brokerGroup").join(", "));
+  const brokerGroup: Column<Row>[] = shown.length > 1 ? [{ name: t("recordedIn"), value: recordedIn }] : [];
+  const lines = (row: Row) => changesOf(row).map((e) => (language === "zh" ? eventInChinese(e) : e.text));
   const { compact } = props;
   const category = (e: Event) => {
     const known = categories[e.kind];
@@ -85,19 +119,19 @@ export function EventTable(props: { label: string; events: InGroup<Event>[]; com
   };
   const time: Column<Event> = { name: t("time"), value: (e) => Date.parse(e.time), show: (e) => <Time of={e.time} relative={compact} /> };
   const type: Column<Event> = { name: t("type"), value: category, show: (e) => <Badge tone={categories[e.kind]?.[1]}>{category(e)}</Badge> };
-  const text: Column<Event> = { name: t("event"), value: (e) => (language === "zh" ? eventInChinese(e) : e.text), kind: "prose" };
+  const text: Column<Row> = { name: t("event"), value: (row) => lines(row).join("\n"), show: (row) => lines(row).map((line) => <div>{line}</div>), kind: "prose" };
   return (
-    <Table
+    <Table<Row>
       label={props.label}
       titled={compact}
       main={!compact}
       wraps
-      rows={props.events}
+      rows={joinEvents(props.events).slice(0, props.limit)}
       id={eventID}
       tools={props.tools}
       footer={props.footer}
       empty={<Empty icon="events" title={t("noEvents")} />}
-      columns={compact ? [time, ...brokerGroup, text] : [time, type, ...brokerGroup, { name: t("node"), value: (e) => e.node }, text]}
+      columns={compact ? [time, ...brokerGroup, text] : [time, type, ...brokerGroup, { name: t("node"), value: (row) => names(row, "node").join(", ") }, text]}
     />
   );
 }

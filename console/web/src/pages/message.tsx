@@ -1,20 +1,20 @@
+import { useState } from "preact/hooks";
+import { path, useWatch } from "../api";
 import { Body } from "../body";
 import { merged, useFetchFrom, useLink, useShown } from "../group";
 import { useAddress } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
-import type { Ended, Fate, Held, Message } from "../types";
-import { Badge, Card, Empty, Facts, Loaded, Notice, Page, Time, type Tone } from "../ui/layout";
+import type { Fate, Message, Traces } from "../types";
+import { Badge, Card, Empty, ErrorNotice, Facts, Loaded, Notice, Page, Time, type Tone } from "../ui/layout";
 import { Table } from "../ui/table";
-import { DeliveryTime } from "./messages";
+import { Redeliver, Timeline } from "./timeline";
 
 interface Story {
   message: Message;
   groups: Fate[];
-  held?: Held;
-  ended?: Ended;
 }
 
-/** MessagePage shows a message, and for each consumer group whether it was consumed, or why not. */
+/** MessagePage shows a message, its timeline, and for each consumer group whether it was consumed, or why not. */
 export function MessagePage(props: { name: string }) {
   const t = useText();
   const f = useFormat();
@@ -24,15 +24,17 @@ export function MessagePage(props: { name: string }) {
   // A broker group finds a message by the position in its id, so another one may answer with a message of its own.
   const found = merged(useFetchFrom<Story>(named ? [named] : shown, "/messages/" + encodeURIComponent(props.name)), (all) => {
     const exact = all.filter(({ value: { message } }) => [message.id, message.unique_id].includes(props.name.toUpperCase()));
-    return exact.length > 0 ? exact : all;
+    return (exact.length > 0 ? exact : all).sort((a, b) => Date.parse(a.value.message.stored) - Date.parse(b.value.message.stored));
   });
-  const [{ group } = { group: "" }, ...others] = found.value ?? [];
+  const [{ group } = { group: "" }, ...rest] = found.value ?? [];
+  const identity = ({ message: m }: Story) => [m.unique_id ?? m.id, m.properties.RETRY_TOPIC ?? m.topic].join();
+  const others = rest.filter((o) => found.value && identity(o.value) !== identity(found.value[0].value)); // the timeline has the copies of this message
   const story = merged(found, (all) => all[0].value);
   const m = story.value?.message;
   return (
     <Page title={t("message")} parent={{ label: t("messages"), href: link("messages") }} description={<code class="breakable">{m ? m.unique_id || m.id : props.name}</code>}>
       <Loaded of={story}>
-        {({ message: m, ...delivery }) => (
+        {({ message: m, groups }) => (
           <>
             {others.length > 0 && (
               <Notice tone="info">
@@ -58,7 +60,7 @@ export function MessagePage(props: { name: string }) {
                 ]}
               />
             </Card>
-            <Delivery {...delivery} brokerGroup={group} />
+            <Life of={{ message: m, groups }} />
             <div class="columns">
               <Body of={m} />
               <Table
@@ -84,29 +86,33 @@ const statuses: Record<string, [TextKey, Tone?] | undefined> = {
   retry: ["retrying", "warning"], dead: ["deadLetter", "critical"], broadcast: ["broadcasting"],
 };
 
-function Delivery(props: Omit<Story, "message"> & { brokerGroup: string }) {
+/** Life follows the trace of a message. Until that arrives, or if it fails, it shows the statuses from the message's own broker group. */
+function Life(props: { of: Story }) {
+  const t = useText();
+  const { id } = props.of.message;
+  const [traces] = useWatch<[Traces]>(path("messages", id, "trace"));
+  const trace = traces.value?.messages[0];
+  const groups = trace?.groups ?? props.of.groups;
+  const inTopic = !!trace?.steps.some((s) => s.kind === "stored" || (s.kind === "resent" && !s.group));
+  const [redeliverTo, setRedeliverTo] = useState("");
+  return (
+    <>
+      <ErrorNotice failure={traces.failure} stale={!!trace} />
+      {traces.value?.incomplete && <Notice tone="warning" title={t("traceIncomplete")}>{traces.value.incomplete.map((why) => <p>{why}</p>)}</Notice>}
+      {trace && <Timeline of={trace} />}
+      {(inTopic || groups.length > 0) && <Delivery groups={groups} redeliver={inTopic ? setRedeliverTo : undefined} />}
+      {redeliverTo && <Redeliver id={id} group={redeliverTo} close={() => setRedeliverTo("")} />}
+    </>
+  );
+}
+
+function Delivery(props: { groups: Fate[]; redeliver?: (group: string) => void }) {
   const t = useText();
   const f = useFormat();
   const link = useLink();
-  const { held, ended } = props;
-  if (held)
-    return (
-      <Notice tone="info" title={t("notDeliveredYet")}>
-        <p>
-          {t("topic")}: <a href={link("topics", held.topic)}>{held.topic}</a> · {t("deliveryTime")}: <DeliveryTime of={held} />
-        </p>
-      </Notice>
-    );
-  if (ended?.topic)
-    return (
-      <Notice tone="ok">
-        <p>
-          {t("deliveredAs")} <a href={link("messages", ended.position ?? 0, props.brokerGroup)}>{ended.topic}</a>
-        </p>
-      </Notice>
-    );
-  if (ended) return <Notice tone="warning">{t(ended.kind === "transaction" ? "rolledBack" : "recalled")}</Notice>;
-
+  const { redeliver } = props;
+  const button = (g: Fate) =>
+    redeliver && !["filtered", "broadcast"].includes(g.fate) && <button type="button" aria-haspopup="dialog" onClick={() => redeliver(g.group)}>{t("redeliver")}</button>;
   const status = (g: Fate): [TextKey, Tone?] => statuses[g.fate] ?? ["consumed", "ok"];
   const reason = (g: Fate) => {
     const [n, due] = [g.deliveries ?? 1, g.due ? f.relative(g.due) : ""];
@@ -142,6 +148,7 @@ function Delivery(props: Omit<Story, "message"> & { brokerGroup: string }) {
         { name: t("group"), value: (g) => g.group, show: (g) => <a href={link("groups", g.group)}>{g.group}</a> },
         { name: t("status"), value: (g) => t(status(g)[0]), show: (g) => <Badge tone={status(g)[1]}>{t(status(g)[0])}</Badge> },
         { name: t("reason"), value: reason, kind: "prose" },
+        { name: t("actions"), show: button, kind: "actions" },
       ]}
     />
   );

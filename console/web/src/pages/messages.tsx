@@ -86,7 +86,7 @@ function PendingMessages() {
 }
 
 /** DeliveryTime says when consumers will receive a pending message. */
-export function DeliveryTime(props: { of: Held }) {
+function DeliveryTime(props: { of: Held }) {
   const t = useText();
   const { due, producer, checks } = props.of;
   return due ? <Time of={due} /> : t("afterCommit", { group: producer ?? "–", n: checks ?? 0 });

@@ -79,7 +79,7 @@ export function OverviewPage() {
         <div class="fill">
           {totals.value && <BusiestTopics topics={totals.value.busiest_topics} />}
         </div>
-        {events.value && <EventTable label={t("recentEvents")} events={rowsOf(events.value, (all) => all).sort(newestFirst).slice(0, recentEvents)} compact tools={<a href={link("events")}>{t("viewAll")}</a>} />}
+        {events.value && <EventTable label={t("recentEvents")} events={rowsOf(events.value, (all) => all).sort(newestFirst)} limit={recentEvents} compact tools={<a href={link("events")}>{t("viewAll")}</a>} />}
       </div>
     </Page>
   );

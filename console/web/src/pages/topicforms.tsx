@@ -180,21 +180,23 @@ export function DeleteTopic(props: { topic: TopicDetail; close: () => void }) {
   );
 }
 
-/** SendMessage sends to the first broker group in which the topic is writable. */
+/** SendMessage leaves the choice of the broker group to the node, unless only one is shown. */
 export function SendMessage(props: { topic: Parts<TopicDetail>; close: () => void }) {
   const t = useText();
   const { group, value: { name, type, write_queues } } = props.topic.find((p) => (p.value.perm & 2) !== 0) ?? props.topic[0];
+  const anywhere = useContext(BrokerGroups).shown.length > 1;
+  const link = useLink();
   const [message, set] = useState({ body: "", tag: "", keys: "" });
   const [priority, setPriority] = useState(type === "PRIORITY" ? 0 : undefined);
-  const [sent, setSent] = useState<{ queue: number; offset: number }>();
+  const [sent, setSent] = useState<{ id: string; queue: number; offset: number }>();
   const submit = async () => {
     setSent(undefined);
-    setSent(await request("POST", path("groups", group, "topics", name, "messages"), { ...message, priority }));
+    setSent(await request("POST", path(...(anywhere ? [] : ["groups", group]), "topics", name, "messages"), { ...message, priority }));
   };
-  const words = ["topic", "produce", "--broker", group, "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", csvQuote(message.keys)] : [])];
+  const words = ["topic", "produce", ...(anywhere ? [] : ["--broker", group]), "-m", message.body, ...(message.tag ? ["--tag", message.tag] : []), ...(message.keys ? ["--key", csvQuote(message.keys)] : [])];
   if (priority) words.push("--priority", String(priority));
   return (
-    <FormDialog title={t("sendMessage") + ": " + name} verb={t("sendMessage")} submit={submit} close={props.close} result={sent && <Notice tone="ok">{t("messageSent", sent)}</Notice>} command={<Command words={words} names={[name]} />}>
+    <FormDialog title={t("sendMessage") + ": " + name} verb={t("sendMessage")} submit={submit} close={props.close} result={sent && <Notice tone="ok"><p>{t("messageSent", sent)} <a href={link("messages", sent.id)}>{t("showTimeline")}</a></p></Notice>} command={<Command words={words} names={[name]} />}>
       <Field label={t("body")}>
         <textarea rows={6} required value={message.body} onInput={(e) => set({ ...message, body: e.currentTarget.value })} />
       </Field>

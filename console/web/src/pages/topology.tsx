@@ -127,7 +127,7 @@ function HostBox(props: { of: MemberRow[] }) {
       <span class="note">{members.length > 0 ? t("nodeSummary", { n: total((m) => m.connections), size: f.bytes(total((m) => m.log_bytes)) }) : t(down ? "noResponse" : "adminHidden")}</span>
       {props.of.map((row) => (
         <span class="row" key={row.group}>
-          <span class="clip">{row.group}</span>
+          <span class="breakable">{row.group}</span>
           <RoleBadge of={row} />
         </span>
       ))}

@@ -1,7 +1,7 @@
 // Form fields and dialogs.
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Failure, toFailure } from "../api";
+import { beginAction, type Failure, toFailure } from "../api";
 import { useText } from "../text";
 import { Icon } from "./icons";
 import { ErrorNotice } from "./layout";
@@ -60,6 +60,7 @@ export function useAction(): Action {
   const [state, set] = useState<{ busy: boolean; failure?: Failure }>({ busy: false });
   const run = (work: () => Promise<unknown>) => {
     set({ busy: true });
+    beginAction();
     work().then(
       () => set({ busy: false }),
       (e) => set({ busy: false, failure: toFailure(e) }),

@@ -50,6 +50,8 @@ export const common = {
   nameHint: ["Letters, digits, hyphens and underscores.", "可使用字母、数字、连字符和下划线。"],
   existsIn: ["{name} already exists in {groups}. Nothing was changed.", "{groups} 中已存在 {name}，未做任何修改。"],
   partlyApplied: ["Applied in {done} of {all} broker groups. Try again to complete it. {why}", "已在 {all} 个 Broker 组中的 {done} 个生效，请重试以完成修改。{why}"],
+  recordedIn: ["Recorded in", "记录于"],
+  inAllGroups: ["All", "全部"],
   onlyIn: ["This applies only to broker group {group}.", "此操作仅作用于 Broker 组 {group}。"],
   oneGroupShown: ["Topics, consumer groups, messages and charts are those of {group} only. The cluster has {n} broker groups, and pages combine at most {most}.", "主题、消费者组、消息和图表仅包含 {group} 的数据。集群有 {n} 个 Broker 组，而页面最多合并显示 {most} 个。"],
   equivalentCommand: ["Equivalent command", "等效命令"],

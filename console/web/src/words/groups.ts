@@ -82,6 +82,7 @@ export const groups = {
   deadLettersHelp: ["A message becomes a dead letter when it still fails after all retries.", "重试耗尽后仍然失败的消息会成为死信。"],
   lettersNeedUpgrade: ["This broker group runs an older release, which can resend dead letters but not list them.", "该 Broker 组运行的是旧版本，可以重发死信，但无法列出死信。"],
   actsOnAll: ["{n} in total", "共 {n} 条"],
+  lettersLeftOut: ["This leaves out the dead letters in {groups}, where no node responds. Repeat it later for those.", "{groups} 没有节点响应，其中的死信未包含在内，请稍后重试。"],
   newestOf: ["Showing the newest {n} of {all}.", "显示最新的 {n} 条，共 {all} 条。"],
   exportCSV: ["Export CSV", "导出 CSV"],
   exportJSON: ["Export JSON Lines", "导出 JSON Lines"],

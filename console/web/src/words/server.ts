@@ -50,7 +50,7 @@ const translations: Record<string, string> = {
   no_leader: "Broker 组 {group} 没有提供服务的 Leader",
   no_majority: "没有得到多数成员的应答，未做修改：{why}",
   no_member: "没有这个成员：{why}",
-  no_message: "该 Broker 组中没有这个 ID 的消息",
+  no_message: "未找到此 ID 的消息",
   no_number: "{text} 不是数字",
   no_queues: "主题至少要有一个队列",
   bad_priority: "优先级必须大于或等于 0",
