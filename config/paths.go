@@ -29,7 +29,9 @@ func (l *loader) resolvePaths(c *Config) {
 	for _, p := range []struct {
 		key  string
 		path *string
-	}{{"tier.access_key_file", &t.AccessKeyFile}, {"tier.secret_key_file", &t.SecretKeyFile}, {"tier.ca_file", &t.CAFile}, {"tier.directory", &t.Directory}} {
+	}{{"tier.access_key_file", &t.AccessKeyFile}, {"tier.secret_key_file", &t.SecretKeyFile}, {"tier.ca_file", &t.CAFile}, {"tier.directory", &t.Directory},
+		{"tier.session_token_file", &t.SessionTokenFile}, {"tier.credentials_file", &t.CredentialsFile},
+		{"tier.web_identity_token_file", &t.WebIdentityTokenFile}} {
 		if l.fromFile(p.key) && *p.path != "" {
 			*p.path = l.besideFile(l.expandHome(p.key, *p.path))
 		}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"reflect"
 	"regexp"
@@ -14,7 +15,7 @@ type Tier struct {
 	Bucket         string        `key:"bucket" doc:"Name of an existing S3 bucket. Setting bucket or directory turns the tier on"`
 	Endpoint       string        `key:"endpoint" doc:"URL of the S3 server, without the bucket, such as https://s3.eu-west-1.amazonaws.com"`
 	Region         string        `key:"region" doc:"Region of the bucket. Servers without regions accept us-east-1"`
-	Addressing     string        `key:"addressing" oneof:"auto path virtual-host" doc:"Whether the bucket is in the path or in the host name of a request. auto: in the host name for AWS, Google Cloud and Alibaba Cloud"`
+	Addressing     string        `key:"addressing" oneof:"auto path virtual-host" doc:"Whether the bucket is in the path or in the host name of a request. auto: in the host name for AWS, Google Cloud, Alibaba Cloud and Tencent Cloud"`
 	AccessKeyFile  string        `key:"access_key_file" doc:"File with the access key ID, relative to this file. A reload reads it again"`
 	AccessKey      string        `key:"access_key" secret:"true" doc:"The access key ID, as an alternative to access_key_file"`
 	SecretKeyFile  string        `key:"secret_key_file" doc:"File with the secret access key, relative to this file. A reload reads it again"`
@@ -29,13 +30,27 @@ type Tier struct {
 	DeleteDelay    time.Duration `key:"delete_delay" min:"1h" max:"365d" doc:"How long expired objects stay in the store. A restore must finish within this time"`
 	Backup         bool          `key:"backup" doc:"Also upload the newest log entries every 10 s, so that a restore from the bucket loses less. This doubles the upload"`
 	Rehearsal      bool          `key:"rehearsal" doc:"Marks the cluster file for raftmq backup restore --read-only. Its nodes write nothing to the bucket, and cannot connect to the Raft ports of nodes without this key"`
+
+	Provider             string `key:"provider" doc:"Whose conditional writes the store has: s3, oss (Alibaba Cloud), cos (Tencent Cloud) or gcs (Google Cloud). Empty: chosen by the endpoint"`
+	SessionTokenFile     string `key:"session_token_file" doc:"File with the session token of temporary keys. With it, all three files are read again every minute"`
+	SessionToken         string `key:"session_token" secret:"true" doc:"The session token, as an alternative to session_token_file"`
+	Credentials          string `key:"credentials" doc:"Source of the keys: environment, file, web-identity or instance-role. Empty: the keys of this block. No other source is tried"`
+	CredentialsFile      string `key:"credentials_file" doc:"For the source file: an AWS credentials file, relative to this file"`
+	Profile              string `key:"profile" doc:"For the source file: the profile. Empty: default"`
+	WebIdentityTokenFile string `key:"web_identity_token_file" doc:"For web-identity: file with the OpenID Connect token. Empty: AWS_WEB_IDENTITY_TOKEN_FILE"`
+	RoleARN              string `key:"role_arn" doc:"For web-identity: the role to assume. Empty: AWS_ROLE_ARN"`
+	CredentialsEndpoint  string `key:"credentials_endpoint" doc:"URL of the STS server or metadata service. Empty: that of AWS or, for web-identity with another store, the endpoint"`
 }
 
 // Enabled reports whether there is an object store.
 func (t Tier) Enabled() bool { return t.Bucket != "" || t.Directory != "" }
 
-// LoadKeys returns the credentials for the bucket. It is an error if one is not configured.
+// LoadKeys returns the credentials for the bucket. It is an error if one is not configured. They are empty if
+// Credentials names another source.
 func (t Tier) LoadKeys() (access, secret string, err error) {
+	if t.Credentials != "" {
+		return "", "", nil
+	}
 	if access, err = loadKey("access_key", t.AccessKey, t.AccessKeyFile); err != nil {
 		return "", "", err
 	}
@@ -43,11 +58,19 @@ func (t Tier) LoadKeys() (access, secret string, err error) {
 	return access, secret, err
 }
 
+// LoadSessionToken returns the token that belongs to the keys of LoadKeys, or "" if none is configured.
+func (t Tier) LoadSessionToken() (string, error) {
+	if t.SessionToken == "" && t.SessionTokenFile == "" {
+		return "", nil
+	}
+	return loadKey("session_token", t.SessionToken, t.SessionTokenFile)
+}
+
 // loadKey is not part of validation, because NameServers and most commands load the file without having the keys.
 func loadKey(key, inline, file string) (string, error) {
 	if inline == "" && file == "" {
 		return "", Problems{{Key: "tier." + key, Message: "tier has a bucket, but no " + key,
-			Hint: fmt.Sprintf("set %s_file, or the variable %s", key, envName("tier."+key))}}
+			Hint: fmt.Sprintf("set %s_file, or the variable %s; or name another source in tier credentials", key, envName("tier."+key))}}
 	}
 	value, err := loadSecretOf(inline, file, PlainText, 1, "write the key that the object store has issued into it")
 	if err != nil {
@@ -68,6 +91,7 @@ func (v *validator) tier() {
 		v.problem("tier.directory", "tier has a bucket and a directory", "keep one of them")
 	case t.Bucket != "":
 		v.bucket(t)
+		v.tierCredentials(t)
 	case t.Directory != "":
 		v.unusedTierKeys("with a directory", "remove it, or use a bucket", "directory", "prefix", "local_retention", "interval",
 			"upload_rate", "cache_size", "delete_delay", "backup", "rehearsal")
@@ -107,6 +131,43 @@ func (v *validator) bucket(t Tier) {
 	}
 	if !nameForm.MatchString(t.Region) {
 		v.problem("tier.region", fmt.Sprintf("tier region is %q", t.Region), `set it to the region of the bucket, or to "us-east-1" for a server without regions`)
+	}
+	if !slices.Contains([]string{"", "s3", "oss", "cos", "gcs"}, t.Provider) {
+		v.problem("tier.provider", fmt.Sprintf("tier provider %q is not allowed", t.Provider), "write one of: s3, oss, cos, gcs")
+	}
+}
+
+// credentialKeys has the keys of the tier block that each value of Tier.Credentials uses.
+var credentialKeys = map[string][]string{
+	"":              {"access_key", "access_key_file", "secret_key", "secret_key_file", "session_token", "session_token_file"},
+	"environment":   {},
+	"file":          {"credentials_file", "profile"},
+	"web-identity":  {"web_identity_token_file", "role_arn", "credentials_endpoint"},
+	"instance-role": {"credentials_endpoint"},
+}
+
+func (v *validator) tierCredentials(t Tier) {
+	used, ok := credentialKeys[t.Credentials]
+	if !ok {
+		v.problem("tier.credentials", "tier credentials is not the name of a source", "write one of: environment, file, web-identity, instance-role")
+		return
+	}
+	ofSources := slices.Concat(slices.Collect(maps.Values(credentialKeys))...)
+	for _, f := range schemaOf(reflect.TypeOf(t)).fields {
+		if !slices.Contains(ofSources, f.name) {
+			used = append(slices.Clip(used), f.name)
+		}
+	}
+	v.unusedTierKeys(fmt.Sprintf("with credentials = %q", t.Credentials), "remove it, or name its source in tier credentials", used...)
+	if t.Credentials == "file" && t.CredentialsFile == "" {
+		v.problem("tier.credentials_file", "tier credentials is file, but there is no credentials_file", `set it, e.g. to "~/.aws/credentials"`)
+	}
+	u, err := url.Parse(t.CredentialsEndpoint)
+	if t.CredentialsEndpoint != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil) {
+		v.problem("tier.credentials_endpoint", "tier credentials_endpoint is not the URL of a server", `write it as "https://HOST" or "http://HOST:PORT"`)
+	}
+	if t.SessionToken != "" && t.SessionTokenFile != "" {
+		v.problem("tier.session_token", "tier has a session_token and a session_token_file", "keep one of them")
 	}
 	if t.AccessKey != "" && t.AccessKeyFile != "" {
 		v.problem("tier.access_key", "tier has an access_key and an access_key_file", "keep one of them")

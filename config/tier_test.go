@@ -68,6 +68,13 @@ func TestTierMistakesAreNamed(t *testing.T) {
 		`bucket: archive, endpoint: "http://h", ca_file: f`: "ca_file has no effect",
 		bucketBlock + `, access_key: a, access_key_file: f`: "an access_key and an access_key_file",
 		bucketBlock + `, secret_key: a, secret_key_file: f`: "a secret_key and a secret_key_file",
+
+		bucketBlock + `, provider: azure`:                                      "write one of: s3",
+		bucketBlock + `, credentials: auto`:                                    "not the name of a source",
+		bucketBlock + `, credentials: file`:                                    "no credentials_file",
+		bucketBlock + `, role_arn: r`:                                          "role_arn has no effect",
+		bucketBlock + `, credentials: environment, secret_key: a`:              "secret_key has no effect",
+		bucketBlock + `, credentials: web-identity, credentials_endpoint: sts`: "not the URL",
 	} {
 		if _, err := loadTier(t, t.TempDir(), "c.yaml", "tier: {"+block+"}\n"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", block, err, want)

@@ -37,6 +37,8 @@ tier:
   backup: false  # also upload the newest log entries every 10 s
   secretName: "" # a Secret of yours with access_key and secret_key
   caKey: ""      # the key of a CA bundle in that Secret, if a private CA signs the endpoint's certificate
+  credentials: ""        # web-identity or instance-role, instead of the keys in that Secret
+  serviceAccountName: "" # a ServiceAccount of yours that is bound to the role
 
 config: {} # keys of the cluster file (docs/configuration.md), e.g. {log: {level: debug}}
 broker: {} # keys of every broker block, e.g. {store: {retention: 7d}, topic: {auto_create: true}}

@@ -7,10 +7,10 @@ import (
 	"fmt"
 )
 
-// Probe checks that a store can list, write, read and delete, and that it refuses a second conditional write. It uses a
-// small temporary object whose name is name with a random suffix, so concurrent probes may share a name. The error
-// wraps ErrMisconfigured if waiting will not help.
-func Probe(ctx context.Context, store Store, name string) (err error) {
+// Probe checks that a store can list, write, overwrite, read and delete, and that it refuses a second conditional
+// write. It uses a small temporary object whose name is name with a random suffix, so concurrent probes may share a
+// name. The error wraps ErrMisconfigured if waiting will not help.
+func Probe(ctx context.Context, store Store, name string) error {
 	name += "-" + rand.Text()
 	// A listing comes first, because some stores create a missing bucket on a write.
 	if _, err := isListed(ctx, store, name); err != nil {
@@ -20,12 +20,25 @@ func Probe(ctx context.Context, store Store, name string) (err error) {
 	if err := store.Delete(ctx, name); err != nil {
 		return fmt.Errorf("cannot delete objects: %w", err)
 	}
-	defer func() {
-		if deleteErr := store.Delete(ctx, name); err == nil && deleteErr != nil {
-			err = fmt.Errorf("cannot delete objects: %w", deleteErr)
-		}
-	}()
+	err := probeObject(ctx, store, name)
+	if deleteErr := store.Delete(ctx, name); err == nil && deleteErr != nil {
+		err = fmt.Errorf("cannot delete objects: %w", deleteErr)
+	}
+	if err != nil {
+		return err
+	}
+	// Fencing relies on the answer for a missing object.
+	switch _, err := store.Get(ctx, name, 0, ToEnd); {
+	case err == nil:
+		return fmt.Errorf("%w: it still returns object %s, which has just been deleted; use a store with strong consistency", ErrMisconfigured, name)
+	case !errors.Is(err, ErrNotFound):
+		return fmt.Errorf("cannot tell that an object is missing: %w", err)
+	}
+	return nil
+}
 
+// probeObject writes and reads an object that does not exist yet.
+func probeObject(ctx context.Context, store Store, name string) error {
 	const content = "raftmq probe"
 	// The name is new, so ErrExists means that a response was lost and the write was repeated.
 	if err := store.PutIfAbsent(ctx, name, []byte(content)); err != nil && !errors.Is(err, ErrExists) {
@@ -33,7 +46,7 @@ func Probe(ctx context.Context, store Store, name string) (err error) {
 	}
 	switch err := store.PutIfAbsent(ctx, name, []byte("overwritten")); {
 	case err == nil:
-		return fmt.Errorf("%w: it ignores conditional writes, which keep two clusters from owning one archive; use a store or a version that supports them", ErrMisconfigured)
+		return fmt.Errorf("%w: it ignores conditional writes, which keep two clusters from owning one archive; set tier.provider, use a bucket that never had versioning (OSS, COS), or upgrade the store", ErrMisconfigured)
 	case !errors.Is(err, ErrExists):
 		return fmt.Errorf("cannot write objects: %w", err)
 	}
@@ -43,6 +56,15 @@ func Probe(ctx context.Context, store Store, name string) (err error) {
 		return fmt.Errorf("cannot read objects: %w", err)
 	case string(got) != content[2:8]:
 		return fmt.Errorf("%w: it returned %q instead of %q for a part of object %s", ErrMisconfigured, got, content[2:8], name)
+	}
+	if err := store.Put(ctx, name, []byte("replaced")); err != nil {
+		return fmt.Errorf("cannot overwrite objects: %w", err)
+	}
+	switch got, err := store.Get(ctx, name, 0, ToEnd); {
+	case err != nil:
+		return fmt.Errorf("cannot read objects: %w", err)
+	case string(got) != "replaced":
+		return fmt.Errorf("%w: it returned old content for object %s; use a store with strong consistency", ErrMisconfigured, name)
 	}
 	switch listed, err := isListed(ctx, store, name); {
 	case err != nil:

@@ -14,7 +14,8 @@ import (
 
 func TestProbeNamesTheFailingOperationAndLeavesNothing(t *testing.T) {
 	refused := errors.New("refused")
-	for method, want := range map[string]string{"List": "cannot list", "Delete": "cannot delete", "PutIfAbsent": "cannot write", "Get": "cannot read"} {
+	for method, want := range map[string]string{"List": "cannot list", "Delete": "cannot delete", "PutIfAbsent": "cannot write", "Get": "cannot read",
+		"Put": "cannot overwrite"} {
 		store := &memstore.Store{}
 		store.SetFaults(func(r memstore.Request) memstore.Fault {
 			if r.Method == method {
@@ -50,10 +51,15 @@ func (staleListing) List(context.Context, string) iter.Seq2[objectstore.Object, 
 	return func(func(objectstore.Object, error) bool) {}
 }
 
+type undeleting struct{ objectstore.Store }
+
+func (undeleting) Delete(context.Context, string) error { return nil }
+
 func TestProbeRefusesUnsuitableStores(t *testing.T) {
 	for want, store := range map[string]objectstore.Store{
 		"ignores conditional writes": overwriting{&memstore.Store{}},
 		"for a part of object":       wrongRange{&memstore.Store{}},
+		"just been deleted":          undeleting{&memstore.Store{}},
 		"listing lacks":              staleListing{&memstore.Store{}},
 	} {
 		if err := objectstore.Probe(t.Context(), store, "probe"); !errors.Is(err, objectstore.ErrMisconfigured) || !strings.Contains(err.Error(), want) {

@@ -44,7 +44,20 @@ var (
 	// ErrMisconfigured marks a failure that lasts until an operator acts, such as wrong credentials or a missing bucket.
 	// To callers it is an outage like any other.
 	ErrMisconfigured = errors.New("the object store is misconfigured")
+	// ErrUnreadable means that the store works and has the object, but does not return it until an operator acts.
+	ErrUnreadable = errors.New("it is in an archive storage class")
 )
+
+// SuspectError is a failure whose cause may be the one object, such as its permissions, its encryption key or its disk.
+// Whether other objects can be read tells that from a failure of the store or of the credentials.
+type SuspectError struct{ Err error }
+
+func (e SuspectError) Error() string { return e.Err.Error() }
+
+func (e SuspectError) Unwrap() error { return e.Err }
+
+// Exists reports whether the error of a Get shows that the store has the object.
+func Exists(err error) bool { return err == nil || errors.Is(err, ErrUnreadable) }
 
 var validName = regexp.MustCompile(`^[\w-][\w.-]*(/[\w-][\w.-]*)*$`)
 

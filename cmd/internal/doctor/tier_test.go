@@ -1,11 +1,15 @@
 package doctor
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/raftmq/raftmq/cmd/internal/tierstore"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -27,4 +31,24 @@ func TestTier(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(levelOK, "written conditionally")
+}
+
+func TestVersionedBucket(t *testing.T) {
+	for status, warnings := range map[string]int{"Enabled": 1, "Suspended": 1, "": 0, "forbidden": 0} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if status == "forbidden" || !r.URL.Query().Has("versioning") {
+				w.WriteHeader(http.StatusForbidden)
+			}
+			fmt.Fprintf(w, "<VersioningConfiguration><Status>%s</Status></VersioningConfiguration>", status)
+		}))
+		t.Cleanup(server.Close)
+		store, err := tierstore.Open(&config.Config{Tier: config.Tier{Bucket: "archive", Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r report
+		if checkVersioning(t.Context(), &r, store, ""); r.count(levelWarning) != warnings || r.count(levelWrong) > 0 {
+			t.Errorf("%q: %+v", status, r)
+		}
+	}
 }

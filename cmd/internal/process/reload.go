@@ -16,8 +16,9 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// reloader reads the configuration again on SIGHUP. The log level and what apply takes over take effect at once; of everything else that has
-// changed it says that a restart is needed, and of a file with problems what they are, and nothing changes.
+// reloader reads the configuration again on SIGHUP. The log level and what apply takes over take effect at once; of
+// everything else that has changed it says that a restart is needed, and of a file with problems what they are, and
+// nothing changes.
 type reloader struct {
 	started config.Config // what the process was started with
 	last    config.Config // what was read last
@@ -41,9 +42,12 @@ func (p *process) reload(load func() (*config.Loaded, error), apply func(*config
 // reloadable are the settings that brokers take over while they run (broker.Broker.Reload), as they end.
 var reloadable = []string{
 	"bootstrap",
-	"admin.allow", "group.auto_create", "topic.dedup_window", "read.from_followers", "read.hot_window", "limits.message_size", "store.retention", "store.delete_within_hour", "store.delete_at",
+	"admin.allow", "group.auto_create", "topic.dedup_window", "read.from_followers", "read.hot_window", "limits.message_size",
+	"store.retention", "store.delete_within_hour", "store.delete_at",
 	"store.retention_undo", "store.retention_size", "store.disk_free_min", "store.when_full", "feature_level_max",
 	"tier.access_key", "tier.access_key_file", "tier.secret_key", "tier.secret_key_file",
+	"tier.session_token", "tier.session_token_file", "tier.credentials", "tier.credentials_file", "tier.profile",
+	"tier.web_identity_token_file", "tier.role_arn", "tier.credentials_endpoint",
 }
 
 // takenOver reports whether a changed key needs no restart.

@@ -47,12 +47,12 @@ func open(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	if t.Directory != "" {
 		return dirstore.New(vfs.OS(), filepath.ToSlash(Location(c))), nil
 	}
-	o := s3store.Options{Endpoint: t.Endpoint, Region: t.Region, Bucket: t.Bucket, Prefix: prefix(c), Addressing: t.Addressing}
+	o := s3store.Options{Endpoint: t.Endpoint, Region: t.Region, Bucket: t.Bucket, Prefix: prefix(c), Addressing: t.Addressing, Provider: t.Provider}
 	var err error
-	if o.Keys.Access, o.Keys.Secret, err = t.LoadKeys(); err != nil {
+	if o.RootCAs, err = loadRoots(t.CAFile); err != nil {
 		return nil, err
 	}
-	if o.RootCAs, err = loadRoots(t.CAFile); err != nil {
+	if o.Keys, o.Source, err = credentialsOf(t, o.RootCAs); err != nil {
 		return nil, err
 	}
 	store, err := s3store.New(o)
@@ -82,11 +82,26 @@ func ReloadKeys(store objectstore.Store, opened, next *config.Config) error {
 	if !ok || Location(opened) != Location(next) {
 		return nil
 	}
-	access, secret, err := next.Tier.LoadKeys()
+	roots, err := loadRoots(next.Tier.CAFile)
+	if err != nil {
+		return err
+	}
+	keys, source, err := credentialsOf(next.Tier, roots)
 	if err == nil {
-		bucket.SetKeys(s3store.Keys{Access: access, Secret: secret})
+		bucket.SetKeys(keys, source)
 	}
 	return err
+}
+
+// Versioning is s3store.Store.Versioning with a time limit. It returns "" for a directory and in a rehearsal.
+func Versioning(ctx context.Context, store objectstore.Store) (string, error) {
+	bucket, ok := store.(*s3store.Store)
+	if !ok {
+		return "", nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return bucket.Versioning(ctx)
 }
 
 const probeTimeout = 20 * time.Second

@@ -104,8 +104,12 @@ No listen address may contain a pod's name, which rules out the peer key admin: 
 {{- $tier := dict "bucket" $t.bucket "endpoint" (required "tier.bucket needs tier.endpoint" $t.endpoint) "region" (required "tier.bucket needs tier.region" $t.region) }}
 {{- $_ := set $tier "prefix" ($t.prefix | default (printf "%s/%s" .Release.Namespace $name)) }}
 {{- $_ := set $tier "backup" ($t.backup | default false) }}
+{{- if $t.credentials }}
+{{- $_ := set $tier "credentials" $t.credentials }}
+{{- else }}
 {{- $_ := set $tier "access_key_file" "tier/access_key" }}
 {{- $_ := set $tier "secret_key_file" "tier/secret_key" }}
+{{- end }}
 {{- if $t.caKey }}
 {{- $_ := set $tier "ca_file" "tier/ca.pem" }}
 {{- end }}

@@ -18,6 +18,9 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
+      {{- with (.Values.tier).serviceAccountName }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       # On SIGTERM a member hands leadership over, serves clients until they have asked for the route again, then ends.
       terminationGracePeriodSeconds: 80
       securityContext:
@@ -86,12 +89,14 @@ spec:
             sources:
               - configMap: {name: {{ include "raftmq.name" . }}}
               - secret: {name: {{ include "raftmq.secret" . }}}
-              {{- if (.Values.tier).bucket }}
+              {{- if and (.Values.tier).bucket (or (not (.Values.tier).credentials) (.Values.tier).caKey) }}
               - secret:
                   name: {{ required "tier.bucket needs tier.secretName" .Values.tier.secretName }}
                   items:
+                    {{- if not .Values.tier.credentials }}
                     - {key: access_key, path: tier/access_key}
                     - {key: secret_key, path: tier/secret_key}
+                    {{- end }}
                     {{- with .Values.tier.caKey }}
                     - {key: {{ . | quote }}, path: tier/ca.pem}
                     {{- end }}

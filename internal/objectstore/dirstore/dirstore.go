@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -54,6 +55,9 @@ func run[T any](ctx context.Context, s *Store, request func() (T, error)) (T, er
 	case err := <-done:
 		if errors.Is(err, fs.ErrPermission) {
 			err = fmt.Errorf("%w: %w", objectstore.ErrMisconfigured, err)
+		}
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EIO) {
+			err = objectstore.SuspectError{Err: err}
 		}
 		return result, err
 	case <-ctx.Done():

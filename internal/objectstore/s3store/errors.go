@@ -27,6 +27,9 @@ const attemptsMax = 4
 func (s *Store) retry(ctx context.Context, request func() error) error {
 	var failure error
 	for attempt := 1; ctx.Err() == nil; attempt++ {
+		if err := s.keys.ensure(ctx); err != nil {
+			return err
+		}
 		err := request()
 		if err == nil {
 			return nil
@@ -36,7 +39,7 @@ func (s *Store) retry(ctx context.Context, request func() error) error {
 		}
 		failure = s.explain(err)
 		if attempt == attemptsMax || errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) ||
-			errors.Is(failure, objectstore.ErrMisconfigured) {
+			errors.Is(failure, objectstore.ErrMisconfigured) || errors.Is(failure, objectstore.ErrUnreadable) {
 			return failure
 		}
 		pause := s.backoff << (attempt - 1)
@@ -54,7 +57,11 @@ func (s *Store) retry(ctx context.Context, request func() error) error {
 // explain turns an error of minio-go into one of package objectstore, or into a text that names the cause.
 func (s *Store) explain(err error) error {
 	if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		return s.explainResponse(response)
+		err = s.explainResponse(response)
+		if response.Code == "AccessDenied" || strings.HasPrefix(response.Code, "KMS") || response.StatusCode == http.StatusInternalServerError {
+			err = objectstore.SuspectError{Err: err}
+		}
+		return err
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
@@ -75,18 +82,24 @@ func (s *Store) explain(err error) error {
 }
 
 func (s *Store) explainResponse(r minio.ErrorResponse) error {
-	message := strings.ReplaceAll(r.Message, s.keys.Load().Secret, "********")
+	keys := s.keys.current()
+	message := redact(r.Message, keys.Secret, keys.Token)
 	detail := fmt.Sprintf("HTTP %d %s: %.200s", r.StatusCode, r.Code, strings.Join(strings.Fields(message), " "))
 	misconfigured := func(cause string) error {
+		s.keys.renewSoon()
 		return fmt.Errorf("%w: %s (%s)", objectstore.ErrMisconfigured, cause, detail)
 	}
 	switch r.Code {
 	case "NoSuchKey":
 		return objectstore.ErrNotFound
-	case "PreconditionFailed", "FileAlreadyExists": // the second is from OSS
+	case "PreconditionFailed", "FileAlreadyExists": // the second is from OSS and COS
 		return objectstore.ErrExists
 	case "ConditionalRequestConflict": // says nothing about whether the object exists
 		return fmt.Errorf("a concurrent request for the same object was in progress (%s)", detail)
+	case "InvalidObjectState":
+		return fmt.Errorf("%w; restore it, and remove the lifecycle rule that has moved it (%s)", objectstore.ErrUnreadable, detail)
+	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "SecurityTokenExpired", "InvalidSecurityToken":
+		return misconfigured("the session token is wrong or has expired")
 	case "NoSuchBucket":
 		return misconfigured(fmt.Sprintf("the bucket %q does not exist at %s", s.bucket, s.endpoint))
 	case "InvalidAccessKeyId":
@@ -99,7 +112,7 @@ func (s *Store) explainResponse(r minio.ErrorResponse) error {
 		return misconfigured("the clocks of this machine and of the store differ too much")
 	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException":
 		return misconfigured("the region or the endpoint is wrong; the bucket is in " + cmp.Or(r.Region, "another region"))
-	case "SecondLevelDomainForbidden": // OSS
+	case "SecondLevelDomainForbidden", "PathStyleDomainForbidden": // OSS, COS
 		return misconfigured(`the store needs addressing = "virtual-host"`)
 	case "NotImplemented":
 		return misconfigured("the store lacks a necessary feature, such as conditional writes with If-None-Match")

@@ -2,6 +2,7 @@ package s3store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -16,7 +17,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -33,12 +33,11 @@ type Options struct {
 	Bucket     string
 	Prefix     string // the directory of all objects, without a final slash; may be empty
 	Addressing string // "path" or "virtual-host"; anything else chooses by the endpoint
+	Provider   string // "s3", "oss", "cos" or "gcs"; empty: by the endpoint
 	Keys       Keys
+	Source     Source         // if set, it provides and renews the keys
 	RootCAs    *x509.CertPool // nil: the system trust store
 }
-
-// Keys are the credentials that sign requests.
-type Keys struct{ Access, Secret string }
 
 // Store implements objectstore.Store.
 type Store struct {
@@ -47,7 +46,7 @@ type Store struct {
 	endpoint  string
 	bucket    string
 	prefix    string // empty, or ends with a slash
-	keys      keyProvider
+	keys      keyring
 	backoff   time.Duration // before the second attempt; it doubles for each further one
 }
 
@@ -67,15 +66,15 @@ func New(o Options) (*Store, error) {
 	if o.Prefix != "" {
 		s.prefix = o.Prefix + "/"
 	}
-	s.SetKeys(o.Keys)
-	s.transport = &transport{next: newHTTPTransport(o.RootCAs), stallTimeout: stallTimeout, oss: s3utils.IsAliyunOSSEndpoint(*endpoint),
+	s.SetKeys(o.Keys, o.Source)
+	s.transport = &transport{next: newHTTPTransport(o.RootCAs), stallTimeout: stallTimeout, provider: cmp.Or(o.Provider, providerOf(endpoint)),
 		keys: &s.keys, region: o.Region}
 	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:        credentials.New(&s.keys),
 		Secure:       endpoint.Scheme == "https",
 		Transport:    s.transport,
 		Region:       o.Region,
-		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual-host": minio.BucketLookupDNS}[o.Addressing],
+		BucketLookup: bucketLookup(o.Addressing, endpoint),
 		MaxRetries:   1, // one attempt: Store.retry also covers response bodies and conflicts
 	})
 	if err != nil {
@@ -87,21 +86,17 @@ func New(o Options) (*Store, error) {
 	return s, nil
 }
 
-// SetKeys replaces the credentials for all later requests.
-func (s *Store) SetKeys(k Keys) { s.keys.Store(&k) }
+// SetKeys replaces Options.Keys and Options.Source for all later requests.
+func (s *Store) SetKeys(k Keys, source Source) { s.keys.set(k, source) }
 
-// keyProvider gives minio-go the current keys for each request.
-type keyProvider struct{ atomic.Pointer[Keys] }
-
-func (p *keyProvider) IsExpired() bool { return true }
-
-func (p *keyProvider) Retrieve() (credentials.Value, error) {
-	k := p.Load()
-	return credentials.Value{AccessKeyID: k.Access, SecretAccessKey: k.Secret, SignerType: credentials.SignatureV4}, nil
-}
-
-func (p *keyProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return p.Retrieve()
+// Versioning returns "Enabled" or "Suspended", or "" if the bucket has never kept versions.
+func (s *Store) Versioning(ctx context.Context) (status string, err error) {
+	err = s.retry(ctx, func() error {
+		versioning, err := s.client.GetBucketVersioning(ctx, s.bucket)
+		status = versioning.Status
+		return err
+	})
+	return status, err
 }
 
 // onObject calls request with the key of an object until it succeeds or retry gives up.

@@ -63,7 +63,7 @@ func TestConformance(t *testing.T) {
 				serve(w, r)
 			}
 		}, func(o *Options) { o.Endpoint, o.Addressing = "http://oss.localhost", "virtual-host" })
-		store.transport.oss = true
+		store.transport.provider = providerOSS
 		storetest.Run(t, store)
 	})
 }
@@ -86,6 +86,7 @@ func TestErrorResponses(t *testing.T) {
 		{403, "InvalidAccessKeyId", "access key is unknown", true},
 		{403, "SignatureDoesNotMatch", "secret key is wrong", true},
 		{403, "AccessDenied", "no permission", true},
+		{400, "ExpiredToken", "session token", true},
 		{403, "RequestTimeTooSkewed", "clocks", true},
 		{400, "AuthorizationHeaderMalformed", "region", true},
 		{501, "NotImplemented", "conditional writes", true},
@@ -262,7 +263,7 @@ func TestSetKeysAppliesToTheNextRequest(t *testing.T) {
 		serve(w, r)
 	})
 	expectFailure(t, calls["Put"](t.Context(), store), "access key is unknown", true)
-	store.SetKeys(Keys{Access: "rotated", Secret: "another"})
+	store.SetKeys(Keys{Access: "rotated", Secret: "another"}, nil)
 	if err := calls["Put"](t.Context(), store); err != nil {
 		t.Error(err)
 	}
@@ -281,6 +282,8 @@ func TestRequestsGoToTheConfiguredEndpoint(t *testing.T) {
 		{"https://s3.xx-new-9.amazonaws.com", "auto", "https://bucket.s3.xx-new-9.amazonaws.com/a-new", "if-none-match"},
 		{"https://s3.xx-new-9.amazonaws.com", "path", "https://s3.xx-new-9.amazonaws.com/bucket/a-new", "if-none-match"},
 		{"https://oss-xx-new-9.aliyuncs.com", "auto", "https://bucket.oss-xx-new-9.aliyuncs.com/a-new", "x-oss-forbid-overwrite"},
+		{"https://cos.xx-new-9.myqcloud.com", "auto", "https://bucket.cos.xx-new-9.myqcloud.com/a-new", "x-cos-forbid-overwrite"},
+		{"https://storage.googleapis.com", "auto", "https://bucket.storage.googleapis.com/a-new", "x-goog-if-generation-match"},
 		{"http://localhost:1/", "auto", "http://localhost:1/bucket/a-new", "if-none-match"},
 	} {
 		store, err := New(Options{Endpoint: tt.endpoint, Region: "xx-new-9", Bucket: "bucket", Addressing: tt.addressing, Keys: testKeys})

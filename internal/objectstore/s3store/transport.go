@@ -11,11 +11,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
 // stallTimeout limits the time without progress, not that of a request: a large object may take long on a slow link.
@@ -37,9 +34,9 @@ func newHTTPTransport(roots *x509.CertPool) *http.Transport {
 type transport struct {
 	next            http.RoundTripper
 	stallTimeout    time.Duration
-	oss             bool   // the store is Alibaba Cloud OSS
+	provider        string // "" if unknown
 	awsHost, bucket string // set if the store is Amazon S3
-	keys            *keyProvider
+	keys            *keyring
 	region          string
 }
 
@@ -67,25 +64,6 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return checkNotFound(response)
 	}
 	return response, nil
-}
-
-// adapt changes a request for the store's provider, and signs it again.
-func (t *transport) adapt(request *http.Request) *http.Request {
-	switch {
-	case t.oss && request.Header.Get("If-None-Match") != "": // OSS would answer NotImplemented
-		request.Header.Del("If-None-Match")
-		request.Header.Set("X-Oss-Forbid-Overwrite", "true")
-	case t.awsHost != "": // minio-go replaces the endpoint with one from its table of regions, and with us-east-1 for a newer region
-		request.Host = t.awsHost
-		if strings.HasPrefix(request.URL.Host, t.bucket+".") {
-			request.Host = t.bucket + "." + t.awsHost
-		}
-		request.URL.Host = request.Host
-	default:
-		return request
-	}
-	keys := t.keys.Load()
-	return signer.SignV4(*request, keys.Access, keys.Secret, "", t.region)
 }
 
 // checkNotFound refuses a 404 response that is not an S3 error, because minio-go would report it as NoSuchKey

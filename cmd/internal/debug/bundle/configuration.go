@@ -57,7 +57,8 @@ func (r *redactor) learnConfiguration(c *config.Config) {
 	token, _ := c.Admin.LoadToken()
 	r.learn(token)
 	access, secretKey, _ := c.Tier.LoadKeys()
-	for _, key := range []string{access, secretKey, c.Tier.SecretKey} {
+	sessionToken, _ := c.Tier.LoadSessionToken()
+	for _, key := range []string{access, secretKey, sessionToken, c.Tier.SecretKey} {
 		r.learn(key)
 	}
 }
