@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmq/raftmq/broker/internal/admin"
+	"github.com/raftmq/raftmq/broker/internal/archive"
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
@@ -43,6 +44,9 @@ var features = []feature{
 			Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Committer: m.committer, LongPolls: m.longPolls,
 			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics, Quotas: m.quotas, LightQueues: m.lightQueues,
 		}
+	}),
+	newFeature(archive.Feature, func(m *member) archive.Handover {
+		return archive.Handover{Archiver: m.archiver, Workers: m.workers, Transfer: m.transferLeadership}
 	}),
 	newFeature(pop.Feature, func(m *member) pop.Deps {
 		return pop.Deps{

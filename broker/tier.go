@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/archive"
+	"github.com/raftmq/raftmq/broker/internal/events"
 	"github.com/raftmq/raftmq/broker/internal/stats"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog"
@@ -87,8 +89,8 @@ type TierLostRange struct {
 // an intact object. Nothing has changed.
 var ErrTierRefused = archive.ErrRefused
 
-// TierAdmin operates the second tier. Its methods wait for the object store. All but BytesByTopic return
-// raftlog.ErrNotLeader on a follower.
+// TierAdmin operates the second tier. Its methods wait for the object store. All but BytesByTopic and CheckSuccessor
+// return raftlog.ErrNotLeader on a follower.
 type TierAdmin struct {
 	archiver *archive.Archiver
 	member   *member
@@ -142,6 +144,18 @@ func (t *TierAdmin) Discard(ctx context.Context, archive string) error {
 	return t.archiver.Discard(ctx, archive)
 }
 
+// TierHandover is the field "by" of an EventTransferred by a leader that could not use the object store.
+const TierHandover = archive.HandoverCause
+
+// CheckSuccessor returns an error if this member can use the object store and the member on a node cannot. That member
+// would only hand the leadership back.
+func (t *TierAdmin) CheckSuccessor(ctx context.Context, node string) error {
+	return t.archiver.CheckSuccessor(ctx, node)
+}
+
+// LastFileBackup returns the time of a broker group's newest backup other than a continuous one, or the zero time.
+func LastFileBackup(s *state.State) time.Time { return events.LastFileBackup(s) }
+
 func newArchiver(m *member) *archive.Archiver {
 	o := &m.options.Tier
 	return archive.New(archive.Deps{
@@ -159,7 +173,7 @@ func (m *member) objectDamaged(e *tier.DamagedError) {
 
 func tierMetrics(s archive.Status) stats.Tier {
 	return stats.Tier{InUse: s.State != archive.StateOff, HasProblem: s.Problem != "", Lag: s.Lag, LagBytes: s.LagBytes,
-		Bytes: s.Bytes, State: s.State, Damaged: s.Damaged}
+		Bytes: s.Bytes, State: s.State, Damaged: s.Damaged, Intervals: s.Intervals}
 }
 
 // LossReport counts the unread, pending and consumed messages that a change would destroy.

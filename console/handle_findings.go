@@ -209,6 +209,7 @@ func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Th
 	}
 	if backup := st.LastEvent(broker.EventBackup); backup != nil {
 		found = append(found, limits.CheckBackup(group, time.UnixMilli(backup.Time), now)...)
+		found = append(found, limits.CheckFileBackup(group, broker.LastFileBackup(st), time.UnixMilli(backup.Time), now)...)
 	}
 	return found
 }

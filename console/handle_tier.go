@@ -42,7 +42,7 @@ func (v *TierView) facts() health.Tier {
 		return health.Tier{}
 	}
 	return health.Tier{State: v.State, Problem: v.Problem, Failing: time.Duration(v.FailingMS) * time.Millisecond, Lag: time.Duration(v.LagMS) * time.Millisecond,
-		DamagedObject: v.FirstDamaged}
+		DamagedObject: v.FirstDamaged, Intervals: v.Intervals}
 }
 
 // TierSizes is the answer of GET /v1/groups/{group}/tier/topics.

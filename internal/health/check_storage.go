@@ -14,6 +14,18 @@ func (t *Thresholds) CheckBackup(group string, last, now time.Time) []Finding {
 	return nil
 }
 
+// FileBackupsEndAfter is how long a backup file is missed while the continuous backup works. After that it counts as
+// the last one that was wanted.
+const FileBackupsEndAfter = 7 * 24 * time.Hour
+
+// CheckFileBackup judges the age of the last backup file, where a newer continuous backup satisfies CheckBackup.
+func (t *Thresholds) CheckFileBackup(group string, file, last, now time.Time) []Finding {
+	if age := now.Sub(file); age > t.BackupAge && age-t.BackupAge < FileBackupsEndAfter && now.Sub(last) <= t.BackupAge {
+		return []Finding{FileBackupOld.Find("group", group, "hours", number(age/time.Hour))}
+	}
+	return nil
+}
+
 // Disk has the facts about the disk of one member, in bytes.
 type Disk struct {
 	Node          string

@@ -10,6 +10,8 @@ const (
 	TierFailingAfter = 5 * time.Minute
 	// TierBehindAfter is how long a snapshot point may wait for its upload.
 	TierBehindAfter = 30 * time.Minute
+	// TierIntervalsHigh is 80 % of the intervals that an archive is designed for.
+	TierIntervalsHigh = 80_000
 )
 
 // Tier is a member's view of the second tier. broker.TierStatus documents the fields.
@@ -18,6 +20,7 @@ type Tier struct {
 	Problem       string
 	Failing, Lag  time.Duration
 	DamagedObject string // the name of one, or ""
+	Intervals     int
 }
 
 func checkTier(g *Group) (found []Finding) {
@@ -44,6 +47,9 @@ func checkTier(g *Group) (found []Finding) {
 	}
 	if l := g.Leader; l != nil && l.Tier.Lag > TierBehindAfter {
 		found = append(found, TierBehind.Find("group", g.Name, "seconds", number(int64(l.Tier.Lag/time.Second))))
+	}
+	if l := g.Leader; l != nil && l.Tier.Intervals > TierIntervalsHigh {
+		found = append(found, TierLarge.Find("group", g.Name, "count", number(int64(l.Tier.Intervals))))
 	}
 	return found
 }

@@ -17,6 +17,8 @@ func TestTier(t *testing.T) {
 		{Tier{State: "read_only"}, Tier{State: "read_only"}, ""},
 		{Tier{State: "failing", Problem: "down", Failing: time.Minute, Lag: time.Minute}, on, ""},
 		{Tier{State: "failing", Problem: "down", Failing: time.Hour, Lag: time.Hour}, on, "tier_failing n0, tier_behind"},
+		{Tier{State: "on", Intervals: TierIntervalsHigh}, on, ""},
+		{Tier{State: "on", Intervals: TierIntervalsHigh + 1}, on, "tier_large"},
 		{on, Tier{State: "on", Lag: time.Hour}, ""}, // the follower has not applied the newest records
 		{Tier{State: "starting", Problem: "waiting for n1"}, Tier{}, "tier_not_configured n1"},
 		{Tier{}, Tier{State: "starting"}, "tier_not_configured n0"},

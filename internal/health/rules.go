@@ -196,6 +196,9 @@ var (
 		"Run raftmq tier status for the cause, and raftmq doctor on {node} to test the store.")
 	TierBehind = rule("tier_behind", Warning, "RaftmqTierBehind",
 		"The upload of {group} is {seconds} behind. Its log cannot be removed before it is archived.", "Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.")
+	TierLarge = rule("tier_large", Warning, "RaftmqTierLarge",
+		"The archive of {group} has {count} intervals. It is designed for 100,000, because each takes memory on every member.",
+		"Raise tier.interval and store.boundary_size, shorten the longest retention, or add a broker group.")
 	LogHeldByConsumer = rule("log_held_by_consumer", Warning, "RaftmqLogHeld",
 		"Disk space is running out, and {consumer} has not read messages of topic {topic} that hold the log of {group}.",
 		"Start or add consumers. To give the messages up, skip them with raftmq group reset {consumer}, or delete the consumer group.")
@@ -213,6 +216,9 @@ var (
 		`Let the consumers catch up, or add disk space. To refuse sends instead, set store.when_full to "refuse" and reload.`)
 	BackupOld = rule("backup_old", Warning, "RaftmqBackupOld",
 		"The last backup of {group} was taken {hours} ago.", "Check the job that runs raftmq backup create.")
+	FileBackupOld = rule("file_backup_old", Warning, "RaftmqFileBackupOld",
+		"The last backup file of {group} was written {hours} ago. Only the continuous backup is newer.",
+		"Check the job that runs raftmq backup create. If you want no more files, this warning ends after a week.")
 
 	NoConsumer = rule("no_consumer", Warning, "RaftmqNoConsumer",
 		"{consumer} has a backlog of {lag} and no consumer. The oldest has waited {seconds}.",

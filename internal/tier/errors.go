@@ -24,8 +24,8 @@ func (e *GapError) Error() string { return ErrNotArchived.Error() }
 
 func (e *GapError) Unwrap() error { return ErrNotArchived }
 
-// DamagedError reports an object that is missing, or whose bytes are not those that were written. Reading again does
-// not help until it is repaired.
+// DamagedError reports an object that is missing or unreadable, or whose bytes are not those that were written. Reading
+// again does not help until it is repaired.
 type DamagedError struct {
 	Object string
 	Err    error // wraps objectstore.ErrNotFound if the object is missing

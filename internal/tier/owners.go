@@ -44,13 +44,14 @@ func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner u
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 		return fmt.Errorf("object %s is missing: %w", a.OwnerName(owner), ErrNoArchive)
+	case errors.Is(err, objectstore.ErrUnreadable): // a claim never changes, and the caller knows its number from having made it
 	case err != nil:
 		return err
 	case string(claimant) != lineage:
 		return fmt.Errorf("%w: see object %s", ErrFenced, a.OwnerName(owner))
 	}
 	switch _, err := store.Get(ctx, a.OwnerName(owner+1), 0, objectstore.ToEnd); {
-	case err == nil:
+	case objectstore.Exists(err):
 		return fmt.Errorf("%w: see object %s", ErrFenced, a.OwnerName(owner+1))
 	case !errors.Is(err, objectstore.ErrNotFound):
 		return err
@@ -64,7 +65,7 @@ func CheckOwner(ctx context.Context, store objectstore.Store, a Archive, owner u
 func Claim(ctx context.Context, store objectstore.Store, a Archive, after uint32, lineage string) (uint32, error) {
 	if _, err := store.Get(ctx, a.OwnerName(max(after, 1)), 0, objectstore.ToEnd); errors.Is(err, objectstore.ErrNotFound) {
 		return 0, fmt.Errorf("object %s is missing: %w", a.OwnerName(max(after, 1)), ErrNoArchive)
-	} else if err != nil {
+	} else if !objectstore.Exists(err) {
 		return 0, err
 	}
 	for owner := after + 1; ; owner++ {

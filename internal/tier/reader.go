@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type ReaderOptions struct {
 	CacheBytes int64             // only the pages that running reads need may exceed it
 	// OnDamage, if set, is called when a fetch finds a damaged or missing object. It must not block.
 	OnDamage func(*DamagedError)
+	// OnFailure, if set, is called when the store fails to return an object for any other reason. It must not block.
+	OnFailure func(object string, err error)
 }
 
 // Reader fetches and caches the pages of archives. All its methods may be called concurrently.
@@ -175,13 +178,32 @@ func (r *Reader) loadRoot(ctx context.Context, a address) (*page, error) {
 	return root, nil
 }
 
+// get tells the failure of one object from that of the store. The object is to blame if the store says so, or if the
+// store refuses it both before and after returning another object.
 func (r *Reader) get(ctx context.Context, a address, offset, length int64) ([]byte, error) {
 	b, err := r.opts.Store.Get(ctx, a.objectName(), offset, length)
+	if isSuspect(err) {
+		if _, other := r.opts.Store.Get(ctx, a.archive.OwnerName(1), 0, objectstore.ToEnd); objectstore.Exists(other) {
+			if b, err = r.opts.Store.Get(ctx, a.objectName(), offset, length); isSuspect(err) {
+				return nil, a.damaged("the store returns other objects, but not this one: %v", err)
+			}
+		}
+	}
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 		return nil, a.damaged("%w", objectstore.ErrNotFound)
+	case errors.Is(err, objectstore.ErrUnreadable):
+		return nil, a.damaged("%w", cmp.Or(errors.Unwrap(err), err)) // without the object's name
 	case err != nil:
+		if r.opts.OnFailure != nil {
+			r.opts.OnFailure(a.objectName(), err)
+		}
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return b, nil
+}
+
+func isSuspect(err error) bool {
+	_, ok := errors.AsType[objectstore.SuspectError](err)
+	return ok
 }

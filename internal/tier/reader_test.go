@@ -219,3 +219,25 @@ func TestWriterRefusesMessagesOutOfOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchAmongUnreadableOldIntervalsIsLogarithmic(t *testing.T) {
+	const intervals, firstReadable = 64, 60
+	h := uniformHistory(t, intervals, 1, 100)
+	v := h.view(t, 1<<20).Waiting(t.Context())
+	var refused atomic.Int64
+	h.store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
+		if r.Name <= v.archive.IndexName(v.intervals.At(firstReadable-1).Upload) {
+			refused.Add(1)
+			f.Err = objectstore.ErrUnreadable
+		}
+		return f
+	})
+	var k consumequeue.Key
+	must(t, v.Queues(v.intervals.At(intervals-1), func(q Queue) bool { k = q.Key; return false }))
+	if _, err := readAll(v, k, firstReadable, intervals-firstReadable); err != nil || refused.Load() > 6 {
+		t.Errorf("%v after %d refusals", err, refused.Load())
+	}
+	if _, err := readAll(v, k, firstReadable-1, 1); !IsDamage(err) {
+		t.Errorf("an unreadable message: %v", err)
+	}
+}

@@ -167,9 +167,22 @@ const searchLevels = 3
 
 // findInterval returns the interval that has a message. It searches from index low on, and tries that one first unless
 // it is 0.
+//
+// A damaged index must not hide the other intervals. The search goes on among the newer ones, and comes back for the
+// older ones unless it has ruled them out. So it stays logarithmic when a lifecycle rule has taken all old objects.
 func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (int, Queue, error) {
 	high, gap := v.intervals.Len(), offset.Queue(math.MaxInt64)
-	for first := low > 0; low < high; first = false {
+	type detour struct {
+		low, damaged int
+		err          error
+	}
+	var detours []detour
+	var damage error // of an interval that may have the message
+	for first := low > 0; low < high || len(detours) > 0; first = false {
+		if last := len(detours) - 1; low >= high {
+			low, high, damage, detours = detours[last].low, detours[last].damaged, detours[last].err, detours[:last]
+			continue
+		}
 		i := (low + high) / 2
 		if first {
 			i = low
@@ -178,25 +191,21 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 		if IsMiss(err) && !first {
 			err = &MissError{pages: v.appendProbes(appendMissing(nil, err), k, low, high, searchLevels)}
 		}
-		// A damaged index must not hide the other intervals, so the nearest intact one takes its place in the search.
-		for middle, step := i, 1; IsDamage(err) && step < 2*(high-low); step++ {
-			if i = middle + (step+1)/2*(1-step%2*2); i >= low && i < high {
-				var other error
-				if q, other = v.Queue(v.intervals.At(i), k); !IsDamage(other) {
-					err = other
-				}
-			}
-		}
 		switch {
+		case IsDamage(err):
+			low, detours = i+1, append(detours, detour{low, i, err})
 		case err != nil:
 			return 0, Queue{}, err
 		case ordinal < q.First:
-			high, gap = i, q.First
+			high, gap, damage = i, q.First, nil
 		case ordinal >= q.Next:
-			low = i + 1
+			low, detours = i+1, nil
 		default:
 			return i, q, nil
 		}
+	}
+	if damage != nil {
+		return 0, Queue{}, damage
 	}
 	return 0, Queue{}, &GapError{Next: gap}
 }

@@ -62,7 +62,9 @@ type Backup interface {
 // Archiver maintains the archive of a broker group.
 type Archiver struct {
 	Deps
-	unsealed  atomic.Bool // messages came, or classes were dropped, since this leader last made a snapshot point
+	unsealed  atomic.Bool            // messages came, or classes were dropped, since this leader last made a snapshot point
+	sealing   atomic.Bool            // a snapshot point is being proposed
+	unread    atomic.Pointer[string] // the object of the last read that has failed
 	sweepNow  wait.Bell
 	problems  problems
 	damage    damageList
@@ -106,7 +108,7 @@ func (a *Archiver) Lead(ctx context.Context) {
 	loops.Go(func() { (&cleaner{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { watchDamage(ctx, a) })
 	loops.Wait()
-	a.problems.forget(uploading, repairing, cleaning, sweeping)
+	a.problems.forget(uploading, repairing, cleaning, sweeping, backingUp)
 }
 
 // checkOwner returns nil if this history of the broker group may write and delete the objects of an archive (invariant
@@ -147,11 +149,15 @@ const (
 	repairing
 	cleaning
 	sweeping
+	backingUp
+	reading
+	checking
 	tasks
 )
 
 var taskFailures = [tasks]string{
 	"object store not usable", "log not archived", "damaged interval not uploaded again", "expired objects not deleted", "archive not in order",
+	"backup not uploaded", "archived messages not read", "object store not usable",
 }
 
 // problems has the last error of each task, and logs when a task starts or stops failing.
@@ -197,6 +203,12 @@ func (p *problems) forget(all ...task) {
 	for _, t := range all {
 		p.of[t] = problem{}
 	}
+}
+
+func (p *problems) get(t task) problem {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.of[t]
 }
 
 func (p *problems) first() problem {
@@ -290,6 +302,16 @@ func (a *Archiver) Status() Status {
 		s.Lag = max(a.Now().Sub(time.UnixMilli(b.WallTime)), time.Millisecond)
 	}
 	return s
+}
+
+// IsIdle reports whether no further interval will be archived unless a message comes.
+func (a *Archiver) IsIdle() bool {
+	archive := a.State.Archive()
+	if archive == nil || a.unsealed.Load() || a.sealing.Load() {
+		return false
+	}
+	_, isBehind := a.nextBoundary(archive)
+	return !isBehind
 }
 
 // nextBoundary returns the oldest snapshot point that is not archived.

@@ -22,6 +22,8 @@
 //	repair.go    the leader uploads an interval again that has lost an object and is still in the log
 //	hold.go      retention asks before it removes the last local copy of an interval
 //	loss.go      which messages a damaged object takes with it
+//	access.go    whether this member can use the store, and its failed reads
+//	handover.go  a leader that cannot use it hands over to a member that can
 //	sizes.go     the archived bytes of each topic
 //
 // # Invariants
@@ -38,10 +40,12 @@
 //     attempt.
 //  5. An interval that is known to have lost an object stays in the log until it is repaired, or the object is skipped.
 //     Any other leaves the log only after a listing has shown its objects, or if the store is down and the disk short.
+//  6. The leadership moves only to a member that has used the store between two failures of the leader. So an outage
+//     of the whole store moves nothing.
 //
 // # Concurrency
 //
-// [Archiver.Run] has one goroutine on each member. [Archiver.Lead] has one for heartbeats, one for uploads, one for cleanup and repairs,
+// [Archiver.Run] has two goroutines on each member. [Archiver.Lead] has one for heartbeats, one for uploads, one for cleanup and repairs,
 // one that replicates damage, and one for each write in flight. All other methods
 // may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf locks.
 package archive

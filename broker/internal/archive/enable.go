@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -38,6 +39,9 @@ func (a *Archiver) Run(ctx context.Context) {
 		}
 		return
 	}
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	watch.Go(func() { a.watchAccess(ctx) })
 	var found tier.Archive // in this member's store
 	for since := time.Now(); wait.Sleep(ctx, retryPause(since)); {
 		switch archive := a.State.Archive(); {

@@ -46,8 +46,8 @@ func (h *heartbeat) run(ctx context.Context) {
 	for {
 		pause := checkInterval
 		if archive := h.State.Archive(); archive != nil && archive.OwnedBy(h.Node.Lineage()) {
-			if err := h.beat(ctx, archive.Tier); err != nil { // the other tasks report a store that fails
-				h.Logger.Debug("cluster manifest not written", "error", err)
+			if err := h.beat(ctx, archive.Tier); err != nil {
+				h.problems.note(ctx, checking, err) // watchAccess clears it
 			} else if h.soleTerm.Load() == term {
 				pause = backup.HeartbeatInterval - checkInterval
 			}

@@ -88,6 +88,8 @@ func (u *uploader) sealDue() bool {
 }
 
 func (u *uploader) seal(ctx context.Context) error {
+	u.sealing.Store(true)
+	defer u.sealing.Store(false)
 	u.unsealed.Store(false)
 	err := u.propose(ctx, state.AppendBoundary(nil))
 	if err != nil {

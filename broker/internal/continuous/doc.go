@@ -11,9 +11,10 @@
 //
 // A round (round.go) uploads the committed log from where the last chunk ended. If the archive has reached a new
 // snapshot point, it then uploads that snapshot and a manifest. With [Deps.Log], a round is due every 10 s or 64 MiB;
-// otherwise after each archived interval, and every hour. A new leader learns from a listing where to continue. Once an
-// hour, the objects that newer manifests have replaced are deleted (task.go). The listing is repeated now and then, and
-// after a check (verify.go), so that lost objects are uploaded again.
+// otherwise after each archived interval, after [Deps.Interval] of changes without messages, and every hour. A new
+// leader learns from a listing where to continue. Once an hour, the objects that newer manifests have replaced are
+// deleted (task.go). The listing is repeated now and then, and after a check (verify.go), so that lost objects are
+// uploaded again.
 //
 // # Invariants
 //

@@ -41,13 +41,7 @@ func (w *writer) step(ctx context.Context, a *state.Archive) {
 	}
 	w.began = time.Now()
 	err := w.round(ctx, a)
-	switch {
-	case ctx.Err() != nil:
-	case err != nil && !w.failed:
-		w.deps.Logger.Warn("backup not uploaded; retrying", "archive", a.Name, "error", err)
-	case err == nil && w.failed:
-		w.deps.Logger.Info("backup resumed", "archive", a.Name)
-	}
+	w.deps.Archiver().NoteBackup(ctx, err)
 	w.failed = err != nil
 }
 
@@ -60,6 +54,8 @@ func (w *writer) due() bool {
 		return true
 	case w.uploadsLog():
 		return since >= logInterval || w.uploadedEnd > 0 && w.deps.State.LogEnd()-w.uploadedEnd >= backup.ObjectBytes
+	case since >= w.deps.Interval && w.deps.Archiver().IsIdle() && w.deps.Node.Status().CommitIndex > w.uploaded:
+		return true // users, topics or offsets have changed, and no snapshot point will follow
 	}
 	return since >= min(quietInterval, w.deps.KeepFor/2)
 }

@@ -2,7 +2,6 @@ package continuous
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,13 +45,20 @@ type Deps struct {
 	Group       string
 	Log         bool          // upload the log every logInterval
 	KeepFor     time.Duration // how long objects stay after they have expired or been replaced
+	Interval    time.Duration // longest time from a change to its backup
+	Archiver    func() Archiver
 	NameServers []string
 	Events      *events.Recorder
 	Now         func() time.Time
 	GroupTime   func() int64 // ms
 	Logger      hclog.Logger
+}
 
-	AwaitProbation func(context.Context) bool // see archive.Archiver
+// Archiver is archive.Archiver.
+type Archiver interface {
+	AwaitProbation(context.Context) bool
+	IsIdle() bool
+	NoteBackup(ctx context.Context, err error)
 }
 
 // Task is the leader task that writes and prunes the backup.
@@ -86,7 +92,7 @@ func (t *Task) Restorable(a tier.Archive) time.Time {
 
 // Lead keeps the backup current until ctx ends. A failed round is repeated after logInterval.
 func (t *Task) Lead(ctx context.Context) {
-	if !t.deps.AwaitProbation(ctx) {
+	if !t.deps.Archiver().AwaitProbation(ctx) {
 		return
 	}
 	var wg sync.WaitGroup
@@ -104,6 +110,7 @@ func (t *Task) Lead(ctx context.Context) {
 		}
 		archive, history, ok := t.owned()
 		if !ok {
+			t.deps.Archiver().NoteBackup(ctx, nil)
 			continue
 		}
 		if w == nil || w.history.Archive != history.Archive || w.history.Owner != history.Owner {
@@ -139,7 +146,7 @@ func (t *Task) noteComplete(h backup.History, through offset.Index, at time.Time
 	t.last.Store(at.UnixMilli())
 	t.lastIn.Store(h.Archive)
 	if t.deps.Now().Sub(t.deps.Events.LastBackup()) >= eventInterval {
-		t.deps.Events.Record(events.Backup, "through", strconv.FormatUint(uint64(through), 10), "to", "bucket", "archive", string(h.Archive))
+		t.deps.Events.RecordContinuousBackup(string(h.Archive), uint64(through))
 	}
 }
 

@@ -11,41 +11,50 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// ForwardedKey is the extField in which a member that forwards a request names the client it came from (design D21). It counts only on
-// streams between members; clients may send what they like.
+// ForwardedKey is the extField in which a member that forwards a request names the client it came from (design D21). It
+// counts only on streams between members; clients may send what they like.
 const ForwardedKey = "raftmq.client"
 
 // Request codes that are valid only on streams between members. Members that run an older release do not support them.
 const (
-	// CodeClientReport reports the groups of one client connection (clients.Registry.Report). Without a connection id it is a ping.
+	// CodeClientReport reports the groups of one client connection (clients.Registry.Report). Without a connection id it
+	// is a ping.
 	CodeClientReport int32 = 32_001
-	// Code 32_002 is retired. Up to feature level 8 it reported unanswered sends to the leader. It is one-way, and is dropped like any unknown code.
+	// Code 32_002 is retired. Up to feature level 8 it reported unanswered sends to the leader. It is one-way, and is
+	// dropped like any unknown code.
 
 	// CodeRecordEvents passes the events that another member recorded to the leader (package events).
 	CodeRecordEvents int32 = 32_003
 	// CodeConfirmStop asks the leader whether the member whose id is in the body can stop safely (Broker.ConfirmStop).
 	CodeConfirmStop int32 = 32_004
+	// CodeCheckStore asks a member whether it can use the object store (package archive).
+	CodeCheckStore int32 = 32_194
 )
 
-// TimeLeftKey is the extField in which a forwarding member says how many more milliseconds it will wait, if that is less than the whole wait budget.
+// TimeLeftKey is the extField in which a forwarding member says how many more milliseconds it will wait, if that is
+// less than the whole wait budget.
 const TimeLeftKey = "raftmq.left"
 
-// FirstOnewayKey is the extField that marks the first attempt to forward a one-way send. The forwarding member asks for a response although the client
-// wants none. Only that member ever repeats such a send, and it omits the mark when it does.
+// FirstOnewayKey is the extField that marks the first attempt to forward a one-way send. The forwarding member asks for
+// a response although the client wants none. Only that member ever repeats such a send, and it omits the mark when it
+// does.
 const FirstOnewayKey = "raftmq.once"
 
-// ForwardIDKey is the extField with the send id that a forwarding member assigns to a send that it may repeat, so that the leader can de-duplicate it.
+// ForwardIDKey is the extField with the send id that a forwarding member assigns to a send that it may repeat, so that
+// the leader can de-duplicate it.
 const ForwardIDKey = "raftmq.forwardId"
 
-// ClientIDKey is the extField in which a member that forwards GET_CONSUMER_LIST_BY_GROUP passes the client id of the requesting consumer. The leader
-// cannot tell it from the connection, because it knows that consumer by a different one.
+// ClientIDKey is the extField in which a member that forwards GET_CONSUMER_LIST_BY_GROUP passes the client id of the
+// requesting consumer. The leader cannot tell it from the connection, because it knows that consumer by a different
+// one.
 const ClientIDKey = "raftmq.clientId"
 
-// UserKey is the extField in which a member that forwards a request, or reports a connection, names the user that the client authenticated as. See
-// WithUser.
+// UserKey is the extField in which a member that forwards a request, or reports a connection, names the user that the
+// client authenticated as. See WithUser.
 const UserKey = "raftmq.user"
 
-// NotLeaderKey marks the response of a member that certainly did nothing with a forwarded request because it does not lead.
+// NotLeaderKey marks the response of a member that certainly did nothing with a forwarded request because it does not
+// lead.
 const NotLeaderKey = "raftmq.notLeader"
 
 // Request is a client's request on its way through this member.
@@ -105,8 +114,8 @@ func (r *Request) Fail(err error) {
 	r.ReplyError(&resp)
 }
 
-// DropIfAbandoned discards a send whose connection closed while it waited, and reports whether it did. The client retries such a send elsewhere, so
-// storing it now would create a duplicate. One-way sends are never dropped.
+// DropIfAbandoned discards a send whose connection closed while it waited, and reports whether it did. The client
+// retries such a send elsewhere, so storing it now would create a duplicate. One-way sends are never dropped.
 func (r *Request) DropIfAbandoned() bool {
 	if !r.Rule.StoresMessage || r.IsOneway() || r.FirstOnewayAttempt || !r.Conn.Closed() {
 		return false
@@ -118,8 +127,8 @@ func (r *Request) DropIfAbandoned() bool {
 // IsLongPoll reports whether r is a long poll: it waits for something to happen and may be served more than once.
 func (r *Request) IsLongPoll() bool { return r.Rule != nil && r.Rule.PollTime != nil }
 
-// IsRepeatable reports whether r may be sent to another leader even if the previous one may have served it. That is true for long polls and for the
-// read-only queries of consumers.
+// IsRepeatable reports whether r may be sent to another leader even if the previous one may have served it. That is
+// true for long polls and for the read-only queries of consumers.
 func (r *Request) IsRepeatable() bool {
 	return r.IsLongPoll() || r.Rule != nil && r.Rule.ConfirmLeader && !r.Rule.MayPropose && r.Rule.Class == protocol.Consume
 }
@@ -141,8 +150,8 @@ func (r *Request) SucceedWith(v protocol.Body) error {
 	return nil
 }
 
-// RequireSuperUser returns ErrNoPermission if the client authenticated as a user who is not a super user. what completes the remark "only a super user may
-// ...".
+// RequireSuperUser returns ErrNoPermission if the client authenticated as a user who is not a super user. what
+// completes the remark "only a super user may ...".
 func (r *Request) RequireSuperUser(what string) error {
 	if r.Account.UserName() != "" && !r.Account.Super {
 		return Refuse(ErrNoPermission, "only a super user may %s", what)
@@ -156,7 +165,8 @@ const FieldFor = "consoleFor"
 // hostBytesMax limits the value of FieldFor. It is longer than any IP address.
 const hostBytesMax = 64
 
-// Origin returns the host that r came from. For a request that the console sent on someone's behalf it returns "PERSON'S HOST through CONSOLE'S HOST".
+// Origin returns the host that r came from. For a request that the console sent on someone's behalf it returns
+// "PERSON'S HOST through CONSOLE'S HOST".
 func (r *Request) Origin() string {
 	if r.Forwarded && !r.Client.IsValid() {
 		return "the cluster" // a step of an operation

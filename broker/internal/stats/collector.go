@@ -26,6 +26,7 @@ type Sources struct {
 	Lags        func() map[GroupTopic]Lag
 	IsLeader    func() bool
 	LastBackup  func() time.Time
+	LastFile    func() time.Time        // of the last backup that was not continuous
 	Denied      func() map[string]int64 // refused requests by reason
 	Now         func() time.Time
 	Catalog     func() (revision uint64, failing time.Duration)
@@ -156,6 +157,7 @@ func (c *collector) collectStatus(out output) {
 		metricDamaged:     boolValue(s.Damage != ""),
 		metricScrubbedAt:  unixSeconds(s.Scrub.LastPass),
 		metricBackupAt:    unixSeconds(c.sources.LastBackup()),
+		metricFileAt:      unixSeconds(c.sources.LastFile()),
 		metricStalled:     s.Stalled.Seconds(),
 		metricStuck:       float64(stuck),
 		metricRefused:     float64(refused),

@@ -33,7 +33,9 @@ var (
 	metricScrubPasses = counter("raftmq_log_scrub_passes_total", "Completed background verification passes over all sealed segments.")
 	metricScrubbedAt  = gauge("raftmq_log_scrubbed_timestamp_seconds",
 		"Time of the last completed verification pass, or 0 if there was none since the process started.")
-	metricBackupAt    = gauge("raftmq_last_backup_timestamp_seconds", "When the last complete backup of the broker group was recorded, 0 if none was. It is replicated, so every member reports it. Followers learn of a continuous backup once an hour.")
+	metricBackupAt = gauge("raftmq_last_backup_timestamp_seconds", "When the last complete backup of the broker group was recorded, 0 if none was. It is replicated, so every member reports it. Followers learn of a continuous backup once an hour.")
+	metricFileAt   = gauge("raftmq_last_file_backup_timestamp_seconds",
+		"When the last backup to a file was recorded, 0 if none was. The continuous backup does not count.")
 	metricStalled     = gauge("raftmq_storage_stalled_seconds", "Age of the oldest storage call that has not returned.")
 	metricStuck       = gauge("raftmq_raft_stuck_members", "Members that answer this leader's heartbeats but do not accept log entries.")
 	metricRefused     = gauge("raftmq_raft_refused_members", "Peers that this member refuses because they run on an old copy of their data directory, or run twice.")
@@ -60,6 +62,7 @@ var (
 	metricTierLag      = gauge("raftmq_tier_upload_lag_seconds", "Age of the oldest snapshot point that is not archived, or 0 if there is none.")
 	metricTierLagBytes = gauge("raftmq_tier_upload_lag_bytes", "Bytes of log after the end of the archive. They cannot be removed.")
 	metricTierBytes    = gauge("raftmq_tier_archived_bytes", "Size of the archive's objects that have live messages. It is replicated, so every member reports it.")
+	metricTierRecords  = gauge("raftmq_tier_intervals", "Archived intervals that have live messages. Plan for at most 100,000.")
 	metricTierRequests = counter("raftmq_tier_requests_total", "Requests to the object store: get, put, delete or list. A listing counts once.", "method")
 	metricTierErrors   = counter("raftmq_tier_request_errors_total", "Requests to the object store that failed.", "method")
 	metricTierTraffic  = counter("raftmq_tier_request_bytes_total", "Bytes read from (get) and written to (put) the object store.", "method")

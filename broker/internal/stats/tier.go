@@ -15,6 +15,7 @@ type Tier struct {
 	InUse           bool // it is configured, or the broker group has an archive
 	HasProblem      bool
 	State           string
+	Intervals       int
 	Damaged         int
 	Lag             time.Duration
 	LagBytes, Bytes int64
@@ -104,6 +105,7 @@ func (c *collector) collectTier(out output) {
 	out.put(metricTierDamaged, float64(t.Damaged))
 	out.put(metricTierLag, t.Lag.Seconds())
 	out.put(metricTierLagBytes, float64(t.LagBytes))
+	out.put(metricTierRecords, float64(t.Intervals))
 	out.put(metricTierBytes, float64(t.Bytes))
 	for method, name := range methodNames {
 		counts := &c.counts.store[method]

@@ -35,7 +35,7 @@ func TestEachHealthRuleHasItsAlert(t *testing.T) {
 
 // The series with which TestEachRuleFires makes one alert fire, or none, make the same health rule fire.
 func TestHealthRulesAgreeWithAlerts(t *testing.T) {
-	for _, name := range []string{"", "RaftmqDiskLow", "RaftmqDiskFilling", "RaftmqStorageStalled", "RaftmqBackupOld",
+	for _, name := range []string{"", "RaftmqDiskLow", "RaftmqDiskFilling", "RaftmqStorageStalled", "RaftmqBackupOld", "RaftmqFileBackupOld",
 		"RaftmqNoConsumer", "RaftmqLagGrowing", "RaftmqConsumerBehind", "RaftmqDeadLetters"} {
 		series, want := maps.Clone(healthy), []string(nil)
 		if name != "" {
@@ -72,6 +72,8 @@ func judge(t *testing.T, series map[string]string) []health.Finding {
 		health.CheckNodes([]health.Group{{Leader: &member, Members: []health.Member{member}}}),
 		limits.CheckDiskTrend("g", health.Disk{Free: free, Reserve: reserve, History: window("raftmq_disk_free_bytes", limits.DiskWindow), Step: time.Minute}),
 		limits.CheckBackup("g", time.Unix(now("raftmq_last_backup_timestamp_seconds"), 0), time.Unix(end*60, 0)),
+		limits.CheckFileBackup("g", time.Unix(now("raftmq_last_file_backup_timestamp_seconds"), 0),
+			time.Unix(now("raftmq_last_backup_timestamp_seconds"), 0), time.Unix(end*60, 0)),
 		limits.CheckConsumer(nil, "g", &health.Consumer{
 			Active: now("raftmq_consumer_clients") > 0, Lag: now("rocketmq_consumer_lag_messages"),
 			LagAge:         time.Duration(now("raftmq_consumer_lag_seconds")) * time.Second,

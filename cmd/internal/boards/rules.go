@@ -126,6 +126,9 @@ var alerts = []alert{
 	{"RaftmqTierBehind", "warning", fmt.Sprintf(`max by (cluster, broker_group) (raftmq_tier_upload_lag_seconds) > %g`, health.TierBehindAfter.Seconds()), "5m",
 		fmt.Sprintf("The upload of broker group {{ $labels.broker_group }} is more than %g minutes behind", health.TierBehindAfter.Minutes()),
 		"The log cannot be removed before it is archived. If raftmq tier status shows no error, raise tier.upload_rate or check the network to the store."},
+	{"RaftmqTierLarge", "warning", fmt.Sprintf(`max by (cluster, broker_group) (raftmq_tier_intervals) > %d`, health.TierIntervalsHigh), "5m",
+		"The archive of broker group {{ $labels.broker_group }} is near or above the 100,000 intervals that it is designed for",
+		"Raise tier.interval and store.boundary_size, shorten the longest retention, or add a broker group."},
 	{"RaftmqMemberBehind", "warning", `raftmq_raft_lag_entries > 10000`, "5m",
 		"{{ $labels.node }} lags behind the leader and is not catching up",
 		"Check the member's disk and network. It cannot become leader while it lags."},
@@ -148,6 +151,12 @@ var alerts = []alert{
 		limits.BackupAge.Hours()), "5m",
 		fmt.Sprintf("The last complete backup of broker group {{ $labels.broker_group }} is more than %g hours old", limits.BackupAge.Hours()),
 		"Check the job that runs raftmq backup create, or with a second tier the leader's log. The rule expects a daily backup, and is silent for a broker group that never had one."},
+	{"RaftmqFileBackupOld", "warning", fmt.Sprintf(
+		`time() - max by (cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > %g * 3600 < %g * 3600 `+
+			`and time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= %[1]g * 3600`,
+		limits.BackupAge.Hours(), (limits.BackupAge + health.FileBackupsEndAfter).Hours()), "5m",
+		"Broker group {{ $labels.broker_group }} has a continuous backup, but no recent backup file",
+		"Check the job that runs raftmq backup create. If you want no more files, this warning ends after a week."},
 	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g and ignoring (topic) raftmq_consumer_clients == 0`, limits.Idle.Seconds()), "5m",
 		"Consumer group {{ $labels.consumer_group }} has a backlog on topic {{ $labels.topic }} and no consumer",
 		"Start its consumers, or delete the consumer group if it is no longer used."},

@@ -64,6 +64,8 @@ var healthy = map[string]string{
 	`raftmq_tier_upload_lag_seconds{` + ofMember + `}`:            "60+0x180",
 	`raftmq_storage_stalled_seconds{` + ofMember + `}`:            "0+0x180",
 	`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`:      "0+0x90 5400+0x90", // none at first
+	`raftmq_last_file_backup_timestamp_seconds{` + ofMember + `}`: "0+0x180",
+	`raftmq_tier_intervals{` + ofMember + `}`:                     "100+0x180",
 	`raftmq_disk_full{` + ofMember + `}`:                          "0+0x180",
 	`raftmq_disk_free_bytes{` + ofMember + `}`:                    "5000000000+0x180",
 	`raftmq_disk_free_min_bytes{` + ofMember + `}`:                "1994950000+0x180",
@@ -108,6 +110,8 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqNoConsumer":        {`raftmq_consumer_clients{` + ofReader + `}`, "2+0x170 0+0x10", ofReader + `,topic="orders"`},
 	"RaftmqLagGrowing":        {`rocketmq_consumer_lag_messages{` + ofReader + `,topic="orders"}`, "50+0x160 50+60x20", ofReader + `,topic="orders"`},
 	"RaftmqBackupOld":         {`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`, "-90000+0x180", ofGroup}, // the test's clock starts at 0
+	"RaftmqFileBackupOld":     {`raftmq_last_file_backup_timestamp_seconds{` + ofMember + `}`, "-90000+0x180", ofGroup},
+	"RaftmqTierLarge":         {`raftmq_tier_intervals{` + ofMember + `}`, "79900+1x180", ofGroup},
 	"RaftmqConsumerBehind":    {`raftmq_consumer_lag_seconds{` + ofReader + `,topic="orders"}`, "0+60x180", ofReader + `,topic="orders"`},
 	"RaftmqDeadLetters":       {`rocketmq_send_to_dlq_messages_total{` + ofReader + `}`, "7+0x175 8+0x5", ofReader},
 }

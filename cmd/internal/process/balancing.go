@@ -20,7 +20,7 @@ const (
 // broker group's events. There are none if an administrator gave this member its leadership.
 func (p *preference) balancingCandidates(term offset.Term, events []*state.Event) []string {
 	transfer := transferBefore(term, events)
-	if transfer != nil && transfer.Fields["by"] != byBalancing && transfer.Fields["by"] != byPreferredLeader {
+	if transfer != nil && transfer.Fields["by"] != byBalancing && transfer.Fields["by"] != byPreferredLeader && transfer.Fields["by"] != broker.TierHandover {
 		p.requestedTerm = term
 	}
 	if p.requestedTerm == term {

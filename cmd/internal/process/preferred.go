@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -29,7 +30,8 @@ type preference struct {
 	logger hclog.Logger
 	kept   int // looks in a row; below zero while it is left alone
 	pause  int // looks that were left out last
-	// requestedTerm is the last term in which this member led at an administrator's request. It outlasts the events that say so.
+	// requestedTerm is the last term in which this member led at an administrator's request. It outlasts the events that
+	// say so.
 	requestedTerm offset.Term
 }
 
@@ -64,7 +66,7 @@ func (p *preference) run(ctx context.Context) error {
 		}
 		p.kept = 0
 		p.logger.Info("transferring leadership to the preferred leader", "brokerName", p.member.group.Name, "leader", p.leader)
-		err := b.HandOver(ctx, p.leader, by)
+		err := handOver(ctx, b, p.leader, by)
 		if err == nil || errors.Is(err, context.Canceled) {
 			p.pause = 0
 			continue
@@ -73,6 +75,16 @@ func (p *preference) run(ctx context.Context) error {
 		p.pause = min(2*p.pause+preferenceRounds, preferencePauseMax)
 		p.kept = -p.pause
 	}
+}
+
+// handOver transfers the leadership to a node, unless that node has lost the object store.
+func handOver(ctx context.Context, b *broker.Broker, to, by string) error {
+	if tier := broker.NewTierAdmin(b); tier != nil {
+		if err := tier.CheckSuccessor(ctx, to); err != nil {
+			return err
+		}
+	}
+	return b.HandOver(ctx, to, by)
 }
 
 // betterLeader returns the first of the preferred nodes that has caught up and has disk space.

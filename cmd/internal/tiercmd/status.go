@@ -44,19 +44,22 @@ type groupStatus struct {
 	console.TierView
 	Members map[string]string `json:"members"`         // the state of each member that has answered
 	Topics  map[string]int64  `json:"topics,omitzero"` // uncompressed bytes
+
+	Problems map[string]string `json:"member_problems,omitempty"` // of each member that has one
 }
 
 func newStatus(env command.Environment) *cobra.Command {
 	var a command.Admin
 	var output command.Output
-	var withTopics bool
+	var withTopics, strict bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state, size and upload lag of each broker group's archive",
 		Long: `Show the state, size and upload lag of each broker group's archive, and what the health rules say about it.
 
-The exit code is 3 if a rule has found a problem, or if the leader of a broker group does not answer.`,
-		Example: "  raftmq tier status\n  raftmq tier status --topics -o json",
+The exit code is 3 if a rule has found a problem, or if the leader of a broker group does not answer. The rules
+tolerate a failing store for five minutes; --strict does not.`,
+		Example: "  raftmq tier status\n  raftmq tier status --topics -o json\n  raftmq tier status --strict",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := output.Check(); err != nil {
@@ -85,11 +88,15 @@ The exit code is 3 if a rule has found a problem, or if the leader of a broker g
 			if len(s.Findings) > 0 {
 				return &command.ExitError{Code: command.ExitUnhealthy, Err: errors.Join(failures...)}
 			}
+			if problem := s.firstNotOn(); strict && problem != "" {
+				return command.Unhealthyf("%s", problem)
+			}
 			return errors.Join(failures...)
 		},
 	}
 	addAllGroups(&a, cmd, env)
 	output.Add(cmd)
+	cmd.Flags().BoolVar(&strict, "strict", false, "also exit with 3 unless the state of every member that answers is on")
 	cmd.Flags().BoolVar(&withTopics, "topics", false, "also show the uncompressed size of each topic's archived messages; the first time, a leader reads all indexes for that")
 	return cmd
 }
@@ -121,10 +128,13 @@ func statusOf(nodes *console.Nodes, group string) groupStatus {
 		}
 		return *m.Tier
 	}
-	g := groupStatus{Group: group, TierView: viewOf(nodes.Leader(group)), Members: map[string]string{}}
+	g := groupStatus{Group: group, TierView: viewOf(nodes.Leader(group)), Members: map[string]string{}, Problems: map[string]string{}}
 	for _, m := range nodes.Members {
 		if m.Group == group {
 			g.Members[m.Node] = viewOf(&m).State
+			if problem := viewOf(&m).Problem; problem != "" {
+				g.Problems[m.Node] = problem
+			}
 		}
 	}
 	return g
@@ -152,6 +162,18 @@ func topicSizes(ctx context.Context, nodes *console.Nodes, group string) (map[st
 	return nil, fmt.Errorf("the sizes of the topics in %s are unknown: %w", group, err)
 }
 
+// firstNotOn describes the first member whose state is not "on", or returns "".
+func (s status) firstNotOn() string {
+	for _, g := range s.Groups {
+		for _, node := range slices.Sorted(maps.Keys(g.Members)) {
+			if state := g.Members[node]; state != "on" {
+				return fmt.Sprintf("the tier of %s is %s on %s", g.Group, state, node)
+			}
+		}
+	}
+	return ""
+}
+
 func (s status) print(out io.Writer) {
 	groups, topics := [][]string{{"GROUP", "STATE", "ARCHIVED", "OLDEST", "NOT ARCHIVED", "UPLOAD LAG", "ARCHIVE"}}, [][]string{{"TOPIC", "GROUP", "UNCOMPRESSED"}}
 	var notes []string
@@ -166,6 +188,9 @@ func (s status) print(out io.Writer) {
 		for _, node := range slices.Sorted(maps.Keys(g.Members)) {
 			if state := g.Members[node]; state != g.State && state != "on" { // only a leader knows of most problems
 				notes = append(notes, fmt.Sprintf("%s: the state of %s is %s", g.Group, node, state))
+				if problem := g.Problems[node]; problem != "" {
+					notes = append(notes, "  "+problem)
+				}
 			}
 		}
 	}
@@ -176,7 +201,7 @@ func (s status) print(out io.Writer) {
 	}
 	for _, f := range s.Findings {
 		notes = append(notes, fmt.Sprintf("%s: %s", f.Severity, f.Summary))
-		if f.Detail != "" && !slices.Contains(notes, f.Params["group"]+": "+f.Detail) {
+		if f.Detail != "" && !slices.Contains(notes, f.Params["group"]+": "+f.Detail) && !slices.Contains(notes, "  "+f.Detail) {
 			notes = append(notes, "  "+f.Detail)
 		}
 		notes = append(notes, "  "+f.Action)

@@ -84,6 +84,7 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 	}
 	step("status --topics", 0, "g on", string(archive.Name), "orders g")
 	step("status -o json", 0, `"state": "on"`, `"members": { "n0": "on" }`, `"findings": []`)
+	step("status --strict", 0, "g on")
 	step("verify", 0, "g: ok; read")
 	step("verify --until 2001-01-01", 0, "0 intervals")
 	step("verify --since soon", 2, "is not a time")
@@ -114,6 +115,7 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 	step("off --discard", 2, "will be lost", "nothing changed")
 	step("off --discard --yes", 0, "discarded", "begins a new archive")
 	step("off --discard --yes", 1, "g has no archive")
+	step("status --strict", 3, "the tier of g is starting on n0")
 	step("verify", 1, "there is no archive to check")
 
 	for _, change := range []string{"skipped an archived object", "took over the archive", "discarded the archive"} {

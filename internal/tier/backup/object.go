@@ -80,6 +80,9 @@ func get(ctx context.Context, s objectstore.Store, name string) ([]byte, error) 
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return nil, &ObjectError{name, errMissing}
 	}
+	if errors.Is(err, objectstore.ErrUnreadable) {
+		return nil, &ObjectError{name, objectstore.ErrUnreadable}
+	}
 	if err != nil {
 		return nil, err
 	}
