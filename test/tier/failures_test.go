@@ -215,7 +215,10 @@ func TestContinuousBackupDoesNotCountAsAFile(t *testing.T) {
 		}
 		written := time.Now()
 		g.leader().broker.NoteBackup(1, "host")
+		g.run(time.Second)
+		g.crash()
 		ahead.Store(int64(2 * time.Hour))
+		g.start()
 		g.run(20 * time.Second)
 		e := g.state().LastEvent(broker.EventBackup)
 		if last := broker.LastFileBackup(g.state()); last.Sub(written).Abs() > time.Second || e.Fields["last_file"] != written.UTC().Format(time.RFC3339) {

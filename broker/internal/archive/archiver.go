@@ -107,6 +107,7 @@ func (a *Archiver) Lead(ctx context.Context) {
 	loops.Go(func() { (&uploader{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { (&cleaner{Archiver: a, term: term}).run(ctx) })
 	loops.Go(func() { watchDamage(ctx, a) })
+	loops.Go(func() { a.expireRetired(ctx) })
 	loops.Wait()
 	a.problems.forget(uploading, repairing, cleaning, sweeping, backingUp)
 }

@@ -24,6 +24,7 @@
 //	loss.go      which messages a damaged object takes with it
 //	access.go    whether this member can use the store, and its failed reads
 //	handover.go  a leader that cannot use it hands over to a member that can
+//	retired.go   the catalog group deletes the archives of retired broker groups
 //	sizes.go     the archived bytes of each topic
 //
 // # Invariants
@@ -45,7 +46,8 @@
 //
 // # Concurrency
 //
-// [Archiver.Run] has two goroutines on each member. [Archiver.Lead] has one for heartbeats, one for uploads, one for cleanup and repairs,
-// one that replicates damage, and one for each write in flight. All other methods
-// may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf locks.
+// [Archiver.Run] has two goroutines on each member. [Archiver.Lead] has one for heartbeats, one for uploads, one for
+// cleanup and repairs, one that replicates damage, one for retired broker groups, and one for each write in flight. All
+// other methods may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf
+// locks.
 package archive

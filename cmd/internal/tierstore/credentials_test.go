@@ -58,7 +58,7 @@ func TestOnlyTheNamedSourceOfCredentialsIsUsed(t *testing.T) {
 	profiles := file("[mq]\naws_access_key_id = ini\naws_secret_access_key = hidden\naws_session_token = ini-token\n")
 	all := map[string]string{"AWS_ACCESS_KEY_ID": "env", "AWS_SECRET_ACCESS_KEY": "hidden", "AWS_SESSION_TOKEN": "env-token", "AWS_ROLE_ARN": "role",
 		"AWS_WEB_IDENTITY_TOKEN_FILE": jwt, "AWS_SHARED_CREDENTIALS_FILE": profiles, "AWS_PROFILE": "mq"}
-	pod := map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": url + "/pod", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": jwt}
+	pod := map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": url + "/pod", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file("hidden")}
 	for _, tt := range []struct {
 		tier         config.Tier
 		env          map[string]string

@@ -13,9 +13,12 @@ import (
 
 func pointersDir(group string) string { return group + "/backups/" }
 
+// PointerName names the pointer from a broker group to an archive.
+func PointerName(group string, a tier.Archive) string { return pointersDir(group) + string(a) }
+
 // PutPointer records that the broker group backs itself up into the archive of h.
 func (h History) PutPointer(ctx context.Context, group string) error {
-	return put(ctx, h.Store, pointersDir(group)+string(h.Archive), nil)
+	return put(ctx, h.Store, PointerName(group, h.Archive), nil)
 }
 
 // Archives returns the archives into which a broker group of this name has written a backup.
