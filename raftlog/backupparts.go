@@ -103,6 +103,8 @@ type Restorer struct {
 	source    commitlog.UUID  // the lineage of the copies; zero before the first
 	last      commitlog.Entry // of the log so far
 	finished  bool
+	until     time.Time // see StopAt
+	keep      offset.Index
 }
 
 // NewRestorer begins a restore. It needs the same options as [BackupReader.Restore]. The snapshot and every entry are
@@ -167,8 +169,7 @@ func (r *Restorer) Log(src io.Reader) error {
 	if err != nil {
 		return err
 	}
-	first, start := offset.Index(binary.BigEndian.Uint64(header[32:])), offset.Physical(binary.BigEndian.Uint64(header[40:]))
-	records := commitlog.NewCopyReader(src, commitlog.UUID(header[16:32]), first, start)
+	records := logCopyRecords(header, src)
 	for previous := offset.Term(binary.BigEndian.Uint64(header[48:])); ; {
 		at := records.Position()
 		e, err := records.Next()
@@ -181,6 +182,8 @@ func (r *Restorer) Log(src io.Reader) error {
 		case e.Index != r.last.Index+1 || previous != r.last.Term || at != next:
 			return fmt.Errorf("%w: entry %d at position %d follows one of term %d, but the log ends at position %d with entry %d of term %d",
 				ErrBackup, e.Index, at, previous, next, r.last.Index, r.last.Term)
+		case e.Index > r.keep && !r.until.IsZero() && e.AppendedAt.After(r.until):
+			return ErrTimeReached
 		default:
 			if err := r.add(e); err != nil {
 				return err
@@ -188,6 +191,35 @@ func (r *Restorer) Log(src io.Reader) error {
 		}
 		previous = e.Term
 	}
+}
+
+// ErrTimeReached is not a failure: [Restorer.Log] has met an entry after the time of StopAt, and the log is complete.
+var ErrTimeReached = errors.New("the log has reached the requested time")
+
+// StopAt ends the log before the first entry that was appended after t, but not before the entry keep. The zero time
+// sets no limit.
+func (r *Restorer) StopAt(t time.Time, keep offset.Index) { r.until, r.keep = t, keep }
+
+// LogCopyEnd returns when the last entry was appended that [Node.CopyLog] has written to src.
+func LogCopyEnd(src io.Reader) (last time.Time, err error) {
+	header := make([]byte, logCopyHeaderBytes)
+	if _, err := io.ReadFull(src, header); err != nil {
+		return last, err
+	}
+	for records := logCopyRecords(header, src); ; {
+		e, err := records.Next()
+		if err == io.EOF {
+			return last, nil
+		} else if err != nil {
+			return last, err
+		}
+		last = e.AppendedAt
+	}
+}
+
+func logCopyRecords(header []byte, src io.Reader) *commitlog.CopyReader {
+	first, start := offset.Index(binary.BigEndian.Uint64(header[32:])), offset.Physical(binary.BigEndian.Uint64(header[40:]))
+	return commitlog.NewCopyReader(src, commitlog.UUID(header[16:32]), first, start)
 }
 
 // readHeader reads the beginning of a copy, and checks that it is of the same history as the copies before it.

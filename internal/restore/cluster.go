@@ -22,9 +22,10 @@ var ErrSeveralClusters = errors.New("several clusters")
 
 // Selection says what to restore of a cluster.
 type Selection struct {
-	Cluster     string   `json:"cluster,omitempty"` // its id, if several have written to the store
-	Without     []string `json:"without,omitempty"` // broker groups to leave out
-	SkipDamaged bool     `json:"skip_damaged,omitempty"`
+	Cluster     string    `json:"cluster,omitempty"` // its id, if several have written to the store
+	Without     []string  `json:"without,omitempty"` // broker groups to leave out
+	SkipDamaged bool      `json:"skip_damaged,omitempty"`
+	At          time.Time `json:"at,omitzero"` // see Options
 }
 
 // Source is the archive from which a broker group is restored.
@@ -47,8 +48,8 @@ func (e *MissingError) Unwrap() error { return ErrNoBackup }
 // catalog from its backup, and uses the directory of scratch for that.
 func FindGroups(ctx context.Context, store objectstore.Store, s Selection, listed []string, scratch raftlog.Options) ([]Source, error) {
 	c, err := FindCluster(ctx, store, s.Cluster, listed[0])
-	if err == nil && c.ID == "" && !slices.Contains(s.Without, listed[0]) {
-		c, err = clusterInCatalog(ctx, Options{Store: store, Member: scratch, SkipDamaged: s.SkipDamaged}, listed[0])
+	if err == nil && (c.ID == "" || !s.At.IsZero()) && !slices.Contains(s.Without, listed[0]) {
+		c, err = clusterAt(ctx, Options{Store: store, Member: scratch, SkipDamaged: s.SkipDamaged, At: s.At}, c, listed[0])
 	}
 	if err != nil {
 		return nil, err
@@ -127,7 +128,10 @@ func ArchiveOf(ctx context.Context, store objectstore.Store, c backup.Cluster, g
 
 // clusterInCatalog replays the backup of the catalog group to learn the broker groups. It leaves no file behind.
 func clusterInCatalog(ctx context.Context, o Options, catalog string) (c backup.Cluster, err error) {
-	if o.Archive, err = FindArchive(ctx, o.Store, catalog); errors.Is(err, ErrNoBackup) {
+	if o.Archive == "" {
+		o.Archive, err = FindArchive(ctx, o.Store, catalog)
+	}
+	if errors.Is(err, ErrNoBackup) {
 		return c, nil // the caller names all that are missing
 	} else if err != nil {
 		return c, err

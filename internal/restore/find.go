@@ -90,8 +90,8 @@ type Restore struct {
 	inspect  func(*state.Replay) // if set, it gets the restored state, and nothing is kept or claimed
 }
 
-// Prepare selects the newest restore point of o.Archive: the newest manifest of the newest owner that has one, and the
-// chunks that follow its snapshot. An unusable object is a *backup.ObjectError.
+// Prepare selects the newest restore point of o.Archive up to o.At: the newest manifest of the newest owner that has
+// one, and the chunks that follow its snapshot. An unusable object is a *backup.ObjectError.
 func Prepare(ctx context.Context, o Options) (*Restore, error) {
 	r := &Restore{opts: o, unusable: map[string]bool{}}
 	return r, r.selectPoint(ctx)
@@ -108,6 +108,7 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var oldest time.Time // of the points after Options.At
 	for _, h := range histories {
 		l, err := h.List(ctx)
 		if err != nil {
@@ -119,6 +120,10 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 				continue
 			}
 			m, err := h.Manifest(ctx, snapshot)
+			if err == nil && !r.opts.At.IsZero() && usableFrom(m).After(r.opts.At) {
+				oldest = usableFrom(m)
+				continue
+			}
 			if err == nil {
 				r.point = point{h, m, l.ChainAfter(snapshot)}
 				err = r.checkPoint(l)
@@ -131,6 +136,9 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 	if len(r.warnings) > 0 {
 		return fmt.Errorf("%w in archive %s is usable:\n  %s", ErrNoBackup, r.opts.Archive, strings.Join(r.warnings, "\n  "))
 	}
+	if !oldest.IsZero() {
+		return fmt.Errorf("%w at %s in archive %s: the oldest is %s", ErrTooEarly, r.opts.At.UTC().Format(time.RFC3339), r.opts.Archive, oldest.Format(time.RFC3339))
+	}
 	return fmt.Errorf("%w in archive %s", ErrNoBackup, r.opts.Archive)
 }
 
@@ -142,6 +150,7 @@ func (r *Restore) checkPoint(l backup.Listing) error {
 		return fmt.Errorf("the broker group was at feature level %d, but this binary supports only %d: use raftmq %s or a newer one", m.Level, state.Level(), m.Version)
 	case chain.Last < m.Through:
 		return h.MissingChunk(chain.Last+1, m.Through)
+	case !r.opts.At.IsZero(): // only the replay shows whether the end of the chain matters
 	case chain.Missing > 0:
 		if err := h.MissingChunk(chain.Last+1, chain.Missing); !r.skip(err, err.Name) {
 			return err

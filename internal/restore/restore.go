@@ -24,6 +24,8 @@ type Options struct {
 	ReadOnly    bool // the restored broker group only reads the archive
 	KeepOffsets bool // the queues are not renumbered
 	SkipDamaged bool // restore the newest state that needs no unusable object
+
+	At time.Time // unless zero, what the leader appended later is left out
 }
 
 // Result describes a finished restore.
@@ -37,6 +39,7 @@ type Result struct {
 	LastIndex    offset.Index `json:"last_index"`
 	LastAppended time.Time    `json:"last_appended"` // the broker group is restored up to this time, by its leader's clock
 	Warnings     []string     `json:"warnings,omitempty"`
+	At           time.Time    `json:"at,omitzero"` // Options.At
 }
 
 // Finished returns the result of the restore that has created the directory of member, or nil if there was none or the
@@ -81,14 +84,8 @@ func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err e
 			return nil, manifest, blame(manifest, err)
 		}
 	}
-	for _, c := range r.point.chain.Chunks {
-		err := h.ReadChunk(ctx, c, member.Log)
-		if last, _ := member.Last(); err == nil && last != c.Last {
-			err = fmt.Errorf("%w: it ends with entry %d", raftlog.ErrBackup, last)
-		}
-		if err != nil {
-			return nil, h.ChunkName(c), blame(h.ChunkName(c), err)
-		}
+	if culprit, err := r.replayLog(ctx, member); err != nil {
+		return nil, culprit, err
 	}
 	archive := replay.Archive()
 	if archive == nil || archive.Name != h.Archive || archive.Owner != h.Owner || archive.Boundary < m.Snapshot {
@@ -100,6 +97,28 @@ func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err e
 	}
 	result, err := r.finish(ctx, member, archive)
 	return result, "", err
+}
+
+// replayLog adds the chunks of the selected point, up to Options.At.
+func (r *Restore) replayLog(ctx context.Context, member *raftlog.Restorer) (culprit string, err error) {
+	h := r.point.history
+	member.StopAt(r.opts.At, r.point.manifest.Through)
+	for _, c := range r.point.chain.Chunks {
+		err := h.ReadChunk(ctx, c, member.Log)
+		if errors.Is(err, raftlog.ErrTimeReached) {
+			return "", nil
+		}
+		if last, _ := member.Last(); err == nil && last != c.Last {
+			err = fmt.Errorf("%w: it ends with entry %d", raftlog.ErrBackup, last)
+		}
+		if err != nil {
+			return h.ChunkName(c), blame(h.ChunkName(c), err)
+		}
+	}
+	if _, last := member.Last(); !r.opts.At.IsZero() {
+		err = r.endsEarly(last)
+	}
+	return "", err
 }
 
 // blame names the object if its content has caused err.
@@ -115,7 +134,7 @@ func (r *Restore) finish(ctx context.Context, member *raftlog.Restorer, archive 
 	o, snapshot := r.opts, r.point.manifest.Snapshot
 	result := &Result{Archive: archive.Name, Lineage: member.Lineage(), ReadOnly: o.ReadOnly, KeepOffsets: o.KeepOffsets, FirstIndex: max(snapshot, 1)}
 	result.LastIndex, result.LastAppended = member.Last()
-	result.LastAppended = result.LastAppended.UTC()
+	result.LastAppended, result.At = result.LastAppended.UTC(), o.At.UTC()
 
 	// The old members may have had log before the snapshot. The new ones do not, so they must read those messages from the
 	// archive.
@@ -132,7 +151,7 @@ func (r *Restore) finish(ctx context.Context, member *raftlog.Restorer, archive 
 	if err != nil {
 		return nil, err
 	}
-	if newest > archive.Owner {
+	if newest > archive.Owner && o.At.IsZero() {
 		r.warn(fmt.Sprintf("this is the backup of owner %d; owner %d, an earlier restore or recovery, has left no usable one", archive.Owner, newest))
 	}
 	result.Warnings = r.warnings

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -63,6 +64,7 @@ func (o *restoreCommand) flags() string {
 		{o.group != "", "group " + o.group}, {o.bucket.archive != "", "archive " + o.bucket.archive}, {o.takeOver, "take-over"},
 		{o.keepOffsets, "keep-offsets"}, {o.bucket.readOnly, "read-only"}, {o.bucket.SkipDamaged, "skip-damaged"},
 		{o.bucket.Cluster != "", "cluster-id " + o.bucket.Cluster}, {len(o.bucket.Without) > 0, "without " + strings.Join(o.bucket.Without, ",")},
+		{!o.bucket.At.IsZero(), "at " + o.bucket.At.Format(time.RFC3339Nano)},
 	} {
 		if flag.given {
 			text += " --" + flag.text

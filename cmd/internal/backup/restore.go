@@ -64,7 +64,8 @@ cluster keeps running, with a cluster file that has rehearsal = true in its tier
   raftmq backup restore /backups/*-20260102T030405Z.tar -c cluster.hcl
   zstd -dc RaftNode00.tar.zst | raftmq backup restore - -c cluster.hcl --group RaftNode01
   raftmq backup restore --from-bucket -c cluster.hcl
-  raftmq backup restore --from-bucket --read-only -c rehearsal.hcl`,
+  raftmq backup restore --from-bucket --read-only -c rehearsal.hcl
+  raftmq backup restore --from-bucket --read-only --at "2026-01-02 15:04:05" -c rehearsal.hcl`,
 		Args: o.bucket.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.bucket.readOnly && o.takeOver {

@@ -42,6 +42,7 @@ func (f *bucketFlags) add(cmd *cobra.Command) {
 // addSelection adds the flags that a restore and a promotion share. Their help begins with prefix.
 func addSelection(cmd *cobra.Command, s *restore.Selection, prefix string) {
 	cmd.Flags().BoolVar(&s.SkipDamaged, "skip-damaged", false, prefix+"if an object is damaged or missing, restore the newest state that does not need it")
+	cmd.Flags().Var(pastTime{&s.At}, "at", prefix+"restore the state at `TIME`, such as \"2026-01-02 15:04:05\"; see raftmq backup points")
 	cmd.Flags().StringSliceVar(&s.Without, "without", nil, prefix+"broker `GROUPS` to leave out, with all their messages")
 	cmd.Flags().StringVar(&s.Cluster, "cluster-id", "", prefix+"the `ID` of the cluster, if several have used the bucket and prefix")
 }
@@ -54,7 +55,7 @@ func (f *bucketFlags) checkArgs(cmd *cobra.Command, files []string) error {
 	case f.on:
 		return nil
 	case !reflect.ValueOf(*f).IsZero():
-		return command.Usagef("--read-only, --archive, --skip-damaged, --without and --cluster-id need --from-bucket")
+		return command.Usagef("--at, --read-only, --archive, --skip-damaged, --without and --cluster-id need --from-bucket")
 	}
 	return command.Usage(cobra.MinimumNArgs(1))(cmd, files)
 }
@@ -113,6 +114,7 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	warnOfOldTime(cmd, c, o.bucket.At)
 	results := bucketResults{Restored: []bucketResult{}}
 	for i, r := range all {
 		if r.prepared != nil {
@@ -224,6 +226,7 @@ func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store obj
 	}
 	r.prepared, err = restore.Prepare(cmd.Context(), restore.Options{
 		Store: store, Archive: r.archive, Member: r.member, ReadOnly: o.bucket.readOnly, KeepOffsets: o.keepOffsets, SkipDamaged: o.bucket.SkipDamaged,
+		At: o.bucket.At,
 	})
 	if err != nil || o.bucket.readOnly {
 		return err
@@ -259,7 +262,8 @@ func checkSilent(ctx context.Context, store objectstore.Store, all []*bucketRest
 func (o *restoreCommand) checkFinished(ctx context.Context, store objectstore.Store, r *bucketRestore) error {
 	const advice = "Nothing was changed\nmove the directory away to restore again"
 	done := r.result
-	if done.ReadOnly != o.bucket.readOnly || done.KeepOffsets != o.keepOffsets || o.bucket.archive != "" && o.bucket.archive != string(done.Archive) {
+	if !done.At.Equal(o.bucket.At) || done.ReadOnly != o.bucket.readOnly ||
+		done.KeepOffsets != o.keepOffsets || o.bucket.archive != "" && o.bucket.archive != string(done.Archive) {
 		return command.Usagef("%s was restored from %s with other flags. %s", r.member.Dir, done.Archive, advice)
 	}
 	if done.ReadOnly {
@@ -290,6 +294,8 @@ func explain(c *config.Config, g *config.Broker, err error) error {
 		return command.Usagef("%s: %w\nchoose one with --group %s --archive ARCHIVE", place, err, ambiguous.Group)
 	case errors.As(err, &missing) && !slices.Contains(missing.Groups, g.Name):
 		return fmt.Errorf("%s: %w. Nothing was changed\nto restore the others, add --without %s", place, err, strings.Join(missing.Groups, ","))
+	case errors.Is(err, restore.ErrTooEarly):
+		return fmt.Errorf("%s: %w\nraftmq backup points lists the times; --without leaves out a broker group that did not exist yet", place, err)
 	case errors.Is(err, restore.ErrNoBackup):
 		return fmt.Errorf("%s: %w\ncheck the tier block's bucket and prefix; the default prefix is the cluster name. --group restores one broker group, and --archive one that had another name", place, err)
 	case errors.As(err, &unusable):

@@ -85,7 +85,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	from, err := connect("--from", o.from, &oldLogin, dial)
+	from, err := o.connect("--from", o.from, &oldLogin, dial)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if dial, err = command.Dialer(o.env.Environ); err != nil {
 		return err
 	}
-	to, err := connect("--to", o.to, &login, dial)
+	to, err := o.connect("--to", o.to, &login, dial)
 	if err != nil {
 		return err
 	}
@@ -146,9 +146,12 @@ func (o *options) logins() (login, old command.Login, err error) {
 	return login, old, err
 }
 
-func connect(flag, addresses string, l *command.Login, dial func(context.Context, string) (net.Conn, error)) (*client.Client, error) {
+func (o *options) connect(flag, addresses string, l *command.Login, dial func(context.Context, string) (net.Conn, error)) (*client.Client, error) {
 	if addresses == "" {
 		return nil, command.Usagef("missing flag %s with the cluster's NameServer addresses, e.g. %s 10.0.0.1:9876", flag, flag)
+	}
+	if o.env.Dial != nil {
+		dial = o.env.Dial
 	}
 	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Timeout: patience, AccessKey: l.AccessKey, SecretKey: l.SecretKey})
 	if err != nil {
