@@ -146,6 +146,14 @@ groups:
         annotations:
           description: The log cannot be removed before it is archived. If raftmq tier status shows no error, raise tier.upload_rate or check the network to the store.
           summary: The upload of broker group {{ $labels.broker_group }} is more than 30 minutes behind
+      - alert: RaftmqTierLarge
+        expr: max by (cluster, broker_group) (raftmq_tier_intervals) > 80000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: Raise tier.interval and store.boundary_size, shorten the longest retention, or add a broker group.
+          summary: The archive of broker group {{ $labels.broker_group }} is near or above the 100,000 intervals that it is designed for
       - alert: RaftmqMemberBehind
         expr: raftmq_raft_lag_entries > 10000
         for: 5m
@@ -202,6 +210,14 @@ groups:
         annotations:
           description: Check the job that runs raftmq backup create, or with a second tier the leader's log. The rule expects a daily backup, and is silent for a broker group that never had one.
           summary: The last complete backup of broker group {{ $labels.broker_group }} is more than 26 hours old
+      - alert: RaftmqFileBackupOld
+        expr: time() - max by (cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > 26 * 3600 < 194 * 3600 and time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= 26 * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: Check the job that runs raftmq backup create. If you want no more files, this warning ends after a week.
+          summary: Broker group {{ $labels.broker_group }} has a continuous backup, but no recent backup file
       - alert: RaftmqNoConsumer
         expr: raftmq_consumer_lag_seconds > 60 and ignoring (topic) raftmq_consumer_clients == 0
         for: 5m
