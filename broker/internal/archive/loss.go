@@ -104,6 +104,9 @@ func (a *Archiver) confirmDamage(ctx context.Context, name string) (d damagedObj
 	}
 	if _, err = findDamaged(ctx, a.Store, archive.Name, iv, damaged); err == nil && damaged[name] == "" {
 		err = refusef("no damage was found in object %s", name)
+		if index := archive.Name.IndexName(iv.Upload); damaged[index] != "" {
+			err = refusef("object %s cannot be checked without its index %s; put that back or skip it first", name, index)
+		}
 	}
 	for name := range damaged {
 		a.NoteDamage(name)

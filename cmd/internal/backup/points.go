@@ -35,15 +35,10 @@ func (p pastTime) String() string {
 
 func (p pastTime) Set(text string) (err error) {
 	now := time.Now()
-	switch *p.at, err = when.Parse(text, now); {
-	case err != nil:
-		return err
-	case p.at.After(now.Add(time.Second)): // backup points rounds up
-		return fmt.Errorf("%s is in the future; check the time zone", p)
-	case p.at.IsZero():
-		return errors.New("no backup is that old")
+	if *p.at, err = when.Parse(text, now); err == nil && (p.at.IsZero() || p.at.After(now.Add(time.Second))) { // backup points rounds up
+		err = errors.New("out of range") // command.WrongFlag explains it
 	}
-	return nil
+	return err
 }
 
 // warnOfOldTime says that a restore point may have outlived the objects that it refers to.

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// Usage turns the errors of an argument count check into usage errors. They name the missing or unexpected argument, or suggest a similar command.
+// Usage turns the errors of an argument count check into usage errors. They name the missing or unexpected argument, or
+// suggest a similar command.
 func Usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		err := check(cmd, args)
@@ -28,7 +29,8 @@ func Usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// wrongArguments describes why check rejects args. Cobra does not expose the limits of a check, so this tries shorter and longer argument lists.
+// wrongArguments describes why check rejects args. Cobra does not expose the limits of a check, so this tries shorter
+// and longer argument lists.
 func wrongArguments(cmd *cobra.Command, args []string, check cobra.PositionalArgs) string {
 	for n := len(args) - 1; n >= 0; n-- {
 		if check(cmd, args[:n]) == nil {
@@ -67,9 +69,11 @@ var flagForms = map[string]string{
 	"bool": "true or false", "duration": "a number with a unit, such as 500ms, 10s or 2m", "float64": "a number",
 	"int": "a whole number", "int32": "a whole number", "int64": "a whole number", "intSlice": "whole numbers separated by commas", "stringToString": "NAME=VALUE",
 	"rate": "a size of at least 1KiB, such as 50MiB, or 0 for no limit",
+	"time": "a time in the past, such as 2026-01-31 14:00 in this machine's zone, 2026-01-31T14:00:00+08:00, or 90m for that long ago",
 }
 
-// WrongFlag returns the usage error for a flag. It suggests a similar name for an unknown flag, and the accepted form for an invalid value.
+// WrongFlag returns the usage error for a flag. It suggests a similar name for an unknown flag, and the accepted form
+// for an invalid value.
 func WrongFlag(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if errors.As(err, &invalid) {

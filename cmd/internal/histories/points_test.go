@@ -16,7 +16,7 @@ import (
 func TestADeletedTopicComesBackByTheRunbook(t *testing.T) {
 	onIdleCluster(t, plan{tier, oneGroup}, func(h *history) {
 		h.crash(h.nodes...)
-		h.config.Tier.Backup, h.config.Tier.LocalRetention = true, time.Second
+		h.config.Tier.Backup = true
 		h.boot()
 		h.must("user create root --super --password-file %s", h.passwordFile())
 		h.user = "root"
@@ -38,7 +38,7 @@ func TestADeletedTopicComesBackByTheRunbook(t *testing.T) {
 		rehearsal := h.spareSite()
 		rehearsal.config.Tier.Rehearsal = true
 		rehearsal.refuses("the oldest is", "backup restore --from-bucket --read-only --at 1h")
-		rehearsal.refuses("in the future", "backup restore --from-bucket --read-only --at 2200-01-01")
+		rehearsal.refuses("in the past", "backup restore --from-bucket --read-only --at 2200-01-01")
 		manual, err := os.ReadFile("../../../docs/backup.md")
 		h.Must(err)
 		_, runbook, _ := strings.Cut(string(manual), "# Bring back a deleted topic")

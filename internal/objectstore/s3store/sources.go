@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"os/exec"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
@@ -35,11 +34,11 @@ func FromFile(file, profile string) Source {
 		switch err.(type) {
 		case *fs.PathError:
 			return keys, err
-		case *exec.Error, *exec.ExitError:
+		case interface{ ExitCode() int }:
 			return keys, fmt.Errorf("credential_process of %s: %w", file, err)
 		}
 		if err != nil || keys.Access == "" { // the parser's error would quote a line of the file
-			return keys, fmt.Errorf("%s is malformed, or has no profile %q with keys or a credential_process with arguments", file, profile)
+			return keys, fmt.Errorf("%s is malformed, or has no profile %q with keys or a working credential_process with arguments", file, profile)
 		}
 		return keys, nil
 	}
