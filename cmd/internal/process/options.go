@@ -26,7 +26,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 	}
 	catalog := catalogOptions(c)
 	if c.Tier.Rehearsal {
-		raft.Secret, catalog.Secret = rehearsalSecret(raft.Secret), rehearsalSecret(catalog.Secret)
+		raft.Secret = rehearsalSecret(raft.Secret)
 	}
 	deleteAt := make([]time.Duration, len(g.Store.DeleteAt))
 	for i, at := range g.Store.DeleteAt {
@@ -108,7 +108,9 @@ func brokerHosts(c *config.Config) (hosts []netip.Addr) {
 func catalogOptions(c *config.Config) broker.CatalogOptions {
 	first := &c.Brokers[0]
 	o := broker.CatalogOptions{Group: first.Name}
-	o.Secret, _ = first.Raft.LoadSecret()
+	if o.Secret, _ = first.Raft.LoadSecret(); c.Tier.Rehearsal {
+		o.Secret = rehearsalSecret(o.Secret)
+	}
 	o.Addresses = c.RaftAddresses(first.Name)
 	l := c.Layout()
 	if l != nil {
