@@ -68,6 +68,9 @@ func (m *machine) applyDeleteTopic(e entry, payload []byte, r *raftlog.Result) {
 	m.mu.Lock()
 	m.removeTopic(t)
 	m.removeEnds(t.ID)
+	for group := range instancesOf(m).Table {
+		m.removeInstancesLocked(group, func(_ string, q topicQueue) bool { return q.topic == name })
+	}
 	if t.Compacted() {
 		survivorsOf(m).RemoveTopic(t.ID)
 	}
@@ -120,6 +123,7 @@ func (m *machine) applyDeleteGroup(e entry, payload []byte, r *raftlog.Result) {
 	defer m.mu.Unlock()
 	if cleanOffsets {
 		m.removeOffsetsLocked(func(group string, _ topicQueue) bool { return group == name })
+		m.removeInstancesLocked(name, func(string, topicQueue) bool { return true }) // also if it has no offsets
 		lightOf(m).RemoveGroup(name)
 	}
 	for topic := range subscriptionsOf(m)[name] {
@@ -145,6 +149,7 @@ func (m *machine) removeOffsetsLocked(match func(group string, q topicQueue) boo
 
 // removeOffsetsOfLocked removes the matching offsets of one consumer group, and their subscriptions. It needs m.mu.
 func (m *machine) removeOffsetsOfLocked(group string, match func(group string, q topicQueue) bool) {
+	m.removeInstancesLocked(group, match)
 	of := offsetsOf(m)[group]
 	for q, c := range of {
 		if match(group, q) {
