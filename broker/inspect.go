@@ -200,6 +200,8 @@ type Consumer struct {
 	Subscriptions []Subscription `json:"subscriptions"`         // sorted by topic
 	// Contradictions lists the topics for which the clients have inconsistent subscriptions.
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
+	// Instances has the skipped messages, the filters in force, and the clients that need attention.
+	Instances protocol.GroupInstances `json:"instances,omitzero"`
 }
 
 // Subscription is the subscription of a consumer group's connected clients to one topic.
@@ -220,7 +222,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 		ConsumerGroup: i.groups.summary(g), RetryMax: g.RetryMaxTimes, Ordered: g.ConsumeMessageOrderly,
 		Broadcast: g.ConsumeBroadcastEnable, Queues: i.groups.queues(name),
 		Members: convertClients(i.clients.List(name)), Subscriptions: groupSubscriptions(i.clients.Consumers, name),
-		Contradictions: i.clients.Consumers.Contradictions(name),
+		Contradictions: i.clients.Consumers.Contradictions(name), Instances: i.clients.Consumers.Describe(i.state, i.settings.Config().Name, name),
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()

@@ -3,10 +3,12 @@ package broker
 import (
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Sample has the counters of all topics and consumer groups at one time. They come from the replicated state, so they
@@ -34,6 +36,8 @@ type ConsumerSample struct {
 	Topics         []TopicProgress // without retry topics
 	Retries        int64           // messages not yet consumed in its retry topics
 	OldestRetry    time.Time       // store time of the oldest of those; zero if there is none
+
+	Skips []protocol.Skips // in the topics in which its clients have skipped messages in the last hour
 }
 
 // TopicProgress is the progress of a consumer group in one topic, summed over the queues.
@@ -87,6 +91,7 @@ func (s *Sampler) Sample() Sample {
 		c.Name = g.Name
 		s.addProgress(c, m, lags)
 		c.Clients, c.Broadcasts = m.clients.Consumers.Count(g.Name)
+		c.Skips = clients.RecentSkips(m.State, g.Name, m.wallClock.Now())
 		c.Contradicts = c.Clients > 1 && len(m.clients.Consumers.Contradictions(g.Name)) > 0
 		if t := m.State.Topic(message.DLQTopic(g.Name)); t != nil {
 			c.LastDeadLetter = deadLetters[t.ID].at

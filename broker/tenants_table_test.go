@@ -152,6 +152,8 @@ var probes = map[int32]probe{
 
 	msgtrace.CodeFindCopies: {body: `{"key":"k","topic":"$topic"}`},
 
+	protocol.CodeGetGroupInstances: {fields: "consumerGroup=$group"},
+
 	loss.CodeOfTopic:       {fields: "topic=$topic", body: `{"scope":"all"}`},
 	loss.CodeOfBrokerGroup: {body: `{"scope":"all"}`},
 

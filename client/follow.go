@@ -104,7 +104,7 @@ var repeatable = map[int32]bool{
 	protocol.CodeUpdateAndCreateSubscriptionGroup: true, protocol.CodeUpdateAndCreateSubscriptionGroupList: true, protocol.CodeDeleteSubscriptionGroup: true,
 	protocol.CodeGetConsumerListByGroup: true, protocol.CodeGetConsumerConnectionList: true, protocol.CodeGetProducerConnectionList: true,
 	protocol.CodeGetConsumerRunningInfo: true, protocol.CodeSetMessageRequestMode: true, protocol.CodeUpdateBrokerConfig: true,
-	loss.CodeOfTopic: true, loss.CodeOfBrokerGroup: true,
+	loss.CodeOfTopic: true, loss.CodeOfBrokerGroup: true, protocol.CodeGetGroupInstances: true,
 
 	protocol.CodeAuthCreateUser: true, protocol.CodeAuthUpdateUser: true, protocol.CodeAuthDeleteUser: true,
 	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true,

@@ -72,6 +72,26 @@ func (a *Admin) Consumers(ctx context.Context, group string) (*protocol.Consumer
 	return all, nil
 }
 
+// Instances says where the instances of a consumer group are not treated alike. Brokers before release 0.8 add nothing.
+func (a *Admin) Instances(ctx context.Context, group string) (all protocol.GroupInstances, err error) {
+	err = a.onLeaders(ctx, "", func(addr string) error {
+		resp, err := a.client.Invoke(ctx, addr, protocol.CodeGetGroupInstances, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil)
+		if IsCode(err, protocol.RequestCodeNotSupported) {
+			return nil
+		}
+		var part protocol.GroupInstances
+		if err == nil {
+			err = part.Decode(resp.Body)
+		}
+		all.Add(part)
+		return err
+	})
+	if err != nil {
+		return all, fmt.Errorf("instances of consumer group %s: %w", group, err)
+	}
+	return all, nil
+}
+
 // joinConsumers returns a with what only b has. A client is connected to every broker that it uses.
 func joinConsumers(a, b *protocol.ConsumerConnection) *protocol.ConsumerConnection {
 	if a == nil {

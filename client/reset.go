@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
+	"math/rand/v2"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -33,14 +36,8 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 	all := map[Queue]offset.Queue{}
 	var failures []error
 	for _, b := range route.Brokers {
-		addr, _ := route.Replica(b.Name, leaderID)
-		part, err := a.reset(ctx, addr, h)
-		if IsCode(err, protocol.RequestCodeNotSupported, protocol.ConsumerNotOnline) {
-			part, err = a.resetByCommit(ctx, group, topic, b, t, force)
-		}
-		if err != nil {
-			failures = append(failures, fmt.Errorf("reset offsets of consumer group %s, broker %s: %w", group, b.Name, err))
-		}
+		part, err := a.Reset(ctx, b.Name, h)
+		failures = append(failures, err)
 		maps.Copy(all, part)
 	}
 	return all, JoinFailures(len(route.Brokers), failures)
@@ -49,23 +46,45 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 // MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves
 // the group back to the first message: what it delivers again is not lost.
 func (a *Admin) MoveGroupTo(ctx context.Context, group string, q Queue, to offset.Queue) error {
-	addr, err := leaderAddr(ctx, a.client, q.Topic, q.Broker)
-	if err != nil {
-		return err
-	}
-	h := &protocol.ResetOffsetHeader{Topic: q.Topic, Group: group, QueueID: q.ID, Offset: int64(to)}
-	moved, err := a.reset(ctx, addr, h)
-	if err != nil {
-		return fmt.Errorf("reset consumer group %s in queue %d of topic %s at %s: %w", group, q.ID, q.Topic, q.Broker, err)
-	}
-	if is, ok := moved[q]; !ok || is != to {
-		return fmt.Errorf("reset consumer group %s in queue %d of topic %s: broker %s cannot set offset %d, and moved it to %d", group, q.ID, q.Topic, q.Broker, to, is)
-	}
-	return nil
+	_, err := a.Reset(ctx, q.Broker, &protocol.ResetOffsetHeader{Topic: q.Topic, Group: group, QueueID: q.ID, Offset: int64(to)})
+	return err
 }
 
-func (a *Admin) reset(ctx context.Context, addr string, h *protocol.ResetOffsetHeader) (map[Queue]offset.Queue, error) {
-	resp, err := invokeFor(ctx, a.client, h.Topic, addr, protocol.CodeInvokeBrokerToResetOffset, h)
+// Reset is SendReset to a broker group in the route of h.Topic, with the fallback that ResetOffsets describes.
+func (a *Admin) Reset(ctx context.Context, broker string, h *protocol.ResetOffsetHeader) (map[Queue]offset.Queue, error) {
+	moved, err := SendReset(ctx, h, func(ctx context.Context, code int32, header protocol.Header, _ []byte) (*remoting.Command, error) {
+		addr, err := leaderAddr(ctx, a.client, h.Topic, broker)
+		if err != nil {
+			return nil, err
+		}
+		return invokeFor(ctx, a.client, h.Topic, addr, code, header)
+	})
+	if h.QueueID < 0 {
+		if IsCode(err, protocol.RequestCodeNotSupported, protocol.ConsumerNotOnline) {
+			moved, err = a.resetByCommit(ctx, broker, h)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reset offsets of consumer group %s, broker %s: topic %s: %w", h.Group, broker, h.Topic, err)
+		}
+		return moved, nil
+	}
+	if is, ok := moved[Queue{h.Topic, broker, h.QueueID}]; err == nil && h.Offset >= 0 && (!ok || int64(is) != h.Offset) {
+		err = fmt.Errorf("the broker cannot set offset %d, and moved it to %d", h.Offset, is)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reset consumer group %s in queue %d of topic %s at %s: %w", h.Group, h.QueueID, h.Topic, broker, err)
+	}
+	return moved, nil
+}
+
+// SendReset sends an offset reset through invoke, and returns the new offsets as far as the broker reports them. It
+// gives h an ID if it has none, so that the reset takes effect once, however often h is sent.
+func SendReset(ctx context.Context, h *protocol.ResetOffsetHeader,
+	invoke func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error)) (map[Queue]offset.Queue, error) {
+	if h.ID == 0 {
+		h.ID = 1 + rand.Int64N(math.MaxInt64)
+	}
+	resp, err := invoke(ctx, protocol.CodeInvokeBrokerToResetOffset, h, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -83,25 +102,35 @@ func (a *Admin) reset(ctx context.Context, addr string, h *protocol.ResetOffsetH
 	return moved, nil
 }
 
-func (a *Admin) resetByCommit(ctx context.Context, group, topic string, b RouteBroker, t time.Time, force bool) (map[Queue]offset.Queue, error) {
+func (a *Admin) resetByCommit(ctx context.Context, broker string, h *protocol.ResetOffsetHeader) (map[Queue]offset.Queue, error) {
+	route, err := a.client.Route(ctx, h.Topic)
+	if err != nil {
+		return nil, err
+	}
+	var queues int32
+	for _, b := range route.Brokers {
+		if b.Name == broker {
+			queues = b.ReadQueues
+		}
+	}
 	moved := map[Queue]offset.Queue{}
-	for id := range b.ReadQueues {
-		q := Queue{topic, b.Name, id}
-		to, err := a.client.OffsetAt(ctx, q, t)
-		if t.IsZero() {
+	for id := range queues {
+		q := Queue{h.Topic, broker, id}
+		to, err := a.client.OffsetAt(ctx, q, time.UnixMilli(h.Timestamp))
+		if h.Timestamp < 0 {
 			to, err = a.client.MaxOffset(ctx, q)
 		}
 		if err != nil {
 			return nil, err
 		}
-		now, found, err := a.client.CommittedOffset(ctx, group, q)
+		now, found, err := a.client.CommittedOffset(ctx, h.Group, q)
 		if err != nil {
 			return nil, err
 		}
-		if found && now < to && !force {
+		if found && now < to && !h.Force {
 			continue
 		}
-		if err := a.client.CommitOffset(ctx, group, q, to); err != nil {
+		if err := a.client.CommitOffset(ctx, h.Group, q, to); err != nil {
 			return nil, err
 		}
 		moved[q] = to

@@ -79,7 +79,7 @@ func (o *operator) resetLiteGroup(r *http.Request, c *broker.Consumer, to admin.
 		return nil, badParameter{"to", say("lite_offset", "each lite topic has offsets of its own; reset a lite group to first, last or a time")}
 	}
 	if !dryRun {
-		if err := admin.ResetOffset(serverContext(r), admin.Leader{Invoke: o.invoke}, c.Name, c.LiteParent, admin.AllQueues, to); o.track(err) != nil {
+		if _, err := client.SendReset(serverContext(r), admin.ResetHeader(c.Name, c.LiteParent, admin.AllQueues, to), o.invoke); o.track(err) != nil {
 			return nil, err
 		}
 	}
@@ -98,8 +98,10 @@ func (o *operator) resetQueue(ctx context.Context, group string, m broker.Move, 
 	default:
 		return nil
 	}
+	h := admin.ResetHeader(group, m.Topic, m.Queue, to)
 	return client.Insist(ctx, func() error {
-		return o.track(admin.ResetOffset(ctx, admin.Leader{Invoke: o.invoke}, group, m.Topic, m.Queue, to))
+		_, err := client.SendReset(ctx, h, o.invoke)
+		return o.track(err)
 	})
 }
 

@@ -103,7 +103,7 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 		if err != nil || !time.Now().Before(until) {
 			return nil, err
 		}
-		key := strings.Join([]string{r.broker, r.header.ConsumerGroup, r.header.Topic}, " ")
+		key := strings.Join([]string{r.broker, r.header.ConsumerGroup, r.header.Topic, r.header.Expression}, " ")
 		select {
 		case news := <-r.session.notifications.DoChan(key, func() (any, error) { return nil, r.awaitMessage(ctx) }):
 			if news.Err != nil && named {
@@ -130,6 +130,8 @@ func (r *receive) awaitMessage(ctx context.Context) error {
 	h := protocol.NotificationHeader{ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, PollTime: pollMax.Milliseconds()}
 	if r.lite {
 		h.LiteConsumer, h.ClientID = true, r.session.id
+	} else { // messages that wait for other filters must not end the wait
+		h.ExpressionType, h.Expression = r.header.ExpressionType, r.header.Expression
 	}
 	request := func() *remoting.Command { return command(protocol.CodeNotification, &h, nil) }
 	resp, err := r.session.brokers.retry(ctx, r.session.left, r.broker, doubtsMax, request, nil)

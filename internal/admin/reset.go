@@ -98,17 +98,12 @@ func resolve(ctx context.Context, index QueueIndex, q client.Queue, to Target) (
 	return to.Offset, first <= to.Offset && to.Offset <= end, err
 }
 
-// ResetOffset moves a consumer group to a target in one queue of the leader's broker group, or by time in AllQueues of
-// a topic.
-func ResetOffset(ctx context.Context, leader Leader, group, topic string, queueID int32, to Target) error {
-	return Request(protocol.CodeInvokeBrokerToResetOffset, ResetHeader(group, topic, queueID, to), nil)(ctx, leader)
-}
-
-// ResetHeader returns the request of ResetOffset.
+// ResetHeader returns the request for client.SendReset that moves a consumer group to a target in one queue, or by time
+// in AllQueues of a topic.
 func ResetHeader(group, topic string, queueID int32, to Target) *protocol.ResetOffsetHeader {
 	h := &protocol.ResetOffsetHeader{Topic: topic, Group: group, QueueID: queueID, Offset: -1, Timestamp: -1, Force: true}
 	if to.ByOffset {
-		h.Offset = int64(to.Offset)
+		h.Offset, h.Timestamp = int64(to.Offset), 0 // a broker that ignores the offset goes to the start, and skips nothing
 	} else if !to.Time.IsZero() {
 		h.Timestamp = to.Time.UnixMilli()
 	}

@@ -15,6 +15,7 @@ import (
 // Target is the destination of an offset reset: a queue offset, or the first message stored at or after a time. The
 // zero value is the end of each queue.
 type Target struct {
+	Skipped  bool // the first message that an instance has skipped; only for PlanReplay and ApplyReset
 	ByOffset bool
 	Offset   offset.Queue // if ByOffset
 	Time     time.Time    // unless ByOffset; the zero time is the end of the queue
@@ -90,6 +91,9 @@ func (t Target) Nearest(ctx context.Context, index QueueIndex, q client.Queue) (
 }
 
 func (t Target) String() string {
+	if t.Skipped {
+		return "the first skipped message"
+	}
 	switch {
 	case t.ByOffset:
 		return fmt.Sprintf("offset %d", t.Offset)

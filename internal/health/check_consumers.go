@@ -2,6 +2,7 @@ package health
 
 import (
 	"math"
+	"strings"
 	"time"
 )
 
@@ -19,6 +20,14 @@ type Consumer struct {
 	// LagHistory returns the lag during Thresholds.GrowthWindow, oldest first and evenly spaced, with NaN where it is
 	// unknown.
 	LagHistory func() []float64
+	Skips      []Skips // recent ones
+}
+
+// Skips counts the messages of a topic that the clients in By passed although those in For subscribed to them.
+type Skips struct {
+	Topic   string
+	Count   int64
+	By, For []string
 }
 
 // CheckConsumer appends the findings about a consumer group. Of the rules about its backlog, only the most specific one
@@ -51,6 +60,9 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 	}
 	if c.NewDeadLetters > 0 {
 		find(DeadLetters, c.NewDeadLetters, "count", number(c.NewDeadLetters), "seconds", number(t.DeadLetterWindow/time.Second))
+	}
+	for _, s := range c.Skips {
+		find(MessagesSkipped, s.Count, "count", number(s.Count), "topic", s.Topic, "by", strings.Join(s.By, ", "), "for", strings.Join(s.For, ", "))
 	}
 	if c.Inconsistent {
 		find(InconsistentSubscriptions, 0)

@@ -37,8 +37,8 @@ func (f *Finding) add(other Finding) {
 		a, _ := strconv.ParseInt(f.Params[name], 10, 64) // 0 for a name
 		b, _ := strconv.ParseInt(text, 10, 64)
 		switch name {
-		case "group":
-			groups := slices.Sorted(slices.Values(append(strings.Split(f.Params[name], ", "), text)))
+		case "group", "by", "for":
+			groups := slices.Sorted(slices.Values(strings.Split(f.Params[name]+", "+text, ", ")))
 			f.Params[name] = strings.Join(slices.Compact(groups), ", ")
 		case "lag", "growth", "count":
 			f.Params[name] = number(a + b)

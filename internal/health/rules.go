@@ -233,6 +233,9 @@ var (
 		"{consumer} is paused, and has a backlog of {lag}. The oldest has waited {seconds}.", "Resume it in the console or with raftmq group resume {consumer}.")
 	DeadLetters = rule("dead_letters", Warning, "RaftmqDeadLetters",
 		"{consumer} failed to process {count} in the last {seconds}. See its dead letters.", "Fix the consumer, then resend the dead letters in the console or with raftmq dlq resend {consumer}.")
+	MessagesSkipped = rule("messages_skipped", Warning, "RaftmqMessagesSkipped",
+		"In {consumer}, {by} skipped {count} of {topic} that {for} subscribed to.",
+		"Once all clients subscribe to them, replay them with raftmq group reset {consumer} --topic {topic} --to skipped.")
 	InconsistentSubscriptions = rule("inconsistent_subscriptions", Warning, "",
 		"The clients of {consumer} have different subscriptions, so some messages are never consumed.",
 		"Give all clients the same subscriptions. raftmq group describe {consumer} lists them.")

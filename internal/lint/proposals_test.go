@@ -20,6 +20,7 @@ var uncharged = map[string]string{
 	"retention":               "leader task",
 	"lightqueue.Lead":         "leader task",
 	"lite.endSubscriptions":   "leader task",
+	"pop.expire":              "leader task",
 	"schedule.moveBatch":      "leader task",
 	"txn.prepareCheck":        "leader task",
 	"txn.sendChecks":          "leader task",

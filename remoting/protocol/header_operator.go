@@ -30,6 +30,7 @@ type ResetOffsetHeader struct {
 	Offset    int64 // -1: by Timestamp
 	Timestamp int64 // ms; negative: the end of the queue
 	Force     bool  // also forward
+	ID        int64 // raftmq only: unless it is 0, a request with the ID of the latest reset has no effect
 }
 
 func (h *ResetOffsetHeader) visit(v *visitor) {
@@ -39,6 +40,7 @@ func (h *ResetOffsetHeader) visit(v *visitor) {
 	v.int64("offset", &h.Offset, -1)
 	v.needInt64("timestamp", &h.Timestamp)
 	v.alwaysBool("isForce", &h.Force)
+	v.int64("raftmqResetId", &h.ID, 0)
 }
 func (h *ResetOffsetHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }
 func (h *ResetOffsetHeader) Decode(f Fields) error          { return decodeFields(h, f) }

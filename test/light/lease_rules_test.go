@@ -173,13 +173,13 @@ func TestProgressIsShownClonedAndReset(t *testing.T) {
 			p.pop(clone, "m1", time.Minute)
 		}
 		leader := p.at().firstLeader()
-		p.Must(admin.ResetOffset(p.Ctx, leader, liteGroup, p.kind.queue, 0, admin.Target{ByOffset: true}))
+		p.Must(resetOffset(p.Ctx, leader, liteGroup, p.kind.queue, 0, admin.Target{ByOffset: true}))
 		p.wantLag(liteGroup, 3)
 		p.pop(liteGroup, "m0", time.Minute)
-		p.Must(admin.ResetOffset(p.Ctx, leader, liteGroup, liteParent, admin.AllQueues, admin.Target{}))
+		p.Must(resetOffset(p.Ctx, leader, liteGroup, liteParent, admin.AllQueues, admin.Target{}))
 		p.wantLag(liteGroup, 0)
 		p.pop(liteGroup, "", time.Minute)
-		p.refused(admin.ResetOffset(p.Ctx, leader, "mistyped", p.kind.queue, 0, admin.Target{}), protocol.SubscriptionGroupNotExist, "")
+		p.refused(resetOffset(p.Ctx, leader, "mistyped", p.kind.queue, 0, admin.Target{}), protocol.SubscriptionGroupNotExist, "")
 	})
 }
 
@@ -192,7 +192,7 @@ func TestResetOfALightQueueNeedsThePermissionForItAndItsParent(t *testing.T) {
 		c.enableAuthorization()
 		for i, topic := range []string{queueA, parentTopic} {
 			user := c.newUserWith(fmt.Sprint("user", i), `"Update"`, "Topic:"+topic, "Group:g")
-			err := admin.ResetOffset(c.Ctx, admin.LeaderAt(user, c.Leader().Address), "g", topic, admin.AllQueues, admin.Target{})
+			err := resetOffset(c.Ctx, admin.LeaderAt(user, c.Leader().Address), "g", topic, admin.AllQueues, admin.Target{})
 			c.refused(err, protocol.NoPermission, []string{parentTopic, queueA}[i])
 		}
 		c.at().wantOffset(protocol.CodeQueryConsumerOffset, queueA, 0, "consumerGroup", "g")

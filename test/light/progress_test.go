@@ -1,6 +1,7 @@
 package light
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -25,7 +27,7 @@ func (c *cluster) startWithReader() {
 func TestReaderOfLightQueuesCanBeResetInAQueueOfTheParent(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		c.startWithReader()
-		c.Must(admin.ResetOffset(c.Ctx, c.at().firstLeader(), "g", parentTopic, 0, admin.Target{ByOffset: true, Offset: 1}))
+		c.Must(resetOffset(c.Ctx, c.at().firstLeader(), "g", parentTopic, 0, admin.Target{ByOffset: true, Offset: 1}))
 		c.at().wantOffset(protocol.CodeQueryConsumerOffset, parentTopic, 1, "consumerGroup", "g")
 		c.at().wantOffset(protocol.CodeQueryConsumerOffset, queueA, 1, "consumerGroup", "g")
 	})
@@ -92,4 +94,9 @@ func TestLossIsReportedAmongManyLightQueues(t *testing.T) {
 		c.Pass(80 * time.Second)
 		c.wantLosses(deviceGroup + ":1")
 	})
+}
+
+func resetOffset(ctx context.Context, leader admin.Leader, group, topic string, queueID int32, to admin.Target) error {
+	_, err := client.SendReset(ctx, admin.ResetHeader(group, topic, queueID, to), leader.Invoke)
+	return err
 }

@@ -14,7 +14,7 @@ var filterMutants = []mutant{
 	},
 	{
 		name: "expression-overtaken", what: "a pull that comes before the heartbeat with its expression gets everything",
-		file: "broker/internal/pull/check_pull.go", is: "\tcase !s.Known && byTag && (h.SubVersion != 0 || !selector.UsesExpressions(q.group)):\n",
+		file: "broker/internal/pull/check_pull.go", is: "\tcase (!s.Known || s.Ambiguous) && byTag && (h.SubVersion != 0 || !selector.UsesExpressions(q.group)):\n",
 		becomes: "\tcase !s.Known:\n",
 		pkg:     "broker", test: "TestExpressionOfAHeartbeat",
 	},

@@ -14,7 +14,7 @@ var stallMutants = []mutant{
 	},
 	{
 		name: "redelivery-stalls-queue", what: "a redelivery that the object store does not deliver holds up the new messages of its queue",
-		file: "broker/internal/pop/scan.go", is: "return errors.Join(err, sc.addFresh(b, q, floor, bounds.Max))", becomes: "return err",
+		file: "broker/internal/pop/scan.go", is: "return errors.Join(err, sc.addFresh(b, q, floor, end))", becomes: "return err",
 		pkg: "test/tier", test: "TestUnreadableRedeliveryDoesNotStallNewMessages",
 	},
 	{

@@ -38,6 +38,8 @@ func (a *consumerStats) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeGetConsumerConnectionList, Class: protocol.Admin, Needs: rpc.OnGroup(access.Get), Follower: rpc.FollowerServes, Handle: a.consumers,
 			Note: "Also lists the topics for which the clients' subscriptions differ, if any"},
+		{Code: protocol.CodeGetGroupInstances, Name: "GET_GROUP_INSTANCES", Class: protocol.Admin, Needs: rpc.OnGroup(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: a.instances, AuditsItself: true}, // it changes nothing
 		{Code: protocol.CodeGetProducerConnectionList, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, Handle: a.producers},
 		{Code: protocol.CodeGetAllProducerInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerServes, Handle: a.allProducers},
 		{Code: protocol.CodeGetConsumeStats, Class: protocol.Admin, Needs: progressPermissions, Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, Handle: a.progress},
@@ -62,6 +64,14 @@ func (a *consumerStats) consumers(r *rpc.Request) error {
 		ConnectionSet: connections(v.Clients), SubscriptionTable: table, ConsumeType: v.ConsumeType, MessageModel: v.MessageModel, ConsumeFromWhere: v.ConsumeFromWhere,
 		Contradictions: a.clients.Consumers.Contradictions(h.ConsumerGroup),
 	})
+}
+
+func (a *consumerStats) instances(r *rpc.Request) error {
+	var h protocol.ConsumerGroupHeader
+	if err := h.Decode(r.Ext); err != nil {
+		return err
+	}
+	return r.SucceedWith(a.clients.Consumers.Describe(a.state, a.brokerName, h.ConsumerGroup))
 }
 
 func (a *consumerStats) producers(r *rpc.Request) error {

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,7 +16,7 @@ import (
 // The offsets that consumers hold in memory: 223 INVOKE_BROKER_TO_GET_CONSUMER_STATUS.
 //
 // Source: Broker2Client#getConsumeStatus. The leader knows the clients of all members and asks each of them with 221. A
-// client that does not respond in time is omitted.
+// client that does not respond in time is omitted, and named in the remark.
 
 // consumerStatusTimeout is how long a client may take to respond. Tools wait for 5 s.
 const consumerStatusTimeout = 3 * time.Second
@@ -35,11 +37,10 @@ func (h *consumerStatus) query(r *rpc.Request) error {
 	if err := q.Decode(r.Ext); err != nil {
 		return err
 	}
-	group, _ := h.consumers.Group(q.Group)
 	to := map[string]clients.Conn{}
-	for _, ch := range group.Clients { // a client's preferred connection comes first
-		if _, known := to[ch.ClientID]; !known && (q.ClientID == "" || q.ClientID == ch.ClientID) {
-			to[ch.ClientID] = ch.Conn
+	for _, in := range h.consumers.Instances(q.Group) {
+		if q.ClientID == "" || q.ClientID == in.ClientID || q.ClientID == in.Name {
+			to[in.Name] = in.Conn
 		}
 	}
 	if len(to) == 0 {
@@ -60,6 +61,7 @@ type statusCollector struct {
 
 	mu        sync.Mutex
 	remaining int
+	missed    []string
 	body      protocol.ConsumerStatus
 }
 
@@ -69,11 +71,16 @@ func (s *statusCollector) add(client string, resp *remoting.Command, err error) 
 	var one protocol.ConsumerStatus
 	if err == nil && resp.Code == protocol.Success && one.Decode(resp.Body) == nil {
 		s.body.ConsumerTable[client] = one.MessageQueueTable
+	} else {
+		s.missed = append(s.missed, client)
 	}
 	s.remaining--
 	last := s.remaining == 0
 	s.mu.Unlock()
-	if last {
+	if last && len(s.missed) > 0 {
+		slices.Sort(s.missed)
+		s.r.Respond(protocol.Success, "no answer from "+strings.Join(s.missed, ", "), nil, s.body.Encode())
+	} else if last {
 		s.r.Succeed(nil, s.body.Encode())
 	}
 }

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -29,10 +30,10 @@ type Client struct {
 	Transport     Transport
 	Language      protocol.Language
 	Version       int32
-	LastHeartbeat time.Time                   // of the last heartbeat
-	lastSeen      time.Time                   // LastHeartbeat on table.clock, which skips pauses of the process
-	lostAt        time.Time                   // on table.clock, when the connection was lost (see ReconnectGrace); zero while it is alive
-	subscriptions []protocol.SubscriptionData // the client's own latest subscriptions in this consumer group; nil if unknown
+	LastHeartbeat time.Time // of the last heartbeat
+	lastSeen      time.Time // LastHeartbeat on table.clock, which skips pauses of the process
+	lostAt        time.Time // on table.clock, when the connection was lost (see ReconnectGrace); zero while it is alive
+	declared                // in this consumer group
 }
 
 // update overwrites ch with next. It does nothing and reports false if ch is nil or has a different client id.
@@ -45,6 +46,8 @@ func (ch *Client) update(next *Client) bool {
 	ch.ClientID = id
 	return true
 }
+
+func (ch *Client) sharesQueues() bool { return !ch.broadcasts }
 
 // Registry tracks the producers and consumers of the broker group. It learns of this member's clients from their heartbeats, and of the other members'
 // clients from their reports (remote.go). It is kept in memory only.
@@ -69,6 +72,7 @@ type Producers struct {
 type table struct {
 	// notices reports whether the consumers of a group want to be told of changes. It is called with mu held, and must take no lock.
 	notices        func(group string) bool
+	routesByFilter func(group string) bool    // like notices
 	isLeader       func() bool                // the leader also notifies the clients of other members
 	reportToPeers  func(conn uint64)          // reports a changed connection to the other members
 	onConsumerLeft func(group, client string) // called when a remote consumer is no longer connected to any member
@@ -101,7 +105,8 @@ type producerGroup struct {
 // NewRegistry returns an empty registry. notices reports whether the consumers of a group want NOTIFY_CONSUMER_IDS_CHANGED.
 func NewRegistry(notices func(group string) bool, authorizer *auth.Authorizer) *Registry {
 	t := &table{
-		auth: authorizer, notices: notices, isLeader: func() bool { return false }, reportToPeers: func(uint64) {}, onConsumerLeft: func(string, string) {},
+		routesByFilter: func(string) bool { return false },
+		auth:           authorizer, notices: notices, isLeader: func() bool { return false }, reportToPeers: func(uint64) {}, onConsumerLeft: func(string, string) {},
 		clock: awake.New(ClientScanInterval + clientPauseMin), producers: map[string]*producerGroup{}, consumers: map[string]*consumerGroup{},
 		producersByID: producerIndex{}, groups: map[uint64]*groupsOf{}, remote: map[remoteKey]*remoteConn{}, reportStreams: map[uint64]reportStream{},
 	}
@@ -112,6 +117,11 @@ func NewRegistry(notices func(group string) bool, authorizer *auth.Authorizer) *
 // onConsumerLeft is called for a consumer that was connected to another member and is now connected to none.
 func (c *Registry) Attach(isLeader func() bool, peers *PeerSync, onConsumerLeft func(group, clientID string)) {
 	c.isLeader, c.reportToPeers, c.onConsumerLeft = isLeader, peers.connChanged, onConsumerLeft
+}
+
+// SetRouting tells the registry which consumer groups route by filter. It must be called before the registry is used.
+func (c *Registry) SetRouting(routesByFilter func(group string) bool) {
+	c.routesByFilter = routesByFilter
 }
 
 // PolicyChanged makes Run check the permissions of all connected clients again. It does not block.
@@ -172,18 +182,20 @@ func (c *table) groupLocked(name string) *consumerGroup {
 }
 
 // consumeLocked adds or refreshes a local consumer. changed means that the group's consumers must be notified, because the client is new or the set of
-// topics changed. mustReport means that the other members must be told. For unsure, see consumerGroup.unsure.
+// topics changed. mustReport means that the other members must be told. unsure means that a V2 heartbeat leaves open what the client subscribes to.
 func (c *table) consumeLocked(ch Client, d *protocol.ConsumerData, fingerprint int32, withoutSub bool) (changed, mustReport, unsure bool) {
 	g := c.groupLocked(d.GroupName)
-	unsure = g.unsure(fingerprint, withoutSub)
-	g.fingerprint, g.heard = fingerprint, true
 	g.consumeType, g.messageModel, g.fromWhere = d.ConsumeType, d.MessageModel, d.ConsumeFromWhere
 	changed = !g.has(ch.ClientID)
-	before := g.subscriptionsOf(ch.Conn.ID())
-	if ch.subscriptions = before; !withoutSub {
-		ch.subscriptions = g.internSubscriptions(d.SubscriptionDataSet)
+	if known := g.channels[ch.Conn.ID()]; known != nil {
+		ch.declared, unsure = known.declared, known.fingerprint != fingerprint
 	}
-	mustReport = g.join(ch) || !protocol.SameWishes(before, ch.subscriptions)
+	unsure = unsure || withoutSub && (ch.subscriptions == nil || ch.versionAwaited)
+	ch.fingerprint, ch.broadcasts = fingerprint, d.MessageModel == ModelBroadcasting
+	if !withoutSub {
+		g.subscribe(&ch.declared, d.SubscriptionDataSet)
+	}
+	mustReport = g.join(ch)
 	c.dropLostLocked(g, ch.ClientID)
 	// A pull consumer that picks its own queues has no subscriptions, and must not erase those of the others.
 	if only := g.isOnly(ch.ClientID); !withoutSub && (only || len(d.SubscriptionDataSet) > 0) {
@@ -263,6 +275,11 @@ func (c *table) leaveConsumersLocked(conn uint64, group string) []notice {
 		return nil
 	}
 	ch := g.remove(conn)
+	for _, s := range ch.subscriptions {
+		if current := g.subscriptions[s.Data.Topic]; current != nil {
+			g.subscriptions[s.Data.Topic] = cmp.Or(g.inUse(current), current)
+		}
+	}
 	if of := c.groups[conn]; of != nil {
 		of.consumers.remove(group)
 	}
@@ -363,15 +380,18 @@ type notice struct {
 }
 
 // noticeLocked addresses a notice to every local connection of the group. The leader also addresses the clients that are connected only to other members.
-// A broadcasting group gets no notice, nor does one that wants none.
+// Broadcasting clients get no notice, nor does a group that wants none.
 func (c *table) noticeLocked(group string) notice {
 	g := c.consumers[group]
-	if g == nil || g.broadcasts() || !c.notices(group) {
+	if g == nil || !c.notices(group) {
 		return notice{}
 	}
 	n := notice{group: group}
 	isLeader := c.isLeader()
 	for _, all := range g.clients {
+		if !slices.ContainsFunc(all, (*Client).sharesQueues) {
+			continue
+		}
 		notifyRemote := isLeader
 		for _, ch := range all {
 			if !ch.IsRemote() {
@@ -379,7 +399,9 @@ func (c *table) noticeLocked(group string) notice {
 			}
 		}
 		if notifyRemote {
-			n.to = append(n.to, g.bestConn(all[0].ClientID).Conn)
+			for _, ch := range g.instancesWithID(all[0].ClientID) {
+				n.to = append(n.to, ch.Conn)
+			}
 		}
 	}
 	return n

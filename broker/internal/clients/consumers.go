@@ -10,24 +10,24 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // consumerGroup is what the connected consumers of a group say about themselves. It is guarded by table.mu.
 type consumerGroup struct {
-	name           string
-	consumeType    string
-	messageModel   string
-	fromWhere      string
-	subscriptions  map[string]*Subscription    // by topic; replaced, never changed
-	channels       map[uint64]*Client          // by connection id; changed only by add and remove
-	clients        map[string][]*Client        // the same connections by client id
-	fingerprint    int32                       // of the last heartbeat, 0 for V1
-	heard          bool                        // there was one
-	described      bool                        // one had subscriptions; false on a member that restarted until clients with fingerprints tell them again
-	versionAwaited bool                        // a pull waits for a subscription version that no heartbeat has carried yet
-	interned       []protocol.SubscriptionData // the latest subscriptions of one client, shared by those that have the same
+	name          string
+	consumeType   string
+	messageModel  string
+	fromWhere     string
+	subscriptions map[string]*Subscription   // for each topic of any instance, the newest; replaced, never changed
+	channels      map[uint64]*Client         // by connection id; changed only by add and remove
+	clients       map[string][]*Client       // the same connections by client id
+	remoteByAddr  map[netip.AddrPort]*Client // those to other members, by the address of the client
+	described     bool                       // one had subscriptions; false on a member that restarted until clients with fingerprints tell them again
+	interned      []*Subscription            // the latest subscriptions of one client, shared by those that have the same
+	variants      map[string][]Variant       // by topic; the cache of variantsOf
 }
 
 // Subscription is a consumer group's subscription to one topic. It is immutable.
@@ -35,10 +35,12 @@ type Subscription struct {
 	Data   protocol.SubscriptionData
 	Filter selector.Selector
 	Err    error // set if the filter expression does not parse
+
+	Canonical instances.Filter // equal for subscriptions with the same filter
 }
 
 func newSubscription(data *protocol.SubscriptionData) *Subscription {
-	s := &Subscription{Data: *data}
+	s := &Subscription{Data: *data, Canonical: selector.Canonical(data.ExpressionType, data.SubString)}
 	s.Filter, s.Err = selector.Parse(data.ExpressionType, data.SubString)
 	return s
 }
@@ -52,30 +54,25 @@ const ModelBroadcasting = "BROADCASTING"
 
 func (g *consumerGroup) broadcasts() bool { return g.messageModel == ModelBroadcasting }
 
-// unsure reports whether a V2 heartbeat with this fingerprint leaves open what the client is subscribed to: the last heartbeat had another one, or it
-// omits subscriptions that this member never received (after a restart) or whose newer version a pull waits for.
-func (g *consumerGroup) unsure(fingerprint int32, withoutSub bool) bool {
-	if withoutSub && (!g.described || g.versionAwaited) {
-		return true
+// join adds or refreshes a channel and reports whether it is new or has declared something new.
+func (g *consumerGroup) join(ch Client) (changed bool) {
+	known := g.channels[ch.Conn.ID()]
+	if changed = known == nil || !known.equal(&ch.declared); changed {
+		g.variants = nil
 	}
-	return g.heard && g.fingerprint != fingerprint
-}
-
-// join adds or refreshes a channel and reports whether it is new.
-func (g *consumerGroup) join(ch Client) (joined bool) {
-	if g.channels[ch.Conn.ID()].update(&ch) {
-		return false
+	if known.update(&ch) {
+		return changed
 	}
 	g.remove(ch.Conn.ID())
 	g.add(&ch)
 	return true
 }
 
-// describe replaces the group's subscriptions by a heartbeat's. topics reports whether the set of topics changed, and altered whether anything did. A
+// describe merges a heartbeat's subscriptions into the group's. topics reports whether the set of topics changed, and altered whether anything did. A
 // subscription with a lower version than the known one is older and ignored, unless the group has no other client who could know better.
 func (g *consumerGroup) describe(d *protocol.ConsumerData, only bool) (topics, altered bool) {
 	altered = !g.described
-	g.described, g.versionAwaited = true, false
+	g.described = true
 	listed := make(map[string]bool, len(d.SubscriptionDataSet))
 	for i := range d.SubscriptionDataSet {
 		data := &d.SubscriptionDataSet[i]
@@ -84,14 +81,17 @@ func (g *consumerGroup) describe(d *protocol.ConsumerData, only bool) (topics, a
 		switch {
 		case old == nil:
 			topics = true
-		case !only && data.SubVersion <= old.Data.SubVersion:
+		case !only && data.SubVersion <= old.Data.SubVersion && g.inUse(old) == old:
 			continue
 		}
 		altered = altered || old == nil || old.Data.SubVersion != data.SubVersion || old.Data.SubString != data.SubString
 		g.subscriptions[data.Topic] = newSubscription(data)
 	}
-	for topic := range g.subscriptions {
-		if !listed[topic] {
+	for topic, s := range g.subscriptions {
+		if listed[topic] {
+			continue
+		}
+		if g.subscriptions[topic] = g.inUse(s); g.subscriptions[topic] == nil || only && g.isSingleInstance() {
 			delete(g.subscriptions, topic)
 			topics = true
 		}
@@ -116,7 +116,13 @@ func (g *consumerGroup) maxSubVersion() (version int64) {
 
 // add adds a connection that is not yet in the group.
 func (g *consumerGroup) add(ch *Client) {
-	g.channels[ch.Conn.ID()] = ch
+	g.channels[ch.Conn.ID()], g.variants = ch, nil
+	if ch.IsRemote() && ch.Conn.RemoteAddr().IsValid() {
+		if g.remoteByAddr == nil {
+			g.remoteByAddr = map[netip.AddrPort]*Client{}
+		}
+		g.remoteByAddr[ch.Conn.RemoteAddr()] = ch
+	}
 	g.clients[ch.ClientID] = append(g.clients[ch.ClientID], ch)
 }
 
@@ -127,6 +133,9 @@ func (g *consumerGroup) remove(conn uint64) *Client {
 		return nil
 	}
 	delete(g.channels, conn)
+	if g.variants = nil; g.remoteByAddr[ch.Conn.RemoteAddr()] == ch {
+		delete(g.remoteByAddr, ch.Conn.RemoteAddr())
+	}
 	rest := slices.DeleteFunc(g.clients[ch.ClientID], func(other *Client) bool { return other == ch })
 	if g.clients[ch.ClientID] = rest; len(rest) == 0 {
 		delete(g.clients, ch.ClientID)
@@ -155,6 +164,14 @@ func (g *consumerGroup) isConnected(clientID string) bool {
 
 // isOnly reports whether clientID is the only client of the group.
 func (g *consumerGroup) isOnly(clientID string) bool { return len(g.clients) == 1 && g.has(clientID) }
+
+// isSingleInstance reports whether all connections of the group belong to one instance.
+func (g *consumerGroup) isSingleInstance() bool {
+	for id := range g.clients {
+		return len(g.clients) == 1 && len(g.instancesWithID(id)) == 1
+	}
+	return false
+}
 
 // consumerData returns the group's settings and subscriptions in the form that a heartbeat has them.
 func (g *consumerGroup) consumerData() protocol.ConsumerData {
@@ -191,13 +208,15 @@ func (c Consumers) BeginsAtTimestamp(group string) bool {
 	return g != nil && g.fromWhere == "CONSUME_FROM_TIMESTAMP"
 }
 
-// AwaitSubscription makes the next heartbeat responses ask the clients of a group for their full subscriptions. Call it when a pull has a newer
-// subscription version than the known one.
-func (c Consumers) AwaitSubscription(group string) {
+// AwaitSubscription makes the next heartbeat response ask a client for its full subscriptions, or all clients of the group if clientID is "". Call it
+// when a pull has a newer subscription version than the known one.
+func (c Consumers) AwaitSubscription(group, clientID string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g := c.consumers[group]; g != nil {
-		g.versionAwaited = true
+		for _, ch := range g.channels {
+			ch.versionAwaited = ch.versionAwaited || clientID == "" || ch.ClientID == clientID
+		}
 	}
 }
 
@@ -220,7 +239,7 @@ func (c Consumers) AllHaveUnsubscribed(group, topic string) bool {
 		return false
 	}
 	for _, ch := range g.channels {
-		if len(ch.subscriptions) == 0 || slices.ContainsFunc(ch.subscriptions, func(s protocol.SubscriptionData) bool { return s.Topic == topic }) {
+		if s, _ := ch.subscription(topic); s != nil || len(ch.subscriptions) == 0 {
 			return false
 		}
 	}
@@ -248,9 +267,16 @@ func (c Consumers) ConsumerIDs(group string, match func(*Client) bool) (ids []st
 	if g == nil {
 		return nil, false
 	}
+	var broadcasting []string
 	for _, ch := range g.channels {
-		ids = append(ids, ch.ClientID)
-		has = has || match(ch)
+		if has = has || match(ch); ch.broadcasts {
+			broadcasting = append(broadcasting, ch.ClientID)
+		} else {
+			ids = append(ids, ch.ClientID)
+		}
+	}
+	if len(ids) == 0 { // beside others they are left out, because they would not take their share of the queues
+		ids = broadcasting
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), has
@@ -269,12 +295,18 @@ func (c Consumers) ClientIDOf(conn uint64) string {
 }
 
 // Find returns the best connection (see Client.Rank) of a client in a consumer group. It reports false if the client is not in the group.
+// clientID may also be a SharedIDName.
 func (c Consumers) Find(group, clientID string) (Client, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g := c.consumers[group]; g != nil {
 		if ch := g.bestConn(clientID); ch != nil {
 			return *ch, true
+		}
+		for _, ch := range g.channels {
+			if SharedIDName(ch.ClientID, ch.Conn.RemoteAddr()) == clientID {
+				return *ch, true
+			}
 		}
 	}
 	return Client{}, false

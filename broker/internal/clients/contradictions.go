@@ -6,57 +6,42 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// subscriptionsOf returns the subscriptions of the client on a connection, or nil if they are unknown.
-func (g *consumerGroup) subscriptionsOf(conn uint64) []protocol.SubscriptionData {
-	if ch := g.channels[conn]; ch != nil {
-		return ch.subscriptions
-	}
-	return nil
-}
-
-// internSubscriptions returns a copy of subs, or the previous copy if that is equal. Most clients of a group have the
-// same subscriptions, so they share one slice.
-func (g *consumerGroup) internSubscriptions(subs []protocol.SubscriptionData) []protocol.SubscriptionData {
-	if subs != nil && (g.interned == nil || !protocol.SameWishes(g.interned, subs)) {
-		g.interned = slices.Clip(slices.Clone(subs))
-	}
-	if subs == nil {
-		return nil
-	}
-	return g.interned
-}
-
 // contradictions returns the topics for which the group's clients have different subscriptions. Clients whose
 // subscriptions are unknown are ignored.
 func (g *consumerGroup) contradictions() []protocol.Contradiction {
 	if len(g.clients) < 2 {
 		return nil
 	}
-	byClient := make(map[string][]protocol.SubscriptionData, len(g.clients))
-	var first []protocol.SubscriptionData
+	var first []*Subscription
 	differ := false
-	for id, conns := range g.clients {
-		for _, ch := range conns {
-			if ch.subscriptions == nil {
-				continue
-			}
-			if byClient[id] = ch.subscriptions; first == nil {
-				first = ch.subscriptions
-			}
-			differ = differ || !protocol.SameWishes(first, ch.subscriptions)
+	for _, ch := range g.channels {
+		if first == nil {
+			first = ch.subscriptions
 		}
+		differ = differ || ch.subscriptions != nil && !slices.EqualFunc(first, ch.subscriptions, func(a, b *Subscription) bool {
+			return a.Data.Topic == b.Data.Topic && a.Canonical == b.Canonical
+		})
 	}
 	if !differ {
 		return nil
+	}
+	byClient := make(map[string][]protocol.SubscriptionData, len(g.clients))
+	for id, conns := range g.clients {
+		for _, ch := range conns {
+			if ch.subscriptions != nil {
+				byClient[id] = ch.subscriptionData()
+			}
+		}
 	}
 	return protocol.Contradictions(byClient)
 }
 
 // Contradictions returns the topics for which the clients of a consumer group have different subscriptions.
+// Those of a consumer group that routes by filter are meant to differ.
 func (c Consumers) Contradictions(group string) []protocol.Contradiction {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g := c.consumers[group]; g != nil {
+	if g := c.consumers[group]; g != nil && !c.routesByFilter(group) {
 		return g.contradictions()
 	}
 	return nil
@@ -67,7 +52,7 @@ func (c Consumers) Contradicting() (groups []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, g := range c.consumers {
-		if len(g.contradictions()) > 0 {
+		if len(g.contradictions()) > 0 && !c.routesByFilter(name) {
 			groups = append(groups, name)
 		}
 	}

@@ -16,6 +16,8 @@
 // [Consumers] and [Producers] answer queries (consumers.go, contradictions.go, list.go, requesters.go). [QueueOwners]
 // infers from pulls which consumer reads which queue (queue_owners.go).
 //
+// Each connection keeps its own subscriptions and message model (instances.go).
+//
 // # Invariants
 //
 //  1. A member reports only its own connections. A report carries the whole current state of one, and a new stream

@@ -120,7 +120,7 @@ func (c *Registry) Evict() {
 // to. The client's next heartbeat would need the same permissions.
 func (c *Registry) mayConsume(ch *Client, group string) bool {
 	for i := range ch.subscriptions {
-		if !ch.MayReceive(c.auth, rpc.TopicResource(ch.subscriptions[i].Topic), access.Sub) {
+		if !ch.MayReceive(c.auth, rpc.TopicResource(ch.subscriptions[i].Data.Topic), access.Sub) {
 			return false
 		}
 	}

@@ -40,7 +40,15 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 	}
 	for _, group := range c.groups[conn].consumers {
 		consumer := c.consumers[group].consumerData()
-		consumer.Own = c.consumers[group].subscriptionsOf(conn)
+		own := c.consumers[group].channels[conn]
+		if consumer.Own = own.subscriptionData(); len(consumer.Own) > 0 {
+			consumer.SubscriptionDataSet = consumer.Own
+		}
+		if own.broadcasts {
+			consumer.MessageModel = ModelBroadcasting
+		} else if consumer.MessageModel == ModelBroadcasting {
+			consumer.MessageModel = "CLUSTERING"
+		}
 		data.ConsumerDataSet = append(data.ConsumerDataSet, consumer)
 	}
 	req.Ext = append(req.Ext, protocol.Field{Key: transportKey, Value: strconv.Itoa(int(ch.Transport))})
@@ -170,17 +178,20 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 
 // consumeRemoteLocked adds or refreshes a remote consumer, and reports whether the client is new or the group's set of
 // topics changed. The reported subscriptions replace the group's only if they are newer, none are known yet, or the
-// group has no other client.
+// group has no other client. Otherwise they are merged into them.
 func (c *table) consumeRemoteLocked(ch Client, d *protocol.ConsumerData) (changed bool) {
 	g := c.groupLocked(d.GroupName)
 	known := g.has(ch.ClientID)
-	ch.subscriptions = g.internSubscriptions(d.Own)
+	ch.broadcasts = d.MessageModel == ModelBroadcasting
+	g.subscribe(&ch.declared, d.Own)
 	g.join(ch)
 	c.groupsLocked(ch.Conn.ID()).consumers.add(g.name)
 	c.dropLostLocked(g, ch.ClientID)
 	if len(d.SubscriptionDataSet) > 0 && (!g.described || g.isOnly(ch.ClientID) || maxSubVersion(d.SubscriptionDataSet) > g.maxSubVersion()) {
 		g.consumeType, g.messageModel, g.fromWhere = d.ConsumeType, d.MessageModel, d.ConsumeFromWhere
 		changed, _ = g.describe(d, true)
+	} else if len(d.Own) > 0 {
+		changed, _ = g.describe(&protocol.ConsumerData{SubscriptionDataSet: d.Own}, false)
 	}
 	return changed || !known
 }

@@ -22,7 +22,7 @@
 //     it.
 //  2. A one-way commit that may be older than the consumer's latest commit never lowers an offset.
 //  3. A commit has no effect while its consumer group has yet to learn of a reset, or is being deleted with its
-//     offsets.
+//     offsets. Nor has one from before a reset that arrives later (guard.go).
 //  4. A consumer group that leaves its initial offset to the broker gets every message of a topic that is acknowledged
 //     after its first heartbeat with that topic was answered.
 //

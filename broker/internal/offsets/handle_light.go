@@ -74,7 +74,7 @@ func (h *lightOffsets) reset(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "consumer group %s has no offsets in the queues of topic %s. Reset all its lite topics or light queues "+
 			"by time, or one as queue 0 of the topic %%LMQ%%$%[2]s$NAME or %%LMQ%%NAME", header.Group, rpc.Truncate(header.Topic))
 	}
-	fanOut, first := h.FanOuts.Join(r, header, 0)
+	fanOut, first := h.FanOuts.JoinChange(r, header)
 	if done := h.FanOuts.Response(fanOut); !first && done != nil {
 		r.Succeed(nil, done)
 		return nil

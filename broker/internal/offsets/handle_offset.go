@@ -107,6 +107,9 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
+	if h.committer.Guard.predatesReset(c, r, true) {
+		return rpc.Refuse(rpc.ErrSystem, "the offset of consumer group %s was reset, and this client has yet to pull from the new one", g.Name)
+	}
 	return h.committer.propose(h.committer.log.ChargedTo(r), c, &rpc.Responder{Request: r, Gate: h.gate})
 }
 

@@ -37,6 +37,8 @@ const (
 //
 // A one-way commit for a queue that the consumer group pops is treated as late, too (see isPopped). A Committer is safe for concurrent use.
 type Committer struct {
+	Guard *ResetGuard // must be set before the first commit
+
 	state      *state.State
 	log        rpc.Replicated
 	interval   time.Duration
@@ -110,7 +112,7 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	k, term := keyOf(c), cm.leaderTerm()
 	route := commitRoute{r.Conn.ID(), r.Client, term}
 	late := r.Forwarded && (!r.Client.IsValid() || cm.routes[k] != route) || cm.isPopped(c)
-	if cm.prepareLocked(&c) && !(late && cm.lowersLocked(c)) {
+	if valid := cm.prepareLocked(&c); !cm.Guard.predatesReset(c, r, false) && valid && !(late && cm.lowersLocked(c)) {
 		cm.pending[k] = pendingCommit{c, term, cm.billOf(c, r)}
 		cm.added.Ring()
 		if r.Forwarded {

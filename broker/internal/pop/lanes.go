@@ -147,7 +147,7 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 	}
 	skip := func(lease *state.Lease) bool {
 		offsets := l.byLane[l.laneOf(lease)]
-		return len(offsets) == 0 || offsets[0] != lease.Message || q.reservedOffsets[lease.Message] || isExhausted(b.group, lease)
+		return len(offsets) == 0 || offsets[0] != lease.Message || q.reservedOffsets[lease.Message] || isExhausted(b.group, lease) || b.mustLeave(lease.Message)
 	}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, b.now, limit, skip) {
 		l.markReady(l.laneOf(&lease))
@@ -163,6 +163,10 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 		if l = q.lanes; len(l.unassigned) > 0 { // the index was rebuilt while the log was being read
 			b.incomplete = true
 			break
+		}
+		if lane, ok := b.takeHandedOver(); ok {
+			candidates = sc.reserveLaneHead(b, q, lane, min(limit-len(candidates), perLane), false, candidates)
+			continue
 		}
 		if len(l.ready) == 0 {
 			if l.size >= lookAheadMax || b.timeSliceOver() {
@@ -202,6 +206,9 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 			next--
 			continue
 		case limit == 0, q.reservedOffsets[at], ownOnly && !owned, status == state.Taken && lease.Until > b.now && !owned, !owned && isExhausted(b.group, &lease):
+			return dst
+		case b.mustLeave(at):
+			b.routes.handOver(lane, at)
 			return dst
 		case redelivers && status == state.Fresh:
 			return dst

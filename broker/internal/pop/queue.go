@@ -39,6 +39,7 @@ type queue struct {
 	reservedOffsets map[offset.Queue]bool   // individually reserved messages, see candidate
 	lanes           *laneIndex              // nil until an ordered pop or a pop from a retry topic needs it
 	origins         map[offset.Queue]string // original topics of retry messages that were reserved for another topic with the same hash
+	routes          map[string]*routeIndex  // by requested topic, of which a retry queue serves several
 }
 
 func (q *queue) isRetry() bool { return q.receiptMark != protocol.MarkTopic }

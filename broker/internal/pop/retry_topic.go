@@ -83,6 +83,8 @@ func (sc *scanner) reserveRetryLane(b *batch, q *queue, end offset.Queue) (candi
 			}
 			if status, _ := sc.state.Standing(q.GroupQueue, at); status != state.Fresh {
 				l.remove(at, b.retryLane)
+			} else if b.mustLeave(at) {
+				continue
 			} else if !q.reservedOffsets[at] && !q.isFromOtherTopic(at, b) && (len(candidates) == 0 || at-candidates[0].offset <= OffsetSpanMax) {
 				q.reservedOffsets[at] = true
 				candidates = append(candidates, candidate{offset: at, lane: b.retryLane})

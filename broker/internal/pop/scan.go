@@ -66,7 +66,8 @@ type batch struct {
 	units              []consumequeue.Unit
 	backlog            int64 // number of messages beyond the point where the scan of each queue stopped
 
-	generation uint32 // of the consumer offset in the queue being scanned
+	generation uint32      // of the consumer offset in the queue being scanned
+	routes     *routeIndex // of that queue; nil unless the request has a routing
 
 	retryLevels map[*queue]int32 // in a scan in priority order: the levels of the retry queues that have messages
 }
@@ -106,6 +107,9 @@ func (b *batch) timeSliceOver() bool { return time.Since(b.started) > scanTimeSl
 // tryPop scans the queues for req. It reports true if req has been taken care of: it has been or will be answered, or
 // it will be served again. If it returns false and no error, no message is available and the caller parks req.
 func (h *handler) tryPop(req *request) (handled bool, err error) {
+	if handled, err = h.filters.route(req); handled || err != nil {
+		return handled, err
+	}
 	queues := h.queuesToScan(req)
 	if handled, err = h.ensureOffsets(req, queues); handled || err != nil {
 		return handled, err
@@ -129,7 +133,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		if byPriority && b.incomplete { // a more urgent queue may have further messages
 			break
 		}
-		if req.notify && req.header.Expression != "" && h.scanner.nothingMatches(b, q, filter) {
+		if req.notify && req.header.Expression != "" && req.routing.filters == nil && h.scanner.nothingMatches(b, q, filter) {
 			continue
 		}
 		if b.hasRoom() {
@@ -200,12 +204,21 @@ func (sc *scanner) scanQueue(b *batch, q *queue) (err error) {
 		bounds.Max = min(bounds.Max, floor+sparseSpanMax)
 	}
 	b.generation = generation // the command has no effect if the offset is reset before it is applied
+	if b.routes = sc.routesOf(b, q, floor); b.routes != nil {
+		defer func() { b.routes = nil }()
+		return sc.scanRouted(b, q, floor, bounds.Max)
+	}
+	return sc.scanRange(b, q, floor, bounds.Max)
+}
+
+// scanRange is scanQueue for the messages in [floor, end).
+func (sc *scanner) scanRange(b *batch, q *queue, floor, end offset.Queue) (err error) {
 	var candidates []candidate
 	switch {
 	case q.isRetry():
-		candidates, err = sc.reserveFromRetryTopic(b, q, bounds.Max)
+		candidates, err = sc.reserveFromRetryTopic(b, q, end)
 	case b.ordered:
-		return sc.addOrdered(b, q, bounds.Max)
+		return sc.addOrdered(b, q, end)
 	default:
 		candidates = sc.reserveExpired(b, q)
 	}
@@ -217,10 +230,10 @@ func (sc *scanner) scanQueue(b *batch, q *queue) (err error) {
 	case q.isRetry():
 		return err
 	case err == nil:
-		return sc.addFresh(b, q, floor, bounds.Max)
+		return sc.addFresh(b, q, floor, end)
 	case tier.IsReadFailure(err) && len(b.parts) == parts: // new messages need not wait for a redelivery from the archive
 		b.redeliveryStalled = true
-		return errors.Join(err, sc.addFresh(b, q, floor, bounds.Max))
+		return errors.Join(err, sc.addFresh(b, q, floor, end))
 	}
 	return err
 }
@@ -257,6 +270,9 @@ func (sc *scanner) reserveExpired(b *batch, q *queue) (candidates []candidate) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	skip := func(lease *state.Lease) bool {
+		if b.mustLeave(lease.Message) {
+			return true
+		}
 		return q.reservedOffsets[lease.Message] || q.isRetry() && (lease.Lane != b.retryLane || q.isFromOtherTopic(lease.Message, b)) || isExhausted(b.group, lease)
 	}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, b.now, b.remaining, skip) {
@@ -293,6 +309,9 @@ func (sc *scanner) addCandidates(b *batch, q *queue, candidates []candidate) (er
 
 // addFresh reserves never-delivered messages of q in [floor, end) and reads them into b.
 func (sc *scanner) addFresh(b *batch, q *queue, floor, end offset.Queue) (err error) {
+	if b.routes != nil {
+		return sc.addCandidates(b, q, sc.reserveRouted(b, q, floor, end))
+	}
 	part := sc.newPart(b, q)
 	first, hasFirst := b.firstOffsetIn(q)
 	defer b.add(part)

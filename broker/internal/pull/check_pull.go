@@ -3,6 +3,7 @@ package pull
 import (
 	"errors"
 
+	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -53,6 +54,7 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 	if topics.LiteParent(q.group) != "" {
 		return rpc.Forbidden(protocol.ForbiddenGroup, topics.RemarkLiteGroup(q.group))
 	}
+	q.instance = p.consumers.Puller(h.ConsumerGroup, h.Topic, clients.OriginOf(r), h.SubVersion)
 	if isLight {
 		if err := q.checkLight(p, r); err != nil {
 			return err
@@ -75,7 +77,7 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 	return p.subscribe(q)
 }
 
-// subscribe finds the filter: in the request, or in what the group's heartbeats said. All messages pass while the client's subscription is still to
+// subscribe finds the filter: in the request, or in the heartbeats of its connection. All messages pass while the client's subscription is still to
 // come: the client looks at the tags again, so too much is right, and too little would be lost. RocketMQ answers 24 or 25 then, and the client waits: a
 // broker that was restarted knows no consumer until their next heartbeats, up to 30 s later, and Java clients of 5.x often change their
 // subscription just when a heartbeat is under way. A consumer that filters by SQL92 expression does wait. A Go client sends TAG and no version
@@ -87,20 +89,20 @@ func (p *puller) subscribe(q *pull) (err error) {
 		return err
 	}
 	byTag := selector.IsTagExpression(h.ExpressionType)
-	s := p.consumers.Subscription(h.ConsumerGroup, h.Topic)
+	s := &q.instance
 	switch {
 	case s.Broadcasting && !q.group.ConsumeBroadcastEnable:
 		return rpc.Forbidden(protocol.ForbiddenBroadcast, "the consumer group["+h.ConsumerGroup+"] can not consume by broadcast way")
-	case !s.Known && byTag && (h.SubVersion != 0 || !selector.UsesExpressions(q.group)):
+	case (!s.Known || s.Ambiguous) && byTag && (h.SubVersion != 0 || !selector.UsesExpressions(q.group)):
 		q.filter = selector.All
-	case !s.Known:
+	case !s.Known || s.Ambiguous:
 		return errNoExpression
 	case s.Subscription == nil:
 		return rpc.Refuse(rpc.ErrNoSubscription, "the consumer's subscription not exist")
-	case !byTag && (s.Subscription.Data.SubVersion < h.SubVersion || s.Subscription.Filter.Expression == nil && s.Subscription.Err == nil):
-		p.consumers.AwaitSubscription(h.ConsumerGroup)
+	case !byTag && (s.Version < h.SubVersion || s.Subscription.Filter.Expression == nil && s.Subscription.Err == nil):
+		p.consumers.AwaitSubscription(h.ConsumerGroup, s.ClientID)
 		return errNoExpression
-	case s.Subscription.Data.SubVersion < h.SubVersion:
+	case s.Version < h.SubVersion:
 		q.filter, q.tags = selector.All, s.Subscription.Data.SubString
 	default:
 		q.filter, q.tags = s.Subscription.Filter, s.Subscription.Data.SubString

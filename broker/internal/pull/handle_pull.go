@@ -94,11 +94,15 @@ type pull struct {
 	topic   *state.Topic
 	filter  selector.Selector
 	grant   *quota.Grant // limits the next read; nil if no quota applies
-	tags    string       // what the group was subscribed to when it was checked last; "" if that was not known, or the request says it itself
+	tags    string       // what the client was subscribed to when it was checked last; "" if that was not known, or the request says it itself
 	leads   bool         // we answered as the leader when it was checked last
 	pinned  bool         // a client redirected to broker id 0 would reach this member again, see isPinned
 	resets  uint32       // the next generation of the group's offset that is a reset after this pull came; 0: not looked up yet
 	checked atomic.Int64 // units below this queue offset were seen and did not match, by a parked pull
+
+	instance   clients.Puller // who sent it, when it was checked last
+	generation uint32         // of the group's offset, when it was checked last
+	followed   int64          // the id of the guarded reset that its consumer has followed, or 0
 
 	lightName string            // of the light queue that is pulled; never changes once it is set
 	light     *lightqueue.Queue // that queue when it was checked last; topic is then its parent
@@ -282,8 +286,8 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 	case wakeRelease:
 		p.answer(w.r, q, homeResult(q))
 		return true
-	case wakeAppend:
-		if (q.filter.Expression == nil || q.light != nil) && !p.matches(q) {
+	case wakeAppend: // where instances differ, a skip is counted at once, while the other instance is still there
+		if (q.filter.Expression == nil || q.light != nil) && !p.matches(q) && len(p.consumers.Variants(q.group.Name, q.topic.Name)) < 2 {
 			return false
 		}
 	case wakeRecheck:
@@ -328,7 +332,7 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 		}
 		return true
 	}
-	if why == wakeAppend && (q.filter.Expression != nil || q.light != nil) && res.status == statusNoMatch { // stay parked, and do not read these messages again
+	if why == wakeAppend && (q.filter.Expression != nil || q.light != nil) && res.status == statusNoMatch && res.skips == nil { // stay parked, and do not read these messages again
 		q.from = res.next
 		q.checked.Store(int64(q.from))
 		return false
@@ -389,6 +393,10 @@ func (p *puller) grown(w *parked) bool {
 
 // answer replies with a result; that an offset lies beyond the end is said when the followers have confirmed that this member leads.
 func (p *puller) answer(r *rpc.Request, q *pull, res pullResult) {
+	if res.skips != nil {
+		p.countSkips(r, q, res)
+		return
+	}
 	if !q.leads || !res.status.beyond {
 		p.reply(r, q, res)
 		return
@@ -421,6 +429,9 @@ func (p *puller) reply(r *rpc.Request, q *pull, res pullResult) {
 			next = q.from
 		}
 		code = protocol.PullRetryImmediately
+	}
+	if q.followed != 0 {
+		p.offsets.Guard.NoteRead(q.groupQueue(), q.followed, next)
 	}
 	suggested := int64(0)
 	if q.group != nil && p.settings.FollowerReads() {

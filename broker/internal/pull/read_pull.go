@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
@@ -62,6 +63,7 @@ type pullResult struct {
 	count    int
 	lastRead offset.Physical // of the last unit looked at
 	readTime time.Duration
+	skips    *instances.CountSkips // nil unless the pull passes messages that other instances subscribe to
 	err      error
 }
 
@@ -96,6 +98,11 @@ func (p *puller) read(q *pull) pullResult {
 		res.status, res.next = statusBeyondEnd, res.held.Max
 	default:
 		p.scan(q, &res)
+		if c := contestOf(p.State, q); c != nil && res.err == nil {
+			if res.skips, res.err = c.findSkips(p.State, q, res.next); res.err != nil {
+				res = pullResult{next: q.from, held: res.held, err: res.err}
+			}
+		}
 	}
 	q.grant.Settle(res.count, len(res.body))
 	return res

@@ -1,88 +1,116 @@
 package pull
 
 import (
+	"slices"
+
+	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// redirect delivers an offset reset to a pull and reports whether it has taken over the request. The response is code
-// 21 (PULL_OFFSET_MOVED) with the new offset, sent once the delivery of the reset has been replicated. A follower
-// leaves the pull to the leader, because a client that still takes the follower for broker id 0 would pull from it
-// again at once.
-//
-// A new pull that already asks for the new offset is served normally, but also only after that replication. Otherwise
-// the client's next pull could arrive first and be sent back to the new offset. A parked pull at the new offset is left
-// as it is, because serving it again would repeat its commit.
+// redirect delivers an offset reset to a pull and reports whether it has taken over the request. An instance that has
+// yet to follow the reset gets code 21 (PULL_OFFSET_MOVED) with the new offset. That response can be lost, so only the
+// pull from the new offset counts as delivery (see offsets.ResetGuard). A follower leaves such pulls to the leader,
+// because a client that still takes the follower for broker id 0 would pull from it again at once.
 func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	if q.light != nil {
 		return false
 	}
 	current, generation, _ := p.State.ConsumerOffset(q.group.Name, q.topic.Name, q.key.Queue)
-	if q.resets == 0 {
+	if q.generation = generation; q.resets == 0 {
 		q.resets = generation + 1 + generation%2
 	}
-	if !state.ResetUntold(generation) {
-		if !q.leads || q.resets > generation || q.from == current {
-			return false
-		}
-		p.answer(r, q, p.resetResult(q, current)) // the reset happened after this pull arrived, and was delivered to another pull
-		return true
+	if generation == 0 {
+		return false
 	}
-	served := wasParked && q.from == current
-	if !q.leads {
-		if served {
-			return false
-		}
+	queue, guard, id := q.groupQueue(), p.offsets.Guard, q.instance.ClientID
+	reset := p.State.Instances(queue).Reset
+	follow := instances.FollowReset{ID: reset.ID, Instance: id}
+	if name, awaited := awaitedAs(&reset, id, r); awaited {
+		follow.Instance = name
+		return p.deliverReset(r, q, wasParked, p.State.Translate(q.key, reset.To), &instances.FollowBroadcastReset{FollowReset: follow})
+	}
+	switch followed := slices.Contains(reset.Followed, id); {
+	case q.instance.Broadcasting && reset.ID != 0 && (len(reset.Awaited) > 0 || !state.ResetUntold(generation) || q.instance.SharesQueues()):
+	case state.ResetUntold(generation) && reset.ID == 0: // from below state.LevelSafeguards
+		return p.deliverReset(r, q, wasParked, current, nil)
+	case state.ResetUntold(generation):
+		return p.deliverReset(r, q, wasParked, current, &follow)
+	case q.leads && q.resets <= generation && q.from != current: // the reset came after this pull, and another has followed it
+		p.answer(r, q, p.resetResult(q, current))
+		return true
+	case !guard.Guards(&reset):
+	case !q.leads:
+		return !wasParked && p.forward(r)
+	case followed, id == "" && guard.HasRead(queue, q.from):
+		q.followed = reset.ID
+		guard.NoteRead(queue, reset.ID, q.from)
+	case guard.HasRead(queue, q.from): // it has taken the queue over
+		return p.deliverReset(r, q, wasParked, q.from, &follow)
+	case id != "":
+		return p.deliverReset(r, q, wasParked, current, &follow)
+	}
+	return false
+}
+
+func (q *pull) groupQueue() state.GroupQueue {
+	return state.GroupQueue{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue}
+}
+
+// awaitedAs returns the name under which a reset awaits the broadcasting instance that sent r.
+func awaitedAs(reset *instances.Reset, clientID string, r *rpc.Request) (name string, awaited bool) {
+	if len(reset.Awaited) == 0 || slices.Contains(reset.Awaited, clientID) {
+		return clientID, len(reset.Awaited) > 0
+	}
+	name = clients.SharedIDName(clientID, r.Client)
+	return name, slices.Contains(reset.Awaited, name)
+}
+
+// deliverReset sends a pull to an offset or, if it is there, replicates followed, which may be nil. A new pull is
+// served only after that, or else the client's next pull could arrive first and be sent back. For the same reason a
+// parked pull is told to pull again. Serving it again would repeat its commit.
+func (p *puller) deliverReset(r *rpc.Request, q *pull, wasParked bool, to offset.Queue, followed instances.Change) bool {
+	queue := q.groupQueue()
+	switch {
+	case wasParked && q.from == to:
+		p.answer(r, q, homeResult(q))
+		return true
+	case !q.leads:
 		if err := p.Gate.LeaveToLeader(r, p.forward); err != nil {
 			r.Fail(err)
 		}
 		return true
+	case q.from != to && p.offsets.Guard.Redirect(queue, r):
+		p.answer(r, q, p.resetResult(q, to))
+		return true
 	}
-	completion := &resetCompletion{puller: p, r: r, q: q, to: current, generation: generation, served: served, atTarget: q.from == current}
-	subs := state.AppendResetTold(nil, state.OffsetCommit{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue, Generation: generation})
-	if err := p.ChargedTo(r).Unavoidable().ProposeReserved(subs, 1, completion); err != nil && !completion.served {
+	var commands []byte
+	count := 0
+	if followed == nil || !q.instance.Broadcasting || !q.instance.SharesQueues() { // a broadcasting instance does not speak for the others
+		told := state.OffsetCommit{Group: queue.Group, Topic: queue.Topic, Queue: queue.Queue, Generation: q.generation}
+		commands, count = state.AppendResetTold(nil, told), 1
+	}
+	if followed != nil {
+		commands, count = append(state.AppendChangeInstances(nil, queue, followed, uint16(count)), commands...), count+1
+	}
+	err := p.ChargedTo(r).Unavoidable().ProposeReserved(commands, count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+		defer r.Recover()
+		if o.Err != nil {
+			p.Gate.RetryOrFail(r, o.Err)
+		} else {
+			p.Gate.Retry(r)
+		}
+	}))
+	if err != nil {
 		p.Gate.RetryOrFail(r, err)
 	}
-	return !completion.served
-}
-
-// resetCompletion responds to a pull once the command that marks an offset reset as delivered has been applied.
-type resetCompletion struct {
-	puller     *puller
-	r          *rpc.Request
-	q          *pull
-	to         offset.Queue
-	generation uint32 // of the reset
-	served     bool   // the pull is served normally and needs no response from here
-	atTarget   bool   // the pull asks for the new offset
-}
-
-func (c *resetCompletion) Done(o raftlog.Outcome) {
-	defer c.r.Recover()
-	switch {
-	case c.served:
-	case o.Err != nil:
-		c.puller.Gate.RetryOrFail(c.r, o.Err)
-	case c.atTarget:
-		c.puller.Gate.Retry(c.r)
-	case o.Results[0].Code != state.OK && !c.alreadyDelivered(): // a newer reset has replaced this one
-		c.puller.Gate.Retry(c.r)
-	default:
-		c.puller.answer(c.r, c.q, c.puller.resetResult(c.q, c.to))
-	}
+	return true
 }
 
 // resetResult returns the result that sends a consumer to the offset to which its consumer group was reset.
 func (p *puller) resetResult(q *pull, to offset.Queue) pullResult {
 	return pullResult{status: statusReset, next: to, held: p.State.Range(q.key)}
-}
-
-// alreadyDelivered reports whether the same reset has been delivered to another pull. That happens when pulls of the
-// queue's previous and current consumer were both parked at the time of the reset. This pull must be redirected too,
-// because any offset that it carries predates the reset.
-func (c *resetCompletion) alreadyDelivered() bool {
-	_, generation, _ := c.puller.State.ConsumerOffset(c.q.group.Name, c.q.topic.Name, c.q.key.Queue)
-	return generation == c.generation+1
 }

@@ -171,7 +171,8 @@ func readableQueues(topic string, route *protocol.TopicRouteData) (all []protoco
 // clients that ask separately get consistent answers.
 func (a *assignments) assign(q *protocol.QueryAssignmentRequest, queues []protocol.MessageQueue) (all []protocol.QueueAssignment) {
 	mode := a.mode(q.Topic, q.ConsumerGroup)
-	if a.popsByPriority(q.Topic, q.ConsumerGroup) { // a client with a share of the queues would have a share of the priorities
+	// A client with a share of the queues would have only a share of the priorities, or of the messages for its filter.
+	if a.popsByPriority(q.Topic, q.ConsumerGroup) || topics.RoutesByFilter(a.State, q.ConsumerGroup) {
 		mode.ShareQueues = 0
 	}
 	if q.MessageModel != clients.ModelBroadcasting {

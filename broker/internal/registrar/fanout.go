@@ -2,6 +2,8 @@ package registrar
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
@@ -26,19 +28,23 @@ const (
 // concurrent use.
 type FanOuts struct {
 	hasAliases func() bool // reports whether the routes list follower aliases
+	members    func() int  // the size of the broker group, which is the number of its broker names
 
 	mu     sync.Mutex
 	recent map[requestKey]*FanOut
 }
 
 // NewFanOuts returns an empty tracker. hasAliases reports whether the routes list follower aliases.
-func NewFanOuts(hasAliases func() bool) *FanOuts { return &FanOuts{hasAliases: hasAliases} }
+func NewFanOuts(hasAliases func() bool, members func() int) *FanOuts {
+	return &FanOuts{hasAliases: hasAliases, members: members}
+}
 
 // fanOutsMax limits how many fan-outs are remembered.
 const fanOutsMax = 1024
 
 // FanOut is the set of copies of one request that a tool sent to the broker names of this broker group.
 type FanOut struct {
+	ID       int64 // random and positive
 	began    time.Time
 	single   bool // the request has no copies
 	arrivals []arrival
@@ -67,11 +73,29 @@ type requestKey struct {
 	header string
 }
 
-// Join returns the fan-out that r belongs to. header is the decoded header of r, by which copies are recognized.
-// repeatWindow is how long further copies may arrive through the same member. first is true if r starts the fan-out and
-// should be served in full.
-func (f *FanOuts) Join(r *rpc.Request, header any, repeatWindow time.Duration) (fanOut *FanOut, first bool) {
-	fresh := &FanOut{began: time.Now(), arrivals: []arrival{{client: r.Client}}}
+// JoinChange returns the fan-out of a request that changes something. header is the decoded header of r, by which
+// copies are recognized. first is true if r starts the fan-out. Tools send such copies one after the other, so those
+// through one follower are limited by the number of aliases, and not by fanOutSpread.
+func (f *FanOuts) JoinChange(r *rpc.Request, header any) (fanOut *FanOut, first bool) {
+	aliases := f.members() - 1
+	return f.join(r, header, func(earlier *FanOut) time.Duration {
+		forwarded := 0
+		for _, a := range earlier.arrivals {
+			if a.stream != 0 {
+				forwarded++
+			}
+		}
+		if r.Forwarded && forwarded < aliases {
+			return FanOutTimeout
+		}
+		return 0
+	})
+}
+
+// join returns the fan-out that r belongs to. repeatWindow returns how long further copies of a fan-out may arrive
+// through the same member.
+func (f *FanOuts) join(r *rpc.Request, header any, repeatWindow func(*FanOut) time.Duration) (fanOut *FanOut, first bool) {
+	fresh := &FanOut{ID: 1 + rand.Int64N(math.MaxInt64), began: time.Now(), arrivals: []arrival{{client: r.Client}}}
 	if r.Forwarded {
 		fresh.arrivals[0].stream = r.Conn.ID()
 	}
@@ -82,7 +106,7 @@ func (f *FanOuts) Join(r *rpc.Request, header any, repeatWindow time.Duration) (
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fanOut = f.recent[key]
-	if fanOut != nil && fanOut.includes(fresh.arrivals[0], fresh.began.Sub(fanOut.began), repeatWindow) {
+	if fanOut != nil && fanOut.includes(fresh.arrivals[0], fresh.began.Sub(fanOut.began), repeatWindow(fanOut)) {
 		fanOut.arrivals = append(fanOut.arrivals, fresh.arrivals[0])
 		return fanOut, false
 	}
@@ -97,7 +121,7 @@ func (f *FanOuts) Join(r *rpc.Request, header any, repeatWindow time.Duration) (
 // always served, so that two tools that send the same request at once each get a result. If no copy comes directly
 // within fanOutSpread, the first forwarded one is served; its callback then runs on another goroutine.
 func (f *FanOuts) ServeOnce(r *rpc.Request, header any, serve, skip func()) {
-	fanOut, first := f.Join(r, header, fanOutSpread)
+	fanOut, first := f.join(r, header, func(*FanOut) time.Duration { return fanOutSpread })
 	switch {
 	case !r.Forwarded || fanOut.single:
 		serve()

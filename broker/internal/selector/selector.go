@@ -1,13 +1,15 @@
 package selector
 
 import (
+	"slices"
 	"strings"
 
-	"github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru"
 
 	"github.com/raftmq/raftmq/broker/filter"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -94,3 +96,19 @@ const AttributeFilters = "raftmq.filters"
 
 // UsesExpressions reports whether AttributeFilters is set on g.
 func UsesExpressions(g *state.Group) bool { return g.Attributes[AttributeFilters] != "" }
+
+// Canonical returns one spelling for all expressions that differ only in outer spaces or in the order of their tags.
+func Canonical(expressionType, expression string) instances.Filter {
+	if !IsTagExpression(expressionType) {
+		return instances.Filter{Type: expressionSQL, Expression: strings.Clone(strings.TrimSpace(expression))}
+	}
+	f := parseTags(expression)
+	if f.all {
+		return instances.Filter{Type: ExpressionTag, Expression: "*"}
+	}
+	text := strings.Join(slices.Compact(f.tags), " || ")
+	if text == "" || text == "*" { // these would match everything
+		text += "||"
+	}
+	return instances.Filter{Type: ExpressionTag, Expression: text}
+}

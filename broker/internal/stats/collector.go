@@ -8,10 +8,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // Sources supplies the values that the collector reads at each scrape. All fields must be set.
@@ -34,6 +36,7 @@ type Sources struct {
 	Tier        func() Tier
 	Outlook     func(total, free int64) DiskOutlook
 	Holder      func() LogHolder
+	Skips       func(group string) []protocol.Skips // the recent ones
 }
 
 // DiskOutlook is broker.DiskOutlook.
@@ -106,8 +109,20 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.collectTier(out)
 	c.collectLight(out)
 	if c.sources.IsLeader() {
+		c.collectSkips(out)
 		out.put(metricHalf, float64(msginfo.PendingCount(c.sources.State, message.HalfTopic, state.HalfMessages)))
 		out.put(metricScheduled, float64(msginfo.PendingCount(c.sources.State, message.TimerTopic, state.TimedMessages)))
+	}
+}
+
+func (c *collector) collectSkips(out output) {
+	label := func(clients []string) string {
+		return strings.ToValidUTF8(rpc.Truncate(strings.Join(clients, ", ")), "")
+	}
+	for _, group := range c.sources.State.GroupsWithInstanceRows() {
+		for _, s := range c.sources.Skips(group) {
+			out.put(metricSkipped, float64(s.Count), group, s.Topic, label(s.By), label(s.For))
+		}
 	}
 }
 

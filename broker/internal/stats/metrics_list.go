@@ -84,9 +84,12 @@ var (
 	metricOutBytes     = counter("raftmq_consumer_bytes_out_total", "Bytes of the topic's messages delivered to the consumer group.", "consumer_group", "topic")
 	metricRetries      = counter("raftmq_consumer_retries_total",
 		"Messages that the consumer group failed to process and that will be redelivered.", "consumer_group")
-	metricDeadLetters    = counter("rocketmq_send_to_dlq_messages_total", "Messages moved to the consumer group's dead-letter queue.", "consumer_group")
-	metricConsumerLag    = gauge("rocketmq_consumer_lag_messages", "Consumer lag: messages of the topic that the consumer group has not consumed, including those that its filter excludes. Reported by the leader.", "consumer_group", "topic")
-	metricConsumers      = gauge("raftmq_consumer_clients", "Connected clients of the consumer group. Reported by the leader.", "consumer_group")
+	metricDeadLetters = counter("rocketmq_send_to_dlq_messages_total", "Messages moved to the consumer group's dead-letter queue.", "consumer_group")
+	metricConsumerLag = gauge("rocketmq_consumer_lag_messages", "Consumer lag: messages of the topic that the consumer group has not consumed, including those that its filter excludes. Reported by the leader.", "consumer_group", "topic")
+	metricConsumers   = gauge("raftmq_consumer_clients", "Connected clients of the consumer group. Reported by the leader.", "consumer_group")
+	metricSkipped     = gauge("raftmq_consumer_skipped_messages",
+		"Messages that one client skipped although another of its consumer group subscribed to them, until they are replayed or an hour after the last. Reported by the leader.",
+		"consumer_group", "topic", "skipped_by", "wanted_by")
 	metricConsumerLagAge = gauge("raftmq_consumer_lag_seconds",
 		"Age of the oldest message that the consumer group has not consumed, or 0 if there is none.", "consumer_group", "topic")
 	metricHalf      = gauge("rocketmq_half_messages", "Half messages of open transactions. Reported by the leader.")

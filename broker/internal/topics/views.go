@@ -34,7 +34,7 @@ func PublicAttributes(t *state.Topic) map[string]string {
 
 // isPublicGroupAttribute reports whether administrators set the consumer group attribute with this name. The others are annotations by one broker group.
 func isPublicGroupAttribute(name string) bool {
-	return strings.HasPrefix(name, "lite.") || strings.HasPrefix(name, "priority.")
+	return strings.HasPrefix(name, "lite.") || strings.HasPrefix(name, "priority.") || strings.HasPrefix(name, "filter.")
 }
 
 // PublicGroupAttributes returns the attributes of g that administrators have set, or nil if there are none.
@@ -76,4 +76,10 @@ func HasMessages(s *state.State, t *state.Topic) bool {
 		}
 	}
 	return false
+}
+
+// RoutesByFilter reports whether a consumer group has topicattr.AttributeFilterGrace. It takes no lock.
+func RoutesByFilter(s *state.State, group string) bool {
+	g := s.Group(group)
+	return g != nil && topicattr.FilterGrace(g.Attributes) > 0
 }

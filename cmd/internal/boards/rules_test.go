@@ -113,8 +113,11 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqFileBackupOld":     {`raftmq_last_file_backup_timestamp_seconds{` + ofMember + `}`, "-90000+0x180", ofGroup},
 	"RaftmqTierLarge":         {`raftmq_tier_intervals{` + ofMember + `}`, "79900+1x180", ofGroup},
 	"RaftmqConsumerBehind":    {`raftmq_consumer_lag_seconds{` + ofReader + `,topic="orders"}`, "0+60x180", ofReader + `,topic="orders"`},
+	"RaftmqMessagesSkipped":   {`raftmq_consumer_skipped_messages{` + ofSkips + `}`, "_x170 5+0x10", ofSkips},
 	"RaftmqDeadLetters":       {`rocketmq_send_to_dlq_messages_total{` + ofReader + `}`, "7+0x175 8+0x5", ofReader},
 }
+
+const ofSkips = ofReader + `,topic="orders",skipped_by="old",wanted_by="new"`
 
 // TestEachRuleFires lets Prometheus' own tool run every rule over a cluster without trouble, and over one with the
 // trouble of each rule: then that one fires and no other.
@@ -223,6 +226,7 @@ func rulesTest(series, firing map[string]string) ruleCase {
 			with := labelsOf(labels)
 			fill := func(text string) string {
 				text = strings.Replace(text, "{{ $value | humanizeDuration }}", "2h 0m 30s", 1) // when the disks of these tests are full
+				text = strings.Replace(text, "{{ $value }}", "5", 1)                            // the skipped messages
 				return labelUse.ReplaceAllStringFunc(text, func(use string) string { return with[labelUse.FindStringSubmatch(use)[1]] })
 			}
 			annotations := map[string]string{"summary": fill(a.summary), "description": fill(a.next)}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,13 +31,17 @@ type creation struct {
 func newCreate(env command.Environment) *cobra.Command {
 	var f flags
 	var retries int32
-	var ordered bool
+	var ordered, byFilter bool
+	var grace time.Duration
 	var factor int
 	var parent, mode string
 	cmd := &cobra.Command{
 		Use: "create GROUP", Short: "Create a consumer group, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a consumer group in every broker group. For an existing consumer group, only the settings that are
 given change. To choose where it starts to read, use raftmq group reset.
+
+With --route-by-filter, a message goes to a gRPC or pop consumer whose filter matches, and is skipped only if no
+filter does. A filter stays in force for --filter-grace after its last consumer has left.
 
 --lite-parent binds the consumer group to a topic of type LITE. It then serves only lite consumers. With
 --lite-mode shared, several clients may subscribe to a lite topic; with exclusive, the latest subscriber takes
@@ -56,6 +61,16 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			change := admin.GroupChange{RetryMax: command.Given(cmd, "max-retries", retries), Ordered: command.Given(cmd, "ordered", ordered)}
 			if change.Attributes = binding.Attributes(); cmd.Flags().Changed("priority-factor") {
 				change.Attributes[topicattr.AttributePriorityFactor] = strconv.Itoa(factor)
+			}
+			switch _, err := topicattr.ParseFilterGrace(grace.String()); {
+			case err != nil:
+				return command.Usagef("--filter-grace %s: %w", grace, err)
+			case byFilter:
+				change.Attributes[topicattr.AttributeFilterGrace] = grace.String()
+			case cmd.Flags().Changed("filter-grace"):
+				return command.Usagef("--filter-grace requires --route-by-filter")
+			case cmd.Flags().Changed("route-by-filter"):
+				change.Attributes["-"+topicattr.AttributeFilterGrace] = ""
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				if err := checkBinding(ctx, c, args[0], binding); err != nil {
@@ -79,6 +94,8 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 	f.add(cmd, env)
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")
+	cmd.Flags().BoolVar(&byFilter, "route-by-filter", false, "give each message to a gRPC or pop consumer whose filter matches")
+	cmd.Flags().DurationVar(&grace, "filter-grace", topicattr.DefaultFilterGrace, "`DURATION` for which messages wait for a filter whose consumers have left")
 	cmd.Flags().IntVar(&factor, "priority-factor", topicattr.DefaultPriorityFactor,
 		"`PERCENT` of the pops from priority topics that get the most urgent messages first")
 	cmd.Flags().StringVar(&parent, "lite-parent", "", "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -26,6 +27,7 @@ type description struct {
 	LiteMode      string         `json:"lite_mode,omitempty"`
 	// Contradictions are the topics of which the clients want different things, as far as they answer.
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
+	Instances      protocol.GroupInstances  `json:"instances,omitzero"`
 }
 
 // member is a connected client.
@@ -76,7 +78,10 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	d.Model, d.Clients = consumers.MessageModel, len(consumers.ConnectionSet)
 	running := c.running(ctx, group, consumers.ConnectionSet)
 	d.Members = members(consumers.ConnectionSet, running)
-	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 {
+	if d.Instances, err = c.admin.Instances(ctx, group); err != nil {
+		return nil, err
+	}
+	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 && topicattr.FilterGrace(config.Attributes) == 0 {
 		d.Contradictions = contradictions(running)
 	}
 	d.subscribe(consumers.SubscriptionTable, queues)

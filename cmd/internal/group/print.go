@@ -40,6 +40,7 @@ func (d *description) print(out io.Writer) {
 		command.Table(out, rows)
 	}
 	d.warn(out)
+	printInstances(out, d.Group, d.Instances)
 	rows := [][]string{{"TOPIC", "SUBSCRIPTION", "QUEUES", "LAG", "WAITS FOR"}}
 	for _, s := range d.Subscriptions {
 		rows = append(rows, []string{s.Topic, command.OrDash(s.Filter), number(int64(s.Queues)), number(s.Lag), waits(s.Seconds)})

@@ -11,7 +11,6 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -38,6 +37,10 @@ func parseQueue(text string, scope *admin.Scope) error {
 // so that the output shows the offsets from before the first attempt. If the scope names a topic, a missing consumer
 // group is created, and isNew is true.
 func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to admin.Target, dry bool) (moves []admin.Move, isNew bool, err error) {
+	if to.Skipped {
+		moves, err = c.replay(ctx, group, scope, dry)
+		return moves, false, err
+	}
 	if lightadmin.IsName(scope.Topic) {
 		if _, err := c.client.Route(ctx, scope.Topic); err != nil { // an earlier release may have created a topic of that name
 			moves, err = c.resetLight(ctx, group, scope, to, dry)
@@ -69,7 +72,24 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, group)
 		}
 	}
-	return moves, isNew, client.Insist(ctx, func() error { return c.apply(ctx, group, scope, moves, to) })
+	return moves, isNew, admin.ApplyReset(ctx, c.admin, group, scope, moves, to)
+}
+
+// replay is reset to the first skipped message of each queue that has one.
+func (c *cluster) replay(ctx context.Context, group string, scope admin.Scope, dry bool) (moves []admin.Move, err error) {
+	err = admin.Insist(ctx, c.client, func() (err error) {
+		if _, err = c.admin.Group(ctx, group); err == nil {
+			moves, err = admin.PlanReplay(ctx, c.admin, group, scope)
+		}
+		return err
+	})
+	switch {
+	case err != nil || dry && len(moves) > 0:
+		return moves, err
+	case len(moves) == 0:
+		return nil, fmt.Errorf("%s has no skipped messages to replay; raftmq group describe %[1]s lists them", group)
+	}
+	return moves, admin.ApplyReset(ctx, c.admin, group, scope, moves, admin.Target{Skipped: true})
 }
 
 // resetLight is reset for one lite topic or light queue.
@@ -89,7 +109,11 @@ func (c *cluster) resetLight(ctx context.Context, group string, scope admin.Scop
 	}
 	for i := 0; i < len(moves) && err == nil && !dry; i++ {
 		leader, at := admin.RegisteredLeader(c.client, "", moves[i].Queue.Broker), admin.Target{ByOffset: true, Offset: moves[i].After}
-		err = client.Insist(ctx, func() error { return admin.ResetOffset(ctx, leader, group, scope.Topic, 0, at) })
+		h := admin.ResetHeader(group, scope.Topic, 0, at)
+		err = client.Insist(ctx, func() error {
+			_, err := client.SendReset(ctx, h, leader.Invoke)
+			return err
+		})
 	}
 	return moves, err
 }
@@ -120,30 +144,4 @@ func (c *cluster) plan(ctx context.Context, group string, scope admin.Scope, to 
 		current[i] = queues[i].Position
 	}
 	return admin.PlanReset(ctx, c.client, current, scope, to)
-}
-
-// apply executes a plan. A whole topic is reset by time, which RocketMQ 4 also supports; the moves then get the offsets
-// that the brokers chose.
-func (c *cluster) apply(ctx context.Context, group string, scope admin.Scope, moves []admin.Move, to admin.Target) error {
-	if to.ByOffset || scope.QueueID != admin.AllQueues {
-		for _, m := range moves {
-			if err := c.admin.MoveGroupTo(ctx, group, m.Queue, m.After); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	var moved map[client.Queue]offset.Queue
-	for i, m := range moves {
-		if i == 0 || m.Queue.Topic != moves[i-1].Queue.Topic {
-			var err error
-			if moved, err = c.admin.MoveGroup(ctx, group, m.Queue.Topic, to.Time, true); err != nil {
-				return err
-			}
-		}
-		if after, ok := moved[m.Queue]; ok {
-			moves[i].After = after
-		}
-	}
-	return nil
 }

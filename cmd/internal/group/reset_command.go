@@ -29,6 +29,9 @@ Moving an offset back delivers messages again; moving it forward skips them. The
 offsets. With --topic, a consumer group that does not exist is created, so that its first client starts there.
 earliest and latest mean the same as first and last.
 
+--to skipped goes back to the first message of each queue that one client skipped although another subscribed
+to it. Broadcasting clients are reset if they are connected; raftmq group describe names those yet to follow.
+
 --topic also takes one lite topic, as PARENT/NAME, or one light queue, as %LMQ%NAME. Their parent topic stands
 for all of them that the consumer group reads.`,
 		Example: `  raftmq group reset billing --to first --dry-run
@@ -42,7 +45,9 @@ for all of them that the consumer group reads.`,
 				return command.Usagef("missing flag --to; use --to first, --to last, --to TIME or --to OFFSET")
 			}
 			where, err := admin.ParseTarget(to, time.Now())
-			if err != nil {
+			if to == "skipped" {
+				where = admin.Target{Skipped: true}
+			} else if err != nil {
 				return command.Usagef("--to: %w", err)
 			}
 			if err := parseQueue(queue, &scope); err != nil {

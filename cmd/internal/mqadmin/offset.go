@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func resetOffsetByTime(ctx context.Context, c *call) error {
@@ -29,11 +29,11 @@ func resetQueue(ctx context.Context, c *call, t time.Time) error {
 	}
 	h := admin.ResetHeader(c.text('g', ""), c.text('t', ""), int32(c.number('q', 0)), admin.Target{Time: t})
 	h.Offset, h.Force = c.number('o', -1), c.bool('f', true)
-	var moved protocol.ResetOffsetBody
-	if err := c.ask(ctx, c.text('b', ""), protocol.CodeInvokeBrokerToResetOffset, h, nil, &moved); err != nil {
-		return err
+	moved, err := client.SendReset(ctx, h, admin.LeaderAt(c.client, c.text('b', "")).Invoke)
+	if err != nil {
+		return fmt.Errorf("%s: %w", c.text('b', ""), err)
 	}
-	for _, to := range moved.OffsetTable {
+	for _, to := range moved {
 		c.printf("reset consumer offset to %d\n", to)
 	}
 	return nil

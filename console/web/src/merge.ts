@@ -62,11 +62,22 @@ export function mergeGroups(parts: Parts<ConsumerGroup[]>): ConsumerGroup[] {
   return joined(parts.flatMap((p) => p.value), (g) => g.name, joinGroups);
 }
 
+function joinInstances(a: Consumer["instances"], b: Consumer["instances"]): Consumer["instances"] {
+  if (!a || !b) return a ?? b;
+  const union = (x: string[] = [], y: string[] = []) => [...new Set([...x, ...y])].sort();
+  return {
+    skips: joined([...(a.skips ?? []), ...(b.skips ?? [])], (s) => s.topic, (x, y) => ({ ...x, count: x.count + y.count, by: union(x.by, y.by), for: union(x.for, y.for) })),
+    filters: joined([...(a.filters ?? []), ...(b.filters ?? [])], (f) => `${f.topic} ${f.filter}`, (x, y) => ({ ...x, clients: union(x.clients, y.clients) })),
+    await_reset: union(a.await_reset, b.await_reset), shared_ids: a.shared_ids ?? b.shared_ids,
+  };
+}
+
 export function mergeConsumer(parts: Parts<Consumer>): Consumer {
   return fold(parts, (a, b) => {
     const members = mergeClients([...a.members, ...b.members]);
     return {
       ...a, ...joinGroups(a, b), members, clients: members.length, queues: [...a.queues, ...b.queues], contradictions: a.contradictions ?? b.contradictions,
+      instances: joinInstances(a.instances, b.instances),
       subscriptions: joined([...a.subscriptions, ...b.subscriptions], (s) => s.topic, (s) => s), oldest: earlier(a.oldest, b.oldest), oldest_retry: earlier(a.oldest_retry, b.oldest_retry),
     };
   });

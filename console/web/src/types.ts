@@ -34,8 +34,12 @@ export interface GroupQueue { topic: string; queue: number; offset: number; next
 export interface Client { id: string; address: string; language: string; version: string; here: boolean; producer_groups?: string[]; consumer_groups?: string[]; user?: string; tls?: boolean }
 export interface Subscription { topic: string; filter: string; type: string; wrong?: string }
 export interface Consumer extends ConsumerGroup {
-  retry_max: number; queues: GroupQueue[]; members: Client[]; subscriptions: Subscription[]; contradictions?: Contradiction[];
+  retry_max: number; queues: GroupQueue[]; members: Client[]; subscriptions: Subscription[]; contradictions?: Contradiction[]; instances?: Instances;
   ordered?: boolean; broadcast?: boolean; oldest?: string; oldest_retry?: string;
+}
+export interface Instances {
+  skips?: { topic: string; count: number; by: string[]; for: string[] }[]; filters?: { topic: string; filter: string; clients?: string[] }[];
+  await_reset?: string[]; shared_ids?: string[];
 }
 export interface Contradiction { topic: string; wishes: { type?: string; filter?: string; clients: string[] }[] }
 export interface Message {

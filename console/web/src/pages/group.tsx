@@ -5,7 +5,7 @@ import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
 import { type InGroup, mergeConsumer, rowsOf } from "../merge";
 import { withParameter } from "../route";
 import { useFormat, useText } from "../text";
-import type { Consumer, Contradiction, GroupQueue, History } from "../types";
+import type { Consumer, Contradiction, GroupQueue, History, Instances } from "../types";
 import { DialogButton } from "../ui/forms";
 import { Badge, Empty, Loaded, Notice, Page, Tabs, Tile, Time } from "../ui/layout";
 import { type Column, Table } from "../ui/table";
@@ -43,14 +43,15 @@ export function GroupPage(props: { name: string }) {
       <DialogButton class="primary" label={t("resetOffsets")}>{(close) => <ResetOffsets of={parts} failed={groups.failed} close={close} />}</DialogButton>
     </>
   );
-  // Inconsistent subscriptions have a notice of their own, with more detail than the finding.
-  const findings = health.value?.findings.filter((x) => x.params?.consumer === props.name && x.id !== "inconsistent_subscriptions") ?? [];
+  // Inconsistent subscriptions and skips have notices of their own, with more detail than the findings.
+  const findings = health.value?.findings.filter((x) => x.params?.consumer === props.name && x.id !== "inconsistent_subscriptions" && x.id !== "messages_skipped") ?? [];
   return (
     <Page title={props.name} parent={{ label: t("groups"), href: link("groups") }} badges={badges} actions={actions}>
       <Loaded of={group}>
         {(g) => (
           <>
             {g.contradictions && <InconsistentSubscriptions of={g.contradictions} />}
+            {g.instances && <InstanceNotices group={g.name} of={g.instances} />}
             {!g.enabled && <Notice tone="warning">{g.partlyPaused ? t("groupPartlyPaused", { groups: pausedIn.join(", ") }) : t("groupPaused")}</Notice>}
             {g.lite_parent && (
               <Notice tone="info" title={t(liteModeLabels[g.lite_mode ?? "shared"])}>
@@ -139,6 +140,33 @@ function Subscriptions(props: { of: Consumer }) {
         { name: t("filterType"), value: (s) => s.type },
       ]}
     />
+  );
+}
+
+/** InstanceNotices shows where the consumers of a consumer group are not treated alike. */
+function InstanceNotices(props: { group: string; of: Instances }) {
+  const t = useText();
+  const { skips = [], filters = [], await_reset = [], shared_ids = [] } = props.of;
+  return (
+    <>
+      {skips.map((s) => (
+        <Notice tone="warning" title={t("skippedTitle", { topic: s.topic, count: s.count })}>
+          <p>{t("skippedHelp", { by: s.by.join(", "), for: s.for.join(", ") })}</p>
+          <code>{`raftmq group reset ${props.group} --topic ${s.topic} --to skipped`}</code>
+        </Notice>
+      ))}
+      {filters.length > 0 && (
+        <Notice tone="info" title={t("filtersInForce")}>
+          {filters.map((f) => (
+            <p>
+              {f.topic} <code>{f.filter}</code>: {f.clients?.join(", ") || t("filterInGrace")}
+            </p>
+          ))}
+        </Notice>
+      )}
+      {await_reset.length > 0 && <Notice tone="info">{t("awaitReset", { clients: await_reset.join(", ") })}</Notice>}
+      {shared_ids.length > 0 && <Notice tone="warning">{t("sharedIds", { clients: shared_ids.join(", ") })}</Notice>}
+    </>
   );
 }
 

@@ -1,0 +1,122 @@
+package offsets
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/clients"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
+	"github.com/raftmq/raftmq/internal/offset"
+)
+
+// ResetGuard keeps offsets from before a reset from undoing it. Clients do not say whether they know of a reset, so a
+// reset has two phases, both of which are replicated:
+//
+//  1. Until a consumer pulls from the new offset, every other pull is sent there, and all commits are void.
+//  2. For instances.GuardTime after that, the leader serves all pulls of the queue, and a commit counts only if
+//     consumers have read up to it since the reset.
+//
+// The guard itself remembers only what a new leader can do without. It is safe for concurrent use.
+type ResetGuard struct {
+	state     *state.State
+	consumers clients.Consumers
+	groupTime func() int64
+
+	mu     sync.Mutex
+	queues map[state.GroupQueue]*guardedQueue
+	swept  time.Time
+}
+
+// guardedQueue is what this member has seen of a queue since its latest reset.
+type guardedQueue struct {
+	reset     [2]int64     // the number and the id of that reset
+	low, high offset.Queue // consumers have read from low up to high, inclusive
+	used      time.Time
+	// redirected has, for each connection that was sent to the new offset, the time from which it certainly knows.
+	redirected map[clients.Origin]time.Time
+}
+
+// redirectTransit is how long pulls may still arrive that a client sent before it was redirected.
+const redirectTransit = time.Second
+
+// NewResetGuard returns a guard. groupTime is in ms.
+func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
+	return &ResetGuard{state: s, consumers: consumers, groupTime: groupTime, queues: map[state.GroupQueue]*guardedQueue{}}
+}
+
+// Guards reports whether a reset is in its second phase.
+func (g *ResetGuard) Guards(r *instances.Reset) bool { return g.groupTime() < r.GuardedUntil }
+
+// with calls do for a queue, with g.mu held.
+func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	latest, now := g.state.Instances(q).Reset, time.Now()
+	committed, generation, _ := g.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
+	if now.Sub(g.swept) > instances.GuardTime {
+		g.swept = now
+		maps.DeleteFunc(g.queues, func(_ state.GroupQueue, one *guardedQueue) bool { return now.Sub(one.used) > 10*instances.GuardTime })
+	}
+	one, reset := g.queues[q], [2]int64{int64(generation+1) / 2, latest.ID}
+	if one == nil || one.reset != reset {
+		one = &guardedQueue{reset: reset, low: committed, redirected: map[clients.Origin]time.Time{}}
+		g.queues[q] = one
+	}
+	one.high, one.used = max(one.high, committed), now
+	do(one)
+}
+
+// Redirect reports whether the pull r should be sent to the new offset. It should not if its connection was sent there
+// before: then the client has chosen another offset in full knowledge.
+func (g *ResetGuard) Redirect(q state.GroupQueue, r *rpc.Request) (redirect bool) {
+	g.with(q, func(one *guardedQueue) {
+		knows, before := one.redirected[clients.OriginOf(r)]
+		if !before {
+			one.redirected[clients.OriginOf(r)] = time.Now().Add(redirectTransit)
+		}
+		redirect = !before || r.Received.Before(knows)
+	})
+	return redirect
+}
+
+// HasRead reports whether consumers have reached an offset since the reset.
+func (g *ResetGuard) HasRead(q state.GroupQueue, at offset.Queue) (read bool) {
+	g.with(q, func(one *guardedQueue) { read = one.low <= at && at <= one.high })
+	return read
+}
+
+// NoteRead records that a consumer has reached an offset after following the reset with an id.
+func (g *ResetGuard) NoteRead(q state.GroupQueue, resetID int64, at offset.Queue) {
+	g.with(q, func(one *guardedQueue) {
+		if one.reset[1] == resetID {
+			one.low, one.high = min(one.low, at), max(one.high, at)
+		}
+	})
+}
+
+// predatesReset reports whether the second phase rejects the commit c, which came with r. A commit whose sender waits
+// for the response is not late, so it is rejected only if that is an instance which has yet to follow the reset.
+func (g *ResetGuard) predatesReset(c state.OffsetCommit, r *rpc.Request, awaited bool) bool {
+	current, generation, _ := g.state.ConsumerOffset(c.Group, c.Topic, c.Queue)
+	q, from := queueOf(c), clients.OriginOf(r)
+	if generation == 0 {
+		return false
+	}
+	if state.ResetUntold(generation) && c.Offset == current { // the redirect has arrived
+		g.with(q, func(one *guardedQueue) {
+			if _, ok := one.redirected[from]; ok {
+				one.redirected[from] = time.Now()
+			}
+		})
+	}
+	reset := g.state.Instances(q).Reset
+	if !g.Guards(&reset) || g.HasRead(q, c.Offset) {
+		return false
+	}
+	id := g.consumers.ClientID(c.Group, from)
+	return !awaited || id != "" && !slices.Contains(reset.Followed, id)
+}

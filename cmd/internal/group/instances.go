@@ -1,0 +1,34 @@
+package group
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// printInstances shows where the instances of a consumer group are not treated alike.
+func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
+	for _, s := range in.Skips {
+		fmt.Fprintf(out, "\n%d messages of topic %s were skipped by %s, although %s subscribed to them.\n", s.Count, s.Topic, nameList(s.By), nameList(s.For))
+		fmt.Fprintf(out, "Once all clients subscribe to them, replay them with: raftmq group reset %s --topic %s --to skipped\n", group, s.Topic)
+	}
+	if len(in.Filters) > 0 {
+		rows := [][]string{{"TOPIC", "FILTER IN FORCE", "CLIENTS"}}
+		for _, f := range in.Filters {
+			rows = append(rows, []string{f.Topic, f.Filter, command.OrDash(nameList(f.Clients))})
+		}
+		fmt.Fprintln(out)
+		command.Table(out, rows)
+	}
+	if len(in.AwaitReset) > 0 {
+		fmt.Fprintf(out, "\nThese broadcasting clients have not followed the last offset reset yet: %s\n", nameList(in.AwaitReset))
+	}
+	if len(in.SharedIDs) > 0 {
+		fmt.Fprintf(out, "\nThese clients share a client id, so they read the same queues: %s\nGive each its own instance name.\n", nameList(in.SharedIDs))
+	}
+}
+
+func nameList(names []string) string { return command.Plain(strings.Join(names, ", ")) }
