@@ -10,6 +10,7 @@
 #   compat-java.sh VERSION NAMESRV backlog TOPIC GROUP USER PASSWORD   ordered sends and a lagging consumer, until the input ends (OrderedLoad.java)
 #   compat-java.sh VERSION NAMESRV priorities TOPIC GROUP BACKLOG   priority messages and a pop consumer (PriorityRun.java)
 #   compat-java.sh VERSION NAMESRV light PARENT QUEUE POP_GROUP   consumers of a light queue (LightRun.java)
+#   compat-java.sh VERSION NAMESRV deployment TOPIC GROUP QUEUES   a release that adds a tag (DeploymentRun.java)
 #   compat-java.sh VERSION NAMESRV fill TOPIC GROUP         a producer and a consumer for filling disks (FillRun.java)
 #   compat-java.sh VERSION build                            only builds; exit 3 if what it needs cannot be fetched
 #
@@ -18,7 +19,7 @@
 set -euo pipefail
 
 project=$(cd "$(dirname "$0")/../test/compat/java" && pwd)
-usage() { sed -n '2,17s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+usage() { sed -n '2,18s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 [ $# -ge 2 ] || usage
 version=$1 namesrv=$2
 shift 2
@@ -57,7 +58,7 @@ mkdir -p "$project/target"
 [ "$namesrv" = build ] && exit
 mode=cases
 case ${1:-} in
-pair | admin | access | ordered | replay | backlog | priorities | light | fill)
+pair | admin | access | ordered | replay | backlog | priorities | light | deployment | fill)
   mode=$1
   shift
   ;;

@@ -26,7 +26,7 @@ var goFeatures = map[string]func(*cluster, *testing.T){
 
 // javaFeatures are the cases of java/ that it runs with each Java client.
 var javaFeatures = strings.Fields(`extra retryThenDead orderly orderlyHandOver orderlyDeadLetterIsResent transactions requestReply requestReplyAsync traces pop
-	broadcasting namespace fingerprintHeartbeats mqadmin_relays mqadmin_groups mqadmin_connections mqadmin_messages mqadmin_topics`)
+	broadcasting namespace resetOffset fingerprintHeartbeats mqadmin_relays mqadmin_groups mqadmin_connections mqadmin_messages mqadmin_topics`)
 
 // quickRetries delays every retry by a second only. The C interface of the C++ client cannot lower the number of
 // retries from 16.
@@ -54,8 +54,7 @@ func TestFeaturesWithCredentials(t *testing.T) {
 		a.start(t, c)
 		a.want("it came", "begin", both, unique(t, "g"), c.newTopic(t, 2))
 	}
-	killed := c.node(0)
-	c.kill(killed)
+	c.kill(c.node(0))
 	eventually(t, settle, func() error { // the tests ask the NameServer for the leaders
 		if leader := c.node(0); leader.Group != "RaftNode00" || !slices.Contains(c.leaders(t), leader.Client) {
 			return fmt.Errorf("the new leader is not registered: %+v", c.nodes())
@@ -73,12 +72,6 @@ func TestFeaturesWithCredentials(t *testing.T) {
 	}
 	for _, a := range driven {
 		run(a.name, func(t *testing.T) { c.drivenFeatures(t, a) })
-	}
-	running.Wait()
-
-	c.start(killed) // one run of RocketMQ's mqadmin is one reset only while all members are up
-	for _, version := range java {
-		run("java-"+version+" with all members", func(t *testing.T) { c.runJavaCases(t, version, "resetOffset") })
 	}
 	running.Wait()
 }

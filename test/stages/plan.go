@@ -153,6 +153,8 @@ func search(full bool) []phase {
 			packages: ".", args: "-static"}},
 		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog",
 			args: "-static-seeds " + seeds(50) + " -kv-seeds " + seeds(50)}},
+		{name: "deployment", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestSkipsOfADeployment", packages: ".", args: "-deployment 4.9.8"}},
+		{name: "canary", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestDeploymentsSkipNothing", packages: ".", args: "-canary -groups 3"}},
 		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run TestJavaOnLightQueues", packages: ".", args: "-light 5.5.0"}},
 		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light",
 			args: "-queue-histories " + seeds(100)}},

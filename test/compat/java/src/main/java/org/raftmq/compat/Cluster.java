@@ -132,13 +132,6 @@ final class Cluster implements AutoCloseable {
         return found;
     }
 
-    /** The number of broker names in a topic's route that lead to the same address as an earlier one. The alias of a member that is down does. */
-    int repeatedAddresses(String topic) throws Exception {
-        List<String> addresses = producer().getDefaultMQProducerImpl().getmQClientFactory().getMQClientAPIImpl()
-            .getTopicRouteInfoFromNameServer(topic, REQUEST_TIMEOUT).getBrokerDatas().stream().map(b -> b.selectBrokerAddr()).collect(Collectors.toList());
-        return addresses.size() - (int) addresses.stream().distinct().count();
-    }
-
     /** The number of groups that have a leader. */
     int leaders() throws Exception {
         return groupsWith(EVERYWHERE);

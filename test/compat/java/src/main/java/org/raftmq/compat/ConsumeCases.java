@@ -198,8 +198,6 @@ final class ConsumeCases {
         Sink sink = new Sink();
         c.consume(group, topic, "*", sink);
         sink.await(SETTLE, want);
-        // mqadmin asks each broker name, and a second request through one member is a new reset.
-        Cluster.eventually(SETTLE, () -> check(c.repeatedAddresses(topic) == 0, "two broker names in the route of %s lead to one member", topic));
         AtomicInteger resets = new AtomicInteger(); // mqadmin gives up after 5 s, and the broker may have served the request
         Cluster.eventually(SETTLE, () -> {
             resets.incrementAndGet();

@@ -18,6 +18,7 @@ import java.util.List;
  *   Main backlog NAMESRV TOPIC GROUP USER PASSWORD    ordered sends and a consumer with a backlog, see {@link OrderedLoad}
  *   Main priorities NAMESRV TOPIC GROUP BACKLOG    priority messages and a pop consumer, see {@link PriorityRun}
  *   Main light NAMESRV PARENT QUEUE POP_GROUP    consumers of a light queue, see {@link LightRun}
+ *   Main deployment NAMESRV TOPIC GROUP QUEUES    a release that adds a tag, see {@link DeploymentRun}
  *   Main fill NAMESRV TOPIC GROUP    a producer and a consumer for filling disks, see {@link FillRun}
  * </pre>
  *
@@ -55,6 +56,9 @@ public final class Main {
         }
         if (args[0].equals("light")) {
             LightRun.run(args[1], args[2], args[3], args[4]);
+        }
+        if (args[0].equals("deployment")) {
+            DeploymentRun.run(args[1], args[2], args[3], Integer.parseInt(args[4]));
         }
         if (args[0].equals("fill")) {
             FillRun.run(args[1], args[2], args[3]);

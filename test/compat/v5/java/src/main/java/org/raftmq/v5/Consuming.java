@@ -38,7 +38,7 @@ final class Consuming {
     }
 
     void push(Request r) throws Exception {
-        driver.clients.put(r.group, provider.newPushConsumerBuilder().setClientConfiguration(driver.configuration).setConsumerGroup(r.group)
+        driver.clients.put(r.group, provider.newPushConsumerBuilder().setClientConfiguration(driver.configuration).setConsumerGroup(r.group.split("/")[0])
             .setSubscriptionExpressions(subscription(r)).setMessageListener(m -> consume(r.group, m)).build());
     }
 
