@@ -93,7 +93,7 @@ func (a *authorizer) identify(r *http.Request, signed signatures) *caller {
 	origin, _, _ := strings.Cut(person, " ")
 	switch {
 	case person == "":
-	case c.token || slices.ContainsFunc(a.peerSecrets, func(secret []byte) bool { return signed.verify(signedByNode, secret) }):
+	case c.token || a.isFromNode(signed):
 		c.clientHost, c.addresses = person, []netip.Addr{parseHost(origin)}
 	default:
 		// The sender may be a node that shares no secret with this one, or a user who invents an address. Requiring both
@@ -101,6 +101,15 @@ func (a *authorizer) identify(r *http.Request, signed signatures) *caller {
 		c.addresses = append(c.addresses, parseHost(origin))
 	}
 	return c
+}
+
+func (a *authorizer) isFromNode(signed signatures) bool {
+	return slices.ContainsFunc(a.peerSecrets, func(secret []byte) bool { return signed.verify(signedByNode, secret) })
+}
+
+// isInsider reports whether a caller may see any name: it is a node, it has the admin token, or authentication is off.
+func (a *authorizer) isInsider(c *caller) bool {
+	return c.admin || a.isFromNode(c.signatures) || !a.requiresLogin()
 }
 
 func hasBearer(r *http.Request) bool {

@@ -35,7 +35,7 @@
 //  5. With authentication on, every route of the list needs the token or a user with the route's permission, also from loopback.
 //  6. This node sends its token only to the ports of its own configuration and broker groups, never to a port that only another node has named.
 //  7. A change that may have been applied is reported as unknown, not as failed.
-//  8. A node calls other nodes with the rights of its client, and sends them no password. On its own behalf it reads only /metrics/usage, without credentials.
+//  8. A node calls other nodes with the rights of its client, and sends them no password. On its own behalf it reads only /metrics/usage.
 //
 // # Concurrency
 //

@@ -55,7 +55,7 @@ func newHandlers(o Options) *handlers {
 		leaders: all,
 
 		findings: &findingsHandler{local: local, topology: topo, peers: others, router: rt, recorders: histories},
-		series: &seriesHandler{local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local),
+		series: &seriesHandler{auth: auth, local: local, topology: topo, peers: others, router: rt, samplers: newSamplers(local),
 			recorders: histories, file: o.HistoryFile, fs: vfs.OS(), logger: o.Logger},
 		search:  &searchHandler{local: local, router: rt},
 		summary: &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},

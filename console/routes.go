@@ -230,7 +230,7 @@ func (h *handlers) routes(o Options) http.Handler {
 	port.HandleFunc("GET /startupz", h.health.startupz)
 	if o.Gatherer != nil {
 		port.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: readTimeout}))
-		port.HandleFunc("GET "+usagePath, h.series.getUsage)
+		port.Handle("GET "+usagePath, h.auth.identified(http.HandlerFunc(h.series.getUsage)))
 	}
 	rest := h.auth.identified(h.auth.known(mux))
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

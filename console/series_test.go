@@ -214,6 +214,32 @@ func TestUsageOfOtherMembers(t *testing.T) {
 	}
 }
 
+// heldSampler is a leader whose log is held by a consumer group.
+type heldSampler struct{ steadySampler }
+
+func (heldSampler) Usage() (broker.Usage, bool) {
+	return broker.Usage{LogHolder: broker.LogHolder{Kind: "consumer_group", ConsumerGroup: "payroll", Topic: "payroll"}}, true
+}
+
+func TestUsageHasNoNamesForStrangers(t *testing.T) {
+	for _, locked := range []bool{false, true} {
+		m := &member{status: leading()}
+		s := New(Options{Brokers: []Member{m}, Gatherer: prometheus.NewRegistry(), Token: "secret",
+			ClusterUsers: func() (*broker.Authority, bool) { return nil, locked }})
+		s.handlers.series.samplers[m] = heldSampler{}
+		for as, want := range map[*Credentials]bool{
+			nil: !locked, {Token: "wrong"}: !locked, {Token: "secret"}: true, {peerSecrets: s.handlers.peers.secrets}: true,
+		} {
+			r, w := httptest.NewRequest(http.MethodGet, usagePath, nil), httptest.NewRecorder()
+			as.attach(r, nil)
+			s.Handler().ServeHTTP(w, r)
+			if body := w.Body.String(); strings.Contains(body, "payroll") != want || !strings.Contains(body, `"kind"`) {
+				t.Errorf("authentication %t, %+v: %s", locked, as, body)
+			}
+		}
+	}
+}
+
 func TestHungPortIsWaitedForBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hung hungPorts
