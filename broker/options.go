@@ -98,6 +98,9 @@ type Options struct {
 	// BrokerHosts are the machines of the cluster's brokers. Their clients may administer the cluster through their own
 	// broker anyway, so this one serves their admin requests too.
 	BrokerHosts []netip.Addr
+
+	// AdminLogin admits the admin requests of super users instead of those from certain addresses. Reload applies it.
+	AdminLogin bool
 }
 
 // CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.
@@ -110,6 +113,10 @@ type CatalogOptions struct {
 	Groups        []string // all broker groups; a catalog group without a valid catalog waits for their copies
 	ClusterID     string   // if set, an empty catalog group continues this cluster instead of founding one
 	AccessControl bool     // the cluster asks for credentials, so an empty catalog group must not start without users
+
+	// FirstUser returns the super user of a new cluster, which then authenticates and authorizes from its first request.
+	// It is called only when a cluster is created, and nothing is served until it succeeds. Nil: a new cluster is open.
+	FirstUser func() (name, password string, err error)
 }
 
 // TierOptions configure the second tier. They should be the same on all members of a broker group.
@@ -272,6 +279,7 @@ func (b *Broker) Reload(o Options) error {
 	after := next.config()
 	before := b.live.Swap(after)
 	b.dispatcher.SetAdminNetworks(admin)
+	b.dispatcher.AdminLogin.Store(o.AdminLogin)
 	if m := b.member.Load(); m != nil {
 		m.events.RecordReload(before, after)
 	}

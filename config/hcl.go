@@ -94,7 +94,13 @@ func (p *hclParser) expression(e hclsyntax.Expression) *tree {
 		p.problems = append(p.problems, found...)
 		return &tree{at: at, kind: invalid}
 	}
-	return fromCty(v, at)
+	t := fromCty(v, at)
+	if tuple, ok := e.(*hclsyntax.TupleConsExpr); ok { // each item has a place of its own
+		for i, item := range tuple.Exprs {
+			t.items[i] = p.expression(item)
+		}
+	}
+	return t
 }
 
 func fromCty(v cty.Value, at span) *tree {

@@ -164,7 +164,8 @@ func (l *loader) Decode(src []byte, out map[string]any) error {
 		l.problems = Problems{{Message: "the file has no settings", Hint: "check that it is the right file and is complete; raftmq config init creates a new one"}}
 	}
 	c := checker{root: l.schema, problems: l.problems, places: map[string]span{}, variables: l.variables, literals: map[string]string{}}
-	c.object(l.schema, t, "", "")
+	c.object(l.schema.withCompactForm(), t, "", "")
+	c.expand(t)
 	l.problems, l.places, l.literals = c.problems, c.places, c.literals
 	for _, p := range l.problems {
 		if cause := blankBehind(p, l.lines, l.format() == "yaml", syntax); cause != nil {

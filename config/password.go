@@ -62,3 +62,11 @@ func blankName(r rune) string {
 	}
 	return "a space"
 }
+
+// warnOfPassword warns about the password of admin.user, where this machine has it.
+func (a advisor) warnOfPassword(file string) {
+	if password, err := ReadPassword(file); err == nil && PasswordDoubt(password) != "" {
+		a.warn("admin.password_file", fmt.Sprintf("the password in %s %s", file, PasswordDoubt(password)),
+			"if that is not intended, correct it before the first start")
+	}
+}

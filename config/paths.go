@@ -25,7 +25,13 @@ func (l *loader) resolvePaths(c *Config) {
 	if l.fromFile("admin.token_file") {
 		l.resolveFile(c, "admin.token_file", &c.Admin.TokenFile)
 	}
+	if l.fromFile("admin.password_file") {
+		l.resolveFile(c, "admin.password_file", &c.Admin.PasswordFile)
+	}
 	t := &c.Tier
+	if trimmed := strings.Trim(t.Prefix, "/"); trimmed != "" { // consoles of object stores show folders with slashes
+		t.Prefix = trimmed
+	}
 	for _, p := range []struct {
 		key  string
 		path *string

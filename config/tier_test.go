@@ -31,7 +31,7 @@ func TestTierIsTheSameInBothLanguages(t *testing.T) {
   endpoint: "https://s3.example.com"
   region: "eu-west-1"
   addressing: "path"
-  prefix: "a/b"
+  prefix: "/a/b/"
   access_key_file: "access"
   secret_key_file: "secret"
   ca_file: "ca.pem"
@@ -58,7 +58,7 @@ func TestTierMistakesAreNamed(t *testing.T) {
 		`backup: true`:                                      "backup has no effect without a bucket or a directory",
 		`directory: d, region: eu-west-1`:                   "region has no effect with a directory",
 		`directory: d, prefix: ../up`:                       "is not a relative path",
-		`directory: d, prefix: a/`:                          "is not a relative path",
+		`directory: d, prefix: a//b`:                        "is not a relative path",
 		`directory: d, ` + bucketBlock:                      "a bucket and a directory",
 		`bucket: "s3://archive"`:                            "is not a bucket name",
 		`bucket: archive, region: r, endpoint: example.com`: "endpoint is not the URL of a server",

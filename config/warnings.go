@@ -57,6 +57,7 @@ func (a advisor) warnOf(c *Config) {
 	a.warnOfPath("data_dir", c.DataDir)
 	a.warnOfSecret("namesrv.secret", c.Namesrv.Secret, c.Namesrv.SecretFile)
 	a.warnOfSecret("admin.token", c.Admin.Token, c.Admin.TokenFile)
+	a.warnOfPassword(c.Admin.PasswordFile)
 }
 
 // warnOfPath names a character around a path that was hardly meant to be a part of it: YAML takes a no-break space and

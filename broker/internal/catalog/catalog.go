@@ -32,6 +32,8 @@ type Deps struct {
 	Now             func() time.Time
 	AfterRegistered func(then func())
 	Logger          hclog.Logger
+
+	FirstUser func() (name, password string, err error) // see broker.CatalogOptions
 }
 
 // Catalog is a member's connection to the cluster catalog.

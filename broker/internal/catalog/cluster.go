@@ -70,7 +70,7 @@ func (s *session) prepare(ctx context.Context) error {
 	case holds && s.server.Epoch() == "":
 		return s.replaceCopy(s.server.Resume(catalogserver.Holder{
 			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.Joining(), Renamed: s.isRenamed(),
-			Outdated: s.MayLackAccessControl(),
+			Outdated: s.MayLackAccessControl(), First: s.firstRecords,
 		}))
 	case holds:
 		return s.server.Identify(ctx, s.deps.Surroundings())

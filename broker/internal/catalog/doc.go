@@ -14,6 +14,7 @@
 //
 //	catalog.go    the service of a member, and the session of one leader term
 //	join.go       what a leader does before it serves
+//	first_user.go  the super user and the access control with which a new cluster may begin
 //	cluster.go    the cluster id; offering and replacing a copy that the catalog does not continue
 //	sync.go       watch, fetch, report subscriptions, apply
 //	apply.go      the commands that give fetched records their effect

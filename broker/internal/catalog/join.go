@@ -52,7 +52,7 @@ func (c *Catalog) Join(ctx context.Context) {
 func (s *session) awaitLevel() {
 	needed, release := uint32(state.LevelCatalog), "0.5 or later"
 	switch {
-	case s.server != nil && s.deps.Surroundings().Cluster != "":
+	case s.server != nil && (s.deps.Surroundings().Cluster != "" || s.deps.FirstUser != nil):
 		needed, release = state.LevelSafeguards, "0.8 or later, and none has feature_level_max"
 	case s.server != nil && s.origin() == identity.Founded:
 		needed = 0

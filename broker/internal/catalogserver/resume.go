@@ -37,6 +37,8 @@ type Holder struct {
 	Empty    bool     // it has never served
 	Outdated bool     // see catalog.Catalog.MayLackAccessControl
 	Renamed  bool     // it was restored from the backup of another broker group
+
+	First func() ([]*state.CatalogRecord, error) // the records of a catalog that is made from nothing
 }
 
 // collection gathers the copies of the broker groups while there is no valid catalog. It keeps only the newest; the
@@ -134,6 +136,13 @@ func (s *Server) Resume(h Holder) (*Response, error) {
 	base, err := s.collection.result(&h, own)
 	if err != nil {
 		return nil, err
+	}
+	if base.revision == 0 && h.Empty {
+		first, err := h.First()
+		if err != nil {
+			return nil, err
+		}
+		req.Records = append(req.Records, first...)
 	}
 	p := s.state.Catalog().Position()
 	p.Epoch, p.Lineage = rand.Text(), s.node.Lineage()

@@ -29,6 +29,8 @@ type Dispatcher struct {
 	recovered atomic.Pointer[Member]
 	Draining  atomic.Bool                  // the member is being stopped
 	hosts     atomic.Pointer[networkHosts] // nil until the client views are resolved
+
+	AdminLogin atomic.Bool // admin requests need a super user instead of an address
 }
 
 // Member is what requests are served with once log and state are open.
@@ -112,7 +114,8 @@ func (d *Dispatcher) accept(r *rpc.Request) {
 		r.Respond(protocol.GoAway, protocol.RemarkGoAway, nil, nil)
 		return
 	}
-	if r.Rule.Class == protocol.Admin && !d.mayAdminister(r) {
+	r.NeedsSuperUser = r.Rule.Class == protocol.Admin && !r.Forwarded && d.AdminLogin.Load()
+	if r.Rule.Class == protocol.Admin && !r.NeedsSuperUser && !d.mayAdminister(r) {
 		d.logger.Warn("admin request refused", "code", r.Code, "client", r.Client.String())
 		r.Fail(rpc.Refuse(rpc.ErrNoPermission, "request type %d is served to clients on the broker's machine; admin.allow of the broker opens it to a network", r.Code))
 		return
@@ -156,6 +159,10 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 	}
 	if err := authorize(m.Auth, r); err != nil {
 		r.Fail(err)
+		return
+	}
+	if r.NeedsSuperUser && !m.Auth.AuthorizationEnabled() && (r.Account == nil || !r.Account.Super) {
+		r.Fail(rpc.Refuse(rpc.ErrNoPermission, "request type %d needs the credentials of a super user, because admin.require_login is set", r.Code))
 		return
 	}
 	if err := m.LostName(); err != nil && r.Rule.Class != protocol.Peer {

@@ -16,7 +16,7 @@ func New(env command.Environment) *cobra.Command {
 	return command.Group("config", "Create, validate, show and convert cluster files", `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   raftmq config validate cluster.hcl
   raftmq config show cluster.hcl --node n0`,
-		newConfigInit(), newConfigCertificate(), newConfigConvert(), newConfigValidate(), newConfigShow(env))
+		newConfigInit(env), newConfigCertificate(), newConfigConvert(), newConfigValidate(), newConfigShow(env))
 }
 
 func newConfigValidate() *cobra.Command {
@@ -75,6 +75,9 @@ func missingSecrets(c *config.Loaded) (warnings []string) {
 	}
 	if _, err := c.Admin.LoadToken(); err != nil {
 		warnings = append(warnings, fmt.Sprintf("brokers cannot start on this machine: %v", err))
+	}
+	if _, err := config.ReadPassword(c.Admin.PasswordFile); err != nil && c.Admin.User != "" && c.Bootstrap && c.Layout() == nil {
+		warnings = append(warnings, fmt.Sprintf("a new cluster cannot start on this machine: admin password_file: %v", err))
 	}
 	if c.Tier.Bucket != "" {
 		if _, _, err := c.Tier.LoadKeys(); err != nil {

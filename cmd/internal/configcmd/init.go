@@ -27,6 +27,7 @@ const (
 )
 
 type configInitCommand struct {
+	env      command.Environment
 	balancer string
 
 	hosts  []string
@@ -36,11 +37,13 @@ type configInitCommand struct {
 	full   bool
 	tls    bool
 
+	secure, compact bool
+
 	floating []string
 }
 
-func newConfigInit() *cobra.Command {
-	o := &configInitCommand{}
+func newConfigInit(env command.Environment) *cobra.Command {
+	o := &configInitCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "init [FILE]",
 		Short: "Create a commented cluster file with new secrets",
@@ -48,16 +51,20 @@ func newConfigInit() *cobra.Command {
 leaders are spread over them. Producers whose broker dies then retry on another broker group, so the file turns
 follower aliases off. With --groups 1, the default for a single host, the aliases stay on.
 
+With --secure, the cluster enforces TLS, authentication and authorization from its first start. The command also
+creates certificates, the password of the super user admin (admin.password), and a context that becomes the
+current one. The file is compact: it lists the nodes and the settings of the broker groups only once.
+
 With --floating, each node advertises a floating address, which another node takes over while it is down. This
 needs Linux machines on one layer-2 network, and turns the aliases off too.
 
 FILE must not exist. The secrets are written next to it, in files that only their owner can read: raft.secret
 for replication, namesrv.secret for broker registration and admin.token for the admin ports. Existing secret
-files are kept. Copy all four files to every machine.
+files are kept. The command lists the files to copy to each machine.
 
 Without FILE, the cluster file is printed with the secrets inline.`,
 		Example: `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
-  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --tls
+  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --secure
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --groups 1
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --floating 10.0.0.20,10.0.0.21,10.0.0.22
   raftmq config init cluster.yaml --full`,
@@ -68,6 +75,18 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			}
 			if err := o.check(); err != nil {
 				return err
+			}
+			if o.compact && o.full {
+				return command.Usagef("--compact and --full are alternatives: use one of them")
+			}
+			if !cmd.Flags().Changed("compact") {
+				o.compact = o.secure && !o.full
+			}
+			if o.tls = o.tls || o.secure; len(args) == 0 && o.secure {
+				return command.Usagef("--secure requires the FILE argument, because the certificates are written next to the cluster file")
+			}
+			if o.secure && !cmd.Flags().Changed("hosts") {
+				return command.Usagef("--secure requires --hosts, because the certificates and the context contain the addresses")
 			}
 			if len(args) == 0 && o.tls {
 				return command.Usagef("--tls requires the FILE argument, because the certificates are written next to the cluster file")
@@ -85,6 +104,8 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 	cmd.Flags().StringVar(&o.balancer, "balancer", "", "`IP` address of a load balancer that clients connect to, and that sends the PROXY protocol")
 	cmd.Flags().StringVar(&o.format, "format", "hcl", "`FORMAT` when printing to standard output: hcl or yaml")
 	cmd.Flags().BoolVar(&o.tls, "tls", false, "also create certificates for the nodes and one for clients")
+	cmd.Flags().BoolVar(&o.secure, "secure", false, "enforce TLS and access control from the first start, and create a super user and a context")
+	cmd.Flags().BoolVar(&o.compact, "compact", false, "list the nodes and shared settings once, without comments (default with --secure)")
 	cmd.Flags().BoolVar(&o.full, "full", false, "include every key with its default value")
 	return command.WithJSON(cmd)
 }
@@ -200,6 +221,9 @@ func (o *configInitCommand) cluster() config.Config {
 
 func (o *configInitCommand) text(c config.Config, format string) []byte {
 	head := "# Start on each machine: raftmq namesrv -c FILE, and raftmq broker -c FILE --node n0 (n1, n2, …).\n# See every key with its default: raftmq config show FILE\n\n"
+	if o.compact {
+		return append([]byte(head), config.WriteCompact(c, format)...)
+	}
 	return append([]byte(head), config.Write(c, config.Writing{Format: format, Docs: true, OnlyChanged: !o.full, Reveal: true})...)
 }
 
@@ -241,6 +265,13 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 		c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile, c.TLS.BetweenNodes = certificatesDir+"/{node}.pem",
 			certificatesDir+"/{node}.key", certificatesDir+"/ca.pem", true
 	}
+	if o.secure {
+		c.TLS.Mode, c.Admin.User, c.Admin.PasswordFile, c.Admin.RequireLogin = "enforcing", firstUser, passwordFile, true
+		dir := filepath.Join(filepath.Dir(file), certificatesDir)
+		if _, err := os.Stat(dir); err == nil {
+			return fmt.Errorf("%s exists: move the existing certificates away, or create the cluster file in another directory", dir)
+		}
+	}
 	if problems := c.Validate(); len(problems) > 0 {
 		return problems
 	}
@@ -251,7 +282,8 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 		return err
 	}
 	result := initialization{File: file}
-	for _, name := range []string{raftSecretFile, namesrvSecretFile, adminTokenFile} {
+	secrets := o.secretFiles()
+	for _, name := range secrets {
 		name = filepath.Join(filepath.Dir(file), name)
 		result.Secrets = append(result.Secrets, name)
 		switch err := vfs.WriteNew(name, []byte(config.NewSecret()+"\n"), 0o600); {
@@ -267,17 +299,20 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 			return err
 		}
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s, and %s, %s and %s beside it\n", file, raftSecretFile, namesrvSecretFile, adminTokenFile)
+	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s, and %s and %s beside it\n", file, strings.Join(secrets[:len(secrets)-1], ", "), secrets[len(secrets)-1])
 	if !cmd.Flags().Changed("hosts") {
 		fmt.Fprintf(cmd.OutOrStdout(), "its hosts are examples (%s): replace them, or create the file with --hosts\n", strings.Join(o.hosts, ", "))
 	}
 	o.printCopyList(cmd.OutOrStdout(), file)
+	if o.secure {
+		result.Context = o.addContext(cmd, file, &c)
+	}
 	return command.PrintJSON(cmd, result)
 }
 
 // printCopyList says which files each machine needs.
 func (o *configInitCommand) printCopyList(out io.Writer, file string) {
-	rows := [][]string{{"  every machine", strings.Join([]string{filepath.Base(file), raftSecretFile, namesrvSecretFile, adminTokenFile}, " ")}}
+	rows := [][]string{{"  every machine", filepath.Base(file) + " " + strings.Join(o.secretFiles(), " ")}}
 	if o.tls {
 		inDir := func(names ...string) string {
 			return certificatesDir + "/" + strings.Join(names, " "+certificatesDir+"/")

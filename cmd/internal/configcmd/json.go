@@ -44,6 +44,7 @@ type initialization struct {
 	Secrets      []string       `json:"secret_files,omitempty"`
 	Certificates string         `json:"certificates_dir,omitempty"`
 	Config       map[string]any `json:"config,omitempty"`
+	Context      string         `json:"context,omitempty"`
 }
 
 // issued is the JSON output of config certificate.

@@ -24,7 +24,8 @@ type borrowedUsers struct {
 }
 
 // Users is console.Options.ClusterUsers. If no other node answers, a login is required if it was so when the node last
-// heard of the cluster, or if the node has never heard of a cluster that the setting bootstrap says exists.
+// heard of the cluster, or if the node has never heard of a cluster that the setting bootstrap says exists, or
+// that will begin with a user.
 func (n *Node) Users() (a *broker.Authority, required bool) {
 	u := &n.users
 	u.turn.Lock()
@@ -37,7 +38,8 @@ func (n *Node) Users() (a *broker.Authority, required bool) {
 		u.required = u.authority.RequiresLogin()
 		return u.authority, u.required
 	}
-	return nil, u.required || n.hasAccessControl() || n.layout() == nil && (!n.options.Config().Bootstrap || n.id.Load().Cluster != "")
+	c := n.options.Config()
+	return nil, u.required || n.hasAccessControl() || n.layout() == nil && (!c.Bootstrap || c.Admin.User != "" || n.id.Load().Cluster != "")
 }
 
 // fetchUsers returns the users of the first member that answers and follows a leader. Those of a member without a

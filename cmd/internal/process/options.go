@@ -78,6 +78,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		OffsetInterval:    g.Group.OffsetCommitInterval,
 		PullsParkedMax:    g.Limits.ParkedPulls,
 		AdminAllow:        c.Admin.Allow,
+		AdminLogin:        c.Admin.RequireLogin,
 		BrokerHosts:       brokerHosts(c),
 		BoundaryBytes:     int64(g.Store.BoundarySize),
 		Retention:         g.Store.KeepFor(),
@@ -112,6 +113,12 @@ func catalogOptions(c *config.Config) broker.CatalogOptions {
 		o.Secret = rehearsalSecret(o.Secret)
 	}
 	o.Addresses = c.RaftAddresses(first.Name)
+	if admin := c.Admin; admin.User != "" {
+		o.FirstUser = func() (string, string, error) {
+			password, err := config.ReadPassword(admin.PasswordFile)
+			return admin.User, password, err
+		}
+	}
 	l := c.Layout()
 	if l != nil {
 		o.ClusterID, o.AccessControl = string(l.Cluster), l.AccessControl

@@ -23,7 +23,7 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 	l.Brokers[0].Topic.DedupWindow = time.Minute
 	l.Brokers[0].Raft.Insecure, l.TLS.BetweenNodes = true, true
 	l.Namesrv.Secret = config.NewSecret()
-	l.FeatureLevelMax = 12
+	l.FeatureLevelMax, l.Admin.RequireLogin = 12, true
 	o, err := brokerOptions(&l.Config, &l.Brokers[0], "n1")
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -33,7 +34,11 @@ func (m *members) provision(ctx context.Context, topics []client.TopicChange, gr
 		serving.Go(func() { _ = m.all[0].serveConn(ctx, loopbackConn{theirs}) }) // a failure shows in the client's request
 		return ours, nil
 	}
-	c, err := client.New(client.Options{NameServers: nameServers, Dial: dial, Timeout: provisionTimeout})
+	o := client.Options{NameServers: nameServers, Dial: dial, Timeout: provisionTimeout}
+	if password, err := config.ReadPassword(m.process.config.Admin.PasswordFile); err == nil {
+		o.AccessKey, o.SecretKey = m.process.config.Admin.User, password
+	}
+	c, err := client.New(o)
 	if err != nil {
 		return err
 	}
