@@ -18,6 +18,8 @@ var (
 	ErrNoTopic = errors.New("there is no such topic")
 	// ErrNoNameServer: none of the NameServers answered. The last error is wrapped beside it.
 	ErrNoNameServer = errors.New("no NameServer answered")
+	// ErrTLSOnly: Options.Dial has found that a port refuses plain text. A send that gets no route for this reason is not retried.
+	ErrTLSOnly = errors.New("the port accepts only TLS")
 	// ErrClosed: the client, producer or consumer was closed.
 	ErrClosed = errors.New("client closed")
 )

@@ -50,7 +50,12 @@ func (o *restoreCommand) checkIsolated(cmd *cobra.Command, c *config.Config, all
 
 // registeredAt returns the broker groups that a NameServer knows. stopped means that its host refuses the connection.
 func (o *restoreCommand) registeredAt(ctx context.Context, address string) (registered []client.ClusterBroker, stopped bool, err error) {
-	dial, err := command.Dialer(o.settings.Env.Environ)
+	var secured config.Config
+	file, err := config.Load(config.Source{File: o.settings.File})
+	if err == nil && file.TLS.Mode == "enforcing" && command.Probe(ctx, address, command.RemotingGreeting) == command.TLSOnly {
+		secured = file.Config // the NameServer may be that of another cluster, without TLS
+	}
+	dial, err := command.DialerFor(&secured, o.settings.Env.Environ)
 	if err != nil {
 		return nil, false, err
 	}

@@ -61,6 +61,7 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 	f.env, f.client.Env = env, env
 	flags := cmd.Flags()
 	flags.StringVarP(&f.client.Namesrv, "namesrv", "n", "", "NameServer `ADDRESSES`, separated by ; (default: NAMESRV_ADDR, else the context, else 127.0.0.1:9876)")
+	f.client.AddFile(cmd)
 	f.client.AddUser(cmd)
 	if kind != bench.Failover {
 		flags.StringVar(&f.dir, "dir", "", "`DIRECTORY` of a dev cluster")

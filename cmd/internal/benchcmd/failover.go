@@ -162,8 +162,9 @@ func (f *benchFlags) useDev(dir, namesrv string) {
 	if namesrv == "" {
 		return
 	}
-	if f.client.Namesrv == "" {
+	if f.client.Namesrv == "" && !f.client.HasFile() {
 		f.client.Namesrv = namesrv
+		f.client.UseDev(dir)
 	}
 	if f.probeDir == "" {
 		f.probeDir = dir

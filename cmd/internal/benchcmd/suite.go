@@ -49,6 +49,7 @@ quick takes about one minute, standard about five and full about eight.`,
 	f.env, f.client.Env = env, env
 	flags := cmd.Flags()
 	flags.StringVarP(&f.client.Namesrv, "namesrv", "n", "", "NameServer `ADDRESSES`, separated by ; (default: NAMESRV_ADDR, else the context, else 127.0.0.1:9876)")
+	f.client.AddFile(cmd)
 	f.client.AddUser(cmd)
 	flags.StringVar(&f.cluster, "cluster", "", "`CLUSTER` in which to create the topics (default: all)")
 	flags.StringVarP(&f.topic, "topic", "t", "raftmq-bench", "name prefix of the `TOPICS`")

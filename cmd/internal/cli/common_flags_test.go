@@ -138,6 +138,11 @@ func TestCommandsFindAClusterByItsNameServer(t *testing.T) {
 		r := c.Client("cluster", "status", "-o", "json")
 		return json.Unmarshal([]byte(r.Stdout), &members) == nil && len(members) == 1 && members[0].Node == "n0"
 	})
+	home := []string{"HOME=" + t.TempDir()}
+	raftmq(t, home, "context", "set", "test", "-n", c.Namesrv)
+	commandtest.Eventually(t, "a context without admin ports to find the member", func() bool {
+		return strings.Contains(raftmq(t, home, "cluster", "status").Stdout, "n0")
+	})
 	for _, line := range []string{"cluster status --dir " + c.Dir, "raft rejoin n0", "upgrade"} {
 		if r := c.Client(strings.Fields(line)...); r.Code != command.ExitUsage {
 			t.Errorf("%s -n: %+v", line, r)

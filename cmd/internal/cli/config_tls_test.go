@@ -35,6 +35,7 @@ func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
   client_auth   = "require"`, "FILES", filepath.Join(files, "tls")))
 	send := []string{"topic", "produce", "T", "-m", "hello", "-n", c.Namesrv, "--timeout", "3s"}
 	run(1, send...)
+	run(0, "topic", "list", "--dir", c.Dir, "--timeout", commandtest.Patience.String()) // with the certificates of the file
 	t.Setenv("RAFTMQ_TLS_CA", filepath.Join(files, "tls", "ca.pem"))
 	run(1, send...) // clients need a certificate, too
 	t.Setenv("RAFTMQ_TLS_CERT", filepath.Join(files, "tls", "client.pem"))

@@ -46,7 +46,6 @@ func TestContextCommands(t *testing.T) {
 		{"context list", "prod.invalid:1  prod.invalid:3  alice", 0},
 		{"context use nothing", `no context "nothing"`, 2},
 		{"topic list --context nothing", `no context "nothing"`, 2},
-		{"cluster status --context test", "context test has no admin ports", 2},
 		{"raft rejoin n1 --context prod", "files of a node", 2},
 		{"context use test -o json", `"current": "test"`, 0},
 		{"context delete test", "current context: (none)", 0},

@@ -43,6 +43,7 @@ type Admin struct {
 	skipped    error          // why a source of credentials was not used
 	current    *config.Loaded // see Current
 	ports      []string       // of current
+	implied    *string        // see nameServers
 }
 
 // Add adds the flags of AddPorts and --group.
@@ -71,7 +72,7 @@ func (a *Admin) Context() (Context, error) {
 		return Context{}, Usagef("--namesrv cannot be combined with -c or --dir; use --token-file for the token")
 	}
 	c, err := a.context.load(a.Settings.Env.Environ, a.localOnly || hasFile || len(a.Addresses) > 0 || a.Namesrv != "")
-	if c.Name != "" && err == nil && len(c.Admin) == 0 {
+	if c.Name != "" && err == nil && len(c.Admin) == 0 && c.Namesrv == "" {
 		err = Usagef("context %s has no admin ports; add them with: raftmq context set %[1]s --admin HOST:PORT", c.Name)
 	}
 	return c, err
@@ -127,6 +128,9 @@ func (a *Admin) known() ([]string, error) {
 	_, c, err := a.Configuration()
 	if err != nil {
 		return nil, err
+	}
+	if a.discovers() {
+		return nil, nil
 	}
 	if c == nil {
 		return []string{adminDefault}, nil
@@ -188,7 +192,28 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 }
 
 // discovers reports whether the admin ports are found through a NameServer.
-func (a *Admin) discovers() bool { return a.Namesrv != "" && len(a.Addresses) == 0 }
+func (a *Admin) discovers() bool { return a.nameServers() != "" }
+
+// nameServers returns those through which the admin ports are found, or "". They are chosen once, so that a command
+// stays with its cluster while nodes restart.
+func (a *Admin) nameServers() string {
+	switch {
+	case len(a.Addresses) > 0:
+		return ""
+	case a.Namesrv != "":
+		return a.Namesrv
+	case a.implied != nil:
+		return *a.implied
+	}
+	a.implied = new("")
+	variable := EnvValue(a.Settings.Env.Environ, "NAMESRV_ADDR")
+	if c, _ := a.connection(); c.Name != "" && len(c.Admin) == 0 {
+		a.implied = &c.Namesrv
+	} else if c.from == "" && variable != "" && !a.localOnly && isUnused(a.Settings.Env, adminDefault) {
+		a.implied = &variable
+	}
+	return *a.implied
+}
 
 // Groups returns the broker groups that a command without --group may be about. A cluster file or a NameServer stands for the whole cluster, including the
 // broker groups that are down. Admin ports stand for the broker groups that run there, unless one of them belongs to no broker group that has answered.

@@ -39,9 +39,19 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 	return c, nil
 }
 
+// connection returns that of the cluster file, the dev cluster or the context.
+func (a *Admin) connection() (connection, error) {
+	named, err := a.Context()
+	isElsewhere := len(a.Addresses) > 0 && a.Settings.File == "" && a.Dir == ""  // than the dev cluster in the default directory
+	if file, c, _ := a.Configuration(); err == nil && c != nil && !isElsewhere { // Look reports an error that matters
+		return fileConnection(&c.Config, file), nil
+	}
+	return contextConnection(named), err
+}
+
 // Login is the user who sends the requests.
 func (a *Admin) Login() (Login, error) {
-	c, err := a.Context()
+	c, err := a.connection()
 	if err != nil {
 		return Login{}, err
 	}
@@ -53,11 +63,11 @@ func (a *Admin) Dialer() (func(ctx context.Context, address string) (net.Conn, e
 	if dial := a.Settings.Env.Dial; dial != nil {
 		return dial, nil
 	}
-	c, err := a.Context()
+	c, err := a.connection()
 	if err != nil {
 		return nil, err
 	}
-	return Dialer(c.withTLS(a.Settings.Env.Environ))
+	return c.dialer(a.Settings.Env.Environ)
 }
 
 // Token is the one of --token-file, else that of the context or the cluster file, "" if there is none.

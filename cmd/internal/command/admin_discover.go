@@ -15,16 +15,20 @@ import (
 	"github.com/raftmq/raftmq/console"
 )
 
-// discover is Look for -n. The admin ports are not trusted with the token, because the user has not named them.
+// discover is Look through NameServers. The admin ports do not get the token, because the user has not named them.
 func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) (*console.Nodes, error) {
-	ports, groups, err := registeredPorts(ctx, &Client{Env: a.Settings.Env, Namesrv: a.Namesrv, credentials: a.User}, "", ClientTimeout)
+	to, err := a.connection()
+	if err != nil {
+		return nil, err
+	}
+	ports, groups, err := registeredPorts(ctx, &Client{Env: a.Settings.Env, Namesrv: a.nameServers(), credentials: a.User, found: &to}, "", ClientTimeout)
 	if err != nil {
 		return nil, err
 	}
 	confirmed, failures := confirmPorts(ctx, ports, credentials)
 	if len(confirmed) == 0 {
 		return nil, errors.Join(fmt.Errorf("no admin port was found through NameServer %s:\n  %s\nspecify one with --admin HOST:PORT, or a cluster file with -c",
-			a.Namesrv, strings.Join(failures, "\n  ")), a.skipped)
+			a.nameServers(), strings.Join(failures, "\n  ")), a.skipped)
 	}
 	found := credentials.LookAt(ctx, confirmed)
 	if len(found.Members) == 0 {
@@ -33,7 +37,7 @@ func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) 
 	found.Known = append(found.Known, groups...)
 	for _, group := range found.Unseen() {
 		found.Silent = append(found.Silent,
-			fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.Namesrv))
+			fmt.Sprintf("broker group %s: no admin port was reached through NameServer %s; specify one with --admin", group, a.nameServers()))
 	}
 	return found, nil
 }

@@ -20,6 +20,8 @@ import (
 // ClientTimeout is how long a command tries to reach brokers unless it is told otherwise.
 const ClientTimeout = 10 * time.Second
 
+const namesrvDefault = "127.0.0.1:9876"
+
 // Client are the flags of commands that talk to brokers as any RocketMQ client.
 type Client struct {
 	Env     Environment
@@ -34,7 +36,8 @@ type Client struct {
 	context     contextFlag
 	settings    Settings
 	credentials Credentials
-	login       *Login // replaces credentials
+	login       *Login      // replaces credentials
+	found       *connection // see connection
 }
 
 // Add adds the flags of AddCluster and --timeout.
@@ -59,22 +62,77 @@ func (f *Client) AddUser(cmd *cobra.Command) {
 	f.credentials.Add(cmd)
 }
 
-// activeContext returns the context that applies, or the zero Context.
-func (f *Client) activeContext() (Context, error) {
-	c, err := f.context.load(f.Env.Environ, f.Namesrv != "" || f.settings.File != "" || f.dir != "")
-	if c.Name != "" && err == nil && c.Namesrv == "" {
-		err = Usagef("context %s has no NameServers; add them with: raftmq context set %[1]s --namesrv HOST:PORT", c.Name)
+// AddFile adds --config without its shorthand, for commands in which -c has another meaning.
+func (f *Client) AddFile(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.settings.File, "config", "", "cluster `FILE` in HCL or YAML")
+	cmd.MarkFlagFilename("config", "hcl", "yaml", "yml")
+}
+
+// HasFile reports whether a cluster file was given.
+func (f *Client) HasFile() bool { return f.settings.File != "" }
+
+// UseDev is --dir, for commands that declare that flag themselves.
+func (f *Client) UseDev(dir string) { f.dir, f.found = dir, nil }
+
+// IsNamed reports whether the command line says which cluster is meant.
+func (f *Client) IsNamed() bool { return f.Namesrv+f.settings.File+f.dir+f.context.name != "" }
+
+// UserFlags returns the flags of the user, without what a context or a cluster file adds.
+func (f *Client) UserFlags() *Credentials { return &f.credentials }
+
+// connection reads its source once, so that addresses, TLS and the user belong together.
+func (f *Client) connection() (connection, error) {
+	if f.found == nil {
+		c, err := f.findConnection()
+		if err != nil && f.Namesrv == "" { // -n works without the file
+			return connection{}, err
+		}
+		f.found = &c
 	}
-	return c, err
+	return *f.found, nil
+}
+
+func (f *Client) findConnection() (connection, error) {
+	if file := f.settings.File; file != "" {
+		c, err := config.Load(config.Source{File: file})
+		if err != nil {
+			return connection{}, err
+		}
+		return fileConnection(&c.Config, file), nil
+	}
+	if f.dir != "" {
+		return devConnection(f.dir)
+	}
+	c, err := f.context.load(f.Env.Environ, f.Namesrv != "")
+	switch {
+	case err != nil:
+	case c.Name != "" && c.Namesrv == "":
+		err = Usagef("context %s has no NameServers; add them with: raftmq context set %[1]s --namesrv HOST:PORT", c.Name)
+	case c.Name == "" && f.Namesrv == "" && EnvValue(f.Env.Environ, "NAMESRV_ADDR") == "" && !f.SkipContextUser:
+		if local, err := devConnection(dev.DefaultDir); err == nil && (local.Namesrv == namesrvDefault || isUnused(f.Env, namesrvDefault)) {
+			return local, nil
+		}
+	}
+	return contextConnection(c), err
+}
+
+func devConnection(dir string) (connection, error) {
+	d, err := dev.Open(dir)
+	if err != nil {
+		return connection{}, err
+	}
+	c := fileConnection(d.Config, "--dir "+dir)
+	c.Namesrv, c.groups = d.Namesrv(), map[string][]string{d.Config.Cluster: d.GroupNames()}
+	return c, nil
 }
 
 // Dialer returns how the command connects to NameServers and brokers; nil means in plain text.
 func (f *Client) Dialer() (func(ctx context.Context, address string) (net.Conn, error), error) {
-	c, err := f.activeContext()
+	c, err := f.connection()
 	if err != nil {
 		return nil, err
 	}
-	return Dialer(c.withTLS(f.Env.Environ))
+	return c.dialer(f.Env.Environ)
 }
 
 // AddBroker adds --broker, for commands that may concern one broker group alone.
@@ -93,12 +151,12 @@ func (f *Client) Login() (Login, error) {
 	if f.login != nil {
 		return *f.login, nil
 	}
-	c, err := f.activeContext()
+	c, err := f.connection()
 	if err != nil {
 		return Login{}, err
 	}
 	if f.SkipContextUser {
-		c = Context{}
+		c = connection{}
 	}
 	return c.login(&f.credentials, f.Env.Environ)
 }
@@ -128,19 +186,13 @@ func NoteAbsent(ctx context.Context, cmd *cobra.Command, c *client.Client) {
 // usual mistake.
 func (f *Client) Connect(do func(c *client.Client) error) error {
 	addresses, from := f.NameServers()
+	to, err := f.connection()
+	if err != nil {
+		return err
+	}
 	var expected map[string][]string
-	if file := f.settings.File; file != "" && f.Namesrv == "" {
-		c, err := config.Load(config.Source{File: file})
-		if err != nil {
-			return err
-		}
-		addresses, from, expected = strings.Join(c.Namesrv.Addrs, ";"), file, map[string][]string{c.Cluster: groupNames(&c.Config)}
-	} else if f.dir != "" && f.Namesrv == "" {
-		d, err := dev.Open(f.dir)
-		if err != nil {
-			return err
-		}
-		addresses, from, expected = d.Namesrv(), "--dir "+f.dir, map[string][]string{d.Config.Cluster: d.GroupNames()}
+	if f.Namesrv == "" {
+		expected = to.groups
 	}
 	login, err := f.Login()
 	if err != nil {
@@ -151,6 +203,9 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 		if dial, err = f.Dialer(); err != nil {
 			return err
 		}
+	}
+	if dial == nil {
+		dial = new(plainDialer).dial
 	}
 	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, ExpectedGroups: expected,
 		AccessKey: login.AccessKey, SecretKey: login.SecretKey, Action: rand.Text()})
@@ -164,6 +219,9 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	switch err := login.Explain(do(c)); {
 	case err == nil, errors.As(err, &own): // a usage error has nothing to do with it
 		return err
+	case errors.Is(err, client.ErrTLSOnly):
+		return fmt.Errorf("%w\nNameServer: %s (%s); for TLS, use -c with the cluster file or a context with --tls-ca, or set %s",
+			err, addresses, from, authorityVariable)
 	case errors.Is(err, client.ErrNoNameServer):
 		return fmt.Errorf("%w\nNameServer: %s (%s); raftmq dev up starts a cluster on this machine", err, addresses, from)
 	case errors.As(err, &answer) && answer.IsNotSupported() && slices.Contains(c.NameServers(), answer.Addr):
@@ -182,13 +240,13 @@ func (f *Client) NameServers() (addresses, from string) {
 	if f.Namesrv != "" {
 		return f.Namesrv, "--namesrv"
 	}
-	if c, _ := f.activeContext(); c.Name != "" { // Login reports the error
-		return c.Namesrv, "context " + c.Name
+	if c, _ := f.connection(); c.Namesrv != "" { // Login reports the error
+		return c.Namesrv, c.from
 	}
 	if value := EnvValue(f.Env.Environ, "NAMESRV_ADDR"); value != "" {
 		return value, "NAMESRV_ADDR"
 	}
-	return "127.0.0.1:9876", "the default; change it with --namesrv or NAMESRV_ADDR"
+	return namesrvDefault, "the default; change it with --namesrv or NAMESRV_ADDR"
 }
 
 // IsSystemTopic reports whether a topic is one that brokers make for themselves.

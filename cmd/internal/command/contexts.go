@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
+
+	"github.com/raftmq/raftmq/config"
 )
 
 // Context says how to reach one cluster. It holds the paths of files with secrets, never the secrets.
@@ -62,7 +64,7 @@ func LoadContexts(environ []string) (*Contexts, error) {
 	if err != nil {
 		return nil, err
 	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder := yaml.NewDecoder(strings.NewReader(config.PlainText(text)))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(all); err != nil && !errors.Is(err, io.EOF) {
 		return nil, Usagef("%s: %w", all.file, err)
@@ -157,21 +159,4 @@ func findContext(environ []string, name string) (Context, error) {
 		return all.Find(all.Current)
 	}
 	return Context{}, nil
-}
-
-// withTLS returns environ with the context's files as the defaults of the TLS variables.
-func (c Context) withTLS(environ []string) []string {
-	return append([]string{authorityVariable + "=" + c.TLSCA, certificateVariable + "=" + c.TLSCert, keyVariable + "=" + c.TLSKey}, environ...)
-}
-
-// login returns the user of the flags or variables, else that of the context.
-func (c Context) login(flags *Credentials, environ []string) (Login, error) {
-	if c.AccessKey == "" || flags.Given() || EnvValue(environ, accessKeyVariable) != "" || EnvValue(environ, secretKeyVariable) != "" {
-		return flags.Load(environ)
-	}
-	secret, err := ReadSecret(c.SecretKeyFile)
-	if err != nil {
-		return Login{}, Usagef("the password of context %s: %w", c.Name, err)
-	}
-	return Login{c.AccessKey, secret, "context " + c.Name}, nil
 }

@@ -3,9 +3,12 @@ package command
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
@@ -21,10 +24,14 @@ const (
 )
 
 // Credentials are the flags that say which user sends the requests.
-type Credentials struct{ prefix, accessKey, secretFile string }
+type Credentials struct {
+	prefix, accessKey, secretFile string
+	stderr                        func() io.Writer // for one warning; nil afterwards
+}
 
 // Add adds --access-key and --secret-key-file.
 func (c *Credentials) Add(cmd *cobra.Command) {
+	c.stderr = cmd.ErrOrStderr
 	cmd.Flags().StringVar(&c.accessKey, "access-key",
 		"", "`USER` to authenticate as (default: "+accessKeyVariable+", else the user in $ROCKETMQ_HOME/conf/tools.yml)")
 	cmd.Flags().StringVar(&c.secretFile, "secret-key-file", "", "`FILE` that contains the user's password (default: "+secretKeyVariable+")")
@@ -45,11 +52,12 @@ func (c *Credentials) Given() bool { return c.accessKey != "" || c.secretFile !=
 type Login struct {
 	AccessKey, SecretKey string
 	from                 string
+	missing              string // why the file of RocketMQ's tools has yielded no user
 }
 
 // Load finds the user: of the flags, else of the environment, else of the file that RocketMQ's own tools read.
 func (c *Credentials) Load(environ []string) (l Login, err error) {
-	l = Login{EnvValue(environ, accessKeyVariable), EnvValue(environ, secretKeyVariable), accessKeyVariable}
+	l = Login{AccessKey: EnvValue(environ, accessKeyVariable), SecretKey: EnvValue(environ, secretKeyVariable), from: accessKeyVariable}
 	if c.accessKey != "" {
 		l.AccessKey, l.from = c.accessKey, "--"+c.prefix+"access-key"
 	}
@@ -67,7 +75,11 @@ func (c *Credentials) Load(environ []string) (l Login, err error) {
 		return Login{}, Usagef("a password is set but no user: set %s, or use --%saccess-key USER", accessKeyVariable, c.prefix)
 	}
 	if home := EnvValue(environ, "ROCKETMQ_HOME"); home != "" {
-		return toolsLogin(filepath.Join(home, "conf", "tools.yml"))
+		if l, err = toolsLogin(filepath.Join(home, "conf", "tools.yml")); l.missing != "" && c.stderr != nil {
+			fmt.Fprintln(c.stderr(), "warning:", l.missing)
+			c.stderr = nil
+		}
+		return l, err
 	}
 	return Login{}, nil
 }
@@ -83,16 +95,28 @@ func toolsLogin(file string) (Login, error) {
 		return Login{}, err
 	}
 	var tools struct {
-		AccessKey string `yaml:"accessKey"`
-		SecretKey string `yaml:"secretKey"`
+		AccessKey string         `yaml:"accessKey"`
+		SecretKey string         `yaml:"secretKey"`
+		Others    map[string]any `yaml:",inline"`
 	}
 	if yaml.Unmarshal([]byte(config.PlainText(text)), &tools) != nil { // the error could quote the password
 		return Login{}, Usagef("%s is invalid; expected two lines, accessKey: USER and secretKey: PASSWORD", file)
 	}
-	if tools.AccessKey == "" || tools.SecretKey == "" {
+	if tools.AccessKey != "" && tools.SecretKey != "" {
+		return Login{AccessKey: tools.AccessKey, SecretKey: tools.SecretKey, from: file}, nil
+	}
+	if tools.AccessKey+tools.SecretKey == "" && len(tools.Others) == 0 {
 		return Login{}, nil
 	}
-	return Login{tools.AccessKey, tools.SecretKey, file}, nil
+	wanted := "accessKey"
+	if tools.AccessKey != "" {
+		wanted = "secretKey"
+	}
+	missing := fmt.Sprintf("%s is not used, because it has no %s", file, wanted)
+	if near := config.Nearest(wanted, slices.Sorted(maps.Keys(tools.Others))); near != "" {
+		missing += fmt.Sprintf("; is %+q misspelt?", near)
+	}
+	return Login{missing: missing}, nil
 }
 
 // Explain adds to a refusal what to set, if the broker did not know who asked, or that user may not.
@@ -102,6 +126,8 @@ func (l *Login) Explain(err error) error {
 		return err
 	case !client.IsUnknownUser(err):
 		return fmt.Errorf("%w\na super user can allow it: raftmq acl allow USER ACTIONS RESOURCE", err)
+	case l.missing != "":
+		return fmt.Errorf("%w\nthe cluster requires authentication, and %s", err, l.missing)
 	case l.AccessKey == "":
 		return fmt.Errorf("%w\nthe cluster requires authentication: set %s and %s, or use --access-key and --secret-key-file",
 			err, accessKeyVariable, secretKeyVariable)

@@ -92,7 +92,7 @@ func portsAtNameServers(ctx context.Context, c *config.Loaded, credentials *cons
 	defer cancel()
 	for _, address := range c.Namesrv.Addrs { // at the same time, since some may have left with their nodes
 		wg.Go(func() {
-			f := &Client{Env: env, Namesrv: address}
+			f := &Client{Env: env, Namesrv: address, found: new(fileConnection(&c.Config, "the cluster file"))}
 			if credentials != nil {
 				f.login = &Login{AccessKey: credentials.User, SecretKey: credentials.Password}
 			}

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
+	"github.com/raftmq/raftmq/config"
 )
 
 // Variables with which commands reach NameServers and brokers by TLS: files in PEM. The authority alone is enough
@@ -15,24 +16,16 @@ const (
 	keyVariable         = "RAFTMQ_TLS_KEY"
 )
 
-// Dialer returns how a command connects to NameServers and brokers; nil: in plain text.
-func Dialer(environ []string) (func(ctx context.Context, address string) (net.Conn, error), error) {
-	return dialer(tlsport.Files{CA: EnvValue(environ, authorityVariable), Certificate: EnvValue(environ, certificateVariable),
-		Key: EnvValue(environ, keyVariable)}, authorityVariable+", "+certificateVariable+", "+keyVariable)
+func filesOf(environ []string) tlsport.Files {
+	return tlsport.Files{CA: EnvValue(environ, authorityVariable), Certificate: EnvValue(environ, certificateVariable), Key: EnvValue(environ, keyVariable)}
 }
 
-// DialerWith is Dialer for a cluster whose authority a flag names.
+// DialerFor returns how a command connects to the NameServers and brokers of a cluster file; nil: in plain text.
+func DialerFor(c *config.Config, environ []string) (func(ctx context.Context, address string) (net.Conn, error), error) {
+	return fileConnection(c, "the cluster file").dialer(environ)
+}
+
+// DialerWith is DialerFor for a cluster whose authority a flag names.
 func DialerWith(flag, authority string) (func(ctx context.Context, address string) (net.Conn, error), error) {
-	return dialer(tlsport.Files{CA: authority}, flag)
-}
-
-func dialer(files tlsport.Files, from string) (func(ctx context.Context, address string) (net.Conn, error), error) {
-	if files == (tlsport.Files{}) {
-		return nil, nil
-	}
-	certificates, err := tlsport.Load(files, nil, func(error) {})
-	if err != nil {
-		return nil, Usagef("%s: %w", from, err)
-	}
-	return certificates.Dial, nil
+	return connection{Context: Context{TLSCA: authority}, from: flag}.dialer(nil)
 }

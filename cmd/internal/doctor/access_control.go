@@ -47,7 +47,7 @@ func askAccess(ctx context.Context, found *console.Nodes, group string) groupAcc
 func judgeAccess(r *report, all []groupAccess) {
 	const switchOn = "raftmq acl check, then raftmq acl on --access-key USER --secret-key-file FILE"
 	if len(all) == 0 {
-		r.warn(checkSecurity, "the cluster", "authentication was not checked, because no member runs; it is off in a new cluster",
+		r.warn(checkSecurity, "the cluster", "authentication was not checked, because no member runs; it is off in a new cluster without admin.user",
 			"run raftmq doctor again after the start")
 	}
 	var closed, open []string

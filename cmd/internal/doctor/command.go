@@ -33,7 +33,8 @@ With a cluster file (-c), the command checks this machine's ports, disks, limits
 NameServers and the object store. This also works before the first start. It checks --node, or else every node whose address
 belongs to this machine. Running members are asked for their status, their clocks and which peers they can
 reach. The "health" check applies the same rules as the console and the alert rules. Warnings from the
-"security" check list what is exposed and how to secure it.
+"security" check list what is exposed and how to secure it. The check tries plain text on the running ports,
+and compares the settings of each running node with the file.
 
 The exit code is 3 if a check fails. Warnings do not affect it.`,
 		Example: `  raftmq doctor -c cluster.hcl --node n0
@@ -67,7 +68,7 @@ The exit code is 3 if a check fails. Warnings do not affect it.`,
 
 // examine looks at the machine, if there is a cluster file, and at the members that run.
 func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, node string) (report, error) {
-	r := report{}
+	r, seen := report{}, &observed{}
 	file, c, err := admin.Current(cmd.Context())
 	if err != nil {
 		return nil, err
@@ -80,7 +81,11 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		running(cmd.Context(), &r, found, found.Ports(), nil)
 		accessControl(cmd.Context(), &r, found)
 		reserveTimes(cmd.Context(), &r, found)
-		r.warn(checkSecurity, "the cluster", "ports, secrets and TLS were not checked", "run raftmq doctor -c FILE without --admin on the machine of a node")
+		seen.askSettings(cmd.Context(), &r, found)
+		seen.probe(cmd.Context(), seen.reported(found))
+		seen.judgePorts(&r, clientPorts, enforceTLS)
+		seen.judgePorts(&r, namesrvPorts, enforceTLS)
+		r.warn(checkSecurity, "the cluster", "the other ports and the secrets were not checked", "run raftmq doctor -c FILE without --admin on the machine of a node")
 		return r, nil
 	}
 	nodes, err := local(c, cmp.Or(node, command.EnvValue(env.Environ, "RAFTMQ_NODE"), c.Node))
@@ -113,7 +118,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	if !synchronized() {
 		r.warn("clock", "this machine", "its clock is not synchronized", "enable chrony or systemd-timesyncd")
 	}
-	nameServers(cmd.Context(), &r, &c.Config, env.Environ, len(found.Members) > 0)
+	seen.nameServers(cmd.Context(), &r, &c.Config, env.Environ, len(found.Members) > 0)
 	if len(nodes) > 0 { // other machines need neither the credentials nor the directory
 		checkTier(cmd.Context(), &r, &c.Config)
 	}
@@ -129,7 +134,12 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	reserveTimes(cmd.Context(), &r, found)
 	heldLevel(&r, uint32(c.FeatureLevelMax), found)
 	bootstrap(&r, &c.Config)
-	exposure(&r, &c.Config)
+	seen.askSettings(cmd.Context(), &r, found)
+	seen.drift(&r, c.WithLayout(nil).Settings())
+	if c.TLS.CertFile != "" {
+		seen.probe(cmd.Context(), advertised(&c.Config))
+	}
+	exposure(&r, &c.Config, seen)
 	privateFiles(&r, vfs.OS(), &c.Config, file, nodes)
 	return r, nil
 }

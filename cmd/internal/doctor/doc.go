@@ -16,6 +16,7 @@
 //
 // command.go finds the cluster file, the nodes of this machine and the admin ports. machine.go and the files that it
 // calls look at the machine, members.go asks the admin ports, names.go the NameServers, tier.go the object store.
+// observe.go probes the ports of the running processes, and compares their settings with the file.
 // exposure.go, access_control.go and private_files.go list what is open to whom. All write findings into one report
 // (report.go).
 //

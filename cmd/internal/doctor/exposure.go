@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -12,13 +13,19 @@ import (
 // (invariant 4).
 const checkSecurity = "security"
 
-// exposure lists what the cluster file leaves open. Secrets that look like placeholders are among the warnings of the
-// file.
-func exposure(r *report, c *config.Config) {
+const (
+	plainTextRisk = ": anybody on the network path can read, change and replay such traffic"
+	enforceTLS    = "when all clients and nodes use TLS, set tls.mode = \"enforcing\""
+)
+
+// exposure lists what is open. What was seen of the running processes overrules the cluster file. Secrets that look
+// like placeholders are among the warnings of the file.
+func exposure(r *report, file *config.Config, seen *observed) {
+	c := seen.effective(file)
 	p := portsOf(c)
-	sharedSecrets(r, c, p)
+	sharedSecrets(r, c, p, seen)
 	adminPorts(r, c, p.admin)
-	plainText(r, c, p)
+	plainText(r, c, p, seen)
 }
 
 // listeners are the addresses on which the processes of a cluster listen.
@@ -66,8 +73,12 @@ func newSecretAdvice(file, key string) string {
 	return fmt.Sprintf("run (umask 077; openssl rand -hex 32 >%s), copy the file to every machine, set %s = %q", file, key, file)
 }
 
-func sharedSecrets(r *report, c *config.Config, p listeners) {
-	if c.Namesrv.Secret == "" && c.Namesrv.SecretFile == "" {
+func sharedSecrets(r *report, c *config.Config, p listeners, seen *observed) {
+	hasSecret, open := c.Namesrv.Secret != "" || c.Namesrv.SecretFile != "", keysWith(seen.unsigned, true)
+	if hasSecret && open != "" {
+		r.warn(checkSecurity, "NameServers", "unsigned broker registrations are accepted on "+open+", although the cluster file has a secret",
+			"give these NameServers the file and restart them")
+	} else if !hasSecret && (open != "" || len(seen.unsigned) < len(c.Namesrv.Addrs)) {
 		r.warn(checkSecurity, "NameServers", "no secret: "+audience(p.namesrv)+" can register a broker and receive a topic's traffic",
 			newSecretAdvice("namesrv.secret", "namesrv.secret_file")+", restart the brokers one at a time, then the NameServers")
 	} else {
@@ -107,7 +118,7 @@ func adminPorts(r *report, c *config.Config, addresses []string) {
 	}
 }
 
-func plainText(r *report, c *config.Config, p listeners) {
+func plainText(r *report, c *config.Config, p listeners, seen *observed) {
 	const addCertificates = "set tls.cert_file, key_file and ca_file (raftmq config init --tls makes certificates) and restart each node; "
 	first := ""
 	if c.TLS.CertFile == "" {
@@ -116,13 +127,14 @@ func plainText(r *report, c *config.Config, p listeners) {
 	for _, kind := range []struct {
 		of        string
 		addresses []string
-	}{{"client ports", p.client}, {"gRPC ports", p.grpc}, {"NameServer ports", p.namesrv}} {
+	}{{clientPorts, p.client}, {grpcPorts, p.grpc}, {namesrvPorts, p.namesrv}} {
 		switch open := beyondLoopback(kind.addresses); {
 		case c.TLS.Mode == "enforcing":
-			r.ok(checkSecurity, kind.of, "TLS only")
+			seen.judgePorts(r, kind.of, "the cluster file enforces TLS, but these processes do not: give them the file and restart them")
+		case keysWith(seen.ports[kind.of], command.TLSOnly) != "":
+			seen.judgePorts(r, kind.of, enforceTLS)
 		case open != "":
-			r.warn(checkSecurity, kind.of, "plain text is accepted on "+open+": anybody on the network path can read, change and replay such traffic",
-				first+"when all clients and nodes use TLS, set tls.mode = \"enforcing\"")
+			r.warn(checkSecurity, kind.of, "plain text is accepted on "+open+plainTextRisk, first+enforceTLS)
 		}
 	}
 	switch {

@@ -3,18 +3,22 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"net"
 	"syscall"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/errno"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // nameServers asks each NameServer for the cluster. started says whether one that does not run is a fault.
-func nameServers(ctx context.Context, r *report, cluster *config.Config, environ []string, started bool) {
-	dial, err := nameServerDialer(cluster.TLS, environ)
+func (o *observed) nameServers(ctx context.Context, r *report, cluster *config.Config, environ []string, started bool) {
+	o.unsigned = map[string]bool{}
+	if cluster.TLS.Mode != "enforcing" { // the variables may be meant for another cluster
+		environ = nil
+	}
+	dial, err := command.DialerFor(cluster, environ)
 	if err != nil {
 		r.warn("NameServers", "tls", "they were not checked: "+err.Error(), "set RAFTMQ_TLS_CA to a CA bundle that this user can read")
 		return
@@ -26,6 +30,9 @@ func nameServers(ctx context.Context, r *report, cluster *config.Config, environ
 			continue
 		}
 		brokers, err := c.Admin().Cluster(ctx, "")
+		if err == nil {
+			o.askUnsigned(ctx, c, address)
+		}
 		c.Close()
 		switch {
 		case err == nil:
@@ -38,18 +45,10 @@ func nameServers(ctx context.Context, r *report, cluster *config.Config, environ
 	}
 }
 
-// nameServerDialer uses TLS where NameServers refuse plain text: with the RAFTMQ_TLS_ variables if they are set, else
-// with the NameServers' own files.
-func nameServerDialer(t config.TLS, environ []string) (func(context.Context, string) (net.Conn, error), error) {
-	if t.Mode != "enforcing" {
-		return nil, nil
+// askUnsigned notes whether a NameServer serves a broker's request that has no signature. The request only reads.
+func (o *observed) askUnsigned(ctx context.Context, c *client.Client, address string) {
+	if resp, err := c.Invoke(ctx, address, protocol.CodeQueryDataVersion, nil, nil, protocol.SystemError); err == nil {
+		_, refused := resp.Ext.Get(protocol.RegisterRefusedField) // without a secret, it only misses the request's fields
+		o.unsigned[address] = !refused
 	}
-	if dial, err := command.Dialer(environ); dial != nil || err != nil {
-		return dial, err
-	}
-	t = t.Of(config.NameServerNode)
-	if t.ClientAuth != "require" && t.CAFile != "" {
-		return command.DialerWith("tls.ca_file", t.CAFile)
-	}
-	return command.Dialer([]string{"RAFTMQ_TLS_CA=" + t.CAFile, "RAFTMQ_TLS_CERT=" + t.CertFile, "RAFTMQ_TLS_KEY=" + t.KeyFile})
 }

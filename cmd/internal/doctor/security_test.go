@@ -7,9 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/namesrv"
 )
 
 // wantWarnings checks that r has one warning with advice for each text, in order, and nothing wrong.
@@ -30,7 +34,7 @@ func TestExposureListsWhatIsOpenToWhom(t *testing.T) {
 	g.Name, g.Peers = "G", []config.Peer{{ID: "n0", Raft: "10.0.0.10:40911", Client: "10.0.0.10:10911"}}
 	c.Brokers, c.Admin.Listen, c.Admin.Allow = []config.Broker{g}, ":8082", []string{"10.0.0.0/8"}
 	var r report
-	exposure(&r, &c)
+	exposure(&r, &c, &observed{})
 	wantWarnings(t, r, "NameServers: no secret: anybody who reaches :9876", "Raft of G: no secret: anybody who reaches :40911",
 		"admin port: it listens beyond loopback", "admin port: it accepts plain HTTP", "admin port: no token", "anybody in 10.0.0.0/8",
 		"client ports: plain text", "gRPC ports: plain text", "NameServer ports: plain text", "between nodes: no TLS")
@@ -39,8 +43,26 @@ func TestExposureListsWhatIsOpenToWhom(t *testing.T) {
 	c.Admin = config.Admin{Listen: "127.0.0.1:8082", TokenFile: "admin.token"}
 	c.TLS = config.TLS{CertFile: "n0.pem", Mode: "enforcing", BetweenNodes: true}
 	r = nil
-	exposure(&r, &c)
+	exposure(&r, &c, &observed{})
 	wantWarnings(t, r)
+
+	// The processes were started before the file was changed.
+	seen := &observed{
+		unsigned: map[string]bool{"ns:1": true},
+		ports: map[string]map[string]command.Transport{
+			clientPorts: {"a:1": command.TLSOnly, "b:1": command.PlainText}, grpcPorts: {"a:2": command.TLSOnly, "b:2": command.Unreached},
+			namesrvPorts: {"ns:1": command.TLSOnly},
+		},
+		settings: map[string]map[string]console.Setting{"n0": {}},
+	}
+	for key, value := range map[string]string{"tls.between_nodes": "false", "admin.token": "", "broker.G.raft.secret": "", "tls.cert_file": "/elsewhere/n0.pem"} {
+		seen.settings["n0"][key] = console.Setting{Key: key, Value: value}
+	}
+	r = nil
+	seen.drift(&r, (&config.Loaded{Config: c}).Settings())
+	exposure(&r, &c, seen)
+	wantWarnings(t, r, `n0: it runs with tls.between_nodes = "false"`, "unsigned broker registrations are accepted on ns:1", "Raft of G: no secret",
+		"admin port: no token", "client ports: plain text is accepted on b:1:", "gRPC ports: TLS was not checked", "between nodes: no TLS")
 }
 
 func TestAccessControlIsJudgedPerBrokerGroup(t *testing.T) {
@@ -70,5 +92,17 @@ func TestSecurityFindingsKeepTheExitCode(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{Nodes: 1, OnDisk: true}) // doctor rejects data in memory
 	if r := commandtest.Run(t, "doctor", "--dir", c.Dir); !isHealthy(r) || !strings.Contains(r.Stdout, "authentication is off: anybody") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestNameServersShowWhetherTheyHaveASecret(t *testing.T) {
+	for _, secret := range [][]byte{nil, []byte("a secret of the routes")} {
+		simcluster.Run(t, simcluster.Options{NameServers: 1, NameServer: &namesrv.Options{Secret: secret}}, func(c *simcluster.Cluster) {
+			seen := observed{unsigned: map[string]bool{}}
+			seen.askUnsigned(c.Ctx, c.Client, c.NameServers[0])
+			if open, answered := seen.unsigned[c.NameServers[0]]; !answered || open != (secret == nil) {
+				c.T.Errorf("secret %q: %v", secret, seen.unsigned)
+			}
+		})
 	}
 }

@@ -21,13 +21,13 @@ const patience = 10 * time.Second
 
 type options struct {
 	Options
-	from, to string
-	dryRun   bool
-	check    bool
-	output   command.Output
+	from   string
+	dryRun bool
+	check  bool
+	output command.Output
 
-	env  command.Environment
-	user command.Credentials // of the new cluster, and of the old one unless old has another
+	env command.Environment
+	to  command.Client // the new cluster
 
 	old       command.Credentials
 	oldSigner string // who signs the certificates of the old cluster; "": it is reached in plain text
@@ -47,7 +47,8 @@ Stop the old cluster only when its clients have moved and the command prints "le
 The second number counts everything that can still become a message there: scheduled messages, retries, pop
 leases and transactions. A count that cannot be determined is reported as unknown and counts as 1.
 
-For TLS, set RAFTMQ_TLS_CA for the new cluster and --from-tls-ca for the old one.
+-c, --dir or --context can replace --to, and then supply TLS and the user for the new cluster only. Otherwise,
+set RAFTMQ_TLS_CA for TLS to the new cluster. For the old one, use --from-tls-ca.
 
 The only change to the old cluster is the offsets of the consumer group ` + Group + `,
 which record the progress of the copy. docs/migration.md describes a complete migration.`,
@@ -58,7 +59,7 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	cmd.Flags().StringVar(&o.from, "from", "", "`ADDRESSES` of the old cluster's NameServers, separated by ;")
-	cmd.Flags().StringVar(&o.to, "to", "", "`ADDRESSES` of the new cluster's NameServers")
+	cmd.Flags().StringVar(&o.to.Namesrv, "to", "", "`ADDRESSES` of the new cluster's NameServers; the same as -n")
 	cmd.Flags().StringSliceVar(&o.Topics, "topic", nil, "only this `TOPIC`, with the retries and dead letters of its consumer groups; may be repeated")
 	cmd.Flags().BoolVar(&o.All, "all", false, "also copy messages that all consumer groups have read, if the old cluster still has them")
 	cmd.Flags().BoolVar(&o.Once, "once", false, "exit when every queue has been copied to its end")
@@ -66,7 +67,9 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 	cmd.Flags().BoolVar(&o.check, "check", false, "fail unless nothing is left to copy and nothing waits in the old cluster")
 	cmd.Flags().BoolVar(&o.IgnoreGivenUp, "ignore-given-up", false, "do not wait for transactions that the old cluster has given up; they are still reported")
 	cmd.Flags().StringSliceVar(&o.IgnoreBrokers, "ignore-broker", nil, "do not report the broker `NAME` as missing: it has left the old cluster permanently; may be repeated")
-	o.user.Add(cmd)
+	o.to.AddCluster(cmd, env)
+	cmd.Flag("namesrv").Usage = "`ADDRESSES` of the new cluster's NameServers, separated by ;"
+	cmd.Flag("context").Usage = "`NAME` of the new cluster's context"
 	o.old.AddFrom(cmd)
 	cmd.Flags().StringVar(&o.oldSigner, "from-tls-ca", "", "connect to the old cluster with TLS, trusting the CA bundle in `FILE`")
 	o.output.Add(cmd)
@@ -90,10 +93,14 @@ func (o *options) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer from.Close()
-	if dial, err = command.Dialer(o.env.Environ); err != nil {
+	if dial, err = o.to.Dialer(); err != nil {
 		return err
 	}
-	to, err := o.connect("--to", o.to, &login, dial)
+	var addresses string
+	if o.to.IsNamed() { // NAMESRV_ADDR and the current context may well be the old cluster
+		addresses, _ = o.to.NameServers()
+	}
+	to, err := o.connect("--to", addresses, &login, dial)
 	if err != nil {
 		return err
 	}
@@ -139,10 +146,14 @@ func (o *options) outcome(r *Report) error {
 
 // logins are the users in the new and in the old cluster.
 func (o *options) logins() (login, old command.Login, err error) {
-	if login, err = o.user.Load(o.env.Environ); err != nil || !o.old.Given() {
-		return login, login, err
+	if login, err = o.to.Login(); err != nil {
+		return login, old, err
 	}
-	old, err = o.old.Load(o.env.Environ)
+	user := &o.old
+	if !user.Given() {
+		user = o.to.UserFlags()
+	}
+	old, err = user.Load(o.env.Environ)
 	return login, old, err
 }
 
