@@ -1,6 +1,9 @@
 package main
 
 import (
+	"bytes"
+	"compress/gzip"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,11 +24,11 @@ func (s stage) program() string {
 	return filepath.Join(s.dir, "raftmq")
 }
 
-// stage builds the program and puts licences, completions and examples beside it; for Linux also units and monitoring
-// files.
+// stage builds the program and puts the README, licences, completions and examples beside it; except for Windows also
+// man pages, and for Linux units and monitoring files.
 func (r *release) stage(goos, arch string) (stage, error) {
 	s := stage{os: goos, arch: arch, dir: filepath.Join(r.work, goos+"_"+arch)}
-	copies := map[string]string{"LICENSE": ".", "CHANGELOG.md": ".", "deploy/*.hcl": "examples", "deploy/*.yaml": "examples"}
+	copies := map[string]string{"LICENSE": ".", "README*.md": ".", "CHANGELOG.md": ".", "deploy/*.hcl": "examples", "deploy/*.yaml": "examples"}
 	if goos == "linux" {
 		copies["deploy/*.service"], copies["deploy/monitoring/*"] = "systemd", "monitoring"
 		copies["deploy/floating.conf"] = "examples"
@@ -56,11 +59,40 @@ func (r *release) stage(goos, arch string) (stage, error) {
 			return s, err
 		}
 	}
+	if goos != "windows" {
+		if err := r.manPages(filepath.Join(s.dir, "man", "man1")); err != nil {
+			return s, err
+		}
+	}
 	notices, err := r.notices(goos, arch)
 	if err != nil {
 		return s, err
 	}
 	return s, os.WriteFile(filepath.Join(s.dir, "LICENSES-OF-PARTS"), notices, 0o644)
+}
+
+// manPages writes the man pages into dir, compressed as Debian and RPM systems expect them.
+func (r *release) manPages(dir string) error {
+	if _, err := r.output(r.host(), "generate", "man", dir); err != nil {
+		return err
+	}
+	pages, err := filepath.Glob(filepath.Join(dir, "*.1"))
+	if err != nil {
+		return err
+	}
+	for _, name := range pages {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		var packed bytes.Buffer
+		z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
+		_, err = z.Write(text)
+		if err := errors.Join(err, z.Close(), os.WriteFile(name+".gz", packed.Bytes(), 0o644), os.Remove(name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copy copies the files of the repository that match the pattern.

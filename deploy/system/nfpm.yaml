@@ -30,6 +30,8 @@ contents:
   - {src: "${STAGE}/completions/_raftmq", dst: /usr/share/zsh/site-functions/_raftmq, packager: rpm, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/examples/*", dst: /usr/share/doc/raftmq/examples/, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/monitoring/*", dst: /usr/share/doc/raftmq/monitoring/, expand: true, file_info: {mode: 0644}}
+  - {src: "${STAGE}/man/man1/*", dst: /usr/share/man/man1/, expand: true, file_info: {mode: 0644}}
+  - {src: "${STAGE}/README*.md", dst: /usr/share/doc/raftmq/, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/CHANGELOG.md", dst: /usr/share/doc/raftmq/CHANGELOG.md, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/LICENSES-OF-PARTS", dst: /usr/share/doc/raftmq/LICENSES-OF-PARTS, expand: true, file_info: {mode: 0644}}
   - {src: ../system/copyright, dst: /usr/share/doc/raftmq/copyright, packager: deb, file_info: {mode: 0644}}

@@ -42,6 +42,6 @@ func newGenerate(env command.Environment) *cobra.Command {
 			return command.PrintJSON(cmd, document)
 		}
 	}
-	generate.AddCommand(haproxy.New(env))
+	generate.AddCommand(haproxy.New(env), newMan())
 	return generate
 }
