@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/bench"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/config"
 )
 
 func newBenchCompare(env command.Environment) *cobra.Command {
@@ -59,12 +60,11 @@ func parseConditions(texts []string) ([]bench.Condition, error) {
 }
 
 func readReport(file string) (*bench.Report, error) {
-	in, err := os.Open(file)
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	defer in.Close()
-	r, err := bench.ReadReport(in)
+	r, err := bench.ReadReport(strings.NewReader(config.PlainText(text)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}

@@ -84,14 +84,14 @@ func advertisedAddress(ctx context.Context, value string, stderr io.Writer) (str
 		var err error
 		if wait.Until(ctx, func() bool {
 			content, err = os.ReadFile(file)
-			return slices.Contains(content, '\n') || err != nil && !errors.Is(err, fs.ErrNotExist)
+			return strings.Contains(config.PlainText(content), "\n") || err != nil && !errors.Is(err, fs.ErrNotExist)
 		}) != nil {
 			return "", nil
 		}
 		if err != nil {
 			return "", fmt.Errorf("--advertise: %w", err)
 		}
-		address = strings.TrimSpace(string(content))
+		address = strings.TrimSpace(config.PlainText(content))
 	}
 	if host, port, err := config.SplitAddress(address); err != nil || host == "" || port < 1 {
 		return "", command.Usagef("--advertise: %q is not HOST:PORT", address)
