@@ -73,7 +73,7 @@ func (h *healthHandler) startupz(w http.ResponseWriter, r *http.Request) {
 }
 
 // readyz: clients may be sent here. With ?role=leader only if every member here leads its group, with ?role=follower if it follows. With
-// ?group=NAME only the member of that broker group counts.
+// ?group=NAME only the member of that broker group counts. With ?standby a member that waits for its broker group is ready too.
 func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 	var checks []check
 	group := r.URL.Query().Get("group")
@@ -86,6 +86,8 @@ func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 		case group != "" && group != st.Name:
 		case why != "":
 			checks = append(checks, check{st.Name + " running", false, why})
+		case st.Raft.State == "waiting" && r.URL.Query().Has("standby"):
+			checks = append(checks, check{name: st.Name + " waiting", ok: true})
 		default:
 			checks = append(checks, readiness(st, r.URL.Query().Get("role"))...)
 		}

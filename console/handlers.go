@@ -37,6 +37,7 @@ type handlers struct {
 	consumers   *consumerHandler
 	clients     *clientHandler
 	tier        *tierHandler
+	promote     promoter
 }
 
 // newHandlers gives each handler its dependencies.
@@ -78,6 +79,7 @@ func newHandlers(o Options) *handlers {
 			histories: lagHistories{all: map[string]*lagHistory{}}},
 		clients: &clientHandler{router: rt},
 		tier:    &tierHandler{topology: topo, router: rt},
+		promote: o.Promote,
 	}
 }
 

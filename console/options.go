@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -71,4 +72,6 @@ type Options struct {
 	Floating func() []FloatingAddress
 	// BalancerTold is called when /readyz?balancer has answered that the member of a broker group is leaving. Optional.
 	BalancerTold func(group string)
+	// Promote restores broker groups from the bucket. It is for the raftmq program only.
+	Promote func(context.Context, restore.Promotion) (restore.Promoted, error)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/health"
+	"github.com/raftmq/raftmq/internal/restore"
 )
 
 // route is one request of the API. openapi.json is generated from the routes.
@@ -49,6 +50,8 @@ func (h *handlers) api() []route {
 			summary: "Check whether this node is drained and can be stopped", answer: Drain{}},
 		{method: post, path: "/v1/drain", requires: update, serve: h.nodes.drain, summary: "Drain this node", answer: Drain{}},
 		{method: remove, path: "/v1/drain", requires: update, serve: h.nodes.undrain, summary: "Undo the drain", answer: Drain{}},
+		{method: post, path: promotePath, requires: superUser(), serve: h.promote.serve,
+			summary: "Restore from the bucket the broker groups that begin on this standby node", body: restore.Promotion{}, answer: restore.Promoted{}},
 		{method: get, path: "/v1/goroutines", requires: superUser().diagnose(), serve: goroutines, summary: "Get a goroutine dump, as text"},
 
 		{method: get, path: usersPath, requires: view.protect(), serve: h.access.getUsers,

@@ -27,6 +27,7 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.dismissIfFenced(r.Conn, h.Topic)
 	return &remoting.Command{Ext: placementFields(s, h.Topic, r.Ext), Body: s.cache.encode(found)}, nil
 }
 

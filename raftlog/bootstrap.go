@@ -22,6 +22,7 @@ import (
 const (
 	joinInterval = 100 * time.Millisecond // between two rounds of asking the listed members
 	joinQuiet    = time.Second            // so long a wait is not worth a line: the members of a new group need some of it to start
+	joinPatience = 5 * time.Minute        // after it, the rounds are joinQuiet apart: a standby waits for months
 	joinLog      = 10 * time.Second       // between two lines that say what a member waits for
 )
 
@@ -79,7 +80,10 @@ func (j *joining) join(ctx context.Context) error {
 	defer tick.Stop()
 	var reason string
 	var next time.Time // when the log says it
-	for {
+	for began := time.Now(); ; {
+		if time.Since(began) > joinPatience {
+			tick.Reset(joinQuiet)
+		}
 		founded, why, err := j.tryJoin(ctx, j.peers())
 		if err != nil || founded {
 			j.waiting.Store(nil)

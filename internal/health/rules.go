@@ -123,7 +123,7 @@ var (
 	StorageStalled = rule("storage_stalled", Critical, "RaftmqStorageStalled",
 		"The disk of {node} is not responding.", "Check the disk and the kernel log. If {node} was the leader, {group} fails over automatically.")
 	TierFenced = rule("tier_fenced", Critical, "RaftmqTierFenced",
-		"A restored or recovered copy of {group} owns its archive. This copy archives nothing, so its disks fill up.",
+		"Another copy of {group} owns its archive. This copy refuses sends.",
 		"Stop one of the two copies. To go on with this one, run raftmq tier take-over --group {group}.")
 	TierDamaged = rule("tier_damaged", Critical, "RaftmqTierDamaged",
 		"The archive of {group} has a damaged or missing object. Consumers that need its messages cannot go on.",

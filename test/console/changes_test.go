@@ -93,6 +93,7 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 	for _, route := range []string{"/tier/discard/loss", "/topics/{topic}/loss"} {
 		delete(missing, "POST "+groupPath+route) // it only says what a change would destroy
 	}
+	delete(missing, "POST /v1/promote") // a standby has no log for an event; the node logs it
 	for request := range missing {
 		t.Errorf("nobody knows whether %s is remembered", request)
 	}

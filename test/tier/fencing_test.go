@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
+	"github.com/raftmq/raftmq/internal/tier/backup"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -44,8 +45,8 @@ func TestOlderHistoryNeitherWritesNorDeletes(t *testing.T) {
 		defer stop()
 		restored.start()
 		restored.awaitOwner(2)
-		old.send(queue("other", 0), 5, 100)
 		old.leader().awaitStatus("fenced", "owners/0000000002")
+		old.checkRefusesSends("other")
 		before := old.objects("/intervals/0000000001/")
 		old.run(3 * deleteDelay)
 		for _, object := range old.objects("/intervals/0000000001/") {
@@ -58,9 +59,78 @@ func TestOlderHistoryNeitherWritesNorDeletes(t *testing.T) {
 
 		old.must(old.tierAdmin().TakeOver(old.ctx))
 		old.awaitOwner(3)
+		old.send(queue("other", 0), 5, 100)
 		restored.leader().awaitStatus("fenced", "owners/0000000003")
 		old.evictAll()
 		old.checkAllArchived()
+	})
+}
+
+func (g *group) checkRefusesSends(topic string) {
+	g.t.Helper()
+	g.until(func() string {
+		q := queue(topic, 0)
+		err := g.trySend(q, g.newMessage(q, 100))
+		if err == nil {
+			g.t.Fatal("a fenced broker group has accepted a message")
+		}
+		return unless(strings.Contains(err.Error(), "is fenced"), "the send has failed with %v", err)
+	})
+}
+
+func TestCopyOfTheDisksIsFencedWhileTheOriginalRuns(t *testing.T) {
+	skipIfShort(t)
+	q := queue("orders", 0)
+	for name, meanwhile := range map[string]func(original, clone *group){
+		"the original is idle":      func(_, _ *group) {},
+		"the original has archived": func(g, _ *group) { g.send(q, 5, 100); g.evictAll(); g.run(5 * time.Second) },
+		"the copy is recovered":     func(_, clone *group) { clone.members[0].Recover() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(g *group) {
+				g.start()
+				g.putTopic(q.Topic, 1, "")
+				g.send(q, 5, 100)
+				g.evictAll()
+				g.run(5 * time.Second)
+				clone, stop := g.successor(1)
+				defer stop()
+				clone.members[0].Node.Storage = g.members[0].Node.Snapshot()
+				meanwhile(g, clone)
+				clone.start()
+				clone.leader().awaitStatus("fenced", "")
+
+				clone.crash() // the fence does not need the store
+				g.outage()
+				clone.start()
+				clone.checkRefusesSends(q.Topic)
+				g.store.SetFaults(nil)
+
+				g.send(q, 5, 100)
+				g.evictAll()
+				g.awaitOwner(1)
+				g.checkAllArchived()
+			})
+		})
+	}
+}
+
+// The write of a deposed leader arrives after its successor's.
+func TestLateHeartbeatsFenceNobody(t *testing.T) {
+	simulate(t, 1, func(g *group) {
+		g.start()
+		g.awaitOwner(1)
+		g.run(5 * time.Second)
+		late, err := backup.ReadEntry(g.ctx, g.store, g.state().Archive().Name)
+		g.must(err)
+		g.crash()
+		g.start()
+		for range 3 {
+			late.Alive = late.Alive.Add(time.Second)
+			g.must(backup.PutEntry(g.ctx, g.store, late))
+			g.run(backup.HeartbeatInterval)
+		}
+		g.awaitOwner(1)
 	})
 }
 

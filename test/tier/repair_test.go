@@ -185,6 +185,7 @@ func TestLostBackupObjectIsUploadedAgain(t *testing.T) {
 					if how == "corrupt" { // the next leader must know
 						g.crash()
 						g.start()
+						g.run(9 * time.Second) // until it knows that it is no copy
 					}
 					g.run(3 * time.Second)
 					g.wantDamaged(0)

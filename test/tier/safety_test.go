@@ -33,10 +33,12 @@ func TestCopyOfTheDisksDeletesNothing(t *testing.T) {
 		g.awaitBackupOf(g.state().Archive().Boundary)
 		g.run(time.Second)
 
+		g.crash()
 		clone.start()
 		clone.run(deleteDelay) // beyond the first sweep
-		g.checkAllArchived()
 		clone.leader().awaitStatus("read_only", "")
+		g.start()
+		g.checkAllArchived()
 		clone.must(clone.tierAdmin().TakeOver(clone.ctx))
 		clone.awaitOwner(2)
 		clone.checkAll()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/internal/tier/backup"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -18,7 +19,7 @@ import (
 // A copy of a broker group's disks has the original's lineage, so the owner's object does not tell the two apart. Their
 // heartbeats do. A leader reads the entry, checks its lease, and then writes. If it reads an entry whose writer has read
 // its own, both have held a lease in turns, which two leaders of one Raft group never do. The member that started later
-// is the copy.
+// is the copy. A leader that has archived less than the entry says is a copy in any case, and does not write.
 const (
 	// A member that begins to lead within youngTime of its start may be a copy. It changes nothing in the archive until
 	// its entry has stood for probationTime.
@@ -32,8 +33,9 @@ const (
 // heartbeat maintains the broker group's entry in the cluster manifest during one term.
 type heartbeat struct {
 	*Archiver
-	writer, saw string
-	contested   time.Time // when the entry was last found to be another leader's of this history
+	writer    string
+	other     backup.Entry // the last one from another leader of this history
+	contested time.Time    // when it was found
 }
 
 // run ends with ctx.
@@ -75,12 +77,23 @@ func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 		return errStale
 	}
 	if old.IsRecent() && old.Owner == t.Owner && old.Writer != h.writer {
-		h.saw, h.contested = old.Writer, time.Now()
-		if old.Saw == h.writer && cmp.Or(old.Started.Compare(h.Started), cmp.Compare(old.Writer, h.writer)) < 0 {
+		isOutdated, isNew := old.Archived > h.archived(), !old.Alive.Equal(h.other.Alive)
+		isYounger := cmp.Or(old.Started.Compare(h.Started), cmp.Compare(old.Writer, h.writer)) < 0
+		if isOutdated && isNew && h.other.Writer != "" || isYounger && old.Saw == h.writer {
 			return h.fence(ctx, t, "this one runs on a copy of its disks")
+		}
+		if isNew {
+			h.other, h.contested = *old, time.Now()
+		}
+		if isOutdated { // if the original has stopped, cleaner.checkCurrent takes over
+			return nil
 		}
 	}
 	return backup.PutEntry(ctx, h.Store, h.entry(t, cmp.Or(old, &backup.Entry{})))
+}
+
+func (h *heartbeat) archived() offset.Index {
+	return cmp.Or(h.State.Archive(), &state.Archive{}).Boundary
 }
 
 // entry returns the successor of old.
@@ -89,7 +102,8 @@ func (h *heartbeat) entry(t state.Tier, old *backup.Entry) *backup.Entry {
 	e := &backup.Entry{
 		Cluster: h.ClusterID(), Catalog: h.CatalogGroup, Retired: map[string]time.Time{},
 		Group: h.Settings.Config().Name, Archive: t.Name, Owner: t.Owner, Lineage: t.Lineage,
-		Since: cmp.Or(old.Since, now), Alive: now, Restorable: old.Restorable, Writer: h.writer, Saw: h.saw, Started: h.Started.UTC(),
+		Since: cmp.Or(old.Since, now), Alive: now, Restorable: old.Restorable, Writer: h.writer, Saw: h.other.Writer, Started: h.Started.UTC(),
+		Archived: h.archived(),
 	}
 	if own := h.Backup.Restorable(t.Name); own.After(e.Restorable) {
 		e.Restorable = own.UTC()

@@ -15,6 +15,7 @@
 //	content.go   what a copy holds, as verify.go shows it and create.go does
 //	restore.go   from a cluster file to the directory of the first member
 //	restore_bucket.go  the same from the object store, for all broker groups
+//	promote.go   has running standby nodes do that
 //	original.go  whether a restore replaces the original, and whether that still runs
 //	place.go     whether this is the machine that reads the restored directory
 //	rehearsal.go  checks that a read-only restore cannot disturb a running cluster
@@ -22,5 +23,5 @@
 // # Invariants
 //
 //  1. A file with the name that the user gave is whole, and was verified while it was written.
-//  2. A restore changes no directory that exists.
+//  2. A restore changes no directory that has data.
 package backup

@@ -109,6 +109,8 @@ var board = []row{
 			query: &query{`time() - max by (broker_group) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		{title: "Time since the last backup file", metric: "raftmq_last_file_backup_timestamp_seconds",
 			query: &query{`time() - max by (broker_group) (raftmq_last_file_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+		{title: "Age of a standby's restorable point", metric: "raftmq_standby_restorable_timestamp_seconds",
+			query: &query{`time() - max by (broker_group) (raftmq_standby_restorable_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		lines("Catalog revision", "raftmq_catalog_revision"),
 		lines("Time without a sync with the catalog", "raftmq_catalog_sync_failing_seconds"),
 		lines("Key index lag in entries", "raftmq_key_index_lag_entries"),

@@ -79,6 +79,8 @@ func TestQueriesAreAnswered(t *testing.T) {
 	}
 	// These need a network of their own. TestFloatingAddress reads them.
 	maps.DeleteFunc(open, func(expr string, _ error) bool { return strings.Contains(expr, "raftmq_floating_") })
+	// This one needs a standby. TestStandbyReplacesARunningClusterOnlyOnRequest reads it.
+	maps.DeleteFunc(open, func(expr string, _ error) bool { return strings.Contains(expr, "raftmq_standby_") })
 	if wait.Until(ctx, func() bool {
 		for expr := range open {
 			if open[expr] = answered(ctx, at(7), expr); open[expr] == nil {

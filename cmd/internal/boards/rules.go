@@ -91,7 +91,7 @@ var alerts = []alert{
 		"Clients get no routes from this NameServer. Check that the brokers list it in namesrv.addrs and can reach it."},
 	{"RaftmqTierFenced", "critical", `raftmq_tier_state{state="fenced"} > 0`, "0s",
 		"Another copy of broker group {{ $labels.broker_group }} owns its archive",
-		"This copy archives nothing, so its disks fill up. Stop one of the two copies. To go on with this one, run raftmq tier take-over."},
+		"This copy refuses sends. Stop one of the two copies. To go on with this one, run raftmq tier take-over."},
 	{"RaftmqTierDamaged", "critical", `raftmq_tier_damaged_objects > 0`, "0s",
 		"The archive of broker group {{ $labels.broker_group }} has a damaged or missing object",
 		"Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put it back and run raftmq tier verify, or give it up with raftmq tier skip."},

@@ -79,7 +79,8 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"operate", tiercmd.New(env)},
 		{"operate", newGenerate(env)},
 		{"operate", migrate.New(env)},
-		{"operate", with(cluster.New(env), nodes.ClusterCommands(env))}, {"operate", events.New(env)}, {"operate", raft.New(env)}, {"operate", configcmd.New(env)}, {"operate", debug.New(env)}, {"", newVersion()},
+		{"operate", with(cluster.New(env), append(nodes.ClusterCommands(env), backup.NewPromote(env)))},
+		{"operate", events.New(env)}, {"operate", raft.New(env)}, {"operate", configcmd.New(env)}, {"operate", debug.New(env)}, {"", newVersion()},
 	} {
 		c.command.GroupID = c.group
 		root.AddCommand(c.command)

@@ -9,6 +9,9 @@
 //	node.go    the node's identity, and its start
 //	survey.go  asks the other nodes and the NameServers what they know
 //	permit.go  decides from the answers whether a broker group may be bootstrapped, and with which lineage
+//	standby.go makes empty members wait if the bucket has a backup
+//	promote.go restores that backup on the running node
+//	sources.go says what a restore from the bucket consists of, and where it goes
 //	users.go   gets the users for an admin port whose own members do not know them
 //
 // # Invariants
@@ -17,6 +20,7 @@
 //  2. A layout comes only from a node that has proved the Raft secret. A NameServer can delay a bootstrap, and pass on
 //     addresses that were signed with that secret, but nothing else.
 //  3. A node's cluster id changes only when the data of its members has another one, as after a restore.
+//  4. A promotion replaces only an unused directory, of a broker group of which a recent survey has found no data.
 //
 // # Concurrency
 //

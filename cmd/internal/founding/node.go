@@ -56,6 +56,8 @@ type Options struct {
 	Members func() []Member                                             // those that run here
 	Dial    func(ctx context.Context, address string) (net.Conn, error) // nil: TCP
 	Logger  hclog.Logger
+	// WhileStopped calls do while the node's member of a broker group, if it has one, does not use its directory.
+	WhileStopped func(ctx context.Context, group string, do func() error) error
 }
 
 // Node is the identity of a node, and its view of the other nodes.
@@ -74,12 +76,13 @@ type Node struct {
 
 	surveys surveys
 	users   borrowedUsers
+	standby standby
 }
 
 // New reads the node's identity, or makes a new one. It writes nothing.
 func New(o Options) *Node {
 	n := &Node{options: o, started: time.Now().UnixNano(), writing: wait.NewLock()}
-	n.surveys.turn, n.users.turn = wait.NewLock(), wait.NewLock()
+	n.surveys.turn, n.users.turn, n.standby.looking = wait.NewLock(), wait.NewLock(), wait.NewLock()
 	var err error
 	if n.stored, err = nodefile.Read(o.FS, o.Dir); err != nil {
 		o.Logger.Warn("cannot read the node's identity; it gets a new node id", "error", err)
@@ -251,12 +254,15 @@ func (n *Node) adopt(l *layout.Layout) error {
 	return n.Agent.Save(l)
 }
 
-// Run looks for a newer layout while the catalog does not answer, because its members may have moved. It returns when
-// ctx ends.
+// Run looks for a newer layout while the catalog does not answer, because its members may have moved. It also keeps
+// Restorable current, and returns when ctx ends.
 func (n *Node) Run(ctx context.Context) {
 	for wait.Sleep(ctx, searchInterval) {
 		if !n.answered.Swap(false) {
 			_ = n.adopt(n.survey(ctx).layout) // the agent reports a layout that it cannot save
+		}
+		if n.standby.store != nil && n.isEmpty() {
+			n.lookAtBucket(ctx)
 		}
 	}
 }

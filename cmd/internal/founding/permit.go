@@ -51,6 +51,11 @@ func (f *founder) Permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	if lineage, err = f.permit(ctx, peers); err != nil {
 		f.refusal, f.refusedAt = err, time.Now()
 	}
+	if errors.Is(err, ErrStandby) {
+		f.node.standby.waiting.Store(f.group, time.Now())
+	} else {
+		f.node.standby.waiting.Delete(f.group)
+	}
 	return lineage, err
 }
 
@@ -61,7 +66,8 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 		return "", err
 	}
 	c := n.options.Config()
-	q := question{group: f.group, catalog: c.Brokers[0].Name, bootstrap: c.Bootstrap}
+	_, givenUp := n.standby.givenUp.Load(f.group)
+	q := question{group: f.group, catalog: c.Brokers[0].Name, bootstrap: c.Bootstrap || givenUp}
 	q.levelHeld = s.oldRelease || c.FeatureLevelMax != 0 && c.FeatureLevelMax < layout.ReconcileLevel
 	for _, p := range peers {
 		q.members = append(q.members, p.Name)
@@ -79,6 +85,7 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	if s.layout != nil && !slices.ContainsFunc(c.WithLayout(s.layout).Brokers, isPlaced) {
 		return "", errElsewhere
 	}
+	q.backup = n.backupObstacle(ctx, &s, q)
 	if err := s.obstacle(q); err != nil || !s.hasExisted(q) {
 		return "", err
 	}
@@ -92,10 +99,11 @@ var errElsewhere = errors.New("the cluster's layout has the broker group on othe
 type question struct {
 	group, catalog string
 	members        []string
-	bootstrap      bool // the setting
-	confirmed      bool // the layout comes from the catalog's leader
-	levelHeld      bool // the catalog group would stay below the feature level at which it continues from a copy
-	catalogSilent  bool // one of its peers has not answered, nor has any node that has its data
+	bootstrap      bool  // the setting
+	confirmed      bool  // the layout comes from the catalog's leader
+	levelHeld      bool  // the catalog group would stay below the feature level at which it continues from a copy
+	catalogSilent  bool  // one of its peers has not answered, nor has any node that has its data
+	backup         error // why the bucket forbids it, or nil
 }
 
 func (s *survey) anyNode(is func(description) bool) bool { return slices.ContainsFunc(s.nodes, is) }
@@ -164,6 +172,8 @@ func (s *survey) obstacle(q question) error {
 		return errElsewhere
 	case s.registered[q.group] != "":
 		return fmt.Errorf("NameServer %s lists a running broker group of this name; this member waits to be added", s.registered[q.group])
+	case q.backup != nil:
+		return q.backup
 	case !hadCluster && !s.oldRelease && s.reserved[q.catalog] != "" && s.registered[q.catalog] == "":
 		return fmt.Errorf("NameServer %s remembers a cluster that requires a login; start its other nodes, %s", s.reserved[q.catalog], startAfresh)
 	case allLost && s.layout == nil:

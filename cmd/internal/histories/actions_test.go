@@ -51,6 +51,7 @@ var actions = map[string]action{
 	"restore-files":         {disaster: true, do: (*history).restoreFiles},
 	"restore-bucket":        {disaster: true, do: func(h *history) { h.restoreBucket(false) }, after: tier},
 	"start-before-restore":  {disaster: true, do: func(h *history) { h.restoreBucket(true) }, after: tier},
+	"promote":               {disaster: true, do: (*history).promote, after: tier},
 	"copy-from-files":       {disaster: true, do: (*history).copyFromFiles},
 	"copy-of-one-group":     {disaster: true, do: (*history).copyOfOneGroup},
 	"rehearse":              {disaster: true, do: func(h *history) { h.copyFromBucket(true) }, after: tier},

@@ -57,12 +57,20 @@ func (h *history) lose(since time.Time, groups ...string) {
 // loseGroup deletes the data of a broker group on all nodes, as when it is left out of a restore.
 func (h *history) loseGroup(group string) {
 	h.otherGroup()
+	since, promote := time.Time{}, "cluster promote --without "+group
+	if h.plan.has(tier) && h.Rand.IntN(2) == 0 {
+		since, promote = time.Now(), "cluster promote"
+		h.Pass(backupLoss)
+	}
 	h.crash(h.nodes...)
 	h.note("%s loses its data", group)
 	h.deleteData(group)
-	h.lose(time.Time{}, group)
+	h.lose(since, group)
 	h.boot()
 	h.Pass(20 * time.Second)
+	if h.plan.has(tier) { // it waits beside its backup
+		h.must("%s", promote)
+	}
 }
 
 // recover stops two nodes of a broker group and returns them, after "Recover from the loss of a majority" in
@@ -165,24 +173,34 @@ func (h *history) restoreAsTold(refusal error) error {
 	return nil
 }
 
-// restoreBucket loses all machines, and follows "Restore from the bucket" in docs/backup.md on new ones.
-// With startFirst, the empty nodes run for a while before the operator arrives.
-func (h *history) restoreBucket(startFirst bool) {
-	const loss = tierInterval + 10*time.Second
-	h.Pass(loss) // so that the backup has the earlier actions
-	since := time.Now().Add(-loss)
+// backupLoss is how much a restore from the bucket may lose.
+const backupLoss = tierInterval + 10*time.Second
+
+// loseAllMachines replaces the nodes by empty ones, which do not run yet.
+func (h *history) loseAllMachines() {
+	h.Pass(backupLoss) // so that the backup has the earlier actions
+	since := time.Now().Add(-backupLoss)
 	h.crash(h.nodes...)
 	h.created, h.former = 0, nil
 	h.nodes = []*node{h.newNode(), h.newNode(), h.newNode()}
-	if startFirst {
+	h.lose(since, h.groups...)
+}
+
+// restoreBucket loses all machines, and follows "Restore from the bucket" in docs/backup.md on new ones.
+// With startFirst, the empty nodes run for a while before the operator arrives.
+func (h *history) restoreBucket(startFirst bool) {
+	if h.loseAllMachines(); startFirst {
 		h.visit(h.nodes)
-		for _, n := range h.nodes {
-			n.Wipe()
-		}
 	}
 	h.mustOn(h.nodes[0], "backup restore --from-bucket")
-	h.lose(since, h.groups...)
 	h.boot()
+}
+
+// promote loses all machines, and follows docs/standby.md on new ones.
+func (h *history) promote() {
+	h.loseAllMachines()
+	h.boot()
+	h.must("cluster promote")
 }
 
 // spareSite returns stopped machines with a copy of the cluster file, in which the nodes and NameServers are others.

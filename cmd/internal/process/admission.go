@@ -16,6 +16,7 @@ import (
 func newFounding(p *process, node string) *founding.Node {
 	return founding.New(founding.Options{
 		Name: node, FS: vfs.OS(), Dir: filepath.ToSlash(p.config.NodeDir(node)), Config: p.lastRead, Dial: p.dial(), Logger: p.logger.Named("node"),
+		WhileStopped: p.whileStopped,
 		Secret: func(group string) []byte {
 			secret, _ := cmp.Or(groupOf(p.config, group), &p.config.Brokers[0]).Raft.LoadSecret() // it may be only on other machines
 			if p.config.Tier.Rehearsal {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
@@ -41,6 +43,8 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	}
 	members.rejoin = rejoin
 	p.members.Store(members)
+	p.founding.UseBucket(p.tierStore)
+	prometheus.WrapRegistererWith(prometheus.Labels{"cluster": p.config.Cluster, "node": node}, p.metrics).MustRegister(&standbyGauges{p.founding.Restorable})
 	grpc, err := members.grpc(asked)
 	if err != nil {
 		return err
@@ -228,7 +232,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Layout = func() *layout.Layout { return p.current().Layout() }
 	o.Placed, o.ChangeLayout = m.isPlaced, p.changeLayout
 	if p.founding != nil {
-		o.ClusterUsers = p.founding.Users
+		o.ClusterUsers, o.Promote = p.founding.Users, p.founding.Promote
 	}
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil

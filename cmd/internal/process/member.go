@@ -24,6 +24,7 @@ type member struct {
 	node    string
 	group   *config.Broker // as it was when the member was made; see currentGroup
 	restart wait.Bell      // asks a failed member to start again now
+	pauses  chan *pause
 
 	removed context.Context // ends when the member has moved to another node
 	remove  context.CancelFunc
@@ -59,7 +60,7 @@ func (in *instance) close() {
 
 // newMember makes and opens a member. If that fails, it returns the error together with a failed member.
 func newMember(p *process, node string, g *config.Broker, place placement) (*member, error) {
-	m := &member{process: p, node: node, group: g, restart: wait.NewBell(), stopped: make(chan struct{})}
+	m := &member{process: p, node: node, group: g, restart: wait.NewBell(), pauses: make(chan *pause), stopped: make(chan struct{})}
 	m.removed, m.remove = context.WithCancel(context.Background())
 	m.setPlacement(place)
 	err := m.open()

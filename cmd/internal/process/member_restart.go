@@ -92,8 +92,10 @@ func (m *member) runInstance(ctx context.Context, first bool) error {
 	if in == nil {
 		return failure
 	}
-	defer in.close()
-	return in.broker.Run(ctx)
+	if resume, err := m.runUntilPaused(ctx, in); !resume {
+		return err
+	}
+	return m.runInstance(ctx, false)
 }
 
 // fail records the failure of m, unless all other members have failed too. Then it returns the error with which the

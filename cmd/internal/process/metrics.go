@@ -29,7 +29,7 @@ var metricStandIn = metric.Info{
 
 // Metrics are those of a serving process, besides the ones that Prometheus' library has for all Go programs.
 func Metrics() []metric.Info {
-	return append(proxy.Metrics(), metricBuild, metricMemberFailed, metricHolders, metricStandIn)
+	return append(proxy.Metrics(), metricBuild, metricMemberFailed, metricHolders, metricStandIn, metricRestorable)
 }
 
 func buildInfo() prometheus.Collector {

@@ -144,8 +144,8 @@ func newTakeOver(env command.Environment) *cobra.Command {
 	return c.add(&cobra.Command{
 		Use:   "take-over",
 		Short: "Make a fenced or read-only broker group the owner of its archive",
-		Long: `Make this copy of a broker group the owner of its archive. The copy that owns it now is fenced: it archives nothing
-more, and what only it has archived is eventually deleted. Stop that copy first.`,
+		Long: `Make this copy of a broker group the owner of its archive. The copy that owns it now is fenced: it refuses
+sends, and what only it has archived is eventually deleted. Stop that copy first.`,
 		Example: "  raftmq tier take-over --group RaftNode00",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {

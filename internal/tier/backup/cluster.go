@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/internal/wait"
 )
@@ -42,6 +43,7 @@ type Entry struct {
 	Archive    tier.Archive `json:"archive"`
 	Owner      uint32       `json:"owner"`
 	Lineage    string       `json:"lineage"`
+	Archived   offset.Index `json:"archived"`            // the snapshot point at which the archive ends
 	Since      time.Time    `json:"since"`               // of the archive's first entry
 	Alive      time.Time    `json:"alive"`               // of this one
 	Restorable time.Time    `json:"restorable,omitzero"` // a restore has all that was acknowledged before

@@ -1,0 +1,76 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/raftmq/raftmq/internal/metric"
+)
+
+var errRestoring = errors.New("it is being restored from the bucket")
+
+// pause asks a member to let go of its directory.
+type pause struct{ stopped, over chan struct{} }
+
+// whileStopped is founding.Options.WhileStopped.
+func (p *process) whileStopped(ctx context.Context, group string, do func() error) error {
+	if m := p.members.Load().of(group); m != nil {
+		asked := &pause{make(chan struct{}), make(chan struct{})}
+		defer close(asked.over)
+		select {
+		case m.pauses <- asked:
+			<-asked.stopped
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return do()
+}
+
+// runUntilPaused runs an instance to its end. If a pause has ended it, it waits until that is over, and reports whether
+// the member should start again.
+func (m *member) runUntilPaused(ctx context.Context, in *instance) (resume bool, err error) {
+	running, stop := context.WithCancel(ctx)
+	var asked *pause
+	var listening sync.WaitGroup
+	listening.Go(func() {
+		select {
+		case asked = <-m.pauses:
+			stop()
+		case <-running.Done():
+		}
+	})
+	err = in.broker.Run(running)
+	in.close()
+	stop()
+	if listening.Wait(); asked == nil {
+		return false, err
+	}
+	m.setFailure(errRestoring)
+	close(asked.stopped)
+	select {
+	case <-asked.over:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil, nil
+}
+
+var metricRestorable = metric.Info{
+	Name: "raftmq_standby_restorable_timestamp_seconds", Kind: metric.Gauge, Labels: []string{"broker_group"},
+	Help: "On a standby node, the time up to which the bucket can restore a broker group; 0 if there is none or it is unknown.",
+}
+
+// standbyGauges exports founding.Node.Restorable.
+type standbyGauges struct{ restorable func() map[string]time.Time }
+
+func (*standbyGauges) Describe(out chan<- *prometheus.Desc) { out <- describe(metricRestorable) }
+
+func (g *standbyGauges) Collect(out chan<- prometheus.Metric) {
+	for group, at := range g.restorable() {
+		out <- prometheus.MustNewConstMetric(describe(metricRestorable), prometheus.GaugeValue, float64(max(at.Unix(), 0)), group)
+	}
+}
