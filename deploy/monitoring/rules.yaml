@@ -56,7 +56,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: This copy archives nothing, so its disks fill up. Stop one of the two copies. To go on with this one, run raftmq tier take-over.
+          description: This copy refuses sends. Stop one of the two copies. To go on with this one, run raftmq tier take-over.
           summary: Another copy of broker group {{ $labels.broker_group }} owns its archive
       - alert: RaftmqTierDamaged
         expr: raftmq_tier_damaged_objects > 0

@@ -160,7 +160,7 @@ var arrows = map[string][]string{
 	"internal/tier": {"internal/objectstore", "internal/offset", "consumequeue"},
 
 	"internal/tier/backup": {"internal/objectstore", "internal/offset", "internal/tier"},
-	"internal/restore":     {"broker/state", "raftlog", "internal/objectstore", "internal/offset", "internal/tier", "internal/tier/backup"},
+	"internal/restore":     {"internal/vfs", "broker/state", "raftlog", "internal/objectstore", "internal/offset", "internal/tier", "internal/tier/backup"},
 
 	"cmd/internal/floating":       {"config", "internal/wait"},
 	"cmd/internal/floating/netif": {"cmd/internal/floating"},

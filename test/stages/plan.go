@@ -163,6 +163,7 @@ func search(full bool) []phase {
 		{name: "compaction", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestCompactedTopic", packages: ".", args: "-compaction"}},
 		{name: "compaction-histories", tests: &goTest{flags: "-timeout 30m -run 'TestCompactionHistories|TestManyCompactedKeys'", packages: "./test/tier",
 			args: "-histories " + seeds(20) + " -compacted-keys 1000000"}},
+		{name: "standby", tests: &goTest{flags: "-timeout 20m -run TestJavaClientsFollowAPromotion", packages: "./test/s3", args: "-standby 16"}},
 		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
 		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories",

@@ -17,9 +17,9 @@ import (
 )
 
 // A copy of a broker group's disks has the original's lineage, so the owner's object does not tell the two apart. Their
-// heartbeats do. A leader reads the entry, checks its lease, and then writes. If it reads an entry whose writer has read
-// its own, both have held a lease in turns, which two leaders of one Raft group never do. The member that started later
-// is the copy. A leader that has archived less than the entry says is a copy in any case, and does not write.
+// heartbeats do. A leader reads the entry, checks its lease, and then writes. If it reads an entry whose writer has
+// read its own, both have held a lease in turns, which two leaders of one Raft group never do. The member that started
+// later is the copy. A leader that has archived less than the entry says is a copy in any case, and does not write.
 const (
 	// A member that begins to lead within youngTime of its start may be a copy. It changes nothing in the archive until
 	// its entry has stood for probationTime.

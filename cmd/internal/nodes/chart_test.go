@@ -165,3 +165,22 @@ func TestTheChartNotesCreateATopicThroughTheInsideService(t *testing.T) {
 		}
 	}
 }
+
+func TestTheChartOfAStandbyOnlyWaits(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("needs helm")
+	}
+	const values = "standby=true,config.admin.allow={10.0.0.0/8},tier.bucket=mq1,tier.endpoint=https://s3.test,tier.region=r,tier.secretName=s,"
+	for more, wants := range map[string][]string{
+		"nodes=3,tier.prefix=default/mq": {"bootstrap: false", `"/readyz?standby"`},
+		"nodes=4,tier.prefix=default/mq": {"raise nodes after the promotion"},
+		"nodes=3":                        {"including tier.prefix"},
+	} {
+		out, _ := exec.Command("helm", "template", "mq", "../../../deploy/chart", "--set", values+more).CombinedOutput()
+		for _, want := range wants {
+			if !strings.Contains(string(out), want) || strings.Contains(string(out), "kind: Job") {
+				t.Errorf("with %s, want %q and no job:\n%s", more, want, out)
+			}
+		}
+	}
+}

@@ -115,6 +115,14 @@ No listen address may contain a pod's name, which rules out the peer key admin: 
 {{- end }}
 {{- $_ := set $own "tier" $tier }}
 {{- end }}
+{{- if .Values.standby }}
+{{- if not (and (.Values.tier).bucket (.Values.tier).prefix) }}
+{{- fail "standby needs the tier values of the cluster that it stands in for, including tier.prefix, which is NAMESPACE/RELEASE by default" }}
+{{- else if gt (include "raftmq.nodes" . | int) (int .Values.replicas) }}
+{{- fail "a standby has as many nodes as replicas; raise nodes after the promotion" }}
+{{- end }}
+{{- $_ := set $own "bootstrap" false }}
+{{- end }}
 {{- mergeOverwrite $own (deepCopy .Values.config) | toYaml }}
 {{- end }}
 

@@ -63,7 +63,7 @@ spec:
             {{- end }}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 300} # recovery after a crash
           livenessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
+          readinessProbe: {httpGet: {path: {{ if .Values.standby }}"/readyz?standby"{{ else }}/readyz{{ end }}, port: admin}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- include "raftmq.confined" . | nindent 12 }}
           volumeMounts:

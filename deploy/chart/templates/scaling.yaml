@@ -19,7 +19,7 @@
 {{- end }}
 {{- end }}
 {{- /* The upgrade that first sets nodes has no jobs: nothing moves, and the running pods would refuse them, as they lack config.admin.allow. */}}
-{{- if and $nodes (or $running (not $config)) }}
+{{- if and $nodes (not .Values.standby) (or $running (not $config)) }}
 {{- $adds := list }}
 {{- $remove := list "node" "remove" "--all-except" }}
 {{- range $i := until $nodes }}
