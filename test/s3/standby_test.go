@@ -165,18 +165,18 @@ func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 	hosts, secret, j := filepath.Join(dir, "hosts"), filepath.Join(dir, "password"), journal(filepath.Join(dir, "clients"))
 	pointName := func(host string) { must(t, os.WriteFile(hosts, []byte(host+" namesrv.test\n"), 0o600)) }
 	must(t, os.WriteFile(secret, []byte(password), 0o600))
-	production := startSite(t, "127.0.0.1", tier)
+	production := startSite(t, "127.0.0.2", tier)
 	for _, line := range []string{"cluster status", "user create root --super --password-file " + secret, "acl on --yes", "cluster add-group added",
 		"cluster status", "topic create orders --queues 1", "topic create history --queues 1 --retention 365d"} {
 		production.run("", "%s", line)
 	}
-	pointName("127.0.0.1")
+	pointName("127.0.0.2")
 	clients := launch(t, string(j), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.home="+dir, "-Djdk.net.hosts.file="+hosts,
 		"-cp", *standbyLibrary+"/*", "testdata/StandbyClients.java", fmt.Sprint("namesrv.test:", *standbyPorts), "root", password)
 	noise := make([]byte, 192<<10)
 	rand.Read(noise)
 	production.run(strings.Repeat(base64.StdEncoding.EncodeToString(noise)+"\n", 4*mebibytes), "topic produce history")
-	standby := startSite(t, "127.0.0.2", "bootstrap = false\n"+tier)
+	standby := startSite(t, "127.0.0.3", "bootstrap = false\n"+tier)
 	j.await(t, "received", time.Time{}, 1)
 	j.await(t, "received", time.Now().Add(20*time.Second), 50) // by then the history is archived
 	t.Log("\n" + production.run("", "tier status") + standby.run("", "cluster promote --dry-run"))
@@ -188,7 +188,7 @@ func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 	t.Log("\n" + standby.run("", "cluster promote"))
 	serving := time.Now()
 	load, _ := os.ReadFile("/proc/loadavg") // where there is one
-	pointName("127.0.0.2")
+	pointName("127.0.0.3")
 	sending, receiving := j.await(t, "sent", serving, 50), j.await(t, "received", serving, 50)
 
 	sent := j.times("sent", time.Time{})
