@@ -11,7 +11,7 @@ var bucketBackupMutants = []mutant{
 		name: "backup-ignores-fence", what: "a broker group that was fenced off goes on with its backup",
 		file: "broker/internal/continuous/task.go", is: "return tier.CheckOwner(ctx, h.Store, h.Archive, h.Owner, t.deps.Node.Lineage())",
 		becomes: "_ = tier.CheckOwner(ctx, h.Store, h.Archive, h.Owner, t.deps.Node.Lineage())\n\treturn nil",
-		pkg:     "test/tier", test: "TestTwoRestoresAndAReturningCluster",
+		pkg:     "test/tier", test: "TestOwnerIsCheckedWithinARoundOfTheBackup",
 	},
 	{
 		name: "backup-skips-failed-chunk", what: "the backup continues after a chunk that was not uploaded",

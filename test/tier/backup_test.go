@@ -300,7 +300,7 @@ func TestTwoRestoresAndAReturningCluster(t *testing.T) {
 
 		writes := oldStore.writes.Load()
 		g.start()
-		g.send(q, 50, 100)
+		g.checkRefusesSends(q.Topic)
 		second.send(q, 3, 100)
 		second.awaitBackup()
 		g.run(70 * time.Second) // beyond the first pruning

@@ -164,6 +164,28 @@ func TestOwnerIsCheckedBeforeEachDeletion(t *testing.T) {
 	})
 }
 
+// Another history claims the archive between the first chunk and its manifest.
+func TestOwnerIsCheckedWithinARoundOfTheBackup(t *testing.T) {
+	simulate(t, 1, func(g *group) {
+		reached, seen := make(chan struct{}), false
+		g.store.SetFaults(func(r memstore.Request) memstore.Fault {
+			if r.Method != "Put" || !strings.Contains(r.Name, "/backup/log/") || seen {
+				return memstore.Fault{}
+			}
+			seen = true
+			close(reached)
+			return memstore.Fault{Delay: 10 * time.Second}
+		})
+		g.start()
+		g.await(reached)
+		g.must(g.store.Put(g.ctx, g.state().Archive().Name.OwnerName(2), []byte("another lineage")))
+		g.run(11 * time.Second)
+		if written := g.objects("/manifests/"); len(written) > 0 {
+			t.Fatalf("the fenced broker group has written %v", written)
+		}
+	})
+}
+
 func TestRecoveredGroupClaimsTheArchiveOnce(t *testing.T) {
 	simulate(t, 1, func(g *group) {
 		g.start()

@@ -113,11 +113,15 @@ func (a *Archiver) Lead(ctx context.Context) {
 }
 
 // checkOwner returns nil if this history of the broker group may write and delete the objects of an archive (invariant
-// 3).
+// 3). A leader that finds a later owner fences its broker group.
 func (a *Archiver) checkOwner(ctx context.Context, t state.Tier) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	return tier.CheckOwner(ctx, a.Store, t.Name, t.Owner, a.Node.Lineage())
+	err := tier.CheckOwner(ctx, a.Store, t.Name, t.Owner, a.Node.Lineage())
+	if errors.Is(err, tier.ErrFenced) && t.OwnedBy(a.Node.Lineage()) {
+		_ = a.fence(ctx, t, "see object "+t.Name.OwnerName(t.Owner+1)) // the leader's next heartbeat tries again
+	}
+	return err
 }
 
 // errStale means that the state changed before a command was applied.

@@ -35,7 +35,7 @@ func (a *Archiver) CheckFence(ctx context.Context) {
 	if archive := a.State.Archive(); a.Store != nil && archive != nil && archive.OwnedBy(a.Node.Lineage()) {
 		ctx, cancel := context.WithTimeout(ctx, startCheckTimeout)
 		defer cancel()
-		_ = a.fenceUnlessOwner(ctx, archive.Tier) // the heartbeat tries again
+		_ = a.checkOwner(ctx, archive.Tier) // the heartbeat tries again
 	}
 }
 

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	mathrand "math/rand/v2"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/internal/tier/backup"
 	"github.com/raftmq/raftmq/internal/wait"
 )
@@ -66,7 +64,7 @@ func (h *heartbeat) run(ctx context.Context) {
 func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()
-	if err := h.fenceUnlessOwner(ctx, t); err != nil {
+	if err := h.checkOwner(ctx, t); err != nil {
 		return err
 	}
 	old, err := backup.ReadEntry(ctx, h.Store, t.Name)
@@ -122,13 +120,4 @@ func (a *Archiver) AwaitProbation(ctx context.Context) bool {
 	for a.State.Archive() != nil && a.soleTerm.Load() != uint64(a.LeaderTerm()) && wait.Sleep(ctx, checkInterval/10) {
 	}
 	return ctx.Err() == nil
-}
-
-// fenceUnlessOwner is checkOwner, but also acts on tier.ErrFenced.
-func (a *Archiver) fenceUnlessOwner(ctx context.Context, t state.Tier) error {
-	err := a.checkOwner(ctx, t)
-	if errors.Is(err, tier.ErrFenced) {
-		return errors.Join(err, a.fence(ctx, t, "see object "+t.Name.OwnerName(t.Owner+1)))
-	}
-	return err
 }
