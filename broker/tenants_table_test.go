@@ -151,6 +151,8 @@ var probes = map[int32]probe{
 	lightadmin.CodeDelete:   {fields: "topic=$topic", answer: protocol.InvalidParameter},
 
 	msgtrace.CodeFindCopies: {body: `{"key":"k","topic":"$topic"}`},
+	admin.CodeTrimTopic:     {fields: "topic=$topic", body: `[0]`},
+	admin.CodeCheckChanges:  {body: `{}`},
 
 	protocol.CodeGetGroupInstances: {fields: "consumerGroup=$group"},
 

@@ -121,7 +121,7 @@ func (a *Admin) onLeaders(ctx context.Context, cluster string, do func(addr stri
 		return err
 	}
 	if name := a.client.opts.Broker; len(brokers) == 0 && name != "" {
-		return fmt.Errorf("%w: no broker group %s is registered", ErrNoRoute, name)
+		return ObjectBrokerGroup.NotFound(name, fmt.Errorf("%w: no broker group %s is registered", ErrNoRoute, name))
 	}
 	if len(brokers) == 0 {
 		return fmt.Errorf("%w: no broker of cluster %q is registered", ErrNoRoute, cluster)

@@ -117,6 +117,9 @@ func (c *Client) Close() error {
 // NameServers are the addresses that the client asks for routes.
 func (c *Client) NameServers() []string { return slices.Clone(c.opts.NameServers) }
 
+// User returns the access key with which the client signs its requests, or "".
+func (c *Client) User() string { return c.opts.AccessKey }
+
 // ID is the client id that brokers list.
 func (c *Client) ID() string { return c.opts.ClientID }
 

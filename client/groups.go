@@ -23,7 +23,7 @@ func (a *Admin) Group(ctx context.Context, group string) (*protocol.Subscription
 		return err
 	})
 	if err == nil && found == nil {
-		err = fmt.Errorf("%w: %s", ErrNoGroup, group)
+		err = ObjectGroup.NotFound(group, fmt.Errorf("%w: %s", ErrNoGroup, group))
 	}
 	return found, err
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/wait"
@@ -55,7 +56,7 @@ func timedOut(err error) bool {
 func final(err error) bool {
 	var answer *ResponseError
 	if errors.As(err, &answer) {
-		return refusals[answer.Code] || answer.Code == protocol.ConsumerNotOnline
+		return refusals[answer.Code] || answer.Code == protocol.ConsumerNotOnline || refusesAttribute(answer)
 	}
 	for _, target := range []error{ErrClosed, ErrMessage, context.Canceled} {
 		if errors.Is(err, target) {
@@ -63,4 +64,9 @@ func final(err error) bool {
 		}
 	}
 	return errors.Is(err, ErrNoNameServer) && !errors.Is(err, remoting.ErrTimeout) // one that is busy may answer
+}
+
+// refusesAttribute recognizes an invalid attribute, which as in RocketMQ has the same code as an unknown outcome.
+func refusesAttribute(answer *ResponseError) bool {
+	return answer.Code == protocol.SystemError && strings.HasPrefix(strings.TrimPrefix(answer.Remark, "consumer group "), "attribute")
 }

@@ -245,9 +245,9 @@ func noRoute(topic string, err error) error {
 	case !IsCode(err, protocol.TopicNotExist):
 		return fmt.Errorf("route of topic %s: %w", topic, err)
 	case ofGroup:
-		return &absentError{ErrNoGroup, group, err}
+		return ObjectGroup.NotFound(group, &absentError{ErrNoGroup, group, err})
 	default:
-		return &absentError{ErrNoTopic, topic, err}
+		return ObjectTopic.NotFound(topic, &absentError{ErrNoTopic, topic, err})
 	}
 }
 

@@ -99,13 +99,13 @@ type definite struct{ error }
 
 func (e definite) Unwrap() error { return e.error }
 
-// Insist is [client.Insist], but does not retry a missing consumer group or a Definite error while all broker groups
+// Insist is [client.Insist], but does not retry an unknown name or a Definite error while all broker groups
 // are registered: waiting cannot change these.
 func Insist(ctx context.Context, c *client.Client, do func() error) error {
 	var final error
 	retried := client.Insist(ctx, func() error {
 		err := do()
-		if errors.Is(err, client.ErrNoGroup) || errors.As(err, new(definite)) {
+		if errors.As(err, new(*client.NotFoundError)) || errors.As(err, new(definite)) {
 			if absent, failed := c.Admin().Absent(ctx, ""); failed == nil && len(absent) == 0 {
 				final, err = err, nil
 			}
@@ -113,4 +113,9 @@ func Insist(ctx context.Context, c *client.Client, do func() error) error {
 		return err
 	})
 	return cmp.Or(final, retried)
+}
+
+// NoTopic returns the error for a topic that does not exist.
+func NoTopic(name string) error {
+	return client.ObjectTopic.NotFound(name, fmt.Errorf("there is no topic %s; raftmq topic list shows the existing topics", name))
 }

@@ -24,6 +24,9 @@
 //	access.go   changes users and rules
 //	reset.go    plans and sends an offset reset, whose target is parsed in target.go
 //	lag.go      a consumer group's lag per queue
+//	trim.go     removes the oldest messages of a topic
+//	check.go    asks whether a leader would accept changes
+//	notes.go    explains special values such as -1
 //	quota.go    the quota requests, which the broker shares
 //	adopt.go    brings a cluster into the catalog
 //

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -103,4 +104,22 @@ func (t Target) String() string {
 		return "the first message"
 	}
 	return "the first message since " + when.Zoned(t.Time)
+}
+
+// ParseQueue restricts a scope to a queue in the form that other commands print: N or BROKER/N. "" selects all queues.
+func (s *Scope) ParseQueue(text string) error {
+	s.QueueID = AllQueues
+	if text == "" {
+		return nil
+	}
+	broker, number, named := strings.Cut(text, "/")
+	if !named {
+		broker, number = "", text
+	}
+	n, err := strconv.ParseUint(number, 10, 31)
+	if err != nil || named && broker == "" {
+		return fmt.Errorf("%q is not a queue; use its number, or BROKER/NUMBER", text)
+	}
+	s.Broker, s.QueueID = broker, int32(n)
+	return nil
 }

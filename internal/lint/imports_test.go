@@ -22,11 +22,11 @@ var arrows = map[string][]string{
 	"cmd/internal/devcmd":        {"cmd/internal/command", "cmd/internal/dev", "cmd/internal/devctl", "cmd/internal/osproc"},
 	"cmd/internal/devctl":        {"cmd/internal/command", "cmd/internal/dev", "internal/wait", "cmd/internal/osproc"},
 	"cmd/internal/raft":          {"internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs", "internal/wait", "raftlog", "internal/errno"},
-	"cmd/internal/topic":         {"internal/admin/lightadmin", "remoting/protocol", "internal/topicattr", "cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message", "internal/admin/placement", "broker/state/compacted"},
+	"cmd/internal/topic":         {"internal/loss", "internal/admin/lightadmin", "remoting/protocol", "internal/topicattr", "cmd/internal/command", "broker", "client", "config", "internal/admin", "internal/offset", "remoting/message", "internal/admin/placement", "broker/state/compacted"},
 	"cmd/internal/server":        {"cmd/internal/command", "cmd/internal/process", "client", "config", "internal/wait", "remoting/message"},
 	"cmd/internal/upgrade":       {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/nodes/layout", "internal/wait"},
 	"cmd/internal/process":       {"cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/preamble", "cmd/internal/founding", "raftlog/diskspace", "internal/machine", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/tlsport", "cmd/internal/command", "config", "console", "client", "broker", "broker/state", "namesrv", "proxy", "raftlog", "raftlog/commitlog", "remoting", "remoting/protocol", "internal/offset", "internal/vfs", "internal/wait", "internal/release", "internal/metric", "cmd/internal/osproc", "internal/errno", "cmd/internal/agent", "internal/nodes/layout"},
-	"cmd/internal/command":       {"internal/machine", "internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
+	"cmd/internal/command":       {"remoting/protocol", "internal/machine", "internal/nodes/layout", "cmd/internal/tlsport", "cmd/internal/dev", "config", "console", "client", "raftlog", "internal/release", "internal/wait", "cmd/internal/osproc", "internal/errno"},
 	"cmd/internal/backup":        {"internal/when", "cmd/internal/founding", "internal/machine", "cmd/internal/command", "cmd/internal/dev", "config", "console", "broker/state", "raftlog", "raftlog/commitlog", "internal/offset", "internal/vfs", "internal/wait", "cmd/internal/tierstore", "client", "internal/errno", "internal/objectstore", "internal/tier*", "internal/restore", "internal/nodes/layout", "internal/nodes/nodefile"},
 	"cmd/internal/debug/bundle":  {"cmd/internal/command", "cmd/internal/dev", "config", "console", "internal/vfs"},
 	"cmd/internal/boards":        {"cmd/internal/command", "cmd/internal/process", "broker", "namesrv", "internal/metric", "internal/health"},
@@ -49,7 +49,7 @@ var arrows = map[string][]string{
 	"cmd/internal/doctor":        {"remoting/protocol", "cmd/internal/tlsport", "cmd/internal/floating", "cmd/internal/floating/netif", "cmd/internal/tierstore", "internal/objectstore", "cmd/internal/command", "cmd/internal/process", "client", "config", "console", "internal/errno", "internal/health", "internal/vfs"},
 	"internal/when":              {},
 	"broker/state/undo":          {},
-	"internal/loss":              {"internal/topicattr"},
+	"internal/loss":              {"internal/offset", "internal/topicattr"},
 	"cmd/internal/migrate":       {"internal/admin", "internal/admin/lightadmin", "internal/topicattr", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "broker/state/compacted"},
 	"cmd/internal/mqadmin":       {"internal/admin/placement", "internal/loss", "internal/topicattr", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
 	"console":                    {"internal/restore", "internal/admin/msgtrace", "console/internal/eventtext", "internal/admin/placement", "internal/nodes/layout", "internal/machine", "internal/loss", "internal/admin/lightadmin", "internal/topicattr", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "broker/state/compacted"},
@@ -145,6 +145,9 @@ var arrows = map[string][]string{
 	"test/tier/latency": {},
 
 	"test/light": {},
+
+	"cmd/internal/declare": {"cmd/internal/command", "cmd/internal/quota", "broker/access", "client", "config", "internal/admin*", "internal/loss",
+		"internal/topicattr", "remoting/message", "remoting/protocol"},
 
 	"internal/admin/lightadmin": {"internal/admin", "remoting/protocol", "client", "internal/admin/placement", "internal/topicattr", "internal/offset", "remoting/message"},
 	"cmd/internal/light":        {"cmd/internal/command", "client", "internal/admin", "internal/admin/lightadmin"},

@@ -2,9 +2,11 @@ package loss
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
@@ -22,6 +24,7 @@ const (
 	Archive Scope = "archive" // those that only the archive has
 	Log     Scope = "log"     // those that are lost if a full disk removes the oldest Query.LogBytes of the log
 	Age     Scope = "age"     // those that are older than Query.Retention
+	Below   Scope = "below"   // those below the offsets in Query.Ends
 )
 
 // Query describes a change by the messages that it removes from one broker group.
@@ -32,7 +35,8 @@ type Query struct {
 	LogBytes  int64  `json:"log_bytes,omitempty"`  // 0 for the whole log
 	// Retention is the new retention of Topic, or of the broker group if Topic is "". 0 stands for the default: that of
 	// the broker group for a topic, and store.retention for a broker group.
-	Retention time.Duration `json:"retention_ns,omitempty"`
+	Retention time.Duration  `json:"retention_ns,omitempty"`
+	Ends      []offset.Queue `json:"ends,omitempty"` // by queue id
 }
 
 // Code returns the code of the request that asks q.
@@ -121,6 +125,22 @@ type Report struct {
 
 // Messages returns the number of messages that the change would destroy.
 func (r Report) Messages() int64 { return r.Unread + r.Pending + r.History }
+
+// Add adds the report of another broker group to r.
+func (r *Report) Add(other Report) {
+	r.Unread, r.Pending, r.History = r.Unread+other.Unread, r.Pending+other.Pending, r.History+other.History
+	r.More, r.Incomplete = max(r.More, other.More), r.Incomplete || other.Incomplete
+	for _, item := range other.Items {
+		same := func(i Item) bool {
+			return i.Kind == item.Kind && i.Topic == item.Topic && i.Group == item.Group && i.Group != OtherGroup
+		}
+		if at := slices.IndexFunc(r.Items, same); at >= 0 {
+			r.Items[at].Messages += item.Messages
+		} else {
+			r.Items = append(r.Items, item)
+		}
+	}
+}
 
 // Summary returns the totals as a noun phrase.
 func (r Report) Summary() string {

@@ -54,3 +54,7 @@ func (c Change) String() string {
 	}
 	return strings.Join(parts, ",")
 }
+
+// DefaultField returns the extField in the response to GET_TOPIC_CONFIG that has the broker group's default of an
+// attribute.
+func DefaultField(attribute string) string { return "default." + attribute }

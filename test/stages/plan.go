@@ -142,6 +142,7 @@ func search(full bool) []phase {
 			packages: ".", args: "-groups 2 -resize go"}},
 		{name: "long-retention", tests: &goTest{flags: "-timeout 20m -run '" + hoursOfRetention + "'", packages: "./test/tier"}},
 		{name: "alerts", tests: &goTest{flags: "-timeout 20m -run TestEachRuleFires", packages: "./cmd/internal/boards", args: "-all-rules"}},
+		{name: "apply-many", tests: &goTest{flags: "-timeout 20m -run TestApplySurvives", packages: "./cmd/internal/contract", args: "-declared-topics 10000"}},
 		{name: "catalog-losses", tests: &goTest{flags: "-timeout 20m -run TestRepeatedLosses", packages: "./test/catalog", args: "-losses " + seeds(50)}},
 		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},
 		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'",

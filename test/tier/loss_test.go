@@ -34,7 +34,7 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 		schedule()
 
 		type totals [3]int64 // unread, pending, history
-		want := map[loss.Query]totals{
+		want := map[*loss.Query]totals{
 			{Scope: loss.All}: {7, 2, 2},
 			{Scope: loss.All, Topic: "orders", FromQueue: 1}:           {4, 0, 0},
 			{Scope: loss.All, Topic: "orders"}:                         {7, 2, 2},
@@ -47,7 +47,7 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 			{Scope: loss.Archive}: map[bool]totals{true: {3, 1, 2}}[tiered],
 		}
 		for q, want := range want {
-			if r, err := admin.CheckLoss(g.ctx, leader, q); err != nil || (totals{r.Unread, r.Pending, r.History}) != want {
+			if r, err := admin.CheckLoss(g.ctx, leader, *q); err != nil || (totals{r.Unread, r.Pending, r.History}) != want {
 				g.t.Errorf("%+v: %v, %v; want %v", q, r, err, want)
 			}
 		}

@@ -75,6 +75,13 @@ func (v *View) removedBy(ctx context.Context, messages state.MessageReader, q lo
 		return func(consumequeue.Key) offset.Queue { return math.MaxInt64 }, nil
 	case loss.Archive:
 		return func(k consumequeue.Key) offset.Queue { return v.state.LocalRange(k).Min }, nil
+	case loss.Below:
+		return func(k consumequeue.Key) offset.Queue {
+			if int(k.Queue) >= len(q.Ends) {
+				return 0
+			}
+			return q.Ends[k.Queue]
+		}, nil
 	case loss.Log:
 		due, err = v.inOldestLog(v.removableQueues(all), q.LogBytes)
 	case loss.Age:

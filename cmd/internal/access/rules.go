@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -48,6 +50,9 @@ func newList(env command.Environment) *cobra.Command {
 				rules, err := l.rules(ctx, strings.Join(args, ""))
 				if err != nil {
 					return err
+				}
+				if len(args) > 0 && len(rules) == 0 && l.isMissing(ctx, args[0]) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: there is no user %s%s\n", args[0], command.SuggestFrom(l.client, client.ObjectUser, args[0]))
 				}
 				return output.Print(cmd, rules, func() { printRules(cmd, rules) })
 			})
@@ -134,6 +139,7 @@ request that no rule allows is denied.`,
 				return command.Usagef("%w", err)
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
+				l.notePut(ctx, cmd, args[0], args[2:])
 				return l.changeRules(ctx, cmd, args[0], put)
 			})
 		},
@@ -169,7 +175,7 @@ func normalize(resources []string) error {
 // changeRules changes a user's rules in all broker groups, and prints what the user may do now.
 func (l *leaders) changeRules(ctx context.Context, cmd *cobra.Command, user string, op admin.Operation) error {
 	if err := l.change(ctx, op); err != nil {
-		return err
+		return l.explain(ctx, user, err)
 	}
 	rules, err := l.rules(ctx, user)
 	if err != nil {
@@ -181,6 +187,49 @@ func (l *leaders) changeRules(ctx context.Context, cmd *cobra.Command, user stri
 		printRules(cmd, rules)
 	}
 	return command.PrintJSON(cmd, rules)
+}
+
+// presentRules returns a user's rules for a note, which must neither hold up a change nor make it fail.
+func (l *leaders) presentRules(ctx context.Context, user string) (_ []rule, known bool) {
+	ctx, cancel := command.WithTimeout(ctx, time.Second)
+	defer cancel()
+	rules, err := l.rules(ctx, user)
+	return rules, err == nil
+}
+
+// notePut says which rules are about to be replaced, and which resources look mistyped.
+func (l *leaders) notePut(ctx context.Context, cmd *cobra.Command, user string, resources []string) {
+	rules, known := l.presentRules(ctx, user)
+	for _, r := range rules {
+		if !r.Default && slices.Contains(resources, r.Resource) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "replacing the rule: %s %s %s\n", r.Decision, strings.Join(r.Actions, ","), r.Resource)
+		}
+	}
+	names := map[string][]string{}
+	for _, resource := range resources {
+		if kind, name, _ := strings.Cut(resource, ":"); known && !strings.HasSuffix(resource, "*") {
+			if _, asked := names[kind]; !asked {
+				names[kind] = command.Names(l.client, client.ObjectKind(kind))
+			}
+			if hint := command.Suggest(name, names[kind]); hint != "" {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s does not exist yet%s\n", resource, hint)
+			}
+		}
+	}
+}
+
+// noteDelete warns of the resources for which a user has no rule.
+func (l *leaders) noteDelete(ctx context.Context, cmd *cobra.Command, user string, resources []string) {
+	rules, known := l.presentRules(ctx, user)
+	var present []string
+	for _, r := range rules {
+		present = append(present, r.Resource)
+	}
+	for _, resource := range resources {
+		if known && !slices.Contains(present, resource) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s has no rule for %s%s\n", user, resource, command.Suggest(resource, present))
+		}
+	}
 }
 
 func newDelete(env command.Environment) *cobra.Command {
@@ -201,6 +250,7 @@ func newDelete(env command.Environment) *cobra.Command {
 				resources = []string{""}
 			}
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
+				l.noteDelete(ctx, cmd, args[0], args[1:])
 				return l.changeRules(ctx, cmd, args[0], admin.DeleteRules(admin.UserSubject+args[0], resources...))
 			})
 		},

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -128,7 +130,7 @@ func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.
 // changeUser changes a user in all broker groups, and says so.
 func (l *leaders) changeUser(ctx context.Context, cmd *cobra.Command, op admin.Operation, done userChange) error {
 	if err := l.change(ctx, op); err != nil {
-		return err
+		return l.explain(ctx, done.User, err)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "user %s %s\n", done.User, done.Change)
 	return command.PrintJSON(cmd, done)
@@ -174,12 +176,45 @@ func newUserDelete(env command.Environment) *cobra.Command {
 		Use: "delete USER", Short: "Delete a user and its rules", Example: "  raftmq user delete shop", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
-				return l.changeUser(ctx, cmd, admin.DeleteUser(args[0]), userChange{args[0], "deleted"})
+				return l.remove(ctx, cmd, args[0])
 			})
 		},
 	}
 	f.add(cmd, env)
 	return command.WithJSON(cmd)
+}
+
+// isMissing reports whether every broker group says that it lacks a user. It takes little of the time for the change.
+func (l *leaders) isMissing(ctx context.Context, name string) bool {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = command.WithTimeout(ctx, time.Until(deadline)/4)
+		defer cancel()
+	}
+	return !slices.ContainsFunc(l.All, func(leader admin.Leader) bool {
+		has, err := admin.HasUser(ctx, leader, name)
+		return has || err != nil
+	})
+}
+
+// explain marks a refusal that a mistyped user has caused.
+func (l *leaders) explain(ctx context.Context, name string, err error) error {
+	if client.IsCode(err, protocol.IllegalOperation) && l.isMissing(ctx, name) {
+		return client.ObjectUser.NotFound(name, err)
+	}
+	return err
+}
+
+// remove also revokes a missing user, whom a restore could otherwise bring back.
+func (l *leaders) remove(ctx context.Context, cmd *cobra.Command, name string) error {
+	if !l.isMissing(ctx, name) {
+		return l.changeUser(ctx, cmd, admin.DeleteUser(name), userChange{name, "deleted"})
+	}
+	if err := l.change(ctx, admin.DeleteUser(name)); err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "there is no user %s, so nothing was changed%s\n", name, command.SuggestFrom(l.client, client.ObjectUser, name))
+	return command.PrintJSON(cmd, userChange{name, "none"})
 }
 
 // userChange is the JSON output of the commands that change a user.

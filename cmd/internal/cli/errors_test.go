@@ -93,6 +93,7 @@ func remoteCommandLines(t *testing.T, address string) (lines [][]string) {
 		"upgrade": "--with {node} --dry-run", "bench suite": "quick", "bench receive": "--endpoint " + address, "bench failover": "--fault-command true",
 		"migrate": "--from " + address + " --to " + address, "backup create": t.TempDir(), "group delete": "g --yes", "dlq purge": "g --yes",
 		"node add": "n3 --host 127.0.0.1", "node remove": "n3", "cluster add-group": "g3",
+		"topic trim": "t --to last", "topic update": "t --perm r", "apply": "-f " + inputFile(t, "topic: []"),
 		"topic resize": "t --queues 2 --yes", "cluster retire-group": "g1 --yes",
 		"light delete": "t/x --yes",
 		"quota set":    "Topic:t --send-messages 1", "quota delete": "Topic:t", "tier off": "--discard",

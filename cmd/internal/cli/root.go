@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/configcmd"
 	"github.com/raftmq/raftmq/cmd/internal/contextcmd"
 	"github.com/raftmq/raftmq/cmd/internal/debug"
+	"github.com/raftmq/raftmq/cmd/internal/declare"
 	"github.com/raftmq/raftmq/cmd/internal/devcmd"
 	"github.com/raftmq/raftmq/cmd/internal/dlq"
 	"github.com/raftmq/raftmq/cmd/internal/doctor"
@@ -71,6 +72,7 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"use", benchcmd.New(env)},
 		{"operate", access.NewUser(env)}, {"operate", access.NewACL(env)},
 		{"operate", quota.New(env)},
+		{"operate", declare.NewApply(env)}, {"operate", declare.NewExport(env)},
 		{"operate", contextcmd.New(env)},
 		{"operate", doctor.New(env)},
 		{"operate", with(upgrade.NewNode(env), nodes.NodeCommands(env))},

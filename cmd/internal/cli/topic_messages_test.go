@@ -92,7 +92,7 @@ func TestMessagesByHand(t *testing.T) {
 			off  bool
 		}{{"--follower-aliases=off", true}, {"--queues=9", true}, {"--follower-aliases=on", false}} {
 			commandtest.MustRun(t, "topic", "create", "plain", step.flag, "-n", c.namesrv)
-			for format, text := range map[string]string{"table": "follower aliases: off in ", "json": `"follower_aliases"`} {
+			for format, text := range map[string]string{"table": "follower aliases: off in ", "json": `"follower_aliases":`} {
 				if out := commandtest.MustRun(t, "topic", "describe", "plain", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != step.off {
 					t.Errorf("after %s: %s", step.flag, out)
 				}
@@ -107,7 +107,7 @@ func TestMessagesByHand(t *testing.T) {
 		for _, step := range []struct{ flag, want string }{{"--retention=1h30m", "90m"}, {"--queues=9", "90m"},
 			{"--retention=2d", "2d"}, {"--retention=default", ""}} {
 			commandtest.MustRun(t, "topic", "create", "brief", step.flag, "-n", c.namesrv)
-			for format, text := range map[string]string{"table": "retention: " + step.want, "json": `"retention"`} {
+			for format, text := range map[string]string{"table": "retention: " + step.want, "json": `"retention":`} {
 				if out := commandtest.MustRun(t, "topic", "describe", "brief", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != (step.want != "") {
 					t.Errorf("after %s: %s", step.flag, out)
 				}

@@ -216,7 +216,7 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	addresses = strings.Join(c.NameServers(), ";")
 	var own *ExitError
 	var answer *client.ResponseError
-	switch err := login.Explain(do(c)); {
+	switch err := login.Explain(f.withSuggestion(c, do(c))); {
 	case err == nil, errors.As(err, &own): // a usage error has nothing to do with it
 		return err
 	case errors.Is(err, client.ErrTLSOnly):

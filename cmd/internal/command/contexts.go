@@ -79,7 +79,7 @@ func (all *Contexts) Names() []string { return slices.Sorted(maps.Keys(all.ByNam
 func (all *Contexts) Find(name string) (Context, error) {
 	c, ok := all.ByName[name]
 	if !ok {
-		return c, Usagef("there is no context %q; raftmq context list shows the existing contexts", name)
+		return c, Usagef("there is no context %q; raftmq context list shows the existing contexts%s", name, Suggest(name, all.Names()))
 	}
 	c.Name = name
 	return c, nil

@@ -52,7 +52,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 				return err
 			}
 			if retries < 0 {
-				return command.Usagef("--max-retries %d: use 0 or more", retries)
+				return command.Usagef("--max-retries %d: use 0 or more; retries cannot be unlimited", retries)
 			}
 			if _, err := topicattr.ParsePriorityFactor(strconv.Itoa(factor)); err != nil {
 				return command.Usagef("--priority-factor %d: %w", factor, err)
@@ -85,7 +85,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 					if made.Created {
 						state = "created"
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s: at most %d retries, ordered: %t\n", made.Group, state, made.MaxRetries, made.Ordered)
+					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s: at most %d retries, ordered: %t\n", made.Group, state, max(made.MaxRetries, 0), made.Ordered)
 					printBinding(cmd.OutOrStdout(), made.LiteParent, made.LiteMode)
 				})
 			})

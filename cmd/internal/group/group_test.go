@@ -18,12 +18,12 @@ import (
 func TestQueuesAsTheyArePrinted(t *testing.T) {
 	for text, want := range map[string]admin.Scope{"": {QueueID: admin.AllQueues}, "3": {QueueID: 3}, "b/3": {Broker: "b", QueueID: 3}} {
 		var got admin.Scope
-		if err := parseQueue(text, &got); err != nil || got != want {
+		if err := got.ParseQueue(text); err != nil || got != want {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}
 	}
 	for _, text := range []string{"x", "-1", "/3", "b/", "99999999999"} {
-		if err := parseQueue(text, new(admin.Scope)); err == nil {
+		if err := new(admin.Scope).ParseQueue(text); err == nil {
 			t.Errorf("%q is a queue", text)
 		}
 	}

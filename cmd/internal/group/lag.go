@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -82,6 +84,11 @@ func (c *cluster) lagWithClients(ctx context.Context, group, topic string) ([]qu
 		return nil, err
 	}
 	queues, err := c.lag(ctx, group, topic)
+	if err == nil && len(queues) == 0 && topic != "" && !lightadmin.IsName(topic) {
+		if _, missing := c.client.Route(ctx, topic); errors.Is(missing, client.ErrNoTopic) {
+			return nil, missing
+		}
+	}
 	if err == nil {
 		err = c.age(ctx, queues)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // consumption is the JSON output of raftmq group pause and resume.
@@ -45,8 +46,9 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 			return err
 		}
 		return f.With(cmd, func(ctx context.Context, c *client.Client) error {
-			err := admin.Insist(ctx, c, func() error {
-				if existing, err := c.Admin().Group(ctx, group); existing == nil {
+			var existing *protocol.SubscriptionGroupConfig
+			err := admin.Insist(ctx, c, func() (err error) {
+				if existing, err = c.Admin().Group(ctx, group); existing == nil {
 					return err
 				}
 				return nil // create reports the broker groups that do not answer
@@ -58,6 +60,9 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 			// consumption enabled.
 			if _, err := newCluster(c).create(ctx, group, admin.GroupChange{Enabled: &enabled}); err != nil {
 				return err
+			}
+			if existing.ConsumeEnable == enabled {
+				fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s was %s\n", group, map[bool]string{true: "not paused", false: "paused already"}[enabled])
 			}
 			return f.Print(cmd, consumption{group, enabled}, func() { fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s\n", group, done) })
 		})

@@ -17,7 +17,7 @@ func (d *description) print(out io.Writer) {
 	if d.Taken > 0 {
 		fmt.Fprintf(out, "; %d popped and not yet acknowledged", d.Taken)
 	}
-	fmt.Fprintf(out, "; %d waiting for a retry (limit: %d retries); %d dead letters\n", d.Retries, d.RetryMax, d.Dead)
+	fmt.Fprintf(out, "; %d waiting for a retry (limit: %d retries); %d dead letters\n", d.Retries, max(d.RetryMax, 0), d.Dead)
 	printBinding(out, d.LiteParent, d.LiteMode)
 	if !d.Enabled {
 		fmt.Fprintln(out, "Consumption is disabled (consumeEnable is false).")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
@@ -14,24 +13,6 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
-
-// parseQueue restricts a scope to a queue in the form that other commands print: N or BROKER/N. "" selects all queues.
-func parseQueue(text string, scope *admin.Scope) error {
-	scope.QueueID = admin.AllQueues
-	if text == "" {
-		return nil
-	}
-	broker, number, named := strings.Cut(text, "/")
-	if !named {
-		broker, number = "", text
-	}
-	n, err := strconv.ParseUint(number, 10, 31)
-	if err != nil || named && broker == "" {
-		return fmt.Errorf("%q is not a queue; use its number, or BROKER/NUMBER", text)
-	}
-	scope.Broker, scope.QueueID = broker, int32(n)
-	return nil
-}
 
 // reset resets a consumer group's offsets, or only plans that in a dry run. A retry after a fail-over reuses the plan,
 // so that the output shows the offsets from before the first attempt. If the scope names a topic, a missing consumer
@@ -60,7 +41,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 	case len(moves) == 0 && scope.QueueID != admin.AllQueues:
 		return nil, false, errors.New("there is no such queue; raftmq group lag shows the existing queues")
 	case len(moves) == 0 && scope.Topic != "":
-		return nil, false, fmt.Errorf("there is no topic %s; raftmq topic list shows the existing topics", scope.Topic)
+		return nil, false, admin.NoTopic(scope.Topic)
 	case len(moves) == 0:
 		return nil, false, fmt.Errorf("%s has not consumed any topic yet; specify one with --topic", group)
 	case isNew && message.ValidateGroup(group) != nil:

@@ -11,13 +11,14 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 )
 
 func newReset(env command.Environment) *cobra.Command {
 	var f flags
 	var to, queue string
 	var scope admin.Scope
-	var dry bool
+	var dry, create bool
 	cmd := &cobra.Command{
 		Use:   "reset GROUP --to WHERE",
 		Short: "Reset a consumer group's offsets to a time, an offset, the start or the end",
@@ -27,6 +28,7 @@ zone uses the shell's time zone (TZ). Queues that do not contain the given offse
 
 Moving an offset back delivers messages again; moving it forward skips them. The output shows the previous
 offsets. With --topic, a consumer group that does not exist is created, so that its first client starts there.
+On a terminal the command asks first, and with --create=false it fails instead.
 earliest and latest mean the same as first and last.
 
 --to skipped goes back to the first message of each queue that one client skipped although another subscribed
@@ -50,11 +52,16 @@ for all of them that the consumer group reads.`,
 			} else if err != nil {
 				return command.Usagef("--to: %w", err)
 			}
-			if err := parseQueue(queue, &scope); err != nil {
+			if err := scope.ParseQueue(queue); err != nil {
 				return command.Usagef("--queue: %w", err)
 			}
 			if err := f.Output.Check(); err != nil {
 				return err
+			}
+			if scope.Topic != "" && !lightadmin.IsName(scope.Topic) {
+				if err := f.confirmCreation(cmd, args[0], create, dry); err != nil {
+					return err
+				}
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				reset := func() error {
@@ -68,7 +75,7 @@ for all of them that the consumer group reads.`,
 						return err
 					}
 					if isNew && dry {
-						fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s does not exist and would be created\n", args[0])
+						fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s does not exist and would be created%s\n", args[0], command.SuggestFrom(c, client.ObjectGroup, args[0]))
 					} else if isNew {
 						fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s did not exist and was created\n", args[0])
 					}
@@ -97,7 +104,32 @@ for all of them that the consumer group reads.`,
 	f.CompleteTopicFlag(cmd, "topic")
 	cmd.Flags().StringVar(&queue, "queue", "", "only this `QUEUE`: its number, or BROKER/NUMBER")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show the new offsets without changing them")
+	cmd.Flags().BoolVar(&create, "create", true, "create a missing consumer group without asking; --create=false fails instead")
 	return cmd
+}
+
+// confirmCreation returns an error if a consumer group is missing and the user does not want it to be created.
+func (f *flags) confirmCreation(cmd *cobra.Command, group string, create, dry bool) error {
+	watched := command.IsTerminal(cmd.InOrStdin()) && command.IsTerminal(cmd.OutOrStdout()) && command.IsTerminal(cmd.ErrOrStderr())
+	if create && (dry || !watched || cmd.Flags().Changed("create")) {
+		return nil
+	}
+	ctx, cancel := command.WithTimeout(cmd.Context(), f.Timeout)
+	defer cancel()
+	return f.Connect(func(c *client.Client) error {
+		err := admin.Insist(ctx, c, func() error {
+			_, err := c.Admin().Group(ctx, group)
+			return err
+		})
+		if !create || !errors.Is(err, client.ErrNoGroup) {
+			return err
+		}
+		question := fmt.Sprintf("There is no consumer group %s%s\nCreate %[1]s?", group, command.SuggestFrom(c, client.ObjectGroup, group))
+		if !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
+			return command.Usagef("nothing was changed; answer y, or add --create")
+		}
+		return nil
+	})
 }
 
 // move is one element of the JSON output of raftmq group reset.

@@ -82,7 +82,7 @@ queues. Otherwise --prefix selects light queues, and may leave out %LMQ%.`,
 			return q.run(cmd, func(ctx context.Context, sources []lightadmin.Source) ([]lightadmin.Missing, error) {
 				l, err := lightadmin.ListAll(ctx, sources, q.request)
 				if errors.Is(err, lightadmin.ErrNotFound) {
-					err = fmt.Errorf("there is no topic %s; raftmq topic list shows the existing topics", q.request.Topic)
+					err = admin.NoTopic(q.request.Topic)
 				}
 				if err != nil {
 					return nil, err
@@ -218,7 +218,7 @@ the messages that they have not read; those stay in the parent topic. The next m
 // nameBroker makes the error for a cluster without broker groups name the one that --broker asks for.
 func nameBroker(cmd *cobra.Command, err error) error {
 	if name := cmd.Flag("broker").Value.String(); name != "" && errors.Is(err, admin.ErrNoBrokerGroups) {
-		return fmt.Errorf("no broker group %s is registered; see: raftmq cluster status", name)
+		return client.ObjectBrokerGroup.NotFound(name, fmt.Errorf("no broker group %s is registered; see: raftmq cluster status", name))
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/raftmq/raftmq/client"
 	terminal "github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -25,6 +26,7 @@ func updateUser(ctx context.Context, c *call) error {
 }
 
 func deleteUser(ctx context.Context, c *call) error {
+	c.warnIfMissing(ctx, client.ObjectUser, c.text('u', ""))
 	return c.change(ctx, admin.DeleteUser(c.text('u', "")), "delete user to ", " success.")
 }
 

@@ -20,6 +20,7 @@ import (
 // updateSubGroup changes what the options name. A new consumer group has the defaults of RocketMQ's tool: reading from
 // the first message and broadcasting are off.
 func updateSubGroup(ctx context.Context, c *call) error {
+	c.explain("retryMaxTimes=" + c.text('r', "") + ",retryQueueNums=" + c.text('q', "") + "," + c.text('A', ""))
 	leaders, err := c.targets(ctx)
 	if err != nil {
 		return err
@@ -56,6 +57,7 @@ func given[T any](c *call, letter byte, read func(byte, T) T) *T {
 }
 
 func deleteSubGroup(ctx context.Context, c *call) error {
+	c.warnIfMissing(ctx, client.ObjectGroup, c.text('g', ""))
 	group, cluster, where := c.text('g', ""), c.text('c', ""), ""
 	if c.has('c') {
 		where = " in cluster [" + cluster + "]"

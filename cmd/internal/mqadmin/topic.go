@@ -87,6 +87,9 @@ func (c *call) groupsOf(ctx context.Context, route *client.Route) ([]string, err
 
 func topicRoute(ctx context.Context, c *call) error {
 	resp, err := c.client.InvokeNameServer(ctx, protocol.CodeGetRouteInfoByTopic, &protocol.RouteHeader{Topic: c.text('t', ""), AcceptStandardJSONOnly: true}, nil)
+	if client.IsCode(err, protocol.TopicNotExist) {
+		return client.ObjectTopic.NotFound(c.text('t', ""), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -171,6 +174,7 @@ func topicClusterList(ctx context.Context, c *call) error {
 
 // updateTopic changes what the options name; RocketMQ's tool gives the rest its defaults.
 func updateTopic(ctx context.Context, c *call) error {
+	c.explain(c.text('a', ""))
 	addrs, err := c.leaders(ctx)
 	if err != nil {
 		return err
@@ -238,6 +242,7 @@ func permText(perm int32) string {
 const topicDeleted = "delete topic [%s] from cluster [%s] success.\ndelete topic [%[1]s] from NameServer success.\n"
 
 func deleteTopic(ctx context.Context, c *call) error {
+	c.warnIfMissing(ctx, client.ObjectTopic, c.text('t', ""))
 	topic, cluster := c.text('t', ""), c.text('c', "")
 	if err := admin.RemoveTopic(ctx, c.client, cluster, topic); err != nil {
 		return err

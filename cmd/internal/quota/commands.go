@@ -24,12 +24,11 @@ func New(env command.Environment) *cobra.Command {
 // limitFlags are the flags of quota set.
 var limitFlags = []struct {
 	flag, limit, usage string
-	unitOf             func(string) (float64, error)
 }{
-	{"send-messages", admin.LimitSendMessages, "`RATE` of messages that may be sent", messageUnit},
-	{"send-bytes", admin.LimitSendBytes, "`RATE` of bytes that may be sent", byteUnit},
-	{"consume-messages", admin.LimitConsumeMessages, "`RATE` of messages that may be consumed", messageUnit},
-	{"consume-bytes", admin.LimitConsumeBytes, "`RATE` of bytes that may be consumed", byteUnit},
+	{"send-messages", admin.LimitSendMessages, "`RATE` of messages that may be sent"},
+	{"send-bytes", admin.LimitSendBytes, "`RATE` of bytes that may be sent"},
+	{"consume-messages", admin.LimitConsumeMessages, "`RATE` of messages that may be consumed"},
+	{"consume-bytes", admin.LimitConsumeBytes, "`RATE` of bytes that may be consumed"},
 }
 
 // quotaChange is the JSON output of the commands that change a quota.
@@ -65,7 +64,13 @@ A send over quota waits up to 500 ms and is then refused with code 215. A consum
 					return err
 				}
 				if !slices.ContainsFunc(quotas, func(q clusterQuota) bool { return q.SubjectExists }) {
-					return fmt.Errorf("%s does not exist; see: raftmq %s list", subject, strings.ToLower(subject.Kind))
+					err := fmt.Errorf("%s does not exist; see: raftmq %s list", subject, strings.ToLower(subject.Kind))
+					return client.ObjectKind(subject.Kind).NotFound(subject.Name, err)
+				}
+				for _, l := range limitFlags {
+					if was := quotas[0].Limits[l.limit]; was > 0 && limits[l.limit] > 0 {
+						fmt.Fprintf(cmd.ErrOrStderr(), "replacing the limit: --%s %s\n", l.flag, FormatLimit(l.limit, was))
+					}
 				}
 				return change(ctx, cmd, c, admin.CodeSetQuota, admin.QuotaHeader{Subject: subject.String(), Limits: limits}, "set")
 			})
@@ -91,7 +96,7 @@ func parseLimits(cmd *cobra.Command, subject admin.QuotaSubject) (limits admin.Q
 	limits = admin.QuotaLimits{}
 	for _, l := range limitFlags {
 		if f := cmd.Flag(l.flag); f.Changed {
-			if limits[l.limit], err = parseRate(f.Value.String(), l.unitOf); err != nil {
+			if limits[l.limit], err = ParseLimit(l.limit, f.Value.String()); err != nil {
 				return nil, command.Usagef("invalid value %q for --%s: %w", f.Value.String(), l.flag, err)
 			}
 		}
@@ -131,7 +136,7 @@ func newDelete(env command.Environment) *cobra.Command {
 					return err
 				}
 				if !slices.ContainsFunc(quotas, func(q clusterQuota) bool { return len(q.Limits) > 0 }) {
-					return fmt.Errorf("%s has no quota; see: raftmq quota list", subject)
+					return client.ObjectKind(subject.Kind).NotFound(subject.Name, fmt.Errorf("%s has no quota; see: raftmq quota list", subject))
 				}
 				return change(ctx, cmd, c, admin.CodeDeleteQuota, admin.QuotaHeader{Subject: subject.String()}, "deleted")
 			})

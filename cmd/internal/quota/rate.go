@@ -51,6 +51,33 @@ func parseRate(text string, unitOf func(unit string) (float64, error)) (float64,
 	return rate, admin.CheckQuotaRate(rate)
 }
 
+func isBytes(limit string) bool {
+	return limit == admin.LimitSendBytes || limit == admin.LimitConsumeBytes
+}
+
+// ParseLimit parses the rate of one of a quota's limits, such as admin.LimitSendBytes. Unlimited is +Inf.
+func ParseLimit(limit, text string) (float64, error) {
+	if isBytes(limit) {
+		return parseRate(text, byteUnit)
+	}
+	return parseRate(text, messageUnit)
+}
+
+// FormatLimit returns a text from which ParseLimit gets exactly the given rate.
+func FormatLimit(limit string, perSecond float64) string {
+	format := formatMessages
+	if isBytes(limit) {
+		format = formatBytes
+	}
+	for _, period := range []string{"s", "min", "h", "d"} {
+		text := strings.TrimSuffix(format(perSecond*periodSeconds[period]), "s") + period
+		if rate, _ := ParseLimit(limit, text); rate == perSecond {
+			return text
+		}
+	}
+	return strconv.FormatFloat(perSecond, 'f', -1, 64) + "/s"
+}
+
 // messageUnit returns the factor of a unit such as "", "k" or "msgs".
 func messageUnit(unit string) (float64, error) {
 	prefix := strings.ToLower(unit)

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 const (
@@ -23,13 +25,16 @@ const (
 )
 
 type topicConsumeCommand struct {
-	client  command.Client
-	output  command.Output
-	from    string
-	count   int
-	tags    string
-	group   string
-	timeout time.Duration
+	client   command.Client
+	output   command.Output
+	from     string
+	count    int
+	tags     string
+	group    string
+	timeout  time.Duration
+	untilEnd bool
+	last     int
+	raw      *string // see printer
 }
 
 func newTopicConsume(env command.Environment) *cobra.Command {
@@ -44,9 +49,14 @@ Without --group the command reads all queues and stores no offsets. With --group
 and commits only the messages that it has written.
 
 --from takes first (or earliest), last (or latest), a time such as 2h or "2026-01-31 14:00", or an offset. An
-offset applies to every queue; a queue that does not contain it is read from its nearest end.`,
+offset applies to every queue; a queue that does not contain it is read from its nearest end.
+
+--until-end and --last read what is stored now. They fail if a broker group is down or the read is cut short, so
+exit code 0 means that the output is complete.`,
 		Example: `  raftmq topic consume orders --from first --count 10
   raftmq topic consume orders --from 15m
+  raftmq topic consume orders --last 5
+  raftmq topic consume orders --until-end -o raw | jq .total
   raftmq topic consume orders --tags "paid || shipped" -o json
   raftmq topic consume orders --group billing`,
 		Args: command.Usage(cobra.ExactArgs(1)),
@@ -54,7 +64,12 @@ offset applies to every queue; a queue that does not contain it is read from its
 	}
 	o.client.AddCluster(cmd, env)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
-	o.output.Add(cmd)
+	o.client.AddBroker(cmd)
+	cmd.Flags().StringVarP(&o.output.Format, "output", "o", "table", "output `FORMAT`: table, json, or raw for the bodies alone")
+	command.CompleteFlag(cmd, "output", "table", "json", "raw")
+	cmd.Flags().String("delimiter", `\n`, "`TEXT` after each body of -o raw, such as \\0; may be empty")
+	cmd.Flags().BoolVarP(&o.untilEnd, "until-end", "e", false, "stop where the queues end now; --from then defaults to first")
+	cmd.Flags().IntVar(&o.last, "last", 0, "print the newest `N` messages of the topic and stop; --until-end=false goes on")
 	cmd.Flags().StringVar(&o.from, "from", "last", "`WHERE` to start if there is no stored offset: first, last, a time or an offset")
 	command.CompleteFlag(cmd, "from", "first", "last")
 	cmd.Flags().IntVar(&o.count, "count", 0, "stop after `N` messages")
@@ -64,7 +79,35 @@ offset applies to every queue; a queue that does not contain it is read from its
 	return cmd
 }
 
+// check validates the flags, and sets the defaults that depend on other flags.
+func (o *topicConsumeCommand) check(cmd *cobra.Command) (err error) {
+	given := cmd.Flags().Changed
+	switch o.raw, err = parseDelimiter(cmd); {
+	case given("last") && o.last < 1:
+		return command.Usagef("--last %d: must be at least 1", o.last)
+	case given("last") && o.group != "":
+		return command.Usagef("--last cannot be used with --group, which continues at its offsets")
+	case o.output.Format == "raw":
+		o.raw = cmp.Or(o.raw, new("\n"))
+	case o.output.Check() != nil:
+		return command.Usagef("--output %s: use table or json, or raw for the bodies alone", o.output.Format)
+	case o.raw != nil:
+		return command.Usagef("--delimiter needs -o raw")
+	}
+	if (o.untilEnd || o.last > 0) && !given("from") {
+		o.from = "first"
+	}
+	o.untilEnd = o.untilEnd || o.last > 0 && !given("until-end")
+	return err
+}
+
 func (o *topicConsumeCommand) run(cmd *cobra.Command, topic string) error {
+	if err := o.check(cmd); err != nil {
+		return err
+	}
+	if o.group != "" && cmd.Flags().Changed("broker") {
+		return command.Usagef("--broker cannot be used with --group, whose members share all queues")
+	}
 	from, err := admin.ParseTarget(o.from, time.Now())
 	if err != nil {
 		return command.Usagef("--from: %w", err)
@@ -72,19 +115,19 @@ func (o *topicConsumeCommand) run(cmd *cobra.Command, topic string) error {
 	if from.ByOffset && o.group != "" {
 		return command.Usagef("--from OFFSET cannot be used with --group; set the offsets with: raftmq group reset %s --topic %s --to %s", o.group, topic, o.from)
 	}
-	if err := o.output.Check(); err != nil {
-		return err
-	}
 	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	return o.client.Connect(func(c *client.Client) error {
-		if from == (admin.Target{}) && command.IsTerminal(cmd.OutOrStdout()) {
+		if from == (admin.Target{}) && !o.untilEnd && command.IsTerminal(cmd.OutOrStdout()) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "waiting for new messages; use --from first to include existing ones; press Ctrl-C to stop")
 		}
 		p := newPrinter(ctx, cmd, o.output.Format == "json", o.count, o.timeout, cancel)
 		defer p.idle.Stop()
-		if o.group != "" {
+		switch p.raw, p.group = o.raw, o.group; {
+		case o.group != "":
 			return o.join(ctx, c, p, topic, from)
+		case o.untilEnd || o.last > 0:
+			return o.pullStored(ctx, c, p, topic, from)
 		}
 		return o.pullAll(ctx, c, p, topic, from)
 	})
@@ -97,6 +140,23 @@ func consumeRoute(ctx context.Context, c *client.Client, topic string) (*client.
 		return nil, fmt.Errorf("route of topic %s: %w", topic, client.ErrNoNameServer)
 	}
 	return route, err
+}
+
+// noteNewGroup says so if a consumer group does not exist, and returns an error if a broker is known not to create it.
+func noteNewGroup(ctx context.Context, c *client.Client, p *printer, group string) error {
+	ctx, cancel := command.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, missing := c.Admin().Group(ctx, group)
+	if !errors.Is(missing, client.ErrNoGroup) || message.IsSystemGroup(group) {
+		return nil
+	}
+	if leaders, err := c.Admin().Leaders(ctx, ""); err == nil {
+		if settings, _ := c.Admin().BrokerConfig(ctx, leaders[0]); settings["autoCreateSubscriptionGroup"] == "false" {
+			return missing
+		}
+	}
+	fmt.Fprintf(p.warn, "consumer group %s does not exist yet%s\n", group, command.SuggestFrom(c, client.ObjectGroup, group))
+	return nil
 }
 
 // join consumes as a member of a group.
@@ -112,6 +172,9 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 			p.warnRetry(err)
 		}
 	}
+	if err := noteNewGroup(ctx, c, p, o.group); err != nil {
+		return err
+	}
 	start := client.FromTime
 	switch {
 	case from.IsFirst():
@@ -119,7 +182,7 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 	case from.Time.IsZero():
 		start = client.FromLast
 	}
-	consumer, err := c.NewPushConsumer(client.ConsumerOptions{
+	options := client.ConsumerOptions{
 		Group:         o.group,
 		Subscriptions: []client.Subscription{{Topic: topic, Tags: o.tags}},
 		From:          start,
@@ -127,11 +190,33 @@ func (o *topicConsumeCommand) join(ctx context.Context, c *client.Client, p *pri
 		Handle:        p.handle,
 		BeforeCommit:  func() error { return command.Sync(p.out) },
 		Failed:        p.warnRetry,
-	})
+	}
+	if o.untilEnd {
+		r, err := o.newRangeReader(ctx, c, topic, from)
+		if err == nil {
+			err = r.runUntilEnd(ctx, options)
+		}
+		return p.outcomeAtEnd(err)
+	}
+	consumer, err := c.NewPushConsumer(options)
 	if err != nil {
 		return err
 	}
 	return p.outcome(consumer.Run(ctx))
+}
+
+// pullStored prints what is stored now. After --last it may go on with the messages that arrive.
+func (o *topicConsumeCommand) pullStored(ctx context.Context, c *client.Client, p *printer, topic string, from admin.Target) error {
+	r, err := o.newRangeReader(ctx, c, topic, from)
+	if err == nil && o.last > 0 {
+		err = r.printLast(ctx, p, o.last)
+	} else if err == nil {
+		err = r.printAll(ctx, p)
+	}
+	if err != nil || o.untilEnd {
+		return p.outcomeAtEnd(err)
+	}
+	return o.follow(ctx, c, p, r.queues, func(i int) admin.Target { return admin.Target{ByOffset: true, Offset: r.ranges[i].Max} })
 }
 
 // pullAll reads every queue of the topic on a goroutine of its own.
@@ -140,12 +225,16 @@ func (o *topicConsumeCommand) pullAll(ctx context.Context, c *client.Client, p *
 	if err != nil {
 		return err
 	}
-	consumer := c.NewPullConsumer("TOOLS_CONSUMER")
-	queues := route.ReadQueues()
+	return o.follow(ctx, c, p, route.ReadQueues(), func(int) admin.Target { return from })
+}
+
+// follow prints the messages of queues as they arrive. from says where the queue with an index starts.
+func (o *topicConsumeCommand) follow(ctx context.Context, c *client.Client, p *printer, queues []client.Queue, from func(int) admin.Target) error {
+	consumer := c.NewPullConsumer(message.ToolsConsumerGroup)
 	errs := make([]error, len(queues))
 	var wg sync.WaitGroup
 	for i, q := range queues {
-		wg.Go(func() { errs[i] = o.pull(ctx, c, consumer, p, q, from) })
+		wg.Go(func() { errs[i] = o.pull(ctx, c, consumer, p, q, from(i)) })
 	}
 	wg.Wait()
 	return p.outcome(errors.Join(slices.CompactFunc(errs, sameText)...))

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -69,6 +71,15 @@ Neither it nor the queues of such a topic can be changed later.`,
 			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error { return o.run(ctx, cmd, c, change, where) })
 		},
 	}
+	o.addSettings(cmd, env)
+	cmd.Flags().StringVar(&o.groups, "groups", "", "the number of broker `GROUPS`, or their names separated by commas (default: all)")
+	cmd.Flags().BoolVar(&o.ordered, "ordered", false, "give a new topic a fixed layout, for producers that choose a queue by key")
+	cmd.Flags().BoolVar(&o.compacted, "compacted", false, "keep the last message of each key beyond retention; only for a new topic")
+	return command.WithJSON(cmd)
+}
+
+// addSettings adds the flags that topic create and topic update share.
+func (o *topicCreateCommand) addSettings(cmd *cobra.Command, env command.Environment) {
 	o.client.Add(cmd, env)
 	o.client.AddBroker(cmd)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
@@ -84,10 +95,54 @@ Neither it nor the queues of such a topic can be changed later.`,
 	command.CompleteFlag(cmd, "follower-aliases", "on", "off")
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "`CLUSTER` name (default: all registered clusters)")
 	cmd.Flags().BoolVar(&o.hideUnread, "hide-unread", false, "remove queues even if they hold unread messages")
-	cmd.Flags().StringVar(&o.groups, "groups", "", "the number of broker `GROUPS`, or their names separated by commas (default: all)")
-	cmd.Flags().BoolVar(&o.ordered, "ordered", false, "give a new topic a fixed layout, for producers that choose a queue by key")
-	cmd.Flags().BoolVar(&o.compacted, "compacted", false, "keep the last message of each key beyond retention; only for a new topic")
+}
+
+func newTopicUpdate(env command.Environment) *cobra.Command {
+	o := &topicCreateCommand{}
+	cmd := &cobra.Command{
+		Use: "update TOPIC", Short: "Change the settings of an existing topic", Args: command.Usage(cobra.ExactArgs(1)),
+		Long: `Change the settings given by flags in the broker groups that have the topic, and print their previous values.
+Unlike raftmq topic create, the command fails if the topic does not exist, and never adds a broker group.
+
+Reducing the number of queues, or --perm w, is refused while it would hide unread messages.`,
+		Example: "  raftmq topic update orders --retention 1d\n  raftmq topic update orders --perm r",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			change, err := o.change(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			if change.WriteQueues == nil && change.Perm == nil && change.Attributes == "" {
+				return command.Usagef("nothing to change; add a flag such as --queues, --perm or --retention")
+			}
+			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error {
+				return c.Admin().Everywhere(ctx, o.cluster, func() error { return o.update(ctx, cmd, c, change) })
+			})
+		},
+	}
+	o.addSettings(cmd, env)
+	cmd.Flag("queues").DefValue, cmd.Flag("perm").DefValue = "0", "" // the help must not show defaults that are not applied
 	return command.WithJSON(cmd)
+}
+
+func (o *topicCreateCommand) update(ctx context.Context, cmd *cobra.Command, c *client.Client, change client.TopicChange) error {
+	var where placement.Where
+	err := admin.Insist(ctx, c, func() error {
+		leaders, err := c.Admin().Leaders(ctx, o.cluster)
+		where.Brokers = slices.DeleteFunc(leaders, func(addr string) bool {
+			t, failed := c.Admin().TopicAt(ctx, addr, change.Name)
+			err = cmp.Or(err, failed)
+			return t == nil
+		})
+		if err == nil && len(where.Brokers) == 0 {
+			return admin.NoTopic(change.Name)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	changed, err := placement.Cluster{Client: c, Name: o.cluster}.Put(ctx, change, where)
+	return printChanges(cmd, change.Name, changed, err, false)
 }
 
 // creation is the JSON output of topic create. After a failure it lists the broker groups that were changed.
@@ -164,6 +219,9 @@ func parseDedupWindow(text string) (_ *time.Duration, ok bool) {
 	if text == "default" {
 		return new(time.Duration(-1)), true
 	}
+	if text == "0" {
+		return new(time.Duration), true
+	}
 	window, err := config.ParseDuration(text)
 	if text == "" || err != nil || window < 0 || window > broker.DedupWindowMax || window%time.Second != 0 {
 		return nil, false
@@ -223,8 +281,15 @@ func printChanges(cmd *cobra.Command, topic string, changed []client.TopicChange
 		return command.Usagef("%w\nnothing was changed; wait until they are consumed (raftmq topic create --help), or add --hide-unread", err)
 	}
 	same := err == nil && everywhere
+	// Scripts rely on a line for each broker group from the older commands.
+	once := err == nil && (cmd.Name() == "update" || len(changed) > 1 && command.IsTerminal(cmd.OutOrStdout())) &&
+		!slices.ContainsFunc(changed, func(t client.TopicChanged) bool { return t.String() != changed[0].String() })
 	for i := range changed {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", changed[i].Addr, &changed[i])
+		if !once {
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", changed[i].Addr, &changed[i])
+		} else if i == 0 {
+			fmt.Fprintf(cmd.OutOrStdout(), "topic %s: %s\n", topic, &changed[i])
+		}
 		if warning := changed[i].Warning; warning != "" {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", changed[i].Addr, warning)
 		}

@@ -7,14 +7,15 @@
 //
 // # Flow
 //
-// topic.go lists, describes and deletes topics, and create.go creates or updates one. resize.go expands and resizes.
-// produce.go sends arguments or input lines. consume.go reads every
-// queue, or joins a consumer group, and passes the messages to the printer of print.go. light.go has what differs for
-// light queues and lite topics.
+// topic.go lists, describes (with settings.go) and deletes topics, create.go creates or updates one, and trim.go deletes
+// its oldest messages. resize.go expands and resizes. produce.go sends the records of input.go to the queues that
+// produce_queue.go chooses. consume.go follows every queue or joins a consumer group, and consume_range.go reads up to
+// the present end; both pass the messages to the printer of print.go. light.go has what differs for light queues and
+// lite topics.
 //
 // # Invariants
 //
-//  1. With --group, a message counts as consumed only if it was printed.
+//  1. With --group, a message counts as consumed only if its body was printed.
 //
 // # Concurrency
 //

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -31,6 +32,9 @@ type printer struct {
 	stop func()
 	idle *command.Timer
 
+	raw   *string // if set, only bodies are printed, each followed by this
+	group string  // the consumer group that commits what is printed, or ""
+
 	reading atomic.Bool // at least one queue is being read
 
 	mu struct {
@@ -39,6 +43,7 @@ type printer struct {
 		err      error
 		writeErr error
 		warned   time.Time
+		skipped  int // unreadable messages that raw output has left out
 	}
 }
 
@@ -66,11 +71,12 @@ type messageView struct {
 	Encoding   string            `json:"encoding,omitempty"` // "base64" if the body is not valid UTF-8
 	// Unreadable says why the body cannot be shown.
 	Unreadable string `json:"unreadable,omitempty"`
+	Flag       int32  `json:"flag,omitempty"` // the application's own
 }
 
 func viewMessage(q client.Queue, m *message.Message) messageView {
 	v := messageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp),
-		Properties: message.ParseProperties(m.Properties)}
+		Flag: m.Flag, Properties: message.ParseProperties(m.Properties)}
 	if err := client.Decompress(m); err != nil {
 		v.Unreadable = fmt.Sprintf("%d bytes, %v", len(m.Body), err)
 	} else {
@@ -104,7 +110,17 @@ func (p *printer) print(q client.Queue, m *message.Message) bool {
 		return false
 	}
 	p.idle.Restart()
-	if p.mu.writeErr = p.write(viewMessage(q, m)); p.mu.writeErr != nil {
+	switch v := viewMessage(q, m); {
+	case v.Unreadable != "" && p.group != "":
+		p.mu.writeErr = fmt.Errorf("the message at %s/%d@%d cannot be read (%s), and was not committed\n"+
+			"to skip it: raftmq group reset %s --topic %s --queue %[1]s/%[2]d --to %[7]d", v.Broker, v.Queue, v.Offset, v.Unreadable, p.group, q.Topic, v.Offset+1)
+	case v.Unreadable != "" && p.raw != nil:
+		fmt.Fprintf(p.warn, "skipped %s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
+		p.mu.skipped++
+	default:
+		p.mu.writeErr = p.write(v)
+	}
+	if p.mu.writeErr != nil {
 		p.stop()
 		return false
 	}
@@ -121,6 +137,10 @@ func (p *printer) write(v messageView) error {
 	text := v.text()
 	if command.IsTerminal(p.out) {
 		text = command.Plain(text)
+	}
+	if p.raw != nil {
+		_, err := io.WriteString(p.out, text+*p.raw)
+		return err
 	}
 	_, err := fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, text)
 	return err
@@ -155,6 +175,8 @@ func (p *printer) outcome(err error) error {
 	switch {
 	case p.mu.writeErr != nil:
 		return p.mu.writeErr
+	case p.mu.skipped > 0:
+		return fmt.Errorf("%d messages could not be read, and were left out", p.mu.skipped)
 	case p.mu.left == 0, errors.Is(err, context.Canceled):
 		return nil
 	case err != nil:
@@ -163,4 +185,12 @@ func (p *printer) outcome(err error) error {
 		return fmt.Errorf("%d messages are missing (%w)", p.mu.left, errors.Join(errors.New("no more messages arrived"), p.mu.err))
 	}
 	return nil
+}
+
+// outcomeAtEnd is outcome for a read to the end. That may find fewer messages than --count, but must not be cut short.
+func (p *printer) outcomeAtEnd(err error) error {
+	if errors.Is(err, context.Canceled) {
+		err = errIncomplete
+	}
+	return p.outcome(cmp.Or(err, context.Canceled))
 }

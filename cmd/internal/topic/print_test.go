@@ -110,3 +110,19 @@ func TestASlowReaderIsNoIdleTime(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUnreadableMessageIsNeitherCommittedNorPrintedRaw(t *testing.T) {
+	for group, want := range map[string]string{"billing": "group reset billing --topic T --queue b/2 --to 8", "": "1 messages could not be read"} {
+		var out strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetOut(&out)
+		cmd.SetErr(io.Discard)
+		p := newPrinter(t.Context(), cmd, false, 0, 0, func() {})
+		p.group, p.raw = group, new("\n")
+		m := &message.Message{Body: []byte("xyz"), SysFlag: message.FlagCompressed, QueueOffset: 7}
+		consumed := p.handle(t.Context(), client.Queue{Topic: "T", Broker: "b", ID: 2}, []*message.Message{m}) == client.Consumed
+		if err := p.outcome(nil); consumed != (group == "") || out.Len() > 0 || err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("consumer group %q: consumed %t, printed %q: %v", group, consumed, &out, err)
+		}
+	}
+}

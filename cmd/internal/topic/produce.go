@@ -1,12 +1,12 @@
 package topic
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +16,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -35,10 +34,10 @@ type topicProduceCommand struct {
 	properties   propertyList
 	messageGroup string
 	queueID      int32
-
-	queue *client.Queue // nil if any will do
-	route *client.Route // by which queue was chosen; nil if the topic had none
-	asked time.Time     // when the route was last asked for
+	keepQueue    bool
+	delayTime    string
+	input        string
+	delimiter    *string // nil for the ends of lines
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
@@ -49,7 +48,10 @@ func newTopicProduce(env command.Environment) *cobra.Command {
 		Long: `Send messages sequentially and print where each is stored. A failed send is retried until --timeout, including
 during a leader election; a raftmq broker group de-duplicates the retries. Blank lines are skipped, because a
 message needs a body. A byte order mark at the start of the input is removed, and UTF-16 that has one is sent
-as UTF-8. Other input is sent byte for byte.
+as UTF-8. Lines end with LF or CR LF, or with CR in a text without any LF. With --delimiter nothing is converted.
+
+--input json reads what raftmq topic consume -o json prints. Each copy keeps the body, tag, keys and properties,
+unless a flag replaces them. It gets a new message id, and is not delayed or part of a transaction again.
 
 The messages of a --message-group go to the queue that gRPC producers use for it. In an ordered or compacted
 topic, --key chooses the queue too. If the topic's producers have a selector of their own, use --queue.`,
@@ -57,6 +59,7 @@ topic, --key chooses the queue too. If the topic's producers have a selector of 
   raftmq topic produce orders -m hello --count 100 --tag paid --key order-17
   raftmq topic produce chat -m hello --lite-topic session-17
   raftmq topic produce events -m hello --light-queue alice,bob
+  raftmq topic consume orders --until-end -o json | raftmq topic produce copy --input json
   seq 1000 | raftmq topic produce orders`,
 		Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
@@ -76,6 +79,11 @@ topic, --key chooses the queue too. If the topic's producers have a selector of 
 	cmd.Flags().StringVar(&o.liteTopic, "lite-topic", "", "`NAME` of the messages' lite topic in a topic of type LITE")
 	cmd.Flags().StringSliceVar(&o.lightQueues, "light-queue", nil, "`NAMES` of the light queues that list the messages, separated by commas; %LMQ% may be left out")
 	cmd.Flags().Var(&o.properties, "property", "message property as `NAME=VALUE`; may be repeated")
+	cmd.Flags().StringVar(&o.delayTime, "delay", "", "deliver the messages after `DURATION`, such as 90s or 2h")
+	cmd.Flags().StringVarP(&o.input, "input", "i", "raw", "input `FORMAT`: raw bodies, or json as topic consume prints it")
+	command.CompleteFlag(cmd, "input", "raw", "json")
+	cmd.Flags().String("delimiter", "", "`TEXT` between raw bodies, such as \\0; empty: the whole input is one message (default: the end of a line)")
+	cmd.Flags().BoolVar(&o.keepQueue, "keep-queue", false, "send each message to the broker group and queue that its JSON names")
 	return cmd
 }
 
@@ -107,150 +115,111 @@ func (o *topicProduceCommand) run(cmd *cobra.Command, topic string) error {
 	if err := o.output.Check(); err != nil {
 		return err
 	}
+	if err := cmp.Or(o.checkInput(cmd), o.addDelay()); err != nil {
+		return err
+	}
 	ctx, cancel := command.WithSignals(cmd.Context())
 	defer cancel()
-	return o.client.Connect(func(c *client.Client) error {
-		p := c.NewProducer(client.ProducerOptions{RetryFor: o.client.Timeout, Timeout: min(time.Second, o.client.Timeout)})
-		if err := o.chooseQueue(ctx, cmd, c, topic); err != nil {
-			return err
-		}
-		if len(o.messages) == 0 && command.IsTerminal(cmd.InOrStdin()) {
-			fmt.Fprintln(cmd.ErrOrStderr(), "each line is sent as a message; press Ctrl-D to finish")
-		}
-		blank := 0
-		defer func() {
-			if blank > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "blank lines skipped: %d; a message needs a body\n", blank)
-			}
-		}()
-		return o.bodies(ctx, cmd.InOrStdin(), func(body string) error {
-			if body == "" { // which brokers refuse
-				blank++
-				return nil
-			}
-			for range o.count {
-				if err := o.chooseQueue(ctx, cmd, c, topic); err != nil {
-					return err
-				}
-				if err := o.send(ctx, cmd, p, topic, body); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	})
+	return o.client.Connect(func(c *client.Client) error { return o.sendAll(ctx, cmd, c, topic) })
 }
 
-// choiceAge is how long a chosen queue is used without a look at the route. A resize pauses its topic for much longer.
-const choiceAge = 10 * time.Second
-
-// mustChoose reports whether the topic has got its first route or another fixed layout. Nothing else, such as a broker
-// group that is missing from the route, may move a key.
-func (o *topicProduceCommand) mustChoose(ctx context.Context, c *client.Client, topic string) bool {
-	first := o.asked.IsZero()
-	if o.route != nil && time.Since(o.asked) < choiceAge {
-		return false
-	}
-	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
-	defer cancel()
-	route, err := c.RefreshRoute(ctx, topic)
-	if o.asked = time.Now(); err != nil || o.route != nil && route.FixedLayout == o.route.FixedLayout {
-		return first
-	}
-	o.route = route
-	return true
-}
-
-// chooseQueue keeps o.queue up to date.
-func (o *topicProduceCommand) chooseQueue(ctx context.Context, cmd *cobra.Command, c *client.Client, topic string) (err error) {
-	anyQueue := len(o.keys) == 0 && len(o.properties) == 0 && !cmd.Flags().Changed("queue")
-	if anyQueue || !o.mustChoose(ctx, c, topic) {
-		return nil
-	}
-	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
-	defer cancel()
-	o.queue = &client.Queue{Topic: topic, ID: o.queueID}
-	switch {
-	case o.liteTopic != "":
-		*o.queue, err = lightadmin.HomeQueue(ctx, c, topic, o.liteTopic)
-	case cmd.Flags().Changed("queue"):
-		route, err := c.Route(ctx, topic)
-		if err != nil {
-			return err
-		}
-		if len(route.Brokers) != 1 || strings.Contains(route.FixedLayout, ";") && !cmd.Flags().Changed("broker") {
-			return command.Usagef("--queue: topic %s is in several broker groups; name one with --broker", topic)
-		}
-		if b := route.Brokers[0]; o.queueID >= max(b.ReadQueues, b.WriteQueues) {
-			return command.Usagef("--queue %d: topic %s has %d queues in broker group %s, counted from 0", o.queueID, topic, max(b.ReadQueues, b.WriteQueues), b.Name)
-		}
-		o.queue.Broker = route.Brokers[0].Name
-	default:
-		m := client.Message{Topic: topic, Keys: o.keys, Properties: o.properties}
-		o.queue, err = admin.KeyQueue(ctx, c, &m)
-		o.properties = m.Properties
-		if o.queue != nil && cmd.Flags().Changed("broker") {
-			if route, _ := c.Route(ctx, topic); route != nil && len(route.Brokers) == 1 && route.Brokers[0].Name != o.queue.Broker {
-				return command.Usagef("--broker: the key belongs in broker group %s; leave the flag out, or add --queue", o.queue.Broker)
-			}
-		}
+func (o *topicProduceCommand) checkInput(cmd *cobra.Command) (err error) {
+	switch o.delimiter, err = parseDelimiter(cmd); {
+	case o.input != "raw" && o.input != "json":
+		return command.Usagef("--input %s: use raw or json", o.input)
+	case o.delimiter != nil && (o.input == "json" || len(o.messages) > 0):
+		return command.Usagef("--delimiter cannot be combined with --input json or -m")
+	case o.keepQueue && (o.input != "json" || cmd.Flags().Changed("queue")):
+		return command.Usagef("--keep-queue needs --input json, and cannot be combined with --queue")
 	}
 	return err
 }
 
-// bodies calls do for each -m, or for each line of in until ctx ends.
-func (o *topicProduceCommand) bodies(ctx context.Context, in io.Reader, do func(string) error) error {
-	for _, m := range o.messages {
-		if err := do(m); err != nil {
+func (o *topicProduceCommand) addDelay() error {
+	if o.delayTime == "" {
+		return nil
+	}
+	switch delay, err := config.ParseDuration(o.delayTime); {
+	case err != nil || delay < 0:
+		return command.Usagef("--delay %s: use a duration such as 90s, 2h or 1d", o.delayTime)
+	case o.delay != 0:
+		return command.Usagef("--delay cannot be combined with --delay-level")
+	case delay > 0:
+		o.properties[message.PropertyTimerDelayMillis] = strconv.FormatInt(max(delay.Milliseconds(), 1), 10)
+	}
+	return nil
+}
+
+func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c *client.Client, topic string) error {
+	p := c.NewProducer(client.ProducerOptions{RetryFor: o.client.Timeout, Timeout: min(time.Second, o.client.Timeout)})
+	queues := &chooser{client: c, topic: topic, broker: cmd.Flag("broker").Value.String(), timeout: o.client.Timeout}
+	if err := queues.checkTopic(ctx, cmd); err != nil {
+		return err
+	}
+	if _, _, err := o.compose(ctx, cmd, queues, messageView{Queue: -1}); err != nil { // wrong flags fail before any input is read
+		return err
+	}
+	if len(o.messages) == 0 && command.IsTerminal(cmd.InOrStdin()) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "each line is sent as a message; press Ctrl-D to finish")
+	}
+	blank, records := 0, 0
+	defer func() {
+		if blank > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "blank lines skipped: %d; a message needs a body\n", blank)
+		}
+	}()
+	return o.bodies(ctx, cmd.InOrStdin(), func(record string) error {
+		if records++; record == "" { // which brokers refuse
+			blank++
+			return nil
+		}
+		if o.input != "json" {
+			return o.sendCopies(ctx, cmd, p, queues, messageView{Body: record})
+		}
+		v, err := parseMessage(record)
+		if err == nil && o.keepQueue && v.Queue < 0 {
+			err = errors.New("--keep-queue needs the field queue")
+		}
+		if err == nil {
+			err = o.sendCopies(ctx, cmd, p, queues, v)
+		}
+		if err != nil {
+			return errInMessage(records, err)
+		}
+		return nil
+	})
+}
+
+func (o *topicProduceCommand) sendCopies(ctx context.Context, cmd *cobra.Command, p *client.Producer, queues *chooser, v messageView) error {
+	for range o.count {
+		m, q, err := o.compose(ctx, cmd, queues, v)
+		if err == nil {
+			err = o.send(ctx, cmd, p, m, q)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if len(o.messages) > 0 {
-		return nil
-	}
-	lines, failed := readLines(ctx, in)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case line, more := <-lines:
-			if !more {
-				return <-failed
-			}
-			if err := do(line); err != nil {
-				return err
-			}
-		}
-	}
+	return nil
 }
 
-// lineMax is above limits.message_size, whatever that is set to.
-const lineMax = 8 << 20
-
-// readLines sends the lines of in, then closes lines and sends the error, nil at the end of in. It reads on a goroutine of its own, which
-// nobody waits for: a read from a terminal cannot be ended, and Ctrl-C has to end the command.
-func readLines(ctx context.Context, in io.Reader) (<-chan string, <-chan error) {
-	lines, failed := make(chan string), make(chan error, 1)
-	go func() {
-		s, line := bufio.NewScanner(asUTF8(in)), 1
-		s.Buffer(nil, lineMax)
-		defer func() {
-			err := s.Err()
-			if errors.Is(err, bufio.ErrTooLong) {
-				err = fmt.Errorf("line %d is longer than %d MiB and was not sent; the lines before it were sent", line, lineMax>>20)
-			}
-			failed <- err
-			close(lines)
-		}()
-		for ; s.Scan(); line++ {
-			select {
-			case lines <- s.Text():
-			case <-ctx.Done():
-				return
-			}
+// compose returns the message for a record of the input, and its queue. Flags take precedence over the record.
+func (o *topicProduceCommand) compose(ctx context.Context, cmd *cobra.Command, queues *chooser, v messageView) (*client.Message, *client.Queue, error) {
+	m := &client.Message{Topic: queues.topic, Body: []byte(v.Body), Flag: v.Flag, DelayLevel: o.delay, Properties: maps.Collect(maps.All(v.Properties))}
+	maps.Copy(m.Properties, o.properties)
+	for name, value := range map[string]string{message.PropertyTags: o.tag, message.PropertyKeys: strings.Join(o.keys, " ")} {
+		if value != "" {
+			m.Properties[name] = value
 		}
-	}()
-	return lines, failed
+	}
+	w := wish{queue: -1}
+	if cmd.Flags().Changed("queue") {
+		w.queue = o.queueID
+	} else if o.keepQueue {
+		w.queue, w.broker = v.Queue, v.Broker
+	}
+	q, err := queues.choose(ctx, m, w)
+	return m, q, err
 }
 
 // sentView is the JSON line of a message that was stored.
@@ -262,16 +231,16 @@ type sentView struct {
 	OffsetID string `json:"offset_msg_id"`
 }
 
-func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *client.Producer, topic, body string) error {
+func (o *topicProduceCommand) send(ctx context.Context, cmd *cobra.Command, p *client.Producer, m *client.Message, q *client.Queue) error {
 	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout+time.Second)
 	defer cancel()
 	send := p.Send
-	if o.queue != nil {
+	if q != nil {
 		send = func(ctx context.Context, m *client.Message) (client.SendResult, error) {
-			return p.SendTo(ctx, *o.queue, m)
+			return p.SendTo(ctx, *q, m)
 		}
 	}
-	r, err := send(ctx, &client.Message{Topic: topic, Body: []byte(body), Tags: o.tag, Keys: o.keys, DelayLevel: o.delay, Properties: o.properties})
+	r, err := send(ctx, m)
 	if err != nil {
 		return err
 	}

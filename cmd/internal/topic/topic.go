@@ -23,7 +23,8 @@ func New(env command.Environment) *cobra.Command {
 	return command.Group("topic", "Manage topics, and send and read messages", `  raftmq topic create orders --queues 4
   raftmq topic produce orders -m hello
   raftmq topic consume orders --from first --count 1`,
-		newTopicList(env), newTopicDescribe(env), newTopicCreate(env), newTopicExpand(env), newTopicResize(env), newTopicDelete(env), newTopicProduce(env), newTopicConsume(env))
+		newTopicList(env), newTopicDescribe(env), newTopicCreate(env), newTopicUpdate(env), newTopicTrim(env),
+		newTopicExpand(env), newTopicResize(env), newTopicDelete(env), newTopicProduce(env), newTopicConsume(env))
 }
 
 // topicView is one line of topic list.
@@ -121,13 +122,15 @@ type queueView struct {
 	PriorityLevels  int    `json:"priority_levels,omitempty"`  // of a priority topic
 	StaticQueues    int32  `json:"static_queues,omitempty"`    // the number of logical queues of a static topic
 	Compacted       bool   `json:"compacted,omitempty"`
+
+	Settings []setting `json:"settings,omitempty"` // of the topic in this broker group; only with its first queue
 }
 
 func newTopicDescribe(env command.Environment) *cobra.Command {
 	var f command.Client
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "describe TOPIC", Short: "Show the queues of a topic and their offsets", Example: "  raftmq topic describe orders", Args: command.Usage(cobra.ExactArgs(1)),
+		Use: "describe TOPIC", Short: "Show the queues, offsets and settings of a topic", Example: "  raftmq topic describe orders", Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				stats, err := c.Admin().TopicStats(ctx, args[0])
@@ -135,6 +138,10 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 					return err
 				}
 				route, err := c.Route(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				settings, err := readSettings(ctx, c, route)
 				if err != nil {
 					return err
 				}
@@ -152,9 +159,15 @@ func newTopicDescribe(env command.Environment) *cobra.Command {
 					if s.Retention > 0 {
 						v.Retention = topicattr.FormatRetention(s.Retention)
 					}
+					if len(views) == 0 || views[len(views)-1].Broker != v.Broker {
+						v.Settings = settings[v.Broker]
+					}
 					views = append(views, v)
 				}
-				return output.Print(cmd, views, func() { printQueues(cmd, views) })
+				return output.Print(cmd, views, func() {
+					printQueues(cmd, views)
+					printSettings(cmd, settings)
+				})
 			})
 		},
 	}
@@ -228,7 +241,7 @@ func newTopicDelete(env command.Environment) *cobra.Command {
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				if _, err := c.Route(ctx, args[0]); errors.Is(err, client.ErrNoRoute) { // brokers delete what is not there without a word
-					return fmt.Errorf("there is no topic %s; raftmq topic list shows the existing topics", args[0])
+					return admin.NoTopic(args[0])
 				}
 				return c.Admin().Everywhere(ctx, cluster, func() error {
 					if err := admin.RemoveTopic(ctx, c, cluster, args[0]); err != nil {

@@ -43,6 +43,7 @@ var Phrases = map[string]string{
 	"AUTH_DELETE_ACL":                          "deleted ACL rules",
 	"UPDATE_AND_CREATE_ACL_CONFIG":             "created or updated an account",
 	"DELETE_ACL_CONFIG":                        "deleted an account",
+	"TRIM_TOPIC":                               "trimmed",
 	"SET_QUOTA":                                "set a quota",
 	"DELETE_QUOTA":                             "deleted a quota",
 	"PLACEMENT_CHANGE":                         "placed the queues of",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -157,7 +158,7 @@ func (r *Reader) readQueue(ctx context.Context, consumer *client.PullConsumer, q
 func (r *Reader) ask(ctx context.Context, question func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	return client.Insist(ctx, func() error { return question(ctx) })
+	return admin.Insist(ctx, r.Client, func() error { return question(ctx) })
 }
 
 // meant are the messages before end that pass the filter.

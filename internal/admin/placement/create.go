@@ -33,7 +33,7 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	case newest != nil && !isCompacted && kindOf(change).Is(topicattr.Compacted):
 		return nil, refuse("topic %s exists, and only a new topic can be compacted; choose another name, or delete the topic first", change.Name)
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
-		return c.createOrdered(ctx, s, change, chosen)
+		return c.createOrdered(ctx, s, change, chosen, sel.Queues)
 	case ordered && newest.Layout == "" && !isCompacted:
 		return nil, s.adviseResize("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
 	case isCompacted && newest.Layout != "" && change.WriteQueues != nil && *change.WriteQueues != newest.Write:
@@ -102,13 +102,16 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 }
 
 // createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So
-// no producer ever sees a part of them.
-func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string) ([]client.TopicChanged, error) {
+// no producer ever sees a part of them. write is nil for equal shares.
+func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string,
+	write topicattr.Layout) ([]client.TopicChanged, error) {
 	queues, none := int32(8), int32(0)
 	if change.WriteQueues != nil {
 		queues = *change.WriteQueues
 	}
-	write := spread(chosen, int64(queues)*int64(len(chosen)))
+	if write == nil {
+		write = spread(chosen, int64(queues)*int64(len(chosen)))
+	}
 	if err := c.checkLayout(ctx, s, write, chosen); err != nil {
 		return nil, err
 	}
@@ -130,7 +133,7 @@ func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.Top
 	var all []client.TopicChanged
 	for _, group := range chosen {
 		t := client.TopicChanged{Addr: s.leaders[group], Is: created[0].Is}
-		t.Is.ReadQueueNums, t.Is.WriteQueueNums = queues, queues
+		t.Is.ReadQueueNums, t.Is.WriteQueueNums = write[group], write[group]
 		all = append(all, t)
 		if err := c.call(ctx, t.Addr, CodeStatus, s.topic, StatusRequest{}, nil); err != nil { // makes it sync
 			return all, fmt.Errorf("broker group %s gets the topic when it reaches the catalog: %w", group, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -29,7 +30,9 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
-func refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
+func refuse(format string, args ...any) error {
+	return refusal{admin.Definite(fmt.Errorf(format, args...))}
+}
 
 func isFinal(err error) bool {
 	return errors.As(err, new(refusal)) || client.IsCode(err, protocol.InvalidParameter) || client.IsCode(err, protocol.NoPermission)

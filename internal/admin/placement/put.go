@@ -95,6 +95,27 @@ func (s *survey) spreads(change client.TopicChange, repeated bool) bool {
 	return len(s.groups(hasTopic)) > 0
 }
 
+// ActiveGroups returns the broker groups that can get a new topic, sorted. There is at least one.
+func (c Cluster) ActiveGroups(ctx context.Context, topic string) ([]string, error) {
+	s, err := c.surveyAll(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := s.choose(Selection{})
+	return groups, cmp.Or(s.err(), err)
+}
+
+// MayGrow reports whether an existing topic may get more broker groups without a resize. Unless the user has named
+// them, a topic that was placed stays where it is.
+func (c Cluster) MayGrow(ctx context.Context, topic string, named bool) (bool, error) {
+	s, err := c.survey(ctx, topic, func(string) *StatusRequest { return &StatusRequest{} })
+	if err != nil {
+		return false, err
+	}
+	keyed := s.groups(func(g *Status) bool { return hasTopic(g) && (g.Topic.Static || g.Topic.Ordered != "") })
+	return named && len(keyed) == 0 || s.spreads(client.TopicChange{Name: topic}, true), s.err()
+}
+
 // putPlaced is Create, and records in the catalog that the topic was placed.
 func (c Cluster) putPlaced(ctx context.Context, change client.TopicChange, where Where) ([]client.TopicChanged, error) {
 	ordered := cmp.Or(where.Ordered, new(kindOf(change).Is(topicattr.Compacted|topicattr.Ordered)))

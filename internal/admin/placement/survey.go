@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -171,7 +172,7 @@ func (s *survey) writeQueues() topicattr.Layout {
 }
 
 func (s *survey) errNoTopic() error {
-	return cmp.Or(s.err(), refuse("there is no topic %s; raftmq topic list shows the existing topics", s.topic))
+	return cmp.Or[error](s.err(), refusal{admin.NoTopic(s.topic)})
 }
 
 // checkResizable returns an error if the topic is of a kind that cannot be resized.
@@ -225,6 +226,8 @@ func (c Cluster) place(ctx context.Context, s *survey, write topicattr.Layout, f
 type Selection struct {
 	Names []string
 	Count int
+	// Queues, if set, has the queues that a new ordered topic gets in each of Names.
+	Queues topicattr.Layout `json:"-"`
 }
 
 // ParseSelection parses a number, or names that are separated by commas.

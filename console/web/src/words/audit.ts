@@ -1,6 +1,6 @@
 // Chinese for the audit log, by the request that made the change. The API returns English.
 const phrases: Record<string, string> = {
-  UPDATE_AND_CREATE_TOPIC: "创建或修改了", UPDATE_AND_CREATE_TOPIC_LIST: "创建或修改了", DELETE_TOPIC_IN_BROKER: "删除了",
+  UPDATE_AND_CREATE_TOPIC: "创建或修改了", UPDATE_AND_CREATE_TOPIC_LIST: "创建或修改了", DELETE_TOPIC_IN_BROKER: "删除了", TRIM_TOPIC: "清除了旧消息：",
   UPDATE_AND_CREATE_SUBSCRIPTIONGROUP: "创建或修改了", UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST: "创建或修改了", DELETE_SUBSCRIPTIONGROUP: "删除了",
   INVOKE_BROKER_TO_RESET_OFFSET: "重置了位点：", CLONE_GROUP_OFFSET: "复制了位点：", SET_MESSAGE_REQUEST_MODE: "修改了队列分配方式：", RESUME_CHECK_HALF_MESSAGE: "恢复了事务：",
   CONTROLLER_ELECT_MASTER: "更换了 Leader", AUTH_CREATE_USER: "创建了用户", AUTH_UPDATE_USER: "修改了用户", AUTH_DELETE_USER: "删除了用户",

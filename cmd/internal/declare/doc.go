@@ -1,0 +1,28 @@
+// Package declare implements raftmq apply and raftmq export, which keep the topics, consumer groups, users, rules and
+// quotas of a cluster in a file.
+//
+// # What it is not
+//
+// It stores nothing about earlier runs, and carries no messages or offsets. It never moves keys: that is a resize.
+//
+// # Flow
+//
+//	file.go                    reads and validates files
+//	topic.go group.go user.go  the blocks of a file, and their wire forms
+//	cluster.go                 reads what every broker group has
+//	export.go                  writes that as a file
+//	plan*.go                   compares it with a file, and has the leaders check the changes
+//	apply.go                   prints the plan and carries it out
+//
+// # Invariants
+//
+//  1. Nothing is changed if the file or the plan has a problem.
+//  2. Both sides of a comparison are derived from the wire form, so the spelling of a value is never a change.
+//  3. Every step can be repeated, and a second run completes one that was interrupted.
+//  4. No password is printed.
+//
+// # Concurrency
+//
+// Topics are planned and changed concurrently, so that the brokers can register many of them at once. The mutex of the
+// plan is a leaf.
+package declare

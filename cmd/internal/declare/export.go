@@ -1,0 +1,125 @@
+package declare
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// NewExport returns the command "raftmq export".
+func NewExport(env command.Environment) *cobra.Command {
+	var f flags
+	var format string
+	cmd := &cobra.Command{
+		Use: "export", Short: "Print the topics, consumer groups, users, rules and quotas as a file for apply", Args: command.Usage(cobra.NoArgs),
+		Long: `Print the topics, consumer groups, users, rules and quotas in the format of raftmq apply, sorted by name.
+Default settings, system topics, passwords, messages and offsets are left out.`,
+		Example: "  raftmq export > shop.yaml\n  raftmq export -o hcl > shop.hcl",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if format != "yaml" && format != "hcl" && format != "json" {
+				return command.Usagef("--output %s: use yaml, hcl or json", format)
+			}
+			return f.Connect(func(via *client.Client) error {
+				c, err := f.read(cmd.Context(), via)
+				if err == nil {
+					err = c.readRoutes(cmd.Context(), cmd, sortedKeys(c.topics))
+				}
+				if err != nil {
+					return err
+				}
+				text := config.EncodeDocument(format, c.export(cmd))
+				if format != "json" {
+					_, err = cmd.OutOrStdout().Write(text)
+					return err
+				}
+				document, err := command.ParseYAML(text)
+				if err != nil {
+					return err
+				}
+				return command.PrintJSON(cmd, document)
+			})
+		},
+	}
+	f.add(cmd, env)
+	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output `FORMAT`: yaml, hcl or json")
+	command.CompleteFlag(cmd, "output", "yaml", "hcl", "json")
+	return cmd
+}
+
+func (c *cluster) export(cmd *cobra.Command) file {
+	f := file{
+		Topics: blocks(cmd, kindTopic, c.topics, c.exportTopic),
+		Groups: blocks(cmd, kindGroup, c.groups, groupOf),
+		Users:  blocks(cmd, kindUser, c.users, func(u user) user { return u }),
+		Quotas: blocks(cmd, kindQuota, c.quotas, func(q quotaBlock) quotaBlock { return q }),
+	}
+	f.Quotas = slices.DeleteFunc(f.Quotas, func(q quotaBlock) bool {
+		if !c.hasSubject(q.Subject) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s does not exist, so its quota is left out\n", q.Subject)
+		}
+		return !c.hasSubject(q.Subject)
+	})
+	return f
+}
+
+// blocks converts the objects of one kind, and warns of those that differ between broker groups.
+func blocks[T, B any](cmd *cobra.Command, kind string, objects table[T], convert func(T) B) []B {
+	all := []B{}
+	for _, name := range sortedKeys(objects) {
+		holders := sortedKeys(objects[name])
+		block := convert(objects[name][holders[0]])
+		others := slices.DeleteFunc(holders[1:], func(g string) bool { return reflect.DeepEqual(block, convert(objects[name][g])) })
+		if len(others) > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s %s is exported as it is in %s, but differs in %s\n", kind, name, holders[0], strings.Join(others, ", "))
+		}
+		all = append(all, block)
+	}
+	return all
+}
+
+// layout returns the write queues of a topic. Broker groups that only drain it are left out, unless all do.
+func (c *cluster) layout(name string) topicattr.Layout {
+	all, writable := topicattr.Layout{}, topicattr.Layout{}
+	for g, t := range c.topics[name] {
+		if all[g] = t.WriteQueueNums; t.WriteQueueNums > 0 {
+			writable[g] = t.WriteQueueNums
+		}
+	}
+	if len(writable) == 0 {
+		return all
+	}
+	return writable
+}
+
+// exportTopic returns the settings that one broker group has for a topic, with the queues of all.
+func (c *cluster) exportTopic(settings protocol.TopicConfig) topic {
+	layout, route := c.layout(settings.TopicName), c.routes[settings.TopicName]
+	holders := sortedKeys(layout)
+	first := c.topics[settings.TopicName][holders[0]]
+	settings.ReadQueueNums, settings.WriteQueueNums = first.ReadQueueNums, first.WriteQueueNums
+	t := topicOf(settings)
+	if len(holders) < len(c.brokers) {
+		t.BrokerGroups = holders
+	}
+	switch {
+	case route.StaticQueues > 0:
+		t.LogicalQueues, t.Queues, t.ReadQueues = route.StaticQueues, nil, nil
+	case slices.ContainsFunc(holders, func(g string) bool { return layout[g] != *t.Queues }):
+		t.Layout, t.BrokerGroups, t.Queues, t.ReadQueues = layout, nil, nil, nil
+	}
+	if route.FixedLayout != "" {
+		t.Ordered, t.ReadQueues = new(true), nil
+	} else if t.isOrdered() {
+		t.Ordered = new(false)
+	}
+	return t
+}

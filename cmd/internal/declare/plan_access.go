@@ -1,0 +1,146 @@
+package declare
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+func (p *plan) planUsers(ctx context.Context) error {
+	var checks []admin.UserCheck
+	changes := map[string]*change{}
+	for _, u := range p.file.Users {
+		p.declared[admin.UserSubject+u.Name], changes[u.Name] = u.At, p.userChange(u)
+		if u.Password != "" || !changes[u.Name].isEmpty() {
+			key, salt := access.NewKey(u.Password), rand.Text()
+			checks = append(checks, admin.UserCheck{Name: u.Name, Super: u.Super, Salt: salt, Proof: admin.PasswordProof(key[:], salt)})
+		}
+	}
+	for _, name := range p.toPrune(kindUser, p.file.Users != nil, admin.UserSubject, sortedKeys(p.users)) {
+		checks = append(checks, admin.UserCheck{Name: name})
+		p.addEverywhere(deleteAccess, admin.DeleteUser(name), &change{Action: actionDelete, Kind: kindUser, Name: name})
+	}
+	results, err := check(ctx, p, checks, func(_ string, some []admin.UserCheck) admin.ChangeCheck { return admin.ChangeCheck{Users: some} })
+	for _, u := range p.file.Users {
+		for g := range p.users[u.Name] {
+			if u.Password != "" && !results[g].SamePassword[u.Name] {
+				changes[u.Name].note("password")
+			}
+		}
+		p.planUser(u, changes[u.Name])
+		p.planRules(u)
+		p.pruneRules(u)
+	}
+	return err
+}
+
+// userChange compares a user in all broker groups, without password and rules.
+func (p *plan) userChange(u user) *change {
+	c := newChange(kindUser, u.Name, p.users[u.Name] != nil)
+	for _, b := range p.brokers {
+		old, has := p.users[u.Name][b.Name]
+		if !has && c.Action == actionUpdate {
+			c.note("added to %s", b.Name)
+		}
+		c.compare(old, user{Super: u.Super, Disabled: unlessDefault(valueOr(u.Disabled, old.Disabled != nil), false)})
+	}
+	return c
+}
+
+func (p *plan) planUser(u user, c *change) {
+	old, exists := p.users.first(u.Name)
+	when := putAccess
+	switch subject := admin.UserSubject + u.Name; {
+	case c.isEmpty():
+		p.unchanged++
+		return
+	case !exists && u.Password == "": // as in an export
+		u.Password = rand.Text()
+		p.warn("user %s has no password in the file, and cannot sign in until you add one or run: raftmq user update %[1]s --password", u.Name)
+	case len(p.users[u.Name]) < len(p.brokers):
+		if u.Disabled = cmp.Or(u.Disabled, old.Disabled); u.Password == "" {
+			p.refuse(subject, "name", "some broker groups lack the user, so it needs password or password_file")
+		}
+	case u.Name == p.self:
+		if when = putOwnUser; old.Super && !u.Super || valueOr(u.Disabled, false) {
+			p.refuse(subject, "name", "the user who runs this command cannot be disabled or lose super; correct the file, or run it as another user")
+		}
+	}
+	p.addEverywhere(when, admin.PutUser(admin.UserChange(u.Name, u.Password, &u.Super, u.Disabled)), c)
+}
+
+// planRules puts all changed rules of a user in one request, so that none takes effect without its exceptions.
+func (p *plan) planRules(u user) {
+	wanted, changed := effects(u.Rules), map[string]*change{}
+	for _, b := range p.brokers {
+		present := effects(p.users[u.Name][b.Name].Rules)
+		for slot, effect := range wanted {
+			if was := present[slot]; was != effect {
+				changed[slot] = newChange(kindRule, u.Name+" "+slot, was != "")
+				changed[slot].note("%s", strings.TrimPrefix(was+" -> "+effect, " -> "))
+			}
+		}
+	}
+	if p.unchanged += len(wanted) - len(changed); len(changed) == 0 {
+		return
+	}
+	var changes []*change
+	for _, c := range changed {
+		changes = append(changes, c)
+	}
+	acl := aclOf(u.Name, slices.DeleteFunc(slices.Clone(u.Rules), func(r rule) bool { return changed[r.slot()] == nil }))
+	p.addEverywhere(putAccess, admin.Request(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: acl.Subject}, acl.Encode()), changes...)
+}
+
+func (p *plan) planQuotas(ctx context.Context) error {
+	for _, q := range p.file.Quotas {
+		p.declared["Quota:"+q.Subject] = q.At
+		c := newChange(kindQuota, q.Subject, p.quotas[q.Subject] != nil)
+		for _, b := range p.brokers {
+			c.compare(p.quotas[q.Subject][b.Name], quotaOf(q.Subject, q.limits))
+		}
+		switch {
+		case c.isEmpty():
+			p.unchanged++
+		case !p.willHave(q.Subject):
+			p.refuse("Quota:"+q.Subject, "subject", "the subject is neither in the file nor in the cluster%s", p.suggest(q.Subject))
+		default:
+			p.addEverywhere(putAccess, admin.Request(admin.CodeSetQuota, &admin.QuotaHeader{Subject: q.Subject, Limits: q.limits}, nil), c)
+		}
+	}
+	for _, subject := range p.toPrune(kindQuota, p.file.Quotas != nil, "Quota:", sortedKeys(p.quotas)) {
+		remove := admin.Request(admin.CodeDeleteQuota, &admin.QuotaHeader{Subject: subject}, nil)
+		p.addEverywhere(deleteAccess, remove, &change{Action: actionDelete, Kind: kindQuota, Name: subject})
+	}
+	_, err := check(ctx, p, slices.Concat(p.steps[putAccess], p.steps[deleteAccess]), func(string, []step) admin.ChangeCheck {
+		return admin.ChangeCheck{Access: true}
+	})
+	return err
+}
+
+func (p *plan) willHave(subject string) bool {
+	_, declared := p.declared[subject]
+	return declared || p.hasSubject(subject)
+}
+
+// suggest is command.Suggest for a subject, among those of the file and the cluster.
+func (p *plan) suggest(subject string) string {
+	if len(p.problems)+len(p.warnings) > problemsMax { // each call compares all names
+		return ""
+	}
+	kind, name, _ := strings.Cut(subject, ":")
+	names := map[string][]string{admin.QuotaTopic: sortedKeys(p.topics), admin.QuotaGroup: sortedKeys(p.groups), admin.QuotaUser: sortedKeys(p.users)}[kind]
+	for _, other := range sortedKeys(p.declared) {
+		if other, ok := strings.CutPrefix(other, kind+":"); ok {
+			names = append(names, other)
+		}
+	}
+	return command.Suggest(name, names)
+}

@@ -1,0 +1,24 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// CodeTrimTopic removes the oldest messages of the topic in its header. Its body is a JSON list with the new first
+// offset of each queue, and so is that of the response. Releases before 0.8 do not support it.
+const CodeTrimTopic int32 = 32_198
+
+// TrimTopic removes the messages below an offset from each queue, by queue id. Like retention, it stops at a message
+// that a pop consumer has not acknowledged. It returns where the queues begin afterwards.
+func TrimTopic(ctx context.Context, leader Leader, topic string, below []offset.Queue) (firsts []offset.Queue, err error) {
+	body, _ := json.Marshal(below) // numbers always encode
+	resp, err := leader.Invoke(ctx, CodeTrimTopic, &protocol.TopicHeader{Topic: topic}, body)
+	if err == nil {
+		err = json.Unmarshal(resp.Body, &firsts)
+	}
+	return firsts, err
+}
