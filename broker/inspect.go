@@ -13,8 +13,10 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -90,6 +92,8 @@ type ConsumerGroup struct {
 	DeadLetters int64  `json:"dead_letters"`          // messages retained in its dead-letter topic
 	LiteParent  string `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
 	LiteMode    string `json:"lite_mode,omitempty"`   // of such a group: shared, exclusive or wildcard
+
+	Backlog offset.Backlog `json:"backlog"` // Lag, Retries and the retries in back-off, in parts
 }
 
 // ConsumerGroups returns the summaries of all consumer groups, sorted by name.
@@ -116,6 +120,7 @@ func (i groupInspector) summary(g *state.Group) ConsumerGroup {
 
 // addQueue adds a queue to the totals. A topic is counted at its queue 0.
 func (g *ConsumerGroup) addQueue(q *GroupQueue) {
+	g.Backlog = g.Backlog.Plus(q.Backlog)
 	if q.Retry {
 		g.Retries += q.Lag
 		return
@@ -155,20 +160,16 @@ type GroupQueue struct {
 	Client  string    `json:"client,omitempty"`  // ID of the client that holds the queue lock
 	Holder  string    `json:"holder,omitempty"`  // ID of the client that pulls the queue, as far as this member has seen
 	Held    time.Time `json:"held,omitzero"`     // when Holder began to pull the queue
+
+	Backlog offset.Backlog `json:"backlog"` // Lag and the retries in back-off, in parts
 }
 
 // queues returns the progress of a consumer group in its retry topic and in each topic in which it has committed an
 // offset, grouped by topic. Topics from which its clients have unsubscribed are omitted.
 func (i groupInspector) queues(group string) (all []GroupQueue) {
-	names, retry := i.backlog.Topics(group), message.RetryTopic(group)
-	if !slices.Contains(names, retry) { // retries count even before the first commit
-		names = append(names, retry)
-	}
-	for _, name := range names {
-		if t := i.state.Topic(name); t != nil && (name == retry || !i.backlog.HasLeft(group, name)) {
-			for queue := range t.ReadQueues {
-				all = append(all, i.queue(group, t, queue))
-			}
+	for _, t := range i.backlog.Consumed(group) {
+		for queue := range t.ReadQueues {
+			all = append(all, i.queue(group, t, queue))
 		}
 	}
 	return all
@@ -179,7 +180,7 @@ func (i groupInspector) queues(group string) (all []GroupQueue) {
 func (i groupInspector) queue(group string, t *state.Topic, queue int32) GroupQueue {
 	lag := i.backlog.QueueLag(group, t, queue)
 	q := GroupQueue{Topic: t.Name, Queue: queue, Retry: message.IsRetryTopic(t.Name), Offset: int64(lag.Next),
-		Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight}
+		Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight, Backlog: lag.Split(t.Name)}
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	if committed, _, ok := i.state.ConsumerOffset(group, t.Name, queue); ok && committed > i.state.Origin(k) {
 		q.Removed = max(0, int64(i.state.Range(k).Min-committed))
@@ -202,6 +203,9 @@ type Consumer struct {
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
 	// Instances has the skipped messages, the filters in force, and the clients that need attention.
 	Instances protocol.GroupInstances `json:"instances,omitzero"`
+	// Recorded has its subscriptions whether or not consumers are connected, sorted by topic.
+	Recorded []admin.Subscription `json:"recorded_subscriptions,omitempty"`
+	Start    string               `json:"start,omitempty"` // where it starts in a new topic: first, last or a time
 }
 
 // Subscription is the subscription of a consumer group's connected clients to one topic.
@@ -224,6 +228,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 		Members: convertClients(i.clients.List(name)), Subscriptions: groupSubscriptions(i.clients.Consumers, name),
 		Contradictions: i.clients.Consumers.Contradictions(name), Instances: i.clients.Consumers.Describe(i.state, i.settings.Config().Name, name),
 	}
+	c.Recorded, c.Start = i.backlog.Subscriptions(name), g.Attributes[topicattr.AttributeStart]
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
 	for n := range c.Queues {

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/backlog"
-	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
@@ -247,8 +248,9 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 	defer done()
 	groups, _ := i.state.Groups()
 	for _, g := range groups {
-		sub, isLite := i.clients.Consumers.Subscription(g.Name, m.Topic), topics.LiteParent(g) == t.Name
-		if !isLite && sub.Subscription == nil && !i.state.HasOffset(g.Name, m.Topic, m.QueueID) && !i.state.Subscribed(g.Name, m.Topic) {
+		sub, isLite := i.backlog.Subscription(g.Name, m.Topic), topics.LiteParent(g) == t.Name
+		reads := sub.Status == subscription.Active || sub.Broadcast || i.state.HasOffset(g.Name, m.Topic, m.QueueID) || i.state.Subscribed(g.Name, m.Topic)
+		if !isLite && (!reads || sub.Status == subscription.Deleted) {
 			continue
 		}
 		f := Fate{Group: g.Name}
@@ -259,7 +261,7 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 			continue
 		}
 		deliveryTracer{i, messages}.setStatus(&f, g, sub, t, m)
-		if f.Fate == FateWaits && i.clients.Consumers.HasUnsubscribed(g.Name, m.Topic) {
+		if (f.Fate == FateWaits || f.Fate == FateUnattended) && i.backlog.HasLeft(g.Name, m.Topic) {
 			continue // the clients have unsubscribed from the topic, so the message is not waiting for them
 		}
 		all = append(all, f)
@@ -275,24 +277,22 @@ type deliveryTracer struct {
 }
 
 // setStatus fills in the delivery status of m, a message of topic t, in consumer group g.
-func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub clients.GroupSubscription, t *state.Topic, m *message.Message) {
-	if s := sub.Subscription; s != nil {
-		f.Filter = s.Data.SubString
-		if !s.Matches(m) {
-			f.Fate = FateFiltered
-			return
-		}
-	}
+func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Record, t *state.Topic, m *message.Message) {
 	q := state.GroupQueue{Group: g.Name, Topic: t.Name, Queue: m.QueueID}
 	standing, lease := i.state.Standing(q, m.QueueOffset)
 	next, known := backlog.Next(i.state, g.Name, t.Name, m.QueueID)
+	passed := standing == state.Done || known && m.QueueOffset < next
+	var excluded bool
+	f.Filter, excluded = decisiveFilter(i.backlog.Filters(g.Name, t.Name, m.QueueID, m.QueueOffset, passed), m)
 	switch {
-	case sub.Broadcasting:
+	case sub.Broadcast && !excluded:
 		f.Fate = FateBroadcast
 	case standing == state.Taken:
-		f.Fate, f.Deliveries, f.Due = FateTaken, lease.Deliveries, time.UnixMilli(lease.Until)
+		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, time.UnixMilli(lease.Until)
 	case i.setRetryStatus(f, m):
-	case standing == state.Done || known && m.QueueOffset < next:
+	case excluded && (passed || sub.Status != subscription.Abandoned):
+		f.Fate = FateFiltered
+	case passed:
 		f.Fate = FatePassed
 	default:
 		f.Fate, f.Before = FateWaits, int64(m.QueueOffset-next)
@@ -303,6 +303,24 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub clients.GroupSubs
 			f.Fate = FateUnattended
 		}
 	}
+}
+
+// decisiveFilter returns the first of the filters that may select m, or else the last, and whether all exclude m.
+func decisiveFilter(filters []subscription.Filter, m *message.Message) (expression string, excluded bool) {
+	for _, f := range filters {
+		if s, err := selector.Parse(f.Type, f.Expression); f == subscription.Unknown || err == nil && s.Selects(m.Properties) {
+			return f.Expression, false
+		}
+		expression, excluded = f.Expression, true
+	}
+	return expression, excluded
+}
+
+func (i deliveryTracer) leaseStatus(q state.GroupQueue, l state.Lease) string {
+	if i.backlog.Failed(q, offset.Range{Min: l.Message, Max: l.Message + 1}) > 0 {
+		return FateRetry
+	}
+	return FateTaken
 }
 
 // setRetryStatus looks for copies of m that the consumer group sent back for a retry, that became dead letters, or that
@@ -327,12 +345,13 @@ func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
 		f.Deliveries += int(delayed.ReconsumeTimes)
 	default:
 		f.Deliveries += int(retried.ReconsumeTimes)
-		switch standing, lease := i.state.Standing(state.GroupQueue{Group: f.Group, Topic: retry, Queue: retried.QueueID}, retried.QueueOffset); standing {
+		q := state.GroupQueue{Group: f.Group, Topic: retry, Queue: retried.QueueID}
+		switch standing, lease := i.state.Standing(q, retried.QueueOffset); standing {
 		case state.Done:
 			f.Fate = FatePassed
 			f.Deliveries++
 		case state.Taken:
-			f.Fate, f.Due = FateTaken, time.UnixMilli(lease.Until)
+			f.Fate, f.Due = i.leaseStatus(q, lease), time.UnixMilli(lease.Until)
 			f.Deliveries += lease.Deliveries
 		default:
 			f.Fate, f.Due = FateRetry, time.UnixMilli(retried.StoreTimestamp)

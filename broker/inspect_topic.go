@@ -102,7 +102,7 @@ func (i groupInspector) consumes(group string, t *state.Topic) bool {
 	if i.backlog.ReadsLight(group, t.Name) {
 		return true
 	}
-	if i.consumers.HasUnsubscribed(group, t.Name) {
+	if i.backlog.HasLeft(group, t.Name) {
 		return false
 	}
 	if i.state.Subscribed(group, t.Name) {

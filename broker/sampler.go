@@ -7,6 +7,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -37,7 +38,8 @@ type ConsumerSample struct {
 	Retries        int64           // messages not yet consumed in its retry topics
 	OldestRetry    time.Time       // store time of the oldest of those; zero if there is none
 
-	Skips []protocol.Skips // in the topics in which its clients have skipped messages in the last hour
+	Skips   []protocol.Skips // in the topics in which its clients have skipped messages in the last hour
+	Backlog offset.Backlog   // in all its topics
 }
 
 // TopicProgress is the progress of a consumer group in one topic, summed over the queues.
@@ -114,45 +116,26 @@ func IsSystemTopic(topic, cluster, brokerGroup string) bool {
 // addProgress fills in the retries of a consumer group and its progress in each topic that it consumes, and adds the
 // measurements to lags.
 func (s *Sampler) addProgress(c *ConsumerSample, m *member, lags map[stats.GroupTopic]stats.Lag) {
-	measure := func(t *state.Topic) (lag stats.Lag, oldest time.Time) {
+	for _, t := range m.backlog.Consumed(c.Name) {
 		k := stats.GroupTopic{Group: c.Name, Topic: t.ID}
-		lag = m.lagMonitor.Measure(k, t, s.lags[k])
-		if lags[k] = lag; lag.OldestStored > 0 {
-			oldest = time.UnixMilli(lag.OldestStored)
+		lag := m.lagMonitor.Measure(k, t, s.lags[k])
+		lags[k], c.Backlog = lag, c.Backlog.Plus(lag.Split)
+		p := TopicProgress{Topic: t.Name, TopicID: t.ID, Position: lag.Acked, Lag: lag.Messages, InFlight: lag.InFlight}
+		if lag.OldestStored > 0 {
+			p.Oldest = time.UnixMilli(lag.OldestStored)
 		}
-		return lag, oldest
-	}
-	retryTopic := message.RetryTopic(c.Name)
-	if t := m.State.Topic(retryTopic); t != nil { // retries count even before the first commit
-		lag, oldest := measure(t)
-		c.Retries, c.OldestRetry = lag.Messages, oldest
-	}
-	for _, name := range m.backlog.Topics(c.Name) {
-		if t := m.State.Topic(name); t != nil && m.backlog.ReadsLight(c.Name, name) {
-			lag, oldest := measure(t)
-			c.Topics = append(c.Topics, TopicProgress{
-				Topic: name, TopicID: t.ID, Position: storedCount(m.State, t) - lag.Messages, Lag: lag.Messages, InFlight: lag.InFlight, Oldest: oldest,
-			})
-		}
-	}
-	for commits := m.State.ConsumerOffsets(c.Name); len(commits) > 0; { // sorted by topic
-		p := TopicProgress{Topic: commits[0].Topic}
-		for ; len(commits) > 0 && commits[0].Topic == p.Topic; commits = commits[1:] {
-			if commits[0].Queue != state.WholeTopic {
-				p.Position += int64(commits[0].Offset)
-				p.Resets += commits[0].Generation
+		switch {
+		case message.IsRetryTopic(t.Name):
+			c.Retries, c.OldestRetry = c.Retries+lag.Messages, earlier(c.OldestRetry, p.Oldest)
+			continue
+		case m.backlog.ReadsLight(c.Name, t.Name):
+			p.Position = storedCount(m.State, t) - lag.Messages
+		default:
+			for queue := range t.Queues() {
+				o, generation, _ := m.State.ConsumerOffset(c.Name, t.Name, queue)
+				p.Position, p.Resets = p.Position+int64(o), p.Resets+generation
 			}
 		}
-		t := m.State.Topic(p.Topic)
-		if t == nil || t.Name == retryTopic || m.backlog.ReadsLight(c.Name, t.Name) || m.clients.Consumers.HasUnsubscribed(c.Name, t.Name) {
-			continue
-		}
-		lag, oldest := measure(t)
-		if message.IsRetryTopic(t.Name) {
-			c.Retries, c.OldestRetry = c.Retries+lag.Messages, earlier(c.OldestRetry, oldest)
-			continue
-		}
-		p.TopicID, p.Position, p.Lag, p.InFlight, p.Oldest = t.ID, p.Position+lag.Acked, lag.Messages, lag.InFlight, oldest
 		c.Topics = append(c.Topics, p)
 	}
 }

@@ -155,6 +155,8 @@ var probes = map[int32]probe{
 	admin.CodeCheckChanges:  {body: `{}`},
 
 	protocol.CodeGetGroupInstances: {fields: "consumerGroup=$group"},
+	admin.CodeSubscriptions:        {fields: "group=$group"},
+	admin.CodeUnsubscribe:          {fields: "group=$group;topic=$topic"},
 
 	loss.CodeOfTopic:       {fields: "topic=$topic", body: `{"scope":"all"}`},
 	loss.CodeOfBrokerGroup: {body: `{"scope":"all"}`},

@@ -334,10 +334,15 @@ type Progress struct {
 	LastTime  time.Time    // store time of the message before Committed; zero: unknown
 	Taken     int64        // messages that consumers have taken one by one and that are not done
 	Acked     int64        // messages above Committed that pop consumers have acknowledged out of order
+	Excluded  int64        // other offsets that are no lag, such as those that compaction has removed
+	Failed    int64        // of Taken, those that await their next delivery
+	Delayed   int64        // retries in back-off, which are not in the queue yet
 }
 
 // Lag is the number of messages that the group has not consumed. Progress lacks the start of the queue, so this includes messages that retention has removed.
-func (p *Progress) Lag() int64 { return offset.Lag(offset.Range{Max: p.Max}, p.Committed, p.Acked) }
+func (p *Progress) Lag() int64 {
+	return offset.Lag(offset.Range{Max: p.Max}, p.Committed, p.Acked+p.Excluded)
+}
 
 // ConsumerProgress lists the queues of the topics that the group consumes; of one topic, or of all for "".
 func (a *Admin) ConsumerProgress(ctx context.Context, group, topic string) ([]Progress, error) {

@@ -93,7 +93,7 @@ func decodeProgress(body []byte) ([]Progress, error) {
 	var out []Progress
 	for q, at := range stats.OffsetTable {
 		out = append(out, Progress{Queue: queueOf(q), Max: offset.Queue(at.BrokerOffset), Committed: offset.Queue(at.ConsumerOffset), Taken: max(0, at.PullOffset-max(0, at.ConsumerOffset)),
-			Acked: at.AckedCount, LastTime: timeOf(at.LastTimestamp)})
+			Acked: at.AckedCount, Excluded: at.ExcludedCount, Failed: at.FailedCount, Delayed: at.DelayedCount, LastTime: timeOf(at.LastTimestamp)})
 	}
 	return out, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -99,6 +100,7 @@ type ConsumerChange struct {
 	// shared, exclusive or wildcard.
 	LiteParent *string `json:"lite_parent,omitempty"`
 	LiteMode   *string `json:"lite_mode,omitempty"`
+	Start      *string `json:"start,omitempty"` // where it starts in a new topic: first, last, a time, or "" for the default
 }
 
 // changeableConsumer returns the consumer group of the path, unless its name is invalid or that of a system group.
@@ -121,6 +123,12 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 	}
 	wanted := admin.GroupChange{Defaults: protocol.DefaultSubscriptionGroupConfig(name),
 		Enabled: c.Enabled, RetryMax: c.RetryMax, Ordered: c.Ordered, Broadcast: c.Broadcast, Attributes: binding.Attributes()}
+	if c.Start != nil && err == nil {
+		start, invalid := admin.ParseStart(*c.Start, time.Now())
+		if wanted.Attributes[topicattr.AttributeStart] = string(start); invalid != nil {
+			err = badParameter{"start", invalid}
+		}
+	}
 	return func(ctx context.Context, in targets) admin.Results {
 		return in.PutGroup(ctx, wanted, func(leader admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 			parent, mode := lightadmin.BindingOf(g.Attributes)
@@ -128,7 +136,7 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 				seen := i.Consumer(name)
 				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes &&
 					seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
-					seen.LiteParent == parent && seen.LiteMode == mode
+					seen.LiteParent == parent && seen.LiteMode == mode && (c.Start == nil || seen.Start == g.Attributes[topicattr.AttributeStart])
 			})
 		})
 	}, err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -44,14 +45,15 @@ type topicTotal struct {
 
 // consumerTotal has the fields of ConsumerGroup that can be combined over broker groups.
 type consumerTotal struct {
-	Name        string  `json:"name"`
-	System      bool    `json:"system,omitempty"`
-	Enabled     bool    `json:"enabled"`               // in all of them
-	Contradicts bool    `json:"contradicts,omitempty"` // in any
-	Clients     int     `json:"clients"`               // the most in one, because a client connects to several
-	Lag         int64   `json:"lag"`
-	Retries     int64   `json:"retries"`
-	RateOut     float32 `json:"rate_out"`
+	Name        string         `json:"name"`
+	System      bool           `json:"system,omitempty"`
+	Enabled     bool           `json:"enabled"`               // in all of them
+	Contradicts bool           `json:"contradicts,omitempty"` // in any
+	Clients     int            `json:"clients"`               // the most in one, because a client connects to several
+	Lag         int64          `json:"lag"`
+	Retries     int64          `json:"retries"`
+	Backlog     offset.Backlog `json:"backlog"`
+	RateOut     float32        `json:"rate_out"`
 }
 
 // groupTotals are the topics and consumer groups of one broker group.
@@ -102,6 +104,7 @@ func (h *summaryHandler) localTotals(m Member, c *caller) (all groupTotals) {
 		total := consumerTotal{Name: g.Name, Enabled: g.ConsumeEnable, RateOut: roundRate(latest.Consumer(g.Name).Out)}
 		if len(samples) > 0 && samples[0].Name == g.Name {
 			total.Contradicts, total.Clients, total.Retries = samples[0].Contradicts, samples[0].Clients, samples[0].Retries
+			total.Backlog = samples[0].Backlog
 			for _, p := range samples[0].Topics {
 				total.Lag += p.Lag
 			}
@@ -139,13 +142,14 @@ func sumGroups(groups []string, parts []groupTotals) (s summary) {
 	})
 	consumers = mergeByName(consumers, func(c *consumerTotal) string { return c.Name }, func(sum, c *consumerTotal) {
 		sum.Enabled, sum.Contradicts, sum.Clients = sum.Enabled && c.Enabled, sum.Contradicts || c.Contradicts, max(sum.Clients, c.Clients)
+		sum.Backlog = sum.Backlog.Plus(c.Backlog)
 		sum.Lag, sum.Retries, sum.RateOut = sum.Lag+c.Lag, sum.Retries+c.Retries, sum.RateOut+c.RateOut
 	})
 	slices.SortFunc(topics, func(a, b topicTotal) int {
 		return cmp.Or(cmp.Compare(b.RateIn, a.RateIn), cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name))
 	})
 	slices.SortFunc(consumers, func(a, b consumerTotal) int {
-		return cmp.Or(cmp.Compare(b.Lag+b.Retries, a.Lag+a.Retries), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(max(b.Backlog.Total(), b.Lag+b.Retries), max(a.Backlog.Total(), a.Lag+a.Retries)), cmp.Compare(a.Name, b.Name))
 	})
 	for _, c := range consumers {
 		s.Lag += c.Lag

@@ -77,6 +77,8 @@ func (h *handlers) api() []route {
 		{method: get, path: "/v1/topics/{topic}/light-queues/{queue}", requires: onLightQueue(access.Sub | access.Get).protect(), serve: h.lightQueues.describeAll, summary: "Get a lite topic or light queue, by its name in the list, with its consumers in some or all broker groups", answer: lightadmin.Description{}, query: []string{"groups", "after", "limit"}},
 		{method: put, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Create | access.Update), serve: changeInGroups(h.leaders, putConsumer),
 			summary: "Create or update a consumer group in some or all broker groups", body: ConsumerChange{}, answer: Changed{}, query: []string{"groups"}},
+		{method: remove, path: "/v1/consumers/{consumer}/subscriptions/{topic}", requires: onConsumerGroup(access.Delete),
+			serve: changeInGroups(h.leaders, h.consumers.unsubscribe), summary: "Delete a subscription with its offsets in all broker groups", answer: Changed{}},
 		{method: remove, path: "/v1/consumers/{consumer}", requires: onConsumerGroup(access.Delete), serve: changeInGroups(h.leaders, h.consumers.deleteConsumer), summary: "Delete a consumer group in some or all broker groups; with force=true even if clients are connected", answer: Changed{}, query: []string{"groups", "force"}},
 		{method: post, path: "/v1/topics/{topic}/messages", requires: onTopic(access.Pub), body: NewMessage{}, answer: Sent{},
 			serve: serveClusterChange(h.leaders, h.messages.sendToCluster), summary: "Send a message to any queue of a topic, or to that of its key"},

@@ -142,6 +142,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		{"PUT /v1/consumers/{consumer}", "/v1/consumers/hr", `{"retry_max":4}`, denied, `"done"`},
 		{"PUT /v1/topics/{topic}", "/v1/topics/payroll", `{"queues":3}`, denied, `"done"`},
 		group("DELETE /consumers/{consumer}", "/consumers/hr?force=true", "", denied, ""),
+		{"DELETE /v1/consumers/{consumer}/subscriptions/{topic}", "/v1/consumers/hr/subscriptions/unknown", "", denied, "no such subscription"},
 		{"DELETE /v1/consumers/{consumer}", "/v1/consumers/hr?force=true", "", denied, `"done"`},
 		group("DELETE /topics/{topic}", "/topics/payroll", "", denied, ""),
 		{"DELETE /v1/topics/{topic}", "/v1/topics/payroll", "", denied, `"done"`},

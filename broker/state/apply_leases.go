@@ -113,7 +113,7 @@ func (m *machine) applyChangeLeases(_ entry, payload []byte, r *raftlog.Result) 
 			if p.fence <= one.fence {
 				return false
 			}
-			one.fence = p.fence
+			one.fence, one.deferred = p.fence, m.meta.featureLevel >= LevelSafeguards
 		}
 		if p.uncounted {
 			one.deliveries = max(one.deliveries, 1) - 1

@@ -31,7 +31,7 @@ type leaseTable struct {
 
 var leasesOf = registerTable(
 	tableSpec{table: tableLeases, name: "leases", key: "string group, string topic, i32 queue id, i64 number of a block of 256 queue offsets",
-		value: "32 bytes, a bit for each message that is done; then for each that is taken u8 place in the block, u16 count of deliveries, u32 lane, u32 attempt, i64 fence, i64 end of the lease in group time (ms)"},
+		value: "32 bytes, a bit for each message that is done; then for each that is taken u8 place in the block, u16 count of deliveries, u32 lane, u32 attempt, i64 fence, i64 end of the lease in group time (ms), from level 13 on plus 2^62 once changeLeases has given it a new fence"},
 	func() *leaseTable { return &leaseTable{groups: map[string]map[topicQueue]*leases{}} })
 
 // leases are those of one queue.
@@ -65,7 +65,11 @@ type lease struct {
 	attempt      uint32
 	deliveries   uint16
 	place        uint8
+	deferred     bool // its holder has changed the invisibility timeout
 }
+
+// deferredBit is where a record has lease.deferred, in the end of the lease.
+const deferredBit = 1 << 62
 
 // leaseSize is that of a lease in a record.
 const leaseSize = 1 + 2 + 4 + 4 + 8 + 8
@@ -95,6 +99,9 @@ func (t *leaseTable) restore(k, v reader) bool {
 	b.notFresh = b.settled
 	for len(v.src) > 0 {
 		one := lease{place: v.uint8(), deliveries: v.uint16(), lane: v.uint32(), attempt: v.uint32(), fence: v.int64(), until: v.int64()}
+		if one.until >= deferredBit {
+			one.until, one.deferred = one.until-deferredBit, true
+		}
 		b.taken = append(b.taken, one)
 		b.notFresh.add(int(one.place))
 		l.expiries.push(leaseExpiry{one.until, offset.Queue(number*blockSize + int64(one.place))})
@@ -122,12 +129,15 @@ func (l *leases) blockKey(number int64) string {
 func (b *leaseBlock) value() []byte {
 	v := b.settled.append(make([]byte, 0, blockSize/8+len(b.taken)*leaseSize))
 	for i := range b.taken {
-		one := &b.taken[i]
+		one := b.taken[i]
 		v = append(v, one.place)
 		v = binary.BigEndian.AppendUint16(v, one.deliveries)
 		v = binary.BigEndian.AppendUint32(v, one.lane)
 		v = binary.BigEndian.AppendUint32(v, one.attempt)
 		v = binary.BigEndian.AppendUint64(v, uint64(one.fence))
+		if one.deferred {
+			one.until += deferredBit
+		}
 		v = binary.BigEndian.AppendUint64(v, uint64(one.until))
 	}
 	return v

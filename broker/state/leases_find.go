@@ -202,6 +202,21 @@ func (s *State) LeaseCount(q GroupQueue) (taken, done int) {
 	return taken, done
 }
 
+// FailedLeases counts the leases on the messages of q in r that have expired at groupTime (ms). withDeferred adds those
+// whose holder has changed the invisibility timeout, as a push consumer does after a failure.
+func (s *State) FailedLeases(q GroupQueue, r offset.Range, groupTime int64, withDeferred bool) (n int64) {
+	s.leases(q, func(l *leases) {
+		for number, b := range l.blocks {
+			for _, one := range b.taken {
+				if at := offset.Queue(number*blockSize + int64(one.place)); r.Min <= at && at < r.Max && (one.until <= groupTime || withDeferred && one.deferred) {
+					n++
+				}
+			}
+		}
+	})
+	return n
+}
+
 // leaseExpiry is the time at which a lease expires. It goes stale when the message is settled or its lease changes; see
 // isCurrent.
 type leaseExpiry struct {

@@ -23,7 +23,8 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: kindNoteSubscription, name: "noteSubscription", level: LevelSafeguards, apply: (*machine).applyNoteSubscription,
-			payload: "string group, string topic, subscription", onlyIf: "it is active; or there is one, with this last use", otherwise: "0, nothing changed"},
+			payload: "string group, string topic, subscription", onlyIf: "there is one with this last use; or it is active, and its last use is 0",
+			otherwise: "0, nothing changed"},
 		commandSpec{kind: kindEndSubscription, name: "endSubscription", level: LevelSafeguards, apply: (*machine).applyEndSubscription,
 			payload: "string group, string topic, i64 time (ms), u8 offsets too", onlyIf: "its last use is not after that time", otherwise: "0, nothing changed"},
 	)
@@ -117,7 +118,7 @@ func (m *machine) applyNoteSubscription(e entry, payload []byte, r *raftlog.Resu
 			offsets[queue], exists = max(c.offset, 0), true
 		}
 	}
-	if exists || note.Status == subscription.Active || offsetsOf(m).get(group, topic, WholeTopic) != nil {
+	if exists || note.Status == subscription.Active && note.LastUsed == 0 || offsetsOf(m).get(group, topic, WholeTopic) != nil {
 		e.out.subscribed = e.out.subscribed || rec.Status == subscription.Deleted
 		m.putSubscriptionLocked(group, topic, rec.Noted(note, e.wallTime, offsets))
 	}

@@ -12,11 +12,12 @@ import (
 
 // QueueLag is a consumer group's progress in one queue.
 type QueueLag struct {
-	Position              // the committed offset, 0 if there is none
-	Retained offset.Range // the messages that the queue holds
-	Lag      int64        // see [offset.Lag]
-	InFlight int64        // messages that were popped and not acknowledged; they are part of Lag
-	Removed  int64        // messages that retention removed before the consumer group consumed them
+	Position                // the committed offset, 0 if there is none
+	Retained offset.Range   // the messages that the queue holds
+	Lag      int64          // see [offset.Lag]
+	InFlight int64          // messages that were popped and not acknowledged; they are part of Lag
+	Removed  int64          // messages that retention removed before the consumer group consumed them
+	Backlog  offset.Backlog // Lag and the retries in back-off, in parts
 }
 
 // Next returns the offset of the oldest message that the consumer group has not consumed.
@@ -66,7 +67,8 @@ func minOffsets(ctx context.Context, a *client.Admin, progress []client.Progress
 
 func queueLag(p client.Progress, first offset.Queue) QueueLag {
 	q := QueueLag{Position: Position{Queue: p.Queue, Offset: max(0, p.Committed)}, Retained: offset.Range{Min: first, Max: p.Max}, InFlight: p.Taken}
-	q.Lag = offset.Lag(q.Retained, p.Committed, p.Acked)
+	q.Lag = offset.Lag(q.Retained, p.Committed, p.Acked+p.Excluded)
+	q.Backlog = offset.SplitLag(q.Lag, p.Taken, p.Failed, p.Delayed, message.IsRetryTopic(p.Queue.Topic))
 	if p.Committed > 0 {
 		q.Removed = max(0, int64(first-p.Committed))
 	}

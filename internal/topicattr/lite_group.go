@@ -98,6 +98,9 @@ func isIllegalInTopic(c rune) bool {
 
 // CheckLiteGroup returns an error if the attributes of a consumer group contradict each other.
 func CheckLiteGroup(attributes map[string]string) error {
+	if attributes[AttributeLiteParent] != "" && attributes[AttributeStart] != "" {
+		return fmt.Errorf("%s and %s exclude each other: a lite consumer says where it starts in each lite topic", AttributeLiteParent, AttributeStart)
+	}
 	if LiteGroupOf(attributes).Wildcard && attributes[AttributeLiteModel] == LiteExclusive {
 		return fmt.Errorf("%s and %s=%s exclude each other: the clients of a wildcard group share all lite topics",
 			AttributeLiteWildcard, AttributeLiteModel, LiteExclusive)

@@ -110,6 +110,10 @@ type OffsetWrapper struct {
 	PullOffset     int64 `json:"pullOffset"`
 	// AckedCount is the number of messages above ConsumerOffset that pop consumers have acknowledged out of order. RocketMQ does not send it.
 	AckedCount int64 `json:"ackedCount,omitempty"`
+	// RocketMQ does not send these either.
+	ExcludedCount int64 `json:"excludedCount,omitempty"` // other retained offsets that are no lag: holes, or all before a start is chosen
+	FailedCount   int64 `json:"failedCount,omitempty"`   // popped messages that await their next delivery
+	DelayedCount  int64 `json:"delayedCount,omitempty"`  // retries in back-off, which are not in the queue yet
 }
 
 // ConsumeStats is the body of the answer to code 208. Its keys are objects. Source: ConsumeStats.

@@ -23,6 +23,7 @@ var changing = []struct{ method, path, at, body, remembered string }{
 	{"PUT", "/v1/consumers/{consumer}", "/v1/consumers/everywhere", `{"retry_max":3}`, "created or updated Group:everywhere"},
 	{"DELETE", "/v1/consumers/{consumer}", "/v1/consumers/everywhere", "", "deleted Group:everywhere"},
 	{"POST", "/consumers/{consumer}/reset", "/consumers/auditors/reset", `{"to":"first"}`, "reset offsets: Topic:orders Group:auditors"},
+	{"DELETE", "/v1/consumers/{consumer}/subscriptions/{topic}", "/v1/consumers/auditors/subscriptions/orders", "", "deleted a subscription of Group:auditors"},
 	{"POST", "/consumers/{consumer}/resend", "/consumers/auditors/resend", `{"to":"topic"}`, "resent dead letters: Group:auditors"},
 	{"POST", "/v1/consumers/{consumer}/resend", "/v1/consumers/auditors/resend", `{"to":"group"}`, "resent dead letters: Group:auditors (count=1 to=group)"},
 	{"POST", "/v1/topics/{topic}/messages", "/v1/topics/orders/messages", `{"body":"x","keys":"twice"}`, "sent a message: Topic:orders"},

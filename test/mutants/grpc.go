@@ -4,7 +4,7 @@ package main
 var grpcMutants = []mutant{
 	{
 		name: "grpc-late-start", what: "a new simple consumer starts at its first receive, not at its first heartbeat",
-		file: "broker/internal/offsets/initial.go", is: ` && c.ConsumeFromWhere != "CONSUME_FROM_MAX_OFFSET"`, becomes: "",
+		file: "broker/internal/offsets/starting_point.go", is: ` && c.ConsumeFromWhere != "CONSUME_FROM_MAX_OFFSET"`, becomes: "",
 		pkg: "proxy", test: "TestAConsumerGetsWhatCameAfterItSubscribed",
 	},
 	{

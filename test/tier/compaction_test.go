@@ -83,6 +83,9 @@ func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
 		if slow := inspector.Consumer("slow").Queues[0]; slow.Lag != 4 || slow.Removed != 0 || slow.Oldest.IsZero() {
 			g.t.Errorf("a consumer group inside a hole: %+v", slow)
 		}
+		if progress, err := admin.GroupProgress(g.ctx, "slow", q.Topic); err != nil || progress[0].Lag() != 4 {
+			g.t.Errorf("its lag in the tools: %+v, %v", progress, err)
+		}
 		if slices.ContainsFunc(g.state().Events(0), func(e *state.Event) bool { return e.Kind == "unread" }) {
 			g.t.Error("a hole was reported as a loss")
 		}

@@ -58,7 +58,7 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 			}
 			stats := a.topicProgress(times, g.Name, t)
 			for _, at := range stats.OffsetTable {
-				body.TotalDiff += at.BrokerOffset - at.ConsumerOffset - at.AckedCount
+				body.TotalDiff += at.BrokerOffset - at.ConsumerOffset - at.AckedCount - at.ExcludedCount
 				body.TotalInflightDiff += at.PullOffset - at.ConsumerOffset
 			}
 			all = append(all, stats)

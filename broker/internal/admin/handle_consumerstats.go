@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -144,11 +145,11 @@ func (a *consumerStats) topicsOf(h *protocol.ConsumeStatsHeader) []string {
 
 func (a *consumerStats) queueProgress(times *storeTimes, group string, t *state.Topic, queue int32) protocol.OffsetWrapper {
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
-	held := a.state.Range(k)
 	o, _, ok := a.state.ConsumerOffset(group, t.Name, queue)
 	lag := a.backlog.QueueLag(group, t, queue)
+	held := offset.Range{Min: a.state.Range(k).Min, Max: lag.End}
 	if a.backlog.ReadsLight(group, t.Name) {
-		o, ok, held.Max = lag.Next, true, lag.End
+		o, ok = lag.Next, true
 	}
 	if !ok {
 		o = a.state.Origin(k)
@@ -157,7 +158,12 @@ func (a *consumerStats) queueProgress(times *storeTimes, group string, t *state.
 		}
 	}
 	w := protocol.OffsetWrapper{BrokerOffset: int64(held.Max), ConsumerOffset: int64(o), PullOffset: int64(o)}
-	w.AckedCount = lag.Acked
+	w.AckedCount, w.FailedCount, w.DelayedCount = lag.Acked, lag.Failed, lag.Delayed
+	if _, subscribed := a.state.Subscription(group, t.Name); ok || subscribed {
+		w.ExcludedCount = max(0, offset.Lag(held, o, lag.Acked)-lag.Messages)
+	} else { // what it would have to read
+		w.ExcludedCount = a.state.HolesFrom(k, max(o, held.Min))
+	}
 	w.PullOffset += lag.InFlight // tools show the difference as messages in flight
 	if !ok {
 		return w // without a recorded initial offset this is the queue's origin, as RocketMQ shows 0 for a group that has never committed

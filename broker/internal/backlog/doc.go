@@ -7,6 +7,9 @@
 //
 // # Flow
 //
+//	subscription.go  what a subscription record means to its readers
+//	back_off.go      the retries that wait among the delayed messages
+//
 //	view.go     the subscribers of each topic, and the oldest unread message of the log
 //	unread.go   who has not read a given part of a topic; light.go: the same for light queues and lite topics
 //	lag.go      the lag that tools and metrics show, and what consumer groups have lost
@@ -19,7 +22,7 @@
 //
 //  1. When in doubt, a message is unread. A subscriber without an offset has read nothing, and neither has a connected
 //     broadcasting consumer group. A message that a filter rejects is unread until the consumer offset has passed it,
-//     because filters change and are unknown while the consumers are offline. Only QueueLag shows no lag when in doubt.
+//     because the filter may change before then. Only QueueLag shows no lag when in doubt.
 //  2. Only the functions that take a state.MessageReader wait for the object store.
 //
 // # Concurrency

@@ -3,6 +3,7 @@ package backlog
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -20,6 +21,29 @@ type QueueLag struct {
 	Messages int64        // from Next to End, without holes and those that pop consumers have acknowledged out of order
 	InFlight int64        // of Messages, those that are popped and not acknowledged
 	Acked    int64        // messages after Next that are acknowledged
+	Failed   int64        // of InFlight, those that await their next delivery
+	Delayed  int64        // retries that are not in this queue yet, and so not among Messages
+}
+
+// Split divides the lag in a queue of the given topic into its parts.
+func (l QueueLag) Split(topic string) offset.Backlog {
+	return offset.SplitLag(l.Messages, l.InFlight, l.Failed, l.Delayed, message.IsRetryTopic(topic))
+}
+
+// Failed counts the popped messages in r that await their next delivery. A simple consumer that changes the
+// invisibility timeout may still be working on the message.
+func (v *View) Failed(q state.GroupQueue, r offset.Range) int64 {
+	rec, _ := v.state.Subscription(q.Group, q.Topic)
+	return v.state.FailedLeases(q, r, v.leaseTime(), !rec.Polls)
+}
+
+// leaseTime estimates the leader's group time. A follower's own stands still between log entries.
+func (v *View) leaseTime() int64 {
+	now := v.groupTime()
+	if now == v.state.GroupTime() {
+		now += max(0, time.Now().UnixMilli()-v.state.WallTime())
+	}
+	return now
 }
 
 // QueueLag returns the lag of a consumer group in a queue. It is zero while the clients have yet to decide where the
@@ -40,7 +64,14 @@ func (v *View) QueueLag(group string, t *state.Topic, queue int32) QueueLag {
 		popped := min(next+offset.Queue(inFlight+acked), retained.Max)
 		messages = max(messages-v.state.HolesFrom(k, popped), int64(inFlight))
 	}
-	return QueueLag{Next: next, End: retained.Max, Messages: messages, InFlight: int64(inFlight), Acked: int64(acked)}
+	lag := QueueLag{Next: next, End: retained.Max, Messages: messages, InFlight: int64(inFlight), Acked: int64(acked)}
+	if inFlight > 0 {
+		lag.Failed = v.Failed(state.GroupQueue{Group: group, Topic: t.Name, Queue: queue}, retained)
+	}
+	if message.IsRetryTopic(t.Name) && t.Name == message.RetryTopic(group) {
+		lag.Delayed = v.backOffs.count(v.state, retryQueue{t.Name, queue})
+	}
+	return lag
 }
 
 // Next returns the offset at which a consumer group continues in a queue. ok is false if the topic does not exist, or
@@ -74,10 +105,15 @@ func TopicsWithOffsets(s *state.State, group string) (names []string) {
 	return names
 }
 
-// Topics returns the topics in which a consumer group has a lag to show, sorted: those with offsets, and the parents of
-// the light queues that it reads.
+// Topics returns the topics in which a consumer group has a lag to show, sorted: those with offsets, those to which it
+// subscribed before they existed, and the parents of the light queues that it reads.
 func (v *View) Topics(group string) []string {
 	names := TopicsWithOffsets(v.state, group)
+	for _, topic := range v.state.SubscribedTopics(group) {
+		if _, known := Next(v.state, group, topic, 0); known && !message.IsRetryTopic(topic) {
+			names = append(names, topic)
+		}
+	}
 	for id := range v.lightQueueLags()[group] {
 		if t := v.state.TopicByID(id); t != nil {
 			names = append(names, t.Name)
@@ -85,11 +121,6 @@ func (v *View) Topics(group string) []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// HasLeft reports whether the connected clients of a consumer group no longer read a topic.
-func (v *View) HasLeft(group, topic string) bool {
-	return v.consumers.HasUnsubscribed(group, topic) && !v.ReadsLight(group, topic)
 }
 
 // Lost returns how many messages retention has removed that consumer groups had not consumed. A message counts until
@@ -102,7 +133,7 @@ func (v *View) Lost() (lost map[stats.GroupTopic]int64, asOf offset.Index) {
 	for _, g := range groups {
 		for _, c := range v.state.ConsumerOffsets(g.Name) {
 			t := v.state.Topic(c.Topic)
-			if t == nil || c.Queue == state.WholeTopic || c.Offset == state.Undecided || v.consumers.HasUnsubscribed(g.Name, c.Topic) {
+			if t == nil || c.Queue == state.WholeTopic || c.Offset == state.Undecided || v.HasLeft(g.Name, c.Topic) {
 				continue
 			}
 			_, done := v.state.LeaseCount(state.GroupQueue{Group: g.Name, Topic: c.Topic, Queue: c.Queue})

@@ -114,7 +114,12 @@ func (l locator) unconsumed(p light.Progress, end offset.Queue) iter.Seq[LightMe
 }
 
 // lightLags has lags by consumer group, parent topic id and queue id, without End and Acked.
-type lightLags map[string]map[uint32]map[int32]QueueLag
+type lightLags map[string]map[uint32]map[int32]lightLag
+
+type lightLag struct {
+	QueueLag
+	leaseEnds []int64 // in group time, of the leases that are not among Failed
+}
 
 func (v *View) lightLag(group string, t *state.Topic, queue int32) QueueLag {
 	var all lightLags
@@ -123,7 +128,12 @@ func (v *View) lightLag(group string, t *state.Topic, queue int32) QueueLag {
 	} else {
 		all = v.lightQueueLags()
 	}
-	lag := all[group][t.ID][queue]
+	lag, now := all[group][t.ID][queue].QueueLag, v.leaseTime()
+	for _, end := range all[group][t.ID][queue].leaseEnds {
+		if end <= now {
+			lag.Failed++
+		}
+	}
 	if lag.End = v.state.Range(keyOf(t, queue)).Max; lag.Messages == 0 {
 		lag.Next = lag.End
 	}
@@ -163,6 +173,11 @@ func (v *View) measureLags(consumers iter.Seq[light.Progress]) lightLags {
 			}
 			if m.Lease != nil {
 				lag.InFlight++
+				if m.Lease.Suspended {
+					lag.Failed++
+				} else {
+					lag.leaseEnds = append(lag.leaseEnds, m.Lease.End)
+				}
 			}
 			lags[m.Key.Queue] = lag
 		}

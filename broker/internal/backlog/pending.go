@@ -3,7 +3,6 @@ package backlog
 import (
 	"context"
 	"iter"
-	"strconv"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -82,10 +81,8 @@ func addPendingFor(ctx context.Context, s *state.State, messages state.MessageRe
 }
 
 func isDestinedFor(q loss.Query, properties string) bool {
-	topic, _ := message.Property(properties, message.PropertyRealTopic)
-	text, _ := message.Property(properties, message.PropertyRealQueueID)
-	queue, _ := strconv.Atoi(text)
-	return topic == q.Topic && queue >= int(q.FromQueue)
+	topic, queue := destinationOf(properties)
+	return topic == q.Topic && queue >= q.FromQueue
 }
 
 // pendingIn yields the places of the pending messages in the system topic t, which may be nil.

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -29,6 +30,8 @@ const (
 // Consumers is what a View needs to know of the connected consumers; see clients.Consumers.
 type Consumers interface {
 	Subscriptions() []protocol.ConsumerData
+	Subscription(group, topic string) clients.GroupSubscription
+	Usage(group string) (clients.Usage, bool)
 	HasUnsubscribed(group, topic string) bool
 	AllHaveUnsubscribed(group, topic string) bool
 }
@@ -41,6 +44,7 @@ type View struct {
 	groupTime func() int64    // ms
 	system    map[string]bool // the names of this broker group's own topics
 	last      atomic.Pointer[finding]
+	backOffs  backOffs
 
 	liteLags, queueLags measured[lightLags]
 	lightLost           measured[map[stats.GroupTopic]int64]
@@ -120,7 +124,9 @@ func (v *View) Subscribers() map[string][]string {
 	for _, g := range groups {
 		subscribed := append(v.state.SubscribedTopics(g.Name), message.RetryTopic(g.Name))
 		for _, topic := range append(subscribed, TopicsWithOffsets(v.state, g.Name)...) {
-			all[topic] = append(all[topic], g.Name)
+			if v.Subscription(g.Name, topic).Status != subscription.Deleted {
+				all[topic] = append(all[topic], g.Name)
+			}
 		}
 	}
 	for topic, names := range all {
@@ -156,7 +162,8 @@ func (v *View) readers() map[string]readers {
 }
 
 // withoutUnsubscribed sets the consumer groups aside whose clients no longer subscribe to t. Pop consumers read their
-// retry topic, and lite consumers their parent topic, without such a subscription.
+// retry topic, and lite consumers their parent topic, without such a subscription. An obsolete record is not enough
+// to give up messages: one stray client of a stopped consumer group leaves such a record.
 func (v *View) withoutUnsubscribed(t *state.Topic, all readers) readers {
 	r := readers{broadcasting: all.broadcasting}
 	for _, group := range all.subscribed {

@@ -19,7 +19,7 @@ import (
 // applyOrder matters when a sync takes several entries: users exist before authentication is enabled, and a
 // subscription is in place before its topic can get a message. Unknown kinds come first.
 var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, catalogserver.KindConsumerGroup,
-	catalogserver.KindSubscription, catalogserver.KindTopic}
+	catalogserver.KindLifetime, catalogserver.KindSubscription, catalogserver.KindTopic}
 
 // apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position
 // that the fetch started at.
@@ -55,7 +55,7 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 			}
 		}
 		if slices.ContainsFunc(batch, func(rec *state.CatalogRecord) bool {
-			return rec.Kind == catalogserver.KindSubscription && rec.Value == ""
+			return rec.Kind == catalogserver.KindSubscription && rec.Value == "" || rec.Kind == catalogserver.KindLifetime
 		}) {
 			s.SubscriptionsChanged() // the consumer group may still be subscribed here
 		}
@@ -71,6 +71,7 @@ type update struct {
 	config     *settings.Config
 	held       func(state.CatalogKey) *state.CatalogRecord // the copy
 	fetched    map[state.CatalogKey]*state.CatalogRecord
+	inUse      func(group, topic string) bool
 	room       int  // for more topics
 	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
 }
@@ -78,7 +79,7 @@ type update struct {
 func (c *Catalog) newUpdate() *update {
 	return &update{
 		state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{},
-		room: c.deps.TopicsMax - c.deps.State.TopicCount(),
+		room: c.deps.TopicsMax - c.deps.State.TopicCount(), inUse: c.deps.InUse,
 	}
 }
 
@@ -149,6 +150,8 @@ func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
 			err = u.consumerGroup(&tail, rec)
 		case catalogserver.KindSubscription:
 			err = u.subscription(&tail, rec)
+		case catalogserver.KindLifetime:
+			u.lifetime(&tail, rec)
 		case catalogserver.KindTopic:
 			err = u.topic(&tail, rec)
 		}
@@ -190,7 +193,7 @@ func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 }
 
 // subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the
-// subscription (invariant 3). For an older topic the consumer group's own heartbeat decides where it starts.
+// subscription (invariant 3). For an older topic, package offsets decides where it starts.
 func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 	if held := u.held(rec.CatalogKey); rec.Value == "" || held != nil && *held == *rec {
 		return nil
@@ -206,6 +209,18 @@ func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 		l.add(state.AppendStartOffsets(nil, []state.OffsetCommit{{Group: group, Topic: topic, Queue: state.WholeTopic, Offset: state.Undecided}}))
 	}
 	return nil
+}
+
+// lifetime ends a subscription that has ended in the cluster, unless a consumer has returned to it. Where the topic
+// exists, its deletion does that.
+func (u *update) lifetime(l *commandList, rec *state.CatalogRecord) {
+	topic, group, _ := strings.Cut(rec.Name, "/")
+	switch end := catalogserver.LifetimeOf(rec); {
+	case end.Ended == 0, end == catalogserver.LifetimeOf(u.held(rec.CatalogKey)), u.state.FeatureLevel() < state.LevelSafeguards:
+	case end.TopicDeleted && u.state.Topic(topic) != nil, u.inUse(group, topic):
+	default:
+		l.add(state.AppendEndSubscription(nil, group, topic, end.Ended, !end.TopicDeleted))
+	}
 }
 
 // topic deletes the topic if the one that the copy knows has been deleted, even if there is a new one of that name. A

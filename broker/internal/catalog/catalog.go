@@ -28,7 +28,8 @@ type Deps struct {
 	Secret          []byte          // that group's Raft secret
 	TopicsMax       int
 	Surroundings    func() catalogserver.Surroundings
-	RaiseLevel      func(context.Context) bool // as far as is possible now; false if a member did not answer
+	RaiseLevel      func(context.Context) bool     // as far as is possible now; false if a member did not answer
+	InUse           func(group, topic string) bool // a connected consumer continues from the offsets of this subscription
 	Now             func() time.Time
 	AfterRegistered func(then func())
 	Logger          hclog.Logger

@@ -121,6 +121,20 @@ func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]str
 	return c.Submit(r, Change{access: texts, accessVersion: version, Reserved: true})
 }
 
+// Unsubscribe deletes a subscription with its offsets in all broker groups, on behalf of r, as Submit does.
+func (c *Catalog) Unsubscribe(r *rpc.Request, group, topic string) error {
+	end := catalogserver.Lifetime{Ended: max(c.deps.Now().UnixMilli(), c.deps.State.WallTime())}
+	req := &catalogserver.Request{Op: catalogserver.OpChange, Records: catalogserver.EndSubscription(catalogserver.SubscriptionKey(topic, group), end)}
+	// The sync spares a subscription whose consumers the leader has noted as gone in the meantime.
+	return c.Submit(r, Change{special: req, Reserved: true, Cleanup: func(done raftlog.Completion) error {
+		if c.deps.InUse(group, topic) {
+			return rpc.Refuse(rpc.ErrBadParameter, "%s", admin.ErrInUse)
+		}
+		rec, _ := c.deps.State.Subscription(group, topic)
+		return c.deps.Proposer.ProposeReserved(state.AppendEndSubscription(nil, group, topic, rec.LastUsed, true), 1, done)
+	}})
+}
+
 // Texts is the part of the catalog service that stores the NameServers' key-value entries.
 type Texts struct{ *Catalog }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -194,8 +195,14 @@ func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPos
 	groups, _ := s.deps.State.Groups()
 	for _, g := range groups {
 		for _, topic := range s.deps.State.SubscribedTopics(g.Name) {
-			if k := catalogserver.SubscriptionKey(topic, g.Name); !message.IsRetryTopic(topic) && s.deps.State.CatalogCopy().Get(k) == nil {
-				req.Records = append(req.Records, &state.CatalogRecord{CatalogKey: k, Value: strconv.FormatUint(from.Revision, 10)})
+			k := catalogserver.SubscriptionKey(topic, g.Name)
+			rec, _ := s.deps.State.Subscription(g.Name, topic)
+			if message.IsRetryTopic(topic) || rec.Status == subscription.Deleted || s.deps.State.CatalogCopy().Get(k) != nil {
+				continue
+			}
+			req.Records = append(req.Records, &state.CatalogRecord{CatalogKey: k, Value: strconv.FormatUint(from.Revision, 10)})
+			if rec.Since > 0 && catalogserver.ClusterIn(s.deps.State.CatalogCopy()).ID != "" { // the catalog has feature level 13 too
+				req.Records = append(req.Records, catalogserver.Lifetime{Since: rec.Since, Start: rec.Start}.Record(k))
 			}
 		}
 	}

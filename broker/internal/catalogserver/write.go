@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
@@ -136,7 +135,7 @@ func membership(group string) *state.CatalogRecord {
 }
 
 func (s *Server) planChange(req *Request) ([]*state.CatalogRecord, error) {
-	catalog, records := s.state.Catalog(), slices.Clip(req.Records)
+	catalog, records := s.state.Catalog(), planSubscriptions(s, req)
 	isAccess := func(rec *state.CatalogRecord) bool { return rec.Kind == KindAccess && IsAccessControl(rec.CatalogKey) }
 	if slices.ContainsFunc(records, isAccess) {
 		if p, changes := catalog.Changes(req.Revision); req.Revision < p.Horizon || slices.ContainsFunc(changes, isAccess) {
@@ -153,13 +152,6 @@ func (s *Server) planChange(req *Request) ([]*state.CatalogRecord, error) {
 	if req.DeleteTopic != "" {
 		for _, group := range catalog.Records(KindBrokerGroup) {
 			records = append(records, tombstone(state.CatalogKey{Kind: KindTopic, Scope: group.Name, Name: req.DeleteTopic}))
-		}
-	}
-	if req.DeleteSubscriptions != "" {
-		for _, rec := range catalog.Records(KindSubscription) {
-			if _, group, _ := strings.Cut(rec.Name, "/"); group == req.DeleteSubscriptions {
-				records = append(records, tombstone(rec.CatalogKey))
-			}
 		}
 	}
 	return records, nil

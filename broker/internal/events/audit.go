@@ -69,6 +69,9 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}
+	if topic, _ := r.Ext.Get("topic"); r.Code == admin.CodeUnsubscribe { // it needs no permission for the topic
+		c.With = "topic=" + topic
+	}
 	c.By = r.Account.UserName()
 	r.OnSuccess = func() { rec.RecordChange(c) }
 }

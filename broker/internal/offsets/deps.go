@@ -27,4 +27,5 @@ type Deps struct {
 // Feature lists the handlers of this package.
 var Feature = rpc.Feature[Deps]{
 	rpc.Factory(newOffsetHandler), rpc.Factory(newQueueQueries), rpc.Factory(newResets), rpc.Factory(newLightOffsets), rpc.Factory(newCloneHandler),
+	rpc.Factory(newSweeper),
 }

@@ -13,6 +13,7 @@
 //   - handle_reset.go proposes resets, and handle_light.go those of lite topics and light queues.
 //   - handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
 //   - [Initial] (initial.go) records where a consumer group starts when its first heartbeat with a topic arrives.
+//     starting_point.go chooses the offsets, and subscriptions.go keeps the subscription records up to date.
 //   - [LagMonitor] (lag_monitor.go) measures all consumer groups for the metrics, and [LagHistory]
 //     (lag_history.go) keeps up to a week of samples.
 //
@@ -24,7 +25,7 @@
 //  3. A commit has no effect while its consumer group has yet to learn of a reset, or is being deleted with its
 //     offsets. Nor has one from before a reset that arrives later (guard.go).
 //  4. A consumer group that leaves its initial offset to the broker gets every message of a topic that is acknowledged
-//     after its first heartbeat with that topic was answered.
+//     after its first heartbeat with that topic was answered, by any broker group.
 //
 // # Concurrency
 //

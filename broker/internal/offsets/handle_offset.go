@@ -64,12 +64,8 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 	if !q.SetZeroIfNotFound {
 		return rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffsetZero)
 	}
-	if o, ok := h.initial.afterRecovery(q.ConsumerGroup, q.Topic, q.QueueID); ok {
-		r.Succeed(offsetField(o), nil)
-		return nil
-	}
 	h.initial.runOnWorker(r, func() error {
-		o, ok, err := h.initial.ForNewQueue(q.Topic, q.QueueID)
+		o, ok, err := h.initial.forQuery(q.ConsumerGroup, q.Topic, q.QueueID)
 		if err != nil {
 			return err
 		}

@@ -123,7 +123,8 @@ func (h *handler) topicStatus(t *state.Topic, ends []int64) *placement.TopicStat
 		ends = h.ends(t)
 	}
 	subscribers := h.Backlog.Subscribers()[t.Name]
-	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends, Lag: h.Backlog.Lag(t, subscribers, ends)}
+	status := &placement.TopicStatus{Queues: h.queues(t), Ordered: h.whyOrdered(t, subscribers), Ends: ends}
+	status.Lag = h.Backlog.Lag(t, h.Backlog.Awaited(t.Name, subscribers), ends)
 	status.Static, status.Managed = t.Described().Mapping.IsStatic(), h.isManaged(t.Name)
 	status.Version, status.Layout = t.Described().Version, t.Described().Layout
 	if t.Described().Resizing {

@@ -5,6 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -91,15 +92,16 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 
 // initialOffset returns where a consumer group starts in a queue in which it has no offset.
 func (h *handler) initialOffset(req *request, q *queue, bounds offset.Range) (offset.Queue, error) {
-	recorded, ok := backlog.Next(h.State, q.Group, q.Topic, q.Queue)
-	switch {
-	case ok:
+	if recorded, ok := backlog.Next(h.State, q.Group, q.Topic, q.Queue); ok {
 		return recorded, nil
-	case req.header.InitMode == protocol.InitFromFirst, q.isRetry():
+	}
+	if q.isRetry() {
 		return bounds.Min, nil
 	}
-	if start, ok, err := h.initialOffsets.ForNewQueue(q.Topic, q.Queue); ok || err != nil {
-		return start, err
+	wish := topicattr.StartDefault
+	if req.header.InitMode == protocol.InitFromFirst {
+		wish = topicattr.StartFirst
 	}
-	return h.initialOffsets.AtEnd(q.key), nil
+	start, err := h.initialOffsets.Choose(q.Group, req.topic, q.Queue, wish)
+	return max(start, bounds.Min), err
 }

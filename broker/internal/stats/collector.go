@@ -261,6 +261,9 @@ func (c *collector) collectLags(out output) {
 func (o output) lag(group, topic string, lag Lag, now time.Time) {
 	o.put(metricConsumerLag, float64(lag.Messages), group, topic)
 	o.put(metricInFlight, float64(lag.InFlight), group, topic)
+	o.put(metricBacklog, float64(lag.Split.Ready), group, topic, "ready")
+	o.put(metricBacklog, float64(lag.Split.InFlight), group, topic, "in_flight")
+	o.put(metricBacklog, float64(lag.Split.Retrying), group, topic, "retrying")
 	o.put(metricConsumerLagAge, lag.Age(now).Seconds(), group, topic)
 }
 

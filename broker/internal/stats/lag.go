@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 )
 
 // Lag describes the messages of a topic that a consumer group has not consumed yet.
@@ -11,6 +12,7 @@ type Lag struct {
 	Messages     int64
 	InFlight     int64             // of Messages, those that are popped and not acknowledged
 	Acked        int64             // messages that are acknowledged although earlier ones are not
+	Split        offset.Backlog    // Messages, and the retries in back-off
 	Clients      int               // connected clients of the consumer group
 	Oldest       consumequeue.Unit // the unit of the oldest of these messages; zero if there is none
 	OldestStored int64             // the store time of Oldest in Unix milliseconds; 0 if unknown
@@ -23,6 +25,7 @@ func (l Lag) Plus(o Lag) Lag {
 	}
 	l.Messages += o.Messages
 	l.InFlight += o.InFlight
+	l.Split = l.Split.Plus(o.Split)
 	return l
 }
 

@@ -92,6 +92,8 @@ var (
 		"consumer_group", "topic", "skipped_by", "wanted_by")
 	metricConsumerLagAge = gauge("raftmq_consumer_lag_seconds",
 		"Age of the oldest message that the consumer group has not consumed, or 0 if there is none.", "consumer_group", "topic")
+	metricBacklog = gauge("raftmq_consumer_backlog_messages",
+		"Unconsumed messages by state: ready, in_flight, or retrying, which includes retries in back-off. Reported by the leader.", "consumer_group", "topic", "state")
 	metricHalf      = gauge("rocketmq_half_messages", "Half messages of open transactions. Reported by the leader.")
 	metricScheduled = gauge("rocketmq_timing_messages", "Scheduled messages that have not been released yet. Reported by the leader.")
 	metricInFlight  = gauge("rocketmq_consumer_inflight_messages", "Messages of the topic that the consumer group has popped and not yet acknowledged. Reported by the leader.", "consumer_group", "topic")

@@ -1,7 +1,6 @@
 package subscription
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -60,11 +59,6 @@ func (r Record) Current() []Filter {
 	return r.filters(func(u Use) bool { return u.Ended == 0 })
 }
 
-// UsedSince returns the filters that a connected consumer has had at the given time or later.
-func (r Record) UsedSince(millis int64) []Filter {
-	return r.filters(func(u Use) bool { return u.Ended == 0 && r.Status == Active || cmp.Or(u.Ended, r.LastUsed) >= millis })
-}
-
 // AppliedTo returns the filters with which the consumer group may have passed a message, as far as they are known.
 func (r Record) AppliedTo(queue int32, o offset.Queue) []Filter {
 	return r.filters(func(u Use) bool { return at(u.From, queue) <= o && (u.Ended == 0 || o < at(u.To, queue)) })
@@ -92,9 +86,10 @@ func (r Record) Has(f Filter) bool {
 }
 
 // Noted returns r after a leader's note, which describes the connected consumers. A note that is not Active changes
-// only the status, and only if its LastUsed is still that of r. offsets are the present consumer offsets.
+// only the status. A note is void unless its LastUsed is still that of r, except for an active one that has none.
+// offsets are the present consumer offsets.
 func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
-	if note.Status != Active && (note.LastUsed != r.LastUsed || r.Status == Deleted) {
+	if (note.Status != Active || note.LastUsed != 0) && (note.LastUsed != r.LastUsed || r.Status == Deleted) {
 		return r
 	}
 	if r.Status == Active {

@@ -76,6 +76,8 @@ var steps = []step{
 	{"", "group reset billing --topic one --to 2", "resetOffsetByTime -g billing -t one -s now -b G0 -q 0 -o 2",
 		`POST /groups/g0/consumers/billing/reset {"topic":"one","to":"2"}`, `\+g0 offset billing/one/0 2\n`},
 	{"topic create %DLQ%billing", "group delete billing --yes", "deleteSubGroup -c Sim -g billing -r true", "DELETE /consumers/billing", `(-.*billing.*\n){10}`},
+	{"group create late", "group create late --start last", "updateSubGroup -c Sim -g late --attributes +consume.start=last",
+		`PUT /consumers/late {"start":"last"}`, `(\+g. group late .*consume.start:last.*\n){3}`},
 	{"group create readers", "group create readers --lite-parent chat", "updateSubGroup -c Sim -g readers --attributes +lite.bind.topic=chat",
 		`PUT /consumers/readers {"lite_parent":"chat"}`, `(\+g. group readers .*lite.bind.topic:chat.*\n){3}`},
 

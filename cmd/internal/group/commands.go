@@ -11,6 +11,8 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // New returns the command with all others of this package below it.
@@ -18,7 +20,7 @@ func New(env command.Environment) *cobra.Command {
 	return command.Group("group", "Manage consumer groups and their offsets", `  raftmq group list
   raftmq group lag billing
   raftmq group reset billing --to "2026-01-31 14:00" --dry-run`,
-		newList(env), newDescribe(env), newLag(env), newReset(env), newCreate(env), newDelete(env), newPause(env), newResume(env))
+		newList(env), newDescribe(env), newLag(env), newReset(env), newCreate(env), newDelete(env), newPause(env), newResume(env), newUnsubscribe(env))
 }
 
 // flags are those of all commands here.
@@ -59,7 +61,7 @@ func newList(env command.Environment) *cobra.Command {
 			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]summary, error) { return c.list(ctx, all) }, func(groups []summary) [][]string {
 				rows := [][]string{{"GROUP", "CLIENTS", "TOPICS", "LAG", "RETRIES", "DEAD LETTERS"}}
 				for _, g := range groups {
-					rows = append(rows, []string{g.Group, strconv.Itoa(g.Clients), strconv.Itoa(g.Topics), number(g.Lag), number(g.Retries), number(g.Dead)})
+					rows = append(rows, []string{g.Group, strconv.Itoa(g.Clients), strconv.Itoa(g.Topics), number(g.Lag), number(g.Backlog.Retrying), number(g.Dead)})
 				}
 				return rows
 			})
@@ -120,12 +122,19 @@ func lagTable(queues []queueLag) [][]string {
 	rows := [][]string{{"TOPIC", "BROKER", "QUEUE", "OFFSET", "MAX OFFSET", "LAG", "WAITS FOR", "CLIENT"}}
 	for _, q := range queues {
 		lag := number(q.Lag)
+		if b := q.Backlog; b.InFlight > 0 || b.Retrying > 0 && (b.Retrying != q.Lag || !message.IsRetryTopic(q.Topic)) {
+			lag += " (" + parts(b) + ")"
+		}
 		if q.Removed > 0 {
 			lag += fmt.Sprintf(" (%d removed unread)", q.Removed)
 		}
 		rows = append(rows, []string{q.Topic, q.Broker, number(int64(q.Queue)), number(q.Offset), number(q.Max), lag, waits(q.Seconds), command.OrDash(q.Client)})
 	}
 	return rows
+}
+
+func parts(b offset.Backlog) string {
+	return fmt.Sprintf("%d ready, %d in flight, %d waiting for a retry", b.Ready, b.InFlight, b.Retrying)
 }
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }

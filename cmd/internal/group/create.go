@@ -26,6 +26,7 @@ type creation struct {
 	Ordered    bool   `json:"ordered"`
 	LiteParent string `json:"lite_parent,omitempty"`
 	LiteMode   string `json:"lite_mode,omitempty"`
+	Start      string `json:"start,omitempty"`
 }
 
 func newCreate(env command.Environment) *cobra.Command {
@@ -34,11 +35,15 @@ func newCreate(env command.Environment) *cobra.Command {
 	var ordered, byFilter bool
 	var grace time.Duration
 	var factor int
-	var parent, mode string
+	var start, parent, mode string
 	cmd := &cobra.Command{
 		Use: "create GROUP", Short: "Create a consumer group, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a consumer group in every broker group. For an existing consumer group, only the settings that are
-given change. To choose where it starts to read, use raftmq group reset.
+given change.
+
+--start says where the consumer group starts in a topic in which it has no offsets, whatever its consumers ask
+for: at the first message, after the last one at the moment when it subscribes, or at a time. To move offsets
+that it has, use raftmq group reset.
 
 With --route-by-filter, a message goes to a gRPC or pop consumer whose filter matches, and is skipped only if no
 filter does. A filter stays in force for --filter-grace after its last consumer has left.
@@ -72,6 +77,13 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			case cmd.Flags().Changed("route-by-filter"):
 				change.Attributes["-"+topicattr.AttributeFilterGrace] = ""
 			}
+			if cmd.Flags().Changed("start") {
+				from, err := admin.ParseStart(start, time.Now())
+				if err != nil {
+					return command.Usagef("--start %q: %w", start, err)
+				}
+				change.Attributes[topicattr.AttributeStart] = string(from)
+			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				if err := checkBinding(ctx, c, args[0], binding); err != nil {
 					return err
@@ -86,6 +98,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 						state = "created"
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s: at most %d retries, ordered: %t\n", made.Group, state, max(made.MaxRetries, 0), made.Ordered)
+					printStart(cmd.OutOrStdout(), made.Start)
 					printBinding(cmd.OutOrStdout(), made.LiteParent, made.LiteMode)
 				})
 			})
@@ -98,6 +111,8 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 	cmd.Flags().DurationVar(&grace, "filter-grace", topicattr.DefaultFilterGrace, "`DURATION` for which messages wait for a filter whose consumers have left")
 	cmd.Flags().IntVar(&factor, "priority-factor", topicattr.DefaultPriorityFactor,
 		"`PERCENT` of the pops from priority topics that get the most urgent messages first")
+	cmd.Flags().StringVar(&start, "start", "", "`WHERE` to start in a new topic: first, last or a time; default: where its consumers ask to")
+	command.CompleteFlag(cmd, "start", "first", "last", "default")
 	cmd.Flags().StringVar(&parent, "lite-parent", "", "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group")
 	f.CompleteTopicFlag(cmd, "lite-parent")
 	cmd.Flags().StringVar(&mode, "lite-mode", lightadmin.ModeShared, "`MODE` of a lite group: shared, exclusive or wildcard")
@@ -143,6 +158,7 @@ func (c *cluster) create(ctx context.Context, group string, change admin.GroupCh
 		}
 		return leaders.PutGroup(ctx, change, func(_ admin.Leader, g protocol.SubscriptionGroupConfig, created bool) {
 			made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
+			made.Start = g.Attributes[topicattr.AttributeStart]
 			made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
 		}).ChangeErr()
 	})

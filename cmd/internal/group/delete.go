@@ -49,7 +49,7 @@ The command refuses a consumer group with connected clients, because they can cr
 						verb = "would be deleted"
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s, with its offsets in %d topics, %d retries and %d dead letters\n",
-						group, verb, was.Topics, was.Retries, was.Dead)
+						group, verb, was.Topics, was.Backlog.Retrying, was.Dead)
 				})
 			})
 		},

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -25,6 +27,7 @@ type description struct {
 	Subscriptions []subscription `json:"subscriptions"`
 	LiteParent    string         `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
 	LiteMode      string         `json:"lite_mode,omitempty"`
+	Start         string         `json:"start,omitempty"` // where it starts in a new topic
 	// Contradictions are the topics of which the clients want different things, as far as they answer.
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
 	Instances      protocol.GroupInstances  `json:"instances,omitzero"`
@@ -48,6 +51,9 @@ type subscription struct {
 	Lag     int64   `json:"lag"`
 	Taken   int64   `json:"taken,omitempty"` // of these, by consumers that take messages one by one
 	Seconds float64 `json:"lag_seconds"`
+
+	Backlog offset.Backlog      `json:"backlog"`
+	Record  *admin.Subscription `json:"record,omitempty"` // nil for the retry topic, and before release 0.8
 }
 
 func (c *cluster) describe(ctx context.Context, group string) (*description, error) {
@@ -84,7 +90,16 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 && topicattr.FilterGrace(config.Attributes) == 0 {
 		d.Contradictions = contradictions(running)
 	}
-	d.subscribe(consumers.SubscriptionTable, queues)
+	leaders, err := admin.Registered(ctx, c.client, "")
+	if err != nil {
+		return nil, err
+	}
+	records, err := leaders.Subscriptions(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	d.Start = config.Attributes[topicattr.AttributeStart]
+	d.subscribe(consumers.SubscriptionTable, records.All, queues)
 	return d, nil
 }
 
@@ -112,7 +127,7 @@ func members(clients []protocol.Connection, running map[string]client.Running) [
 }
 
 // subscribe joins what the clients subscribe to with how far the group is; both may have topics that the other has not.
-func (d *description) subscribe(table map[string]protocol.SubscriptionData, queues []queueLag) {
+func (d *description) subscribe(table map[string]protocol.SubscriptionData, records []admin.Subscription, queues []queueLag) {
 	byTopic := map[string]*subscription{}
 	of := func(topic string) *subscription {
 		if byTopic[topic] == nil {
@@ -123,9 +138,13 @@ func (d *description) subscribe(table map[string]protocol.SubscriptionData, queu
 	for topic, s := range table {
 		of(topic).Filter, of(topic).Type = s.SubString, s.ExpressionType
 	}
+	for i := range records {
+		of(records[i].Topic).Record = &records[i]
+	}
 	for _, q := range queues {
 		s := of(q.Topic)
 		s.Queues++
+		s.Backlog = s.Backlog.Plus(q.Backlog)
 		s.Lag += q.Lag
 		s.Taken += q.Taken
 		d.Taken += q.Taken

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -134,7 +135,7 @@ func TestGroupsOfARealCluster(t *testing.T) {
 		t.Errorf("after a reset to an hour ago: %+v", lag())
 	}
 	groups := decode[[]summary](t, c.MustClient("group", "list", "-o", "json"))
-	if len(groups) != 1 || groups[0] != (summary{Group: "billing", Topics: 1, Lag: 8}) {
+	if len(groups) != 1 || groups[0] != (summary{Group: "billing", Topics: 1, Lag: 8, Backlog: offset.Backlog{Ready: 8}}) {
 		t.Errorf("%+v", groups)
 	}
 

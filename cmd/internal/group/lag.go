@@ -32,6 +32,8 @@ type queueLag struct {
 	// Removed counts the messages that retention removed before they were consumed.
 	Removed int64  `json:"removed,omitempty"`
 	Client  string `json:"client,omitempty"` // the owner of the queue
+	// Backlog divides Lag and the retries in back-off.
+	Backlog offset.Backlog `json:"backlog"`
 
 	next offset.Queue // of the oldest unconsumed message
 }
@@ -46,7 +48,7 @@ func (c *cluster) lag(ctx context.Context, group, topic string) ([]queueLag, err
 	rows := make([]queueLag, len(queues))
 	for i, q := range queues {
 		rows[i] = queueLag{Topic: q.Queue.Topic, Broker: q.Queue.Broker, Queue: q.Queue.ID, Offset: int64(q.Offset), Max: int64(q.Retained.Max),
-			Lag: q.Lag, Taken: q.InFlight, Removed: q.Removed, next: q.Next()}
+			Lag: q.Lag, Taken: q.InFlight, Removed: q.Removed, Backlog: q.Backlog, next: q.Next()}
 	}
 	return rows, err
 }
@@ -117,6 +119,8 @@ type summary struct {
 	Lag     int64  `json:"lag"`
 	Retries int64  `json:"retries"`      // lag in the retry topic
 	Dead    int64  `json:"dead_letters"` // messages in the dead-letter topic
+	// Backlog divides Lag, Retries and the retries in back-off.
+	Backlog offset.Backlog `json:"backlog"`
 }
 
 // summarize counts a consumer group's clients, lag, retries and dead letters.
@@ -141,6 +145,7 @@ func (c *cluster) summarize(ctx context.Context, group string) (summary, error) 
 // add sums the lag of queues, which must be grouped by topic.
 func (s *summary) add(queues []queueLag) {
 	for i, q := range queues {
+		s.Backlog = s.Backlog.Plus(q.Backlog)
 		if message.IsRetryTopic(q.Topic) {
 			s.Retries += q.Lag
 			continue

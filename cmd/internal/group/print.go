@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/when"
 )
 
 // print shows a group as a few lines and two tables.
@@ -17,7 +18,11 @@ func (d *description) print(out io.Writer) {
 	if d.Taken > 0 {
 		fmt.Fprintf(out, "; %d popped and not yet acknowledged", d.Taken)
 	}
-	fmt.Fprintf(out, "; %d waiting for a retry (limit: %d retries); %d dead letters\n", d.Retries, max(d.RetryMax, 0), d.Dead)
+	fmt.Fprintf(out, "; %d waiting for a retry (limit: %d retries); %d dead letters\n", d.Backlog.Retrying, max(d.RetryMax, 0), d.Dead)
+	if d.Backlog.Total() > 0 {
+		fmt.Fprintf(out, "Not consumed: %s.\n", parts(d.Backlog))
+	}
+	printStart(out, d.Start)
 	printBinding(out, d.LiteParent, d.LiteMode)
 	if !d.Enabled {
 		fmt.Fprintln(out, "Consumption is disabled (consumeEnable is false).")
@@ -47,6 +52,45 @@ func (d *description) print(out io.Writer) {
 	}
 	fmt.Fprintln(out)
 	command.Table(out, rows)
+	d.printRecords(out)
+}
+
+// printRecords shows the subscriptions as the brokers have recorded them.
+func (d *description) printRecords(out io.Writer) {
+	rows, obsolete := [][]string{{"SUBSCRIBED TO", "STATUS", "MODEL", "FILTER", "START", "LAST USED"}}, []string{}
+	for _, s := range d.Subscriptions {
+		r := s.Record
+		if r == nil {
+			continue
+		}
+		filters, used := []string{}, "-"
+		for _, f := range r.Filters {
+			filters = append(filters, f.Expression)
+		}
+		if r.Status == "active" {
+			used = "now"
+		} else if !r.LastUsed.IsZero() {
+			used = when.Zoned(r.LastUsed.Local())
+		}
+		rows = append(rows, []string{r.Topic, r.Status, r.Model, command.OrDash(strings.Join(filters, "; ")), command.OrDash(r.Start), used})
+		if r.Status == "abandoned" || r.Model == "BROADCASTING" && r.Unread > 0 {
+			obsolete = append(obsolete, r.Topic)
+		}
+	}
+	if len(rows) > 1 {
+		fmt.Fprintln(out)
+		command.Table(out, rows)
+	}
+	for _, topic := range obsolete {
+		fmt.Fprintf(out, "The offsets in %s are no longer used. To delete them: raftmq group unsubscribe %s --topic %[1]s\n", command.Plain(topic), d.Group)
+	}
+}
+
+// printStart says where a consumer group was told to start, if it was.
+func printStart(out io.Writer, start string) {
+	if start != "" {
+		fmt.Fprintf(out, "Starting point in topics in which it has no offsets yet: %s.\n", command.Plain(start))
+	}
 }
 
 // warn says which clients contradict each other.

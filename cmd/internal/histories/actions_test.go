@@ -36,6 +36,7 @@ var actions = map[string]action{
 	"resend":           {do: (*history).resend, after: unorderedTopics},
 	"revoke-user":      {do: (*history).revokeUser, after: authentication},
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
+	"resubscribe":      {do: (*history).changeSubscriptions},
 	"pause-consumer":   {do: (*history).pauseConsumer},
 
 	"wipe-disk":             {disaster: true, do: (*history).wipeDisk},

@@ -14,6 +14,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/simcluster"
 	"github.com/raftmq/raftmq/internal/simcluster/simproxy"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -76,6 +77,7 @@ func (h *history) checkDeliveries() {
 			problem := r.topic.problem(r.name, r.topic.keyed, slices.DeleteFunc(h.deadLetters(r), r.isRepaired))
 			return simcluster.Unless(problem == "", "W1: %s; its last error: %v", problem, r.lastError.Load())
 		})
+		h.awaitBacklog(r.name, offset.Backlog{})
 	}
 	for _, t := range h.topics {
 		h.UntilEvery(delay, func() string {

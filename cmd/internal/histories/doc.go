@@ -17,6 +17,8 @@
 //	ledger_test.go      checker W1
 //	checkers_test.go    checkers W2 to W4
 //
+// subscriptions_test.go has checker W5, and a consumer group that changes its subscriptions.
+//
 // # Concurrency
 //
 // The test's goroutine is the operator, and injects the faults. Clients and the checkers W2 and W3 have goroutines of

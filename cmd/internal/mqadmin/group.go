@@ -143,7 +143,7 @@ func (c *call) onGroup(ctx context.Context, group, topic string, do func(addr st
 
 // lagOf returns the lag in one queue. The answer lacks the start of the queue, so messages that retention has removed count, as in RocketMQ's tool.
 func lagOf(at protocol.OffsetWrapper) int64 {
-	return offset.Lag(offset.Range{Max: offset.Queue(at.BrokerOffset)}, offset.Queue(at.ConsumerOffset), at.AckedCount)
+	return offset.Lag(offset.Range{Max: offset.Queue(at.BrokerOffset)}, offset.Queue(at.ConsumerOffset), at.AckedCount+at.ExcludedCount)
 }
 
 func behind(s *protocol.ConsumeStats) (total int64) {

@@ -29,6 +29,7 @@ var Phrases = map[string]string{
 	"DELETE_TOPIC_IN_BROKER":                   "deleted",
 	"UPDATE_AND_CREATE_SUBSCRIPTIONGROUP":      "created or updated",
 	"UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST": "created or updated",
+	"UNSUBSCRIBE":                              "deleted a subscription of",
 	"DELETE_SUBSCRIPTIONGROUP":                 "deleted",
 	"INVOKE_BROKER_TO_RESET_OFFSET":            "reset offsets:",
 	"CLONE_GROUP_OFFSET":                       "copied offsets:",

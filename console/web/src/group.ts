@@ -80,12 +80,20 @@ export function useChangeEach() {
 
 /** useChangeEverywhere returns a function that changes a topic or a consumer group in all broker groups. It throws unless all of them made the change. */
 export function useChangeEverywhere() {
-  const t = useText();
-  const translate = useServerText();
+  const changeCluster = useChangeCluster();
   const { all } = useContext(BrokerGroups);
   return async (method: "PUT" | "DELETE", kind: "topics" | "consumers", name: string, body?: unknown, query = "") => {
     if (all.length <= 1) return void (await request(method, path("groups", all[0], kind, name) + query, body));
-    const { results } = await request<Outcomes>(method, path(kind, name) + query, body);
+    await changeCluster(method, path(kind, name) + query, body);
+  };
+}
+
+/** useChangeCluster returns a function that sends a change for all broker groups, and throws unless all have made it. */
+export function useChangeCluster() {
+  const t = useText();
+  const translate = useServerText();
+  return async (method: "PUT" | "DELETE", where: string, body?: unknown) => {
+    const { results } = await request<Outcomes>(method, where, body);
     const left = results.filter((r) => r.status !== "done");
     if (left.length === 0) return;
     const why = left.map((r) => r.group + ": " + translate(r.failure?.error ?? r.status, r.failure?.sentence)).join("; ");

@@ -1,6 +1,6 @@
 // Joins the responses of several broker groups into the view of the whole cluster.
 import type { Parts } from "./group";
-import type { Client, Consumer, ConsumerGroup, History, Topic, TopicDetail } from "./types";
+import type { Backlog, Client, Consumer, ConsumerGroup, History, RecordedSubscription, Topic, TopicDetail } from "./types";
 
 /** InGroup is a row that belongs to one broker group. */
 export type InGroup<T> = T & { brokerGroup: string };
@@ -48,12 +48,28 @@ export function mergeTopic(parts: Parts<TopicDetail>): TopicDetail {
   }));
 }
 
+/** backlogOf divides what a consumer group has yet to consume. Nodes before release 0.8 send only its lag and its due retries. */
+export function backlogOf(g: Pick<ConsumerGroup, "lag" | "taken" | "retries" | "backlog">): Backlog {
+  const b = g.backlog;
+  return b && b.ready + b.in_flight + b.retrying > 0 ? b : { ready: g.lag - (g.taken ?? 0), in_flight: g.taken ?? 0, retrying: g.retries };
+}
+
+const joinBacklogs = (a: Backlog, b: Backlog): Backlog => ({ ready: a.ready + b.ready, in_flight: a.in_flight + b.in_flight, retrying: a.retrying + b.retrying });
+
+/** joinSubscriptions prefers the broker group that has seen a consumer last. */
+function joinSubscriptions(a: RecordedSubscription, b: RecordedSubscription): RecordedSubscription {
+  const used = (s: RecordedSubscription) => (s.status === "active" ? Infinity : Date.parse(s.last_used ?? "") || 0);
+  const [latest, other] = used(b) > used(a) ? [b, a] : [a, b];
+  return { ...other, ...latest, status: latest.status === "abandoned" ? other.status : latest.status, unread: a.unread + b.unread };
+}
+
 /** joinGroups takes the larger number of clients and of topics, because the same ones appear in several broker groups. */
 function joinGroups(a: ConsumerGroup, b: ConsumerGroup): ConsumerGroup {
   return {
     name: a.name, system: a.system, enabled: a.enabled && b.enabled, partlyPaused: a.partlyPaused || a.enabled !== b.enabled,
     broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts, lite_parent: a.lite_parent ?? b.lite_parent, lite_mode: a.lite_mode ?? b.lite_mode,
     clients: Math.max(a.clients, b.clients), topics: Math.max(a.topics, b.topics), lag: a.lag + b.lag, taken: sum(a.taken, b.taken), retries: a.retries + b.retries,
+    backlog: joinBacklogs(backlogOf(a), backlogOf(b)),
     dead_letters: a.dead_letters + b.dead_letters, rate_out: sum(a.rate_out, b.rate_out), lag_seconds: Math.max(a.lag_seconds ?? 0, b.lag_seconds ?? 0),
   };
 }
@@ -78,6 +94,7 @@ export function mergeConsumer(parts: Parts<Consumer>): Consumer {
     return {
       ...a, ...joinGroups(a, b), members, clients: members.length, queues: [...a.queues, ...b.queues], contradictions: a.contradictions ?? b.contradictions,
       instances: joinInstances(a.instances, b.instances),
+      recorded_subscriptions: joined([...(a.recorded_subscriptions ?? []), ...(b.recorded_subscriptions ?? [])], (s) => s.topic, joinSubscriptions),
       subscriptions: joined([...a.subscriptions, ...b.subscriptions], (s) => s.topic, (s) => s), oldest: earlier(a.oldest, b.oldest), oldest_retry: earlier(a.oldest_retry, b.oldest_retry),
     };
   });

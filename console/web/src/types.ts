@@ -28,14 +28,18 @@ export interface ConsumerGroup {
   /** partlyPaused is set by the page, if only some broker groups have paused it. */
   partlyPaused?: boolean;
   name: string; system?: boolean; enabled: boolean; broadcasts?: boolean; contradicts?: boolean; clients: number; topics: number; lag: number; taken?: number; retries: number; dead_letters: number;
-  rate_out?: number; lag_seconds?: number; lite_parent?: string; lite_mode?: LiteMode;
+  rate_out?: number; lag_seconds?: number; lite_parent?: string; lite_mode?: LiteMode; backlog?: Backlog;
 }
-export interface GroupQueue { topic: string; queue: number; offset: number; next: number; lag: number; taken?: number; removed?: number; oldest?: string; client?: string; holder?: string; held?: string; retry?: boolean }
+export interface Backlog { ready: number; in_flight: number; retrying: number }
+export interface RecordedSubscription {
+  topic: string; status: "active" | "idle" | "abandoned"; model: string; filters?: { type: string; expression: string }[]; start?: string; last_used?: string; unread: number; in_use?: boolean;
+}
+export interface GroupQueue { topic: string; queue: number; offset: number; next: number; lag: number; taken?: number; removed?: number; oldest?: string; client?: string; holder?: string; held?: string; retry?: boolean; backlog?: Backlog }
 export interface Client { id: string; address: string; language: string; version: string; here: boolean; producer_groups?: string[]; consumer_groups?: string[]; user?: string; tls?: boolean }
 export interface Subscription { topic: string; filter: string; type: string; wrong?: string }
 export interface Consumer extends ConsumerGroup {
   retry_max: number; queues: GroupQueue[]; members: Client[]; subscriptions: Subscription[]; contradictions?: Contradiction[]; instances?: Instances;
-  ordered?: boolean; broadcast?: boolean; oldest?: string; oldest_retry?: string;
+  ordered?: boolean; broadcast?: boolean; oldest?: string; oldest_retry?: string; start?: string; recorded_subscriptions?: RecordedSubscription[];
 }
 export interface Instances {
   skips?: { topic: string; count: number; by: string[]; for: string[] }[]; filters?: { topic: string; filter: string; clients?: string[] }[];
@@ -82,7 +86,7 @@ export interface Summary {
   topics: number; consumers: number; lag: number; missing?: string[];
   busiest_topics: Pick<Topic, "name" | "messages" | "rate_in" | "rate_out">[]; largest_lag: GroupActivity[];
 }
-export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "partlyPaused" | "contradicts" | "clients" | "lag" | "retries" | "rate_out">;
+export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "partlyPaused" | "contradicts" | "clients" | "lag" | "retries" | "backlog" | "rate_out">;
 export interface Matches { topics: string[]; consumers: string[] }
 export interface Outcomes { results: { group: string; status: "done" | "failed" | "unknown"; failure?: { error: string; sentence?: Sentence } }[] }
 export type LiteMode = "shared" | "exclusive" | "wildcard";

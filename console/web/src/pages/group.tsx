@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { merged, type Parts, useLink } from "../group";
 import { Findings, useHealth } from "../health";
 import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
-import { type InGroup, mergeConsumer, rowsOf } from "../merge";
+import { backlogOf, type InGroup, mergeConsumer, rowsOf } from "../merge";
 import { withParameter } from "../route";
 import { useFormat, useText } from "../text";
 import type { Consumer, Contradiction, GroupQueue, History, Instances } from "../types";
@@ -14,6 +14,7 @@ import { useGroupColumn } from "./columns";
 import { DeadLetterTab } from "./deadletters";
 import { DeleteGroup, GroupForm, liteModeLabels, PauseGroup, ResetOffsets } from "./groupforms";
 import { GroupStatus } from "./groups";
+import { Subscriptions, subscriptionRows } from "./subscriptions";
 
 export function GroupPage(props: { name: string }) {
   const t = useText();
@@ -60,13 +61,14 @@ export function GroupPage(props: { name: string }) {
             )}
             <Findings of={findings} />
             <Tiles of={g} history={history.value} />
+            {g.lag + backlogOf(g).retrying > 0 && <p class="note">{t("backlogParts", { ready: backlogOf(g).ready, flight: backlogOf(g).in_flight, retrying: backlogOf(g).retrying })}</p>}
             <HistoryCharts of={history} charts={["throughput", "lag", "lagTime"]} />
             <Tabs
               label={t("details")}
               tabs={[
                 { id: "queues", label: t("queues"), count: g.queues.length, content: () => <Queues of={rowsOf(parts, (c) => c.queues)} /> },
                 { id: "consumers", label: t("consumers"), count: g.members.length, content: () => <ClientTable clients={g.members} empty={t("noConsumersConnected")} /> },
-                { id: "subscriptions", label: t("subscriptions"), count: g.subscriptions.length, content: () => <Subscriptions of={g} /> },
+                { id: "subscriptions", label: t("subscriptions"), count: subscriptionRows(g).length, content: () => <Subscriptions of={g} /> },
                 { id: "dead-letters", label: t("deadLetters"), count: g.dead_letters, content: () => <DeadLetterTab of={parts} /> },
               ]}
             />
@@ -88,8 +90,8 @@ function Tiles(props: { of: Consumer; history?: History }) {
     <dl class="tiles">
       <Tile label={t("lag")} value={f.number(g.lag)} note={g.lag > 0 && g.oldest ? t("oldestStored", { when: f.relative(g.oldest) }) : t(g.lag > 0 ? "unconsumed" : "caughtUp")} />
       <RateTile label={t("consumeRate")} rate={props.history?.latest.out} note={incoming === undefined ? undefined : t("incomingRate", { n: incoming })} />
-      <Tile label={t("consumers")} value={f.number(g.clients)} tone={g.clients === 0 && g.lag + g.retries > 0 && "warning"} note={t(g.clients === 0 ? "noneConnected" : "connected")} />
-      <Tile label={t("retrying")} value={f.number(g.retries)} note={g.retries > 0 && g.oldest_retry ? t("oldestStored", { when: f.relative(g.oldest_retry) }) : t("retryLimit", { n: g.retry_max })} />
+      <Tile label={t("consumers")} value={f.number(g.clients)} tone={g.clients === 0 && g.lag + backlogOf(g).retrying > 0 && "warning"} note={t(g.clients === 0 ? "noneConnected" : "connected")} />
+      <Tile label={t("retrying")} value={f.number(backlogOf(g).retrying)} note={g.retries > 0 && g.oldest_retry ? t("oldestStored", { when: f.relative(g.oldest_retry) }) : t("retryLimit", { n: g.retry_max })} />
       <Tile label={t("deadLetters")} value={f.number(g.dead_letters)} tone={g.dead_letters > 0 && "critical"} note={t("deadLettersNote")} />
     </dl>
   );
@@ -114,30 +116,13 @@ function Queues(props: { of: InGroup<GroupQueue>[] }) {
         { name: t("consumerOffset"), value: (q) => q.offset, kind: "number" },
         { name: t("maxOffset"), value: (q) => q.next, kind: "number" },
         { name: t("lag"), value: (q) => q.lag, kind: "number" },
-        ...optional({ name: t("inFlight"), value: (q) => q.taken ?? 0, kind: "number" }),
+        ...optional({ name: t("inFlight"), value: (q) => q.backlog?.in_flight ?? q.taken ?? 0, kind: "number" }),
+        ...optional({ name: t("retrying"), value: (q) => q.backlog?.retrying ?? 0, kind: "number" }),
         ...optional({ name: t("expiredUnread"), value: (q) => q.removed ?? 0, kind: "number" }),
         { name: t("oldestUnconsumed"), value: (q) => q.oldest, show: (q) => <Time of={q.oldest} relative /> },
         ...optional({ name: t("assignedTo"), value: (q) => q.holder }),
         ...optional({ name: t("assignedSince"), value: (q) => q.held, show: (q) => <Time of={q.held} relative /> }),
         ...optional({ name: t("lockedBy"), value: (q) => q.client }),
-      ]}
-    />
-  );
-}
-
-function Subscriptions(props: { of: Consumer }) {
-  const t = useText();
-  const link = useLink();
-  return (
-    <Table
-      label={t("subscriptions")}
-      rows={props.of.subscriptions}
-      id={(s) => s.topic}
-      empty={<Empty title={t("noSubscriptions")} />}
-      columns={[
-        { name: t("topic"), value: (s) => s.topic, show: (s) => <a href={link("topics", s.topic)}>{s.topic}</a> },
-        { name: t("filter"), value: (s) => s.filter, show: (s) => [<code>{s.filter}</code>, s.wrong && <div class="critical">{s.wrong}</div>], kind: "prose" },
-        { name: t("filterType"), value: (s) => s.type },
       ]}
     />
   );

@@ -9,7 +9,9 @@ import { Command } from "../ui/command";
 import { Checkbox, DeleteDialog, Field, FormDialog } from "../ui/forms";
 import { Notice } from "../ui/layout";
 
-const defaults = { retry_max: 16, ordered: false, lite_parent: "", lite_mode: "shared" as LiteMode };
+const defaults = { retry_max: 16, ordered: false, start: "", lite_parent: "", lite_mode: "shared" as LiteMode };
+
+export const startLabels = { default: "startDefault", first: "startFirst", last: "startLast", client: "startClient", "client-time": "startClientTime" } as const;
 
 export const liteModeLabels = { shared: "liteShared", exclusive: "liteExclusive", wildcard: "liteWildcard" } as const;
 
@@ -23,7 +25,7 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
   const { old } = props;
   const [name, setName] = useState(old?.name ?? "");
   const [changes, set] = useState<Partial<typeof defaults>>({});
-  const settings = { ...(old ? { retry_max: old.retry_max, ordered: !!old.ordered, lite_parent: old.lite_parent ?? "", lite_mode: old.lite_mode ?? defaults.lite_mode } : defaults), ...changes };
+  const settings = { ...(old ? { retry_max: old.retry_max, ordered: !!old.ordered, start: old.start ?? "", lite_parent: old.lite_parent ?? "", lite_mode: old.lite_mode ?? defaults.lite_mode } : defaults), ...changes };
   const [existing] = useState(props.existing); // as of the opening, so that a partly applied change can be repeated
   const taken = existing?.some((g) => g.name === name); // the request would change that consumer group
   // The parent and the mode are sent together, because only a bound consumer group has a mode.
@@ -35,6 +37,7 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
     if (!old) go(link("groups", name));
   };
   const words = ["group", "create", ...("retry_max" in changes ? ["--max-retries", settings.retry_max] : []), ...("ordered" in changes ? ["--ordered=" + settings.ordered] : [])];
+  if ("start" in changes) words.push("--start", settings.start || "default");
   if (binding) words.push("--lite-parent", parent, ...(parent ? ["--lite-mode", settings.lite_mode] : []));
   return (
     <FormDialog title={old ? t("editGroup") + ": " + name : t("createGroup")} verb={t(old ? "saveChanges" : "createGroup")} submit={submit} close={props.close} disabled={!name || taken} command={name && <Command words={words} names={[name]} />}>
@@ -48,6 +51,13 @@ export function GroupForm(props: { old?: Consumer; existing?: ConsumerGroup[]; c
         <input type="number" min={0} required value={settings.retry_max} onInput={(e) => set({ ...changes, retry_max: e.currentTarget.valueAsNumber })} />
       </Field>
       <Checkbox label={t("orderedDelivery")} checked={settings.ordered} set={(ordered) => set({ ...changes, ordered })} />
+      <Field label={t("startingPoint")} hint={t("startingPointHint")}>
+        <input list="starting-points" value={settings.start} onInput={(e) => set({ ...changes, start: e.currentTarget.value })} />
+      </Field>
+      <datalist id="starting-points">
+        <option value="first">{t("startFirst")}</option>
+        <option value="last">{t("startLast")}</option>
+      </datalist>
       <Field label={t("liteParent")} hint={t("liteParentHint")}>
         <input value={settings.lite_parent} onInput={(e) => set({ ...changes, lite_parent: e.currentTarget.value })} />
       </Field>

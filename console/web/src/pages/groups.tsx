@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { merged, type Parts, useLink, useWatchShown } from "../group";
-import { mergeGroups } from "../merge";
+import { backlogOf, mergeGroups } from "../merge";
 import { withParameter } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
 import type { ConsumerGroup, GroupActivity } from "../types";
@@ -45,7 +45,7 @@ export function GroupsPage() {
               { name: t("lag"), value: (g) => g.lag, kind: "number" },
               { name: t("lagTime"), hint: t("lagTimeHint"), value: (g) => g.lag_seconds ?? 0, show: (g) => (g.lag && g.lag_seconds ? f.shortDuration(g.lag_seconds) : "–"), kind: "number" },
               { name: t("rateOut"), value: (g) => g.rate_out ?? 0, kind: "number" },
-              { name: t("retrying"), value: (g) => g.retries, kind: "number" },
+              { name: t("retrying"), value: (g) => backlogOf(g).retrying, kind: "number" },
               {
                 name: t("deadLetters"), value: (g) => g.dead_letters, kind: "number",
                 show: (g) => (g.dead_letters ? <a href={withParameter(link("groups", g.name), "tab", "dead-letters")}><Badge tone="critical">{f.number(g.dead_letters)}</Badge></a> : 0),
@@ -64,7 +64,7 @@ function status(g: GroupActivity): [TextKey, Tone?] {
   if (!g.enabled) return [g.partlyPaused ? "partlyPaused" : "paused", "warning"];
   if (g.contradicts) return ["inconsistent", "critical"];
   if (g.clients > 0 || g.rate_out) return ["active", "ok"];
-  return g.lag + g.retries > 0 ? ["noConsumers", "warning"] : ["idle"];
+  return g.lag + backlogOf(g).retrying > 0 ? ["noConsumers", "warning"] : ["idle"];
 }
 
 export function GroupStatus(props: { of: GroupActivity }) {

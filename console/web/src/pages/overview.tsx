@@ -3,7 +3,7 @@ import { path, type State } from "../api";
 import { type Parts, useLink, useShown } from "../group";
 import { Findings, HealthBadge, useHealth } from "../health";
 import { DiskTile, HistoryCharts, LatencyTile, RateTile, sumHistories, useRange } from "../history";
-import { rowsOf } from "../merge";
+import { backlogOf, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { Event, GroupActivity, History, Nodes, Summary } from "../types";
 import { Card, Empty, ErrorNotice, Loaded, Notice, Page, Tile } from "../ui/layout";
@@ -100,7 +100,7 @@ function LargestLag(props: { groups: GroupActivity[] }) {
         { name: t("group"), value: (g) => g.name, show: (g) => <a class="clip" href={link("groups", g.name)}>{g.name}</a> },
         { name: t("status"), show: (g) => <GroupStatus of={g} /> },
         { name: t("lag"), value: (g) => g.lag, kind: "number" },
-        { name: t("retrying"), value: (g) => g.retries, kind: "number" },
+        { name: t("retrying"), value: (g) => backlogOf(g).retrying, kind: "number" },
       ]}
     />
   );

@@ -15,6 +15,8 @@ const translations: Record<string, string> = {
   bad_range: "请使用 15m、1h、6h、24h 或 7d",
   bad_selection: "请按位点选择 1 到 {most} 条死信",
   consumer_late: "消费者组已创建，但本节点尚未应用该变更；请稍后刷新",
+  still_subscribed: "仍有已连接的消费者订阅 {topic}；请先停止它们",
+  unsubscribe_everywhere: "订阅只能在所有 Broker 组中一并删除",
   has_clients: "消费者组 {name} 仍有客户端连接；请先停止它们，或强制删除",
   no_group: "Broker 组 {group} 不存在",
   system_group: "{name} 是系统消费者组",
