@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/cli"
@@ -46,6 +47,12 @@ func (c cluster) expectOutput(line, want string) {
 	}
 }
 
+// advance lets virtual time pass, and the cluster come to rest.
+func advance(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 const noChanges = "0 created, 0 updated, 0 deleted"
 
 func TestAnExportRebuildsItsCluster(t *testing.T) {
@@ -65,6 +72,7 @@ mqadmin updateTopic -c DefaultCluster -t draining -r 4 -w 2 -o true -a +reserve.
 mqadmin updateStaticTopic -c DefaultCluster -t static -qn 5
 group create billing --max-retries 0 --ordered --priority-factor 30
 group pause billing
+group create canary --route-by-filter --filter-grace 24h
 group create gateways --lite-parent chat --lite-mode exclusive
 mqadmin updateSubGroup -c DefaultCluster -g old -q 2 -r -1 -w 2
 user create shop
@@ -128,7 +136,7 @@ func TestAWrongFileChangesNothing(t *testing.T) {
 		c.expect(0, "apply -f -", `{topic: [{name: full}, {name: keyed, ordered: true, broker_groups: g0}], user: [{name: ops, password: "${USUAL}",
 			rule: [{resource: "Cluster:*", allow: all}, {resource: "Topic:f*", allow: all}]}]}`)
 		c.must("topic produce full -m x --count 16")
-		time.Sleep(70 * time.Second)
+		advance(70 * time.Second)
 		before := c.must("export")
 		const valid = "topic \"fine\" {}\n"
 		for block, says := range map[string]string{
@@ -182,7 +190,7 @@ func TestApplySurvivesAFailOver(t *testing.T) {
 				c.expect(0, "apply -f - --timeout 1m", file.String())
 			})
 			for state.Topic(trigger) == nil && !c.T.Failed() {
-				time.Sleep(100 * time.Microsecond)
+				advance(100 * time.Microsecond)
 			}
 			leader.Node.Crash()
 			<-applied

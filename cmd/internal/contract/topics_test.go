@@ -30,7 +30,7 @@ func TestPipes(t *testing.T) {
 		c.expectBodies("a", "")
 		for i := range 8 {
 			c.must(fmt.Sprintf("topic produce a -m %d --tag t%d --key k%d --property p=q", i, i/2, i%2))
-			time.Sleep(time.Second)
+			advance(time.Second)
 		}
 		c.must("topic produce a -m 8 --delay 20s")
 		c.expectBodies("a --count 100", "0 1 2 3 4 5 6 7")
@@ -96,7 +96,7 @@ func TestTrimUpdateAndDescribe(t *testing.T) {
 
 		c.expect(0, "topic produce a --broker g0", "0\r1\r2\r")
 		c.must("group reset slow --topic a --to first")
-		time.Sleep(10 * time.Second)
+		advance(10 * time.Second)
 		c.must("topic produce a --broker g0 -m 3 -m 4")
 		c.must("topic produce a --broker g1 -m 5")
 		c.expect(0, "topic trim a --to last --dry-run", "", "6 messages would be deleted", "slow has 6 messages")

@@ -39,11 +39,9 @@ type group struct {
 	At config.Place
 }
 
-const attributeFilterGrace = "filter.grace"
-
 // groupKeys has the keys that stand for attributes.
 var groupKeys = map[string]string{
-	topicattr.AttributeStart: "start", attributeFilterGrace: "filter_grace", topicattr.AttributePriorityFactor: "priority_factor",
+	topicattr.AttributeStart: "start", topicattr.AttributeFilterGrace: "filter_grace", topicattr.AttributePriorityFactor: "priority_factor",
 	topicattr.AttributeLiteParent: "lite_parent", topicattr.AttributeLiteModel: "lite_mode", topicattr.AttributeLiteWildcard: "lite_mode",
 }
 
@@ -66,7 +64,10 @@ func (g *group) binding() lightadmin.Binding {
 func (g *group) config(old protocol.SubscriptionGroupConfig) protocol.SubscriptionGroupConfig {
 	a, d := otherAttributes(g.Attributes, groupKeys), protocol.DefaultSubscriptionGroupConfig(g.Name)
 	maps.Copy(a, g.binding().Attributes())
-	a[topicattr.AttributeStart], a[attributeFilterGrace] = g.Start, g.FilterGrace
+	a[topicattr.AttributeStart], a[topicattr.AttributeFilterGrace] = g.Start, g.FilterGrace
+	if grace, err := config.ParseDuration(g.FilterGrace); err == nil && grace > 0 { // brokers do not know the unit d
+		a[topicattr.AttributeFilterGrace] = grace.String()
+	}
 	if g.PriorityFactor != nil {
 		a[topicattr.AttributePriorityFactor] = strconv.Itoa(*g.PriorityFactor)
 	}
@@ -85,7 +86,7 @@ func groupOf(c protocol.SubscriptionGroupConfig) group {
 	a, d := c.Attributes, protocol.DefaultSubscriptionGroupConfig(c.GroupName)
 	g := group{
 		Name: c.GroupName, Attributes: otherAttributes(a, groupKeys), Paused: unlessDefault(!c.ConsumeEnable, false),
-		Start: a[topicattr.AttributeStart], FilterGrace: a[attributeFilterGrace],
+		Start: a[topicattr.AttributeStart], FilterGrace: a[topicattr.AttributeFilterGrace],
 		MaxRetries: unlessDefault(c.RetryMaxTimes, d.RetryMaxTimes), RetryQueues: unlessDefault(c.RetryQueueNums, d.RetryQueueNums),
 		RetryPolicy: canonicalPolicy(string(c.GroupRetryPolicy)), Ordered: c.ConsumeMessageOrderly,
 		Broadcast: unlessDefault(c.ConsumeBroadcastEnable, true), FromMin: unlessDefault(c.ConsumeFromMinEnable, true),
