@@ -63,7 +63,7 @@ type redelivery struct {
 
 func (h *messageHandler) redeliver(ctx context.Context, o *operator, i *broker.Inspector, r *http.Request, asked redelivery) (msgtrace.Origin, error) {
 	group := r.PathValue("consumer")
-	m, err := msgtrace.Redelivery{Key: asked.Message, Topic: asked.Topic, Group: group, Timeout: attemptTimeout}.Run(ctx, o.client)
+	m, err := msgtrace.Redelivery{Key: asked.Message, Topic: asked.Topic, Group: group, Timeout: readTimeout}.Run(ctx, o.client)
 	if errors.Is(err, msgtrace.ErrRefused) || errors.Is(err, msgtrace.ErrNotFound) {
 		return m, badParameter{"message", err}
 	}

@@ -112,12 +112,12 @@ func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, erro
 	dial, o := l.dial, &operator{broker: home}
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return (&net.Dialer{Timeout: attemptTimeout}).DialContext(ctx, "tcp", address)
 		}
 	}
 	var err error
 	o.client, err = client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey),
-		NameServers: names, Insist: readTimeout,
+		NameServers: names, Timeout: readTimeout, Insist: 4 * readTimeout,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			if slices.Contains(names, address) {
 				return dial(ctx, address)

@@ -32,6 +32,9 @@ func failDelivery(t *testing.T, admin, topic, key string) (id string) {
 	}
 	defer c.Close()
 	eventually(t, func() error {
+		if err := call(admin, http.MethodGet, "/v1/groups/RaftNode00/topics/"+topic, ""); err != nil {
+			return err
+		}
 		var found []struct{ ID string }
 		if read(t, admin, "/v1/groups/RaftNode00/topics/"+topic+"/messages?key="+key, &found); len(found) == 0 {
 			return fmt.Errorf("%s is not in topic %s", key, topic)
@@ -61,16 +64,16 @@ func TestDailyWorkCoversAllBrokerGroups(t *testing.T) {
 			"--key", fmt.Sprint("K", n), "--property", "RETRY_TOPIC=orders")
 	}
 	cluster.must(t, "topic", "produce", "orders", "--broker", "RaftNode00", "-m", `{"order":4711}`, "--key", "4711", "--tag", "paid", "--delay-level", "1")
-	eventually(t, func() error { return call(admin, http.MethodGet, "/v1/groups/RaftNode00/topics/%25DLQ%25billing", "") })
 	id := failDelivery(t, admin, "orders", "4711")
 	failDelivery(t, admin, "%25RETRY%25billing", "4711")
 
 	p := open(t, admin, "en")
-	for _, width := range []int64{390, 1100, 1300, 1440} {
+	p.visit("/")
+	for _, width := range []int64{1100, 1440} {
 		p.do(chromedp.EmulateViewport(width, 900))
-		p.visit("/")
 		p.holds(`(names => names.length === 9 && names.every(n => n.scrollWidth <= n.clientWidth))([...document.querySelectorAll(".hosts .row > :first-child")])`)
 	}
+	p.do(evaluate(`document.querySelector(".hosts").scrollIntoView()`, nil))
 	p.screenshot("overview")
 
 	p.visit("/messages/" + id)

@@ -77,8 +77,6 @@ func (r Redelivery) choose(found Result) (none Copy, _ error) {
 		return none, fmt.Errorf("no consumer group %s consumes topic %s", r.Group, t.Topic)
 	case t.Groups[at].Fate == "broadcast":
 		return none, fmt.Errorf("consumer group %s broadcasts, and does not read its retry topic", r.Group)
-	case t.Groups[at].Fate == "filtered":
-		return none, fmt.Errorf("the filter of consumer group %s excludes it", r.Group)
 	}
 	return stored[0], nil
 }

@@ -112,7 +112,7 @@ function Delivery(props: { groups: Fate[]; redeliver?: (group: string) => void }
   const link = useLink();
   const { redeliver } = props;
   const button = (g: Fate) =>
-    redeliver && !["filtered", "broadcast"].includes(g.fate) && <button type="button" aria-haspopup="dialog" onClick={() => redeliver(g.group)}>{t("redeliver")}</button>;
+    redeliver && g.fate !== "broadcast" && <button type="button" aria-haspopup="dialog" onClick={() => redeliver(g.group)}>{t("redeliver")}</button>;
   const status = (g: Fate): [TextKey, Tone?] => statuses[g.fate] ?? ["consumed", "ok"];
   const reason = (g: Fate) => {
     const [n, due] = [g.deliveries ?? 1, g.due ? f.relative(g.due) : ""];
