@@ -95,7 +95,8 @@ func TestWhatBecameOfAMessage(t *testing.T) {
 			SubscriptionDataSet: []protocol.SubscriptionData{{Topic: "another", SubString: "*", SubVersion: 2, ExpressionType: "TAG"}}}
 		g.call(leader, protocol.CodeHeartBeat, nil, protocol.HeartbeatData{ClientID: "client of all", ConsumerDataSet: []protocol.ConsumerData{d}}.Encode())
 		g.pass(10 * time.Second)
-		check("A", Fate{Group: "all", Fate: FatePassed, Clients: 1}, Fate{Group: "fails", Fate: FateDead, Clients: 1, Filter: "a", Deliveries: 1}, some)
+		check("A", Fate{Group: "all", Fate: FatePassed, Clients: 1, Filter: "*"},
+			Fate{Group: "fails", Fate: FateDead, Clients: 1, Filter: "a", Deliveries: 1}, some)
 		check("C", Fate{Group: "fails", Fate: FateWaits, Clients: 1, Filter: "a", Before: 2}, some) // all has left the topic
 		if none := inspector().Consumer("none"); none != nil || inspector().Topic("none") != nil {
 			t.Errorf("what is not there: %+v", none)

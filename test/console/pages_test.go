@@ -77,6 +77,17 @@ func TestContradictingClientsAreNamed(t *testing.T) {
 	p.tick("Delete it although consumers are connected")
 	p.reads("raftmq group delete --force mixed")
 	p.confirm("Delete group")
+
+	// The subscription of a stopped consumer group is shown, and can be deleted.
+	cluster.must(t, "group", "create", "former")
+	cluster.must(t, "group", "reset", "former", "--topic", "orders", "--to", "first")
+	p.visit("/groups/former?tab=subscriptions")
+	p.reads("Idle", "Last used", "0 in flight")
+	p.press("Unsubscribe")
+	p.reads("raftmq group unsubscribe --topic orders former")
+	p.fill("Type the name to confirm", "orders")
+	p.confirm("Unsubscribe")
+	p.reads("Subscriptions appear when a consumer connects")
 }
 
 // The leader dies while its group is on the screen: the page says so by itself.
