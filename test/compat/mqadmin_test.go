@@ -151,10 +151,12 @@ func TestMQAdminBesideOurs(t *testing.T) {
 // mqadmin runs a command with ours, and returns what it prints.
 func (c *ownCluster) mqadmin(words []string) string {
 	cmd := exec.CommandContext(c.t.Context(), c.binary, append([]string{"mqadmin"}, append(slices.Clone(words), "-n", c.namesrv[0])...)...)
-	cmd.Dir = c.t.TempDir() // some write files
-	out, err := cmd.CombinedOutput()
+	cmd.Dir = c.t.TempDir()    // some write files
+	var stderr strings.Builder // warnings are not compared, as those of RocketMQ's tool are not
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
 	if err != nil {
-		return string(out) + "\n" + err.Error()
+		return string(out) + stderr.String() + "\n" + err.Error()
 	}
 	return string(out)
 }
