@@ -40,7 +40,7 @@ var features = []feature{
 	}),
 	newFeature(pull.Feature, func(m *member) pull.Deps {
 		return pull.Deps{
-			Replicated: m.Replicated, Settings: m.settings, Self: m.self, Replicas: m.replicas, Node: m.node, Workers: m.workers,
+			Replicated: m.Replicated, Settings: m.settings, Self: m.self, Host: m.host, Replicas: m.replicas, Node: m.node, Workers: m.workers,
 			Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Committer: m.committer, LongPolls: m.longPolls,
 			Owners: m.queueOwners, HasAliases: m.registrar.HasAliases, Metrics: m.metrics, Quotas: m.quotas, LightQueues: m.lightQueues,
 		}
@@ -95,7 +95,7 @@ var features = []feature{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Self: m.self, Roles: m.roles, Node: m.node, Started: m.started,
 			Now: m.wallClock.Now, Workers: m.workers, Forward: m.forwarder.ToLeader, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients,
 			Topics: m.topics, Scheduled: m.scheduled, Backlog: m.backlog, Committer: m.committer, LongPollCount: m.longPolls.Count,
-			ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
+			Host: m.host, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog,
 			FindCopies: func(ctx context.Context, q msgtrace.Query, v msgtrace.Viewer) msgtrace.Copies {
 				return m.inspector().FindCopies(ctx, q, v)

@@ -101,6 +101,9 @@ type Options struct {
 
 	// AdminLogin admits the admin requests of super users instead of those from certain addresses. Reload applies it.
 	AdminLogin bool
+
+	// RocketMQMetrics gets the metrics of a RocketMQ 5 broker. It must not be the registry of Metrics. Optional.
+	RocketMQMetrics prometheus.Registerer
 }
 
 // CatalogOptions name the broker group that holds the cluster catalog. They must be the same on all members of the cluster.

@@ -74,4 +74,6 @@ type Options struct {
 	BalancerTold func(group string)
 	// Promote restores broker groups from the bucket. It is for the raftmq program only.
 	Promote func(context.Context, restore.Promotion) (restore.Promoted, error)
+	// RocketMQMetrics has the metrics of /metrics/rocketmq. Optional.
+	RocketMQMetrics prometheus.Gatherer
 }

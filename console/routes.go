@@ -237,10 +237,13 @@ func (h *handlers) routes(o Options) http.Handler {
 		port.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: readTimeout}))
 		port.Handle("GET "+usagePath, h.auth.identified(http.HandlerFunc(h.series.getUsage)))
 	}
+	if o.RocketMQMetrics != nil {
+		port.Handle("GET /metrics/rocketmq", promhttp.HandlerFor(o.RocketMQMetrics, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: readTimeout}))
+	}
 	rest := h.auth.identified(h.auth.known(mux))
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
-		case "/healthz", "/readyz", "/startupz", "/metrics", usagePath:
+		case "/healthz", "/readyz", "/startupz", "/metrics", "/metrics/rocketmq", usagePath:
 			port.ServeHTTP(w, r)
 		default:
 			rest.ServeHTTP(w, r)

@@ -3,7 +3,6 @@ package admin
 import (
 	"fmt"
 	"runtime"
-	"slices"
 	"strconv"
 	"time"
 
@@ -97,7 +96,7 @@ func (a *runtimeInfo) addLog(table map[string]string) {
 	}
 	for name, value := range map[string]string{
 		"brokerActive":             strconv.FormatBool(s.State == "leader"),
-		"earliestMessageTimeStamp": strconv.FormatInt(a.earliest(), 10),
+		"earliestMessageTimeStamp": strconv.FormatInt(stats.Earliest(a.state, a.started), 10),
 		"commitLogDiskRatio":       strconv.FormatFloat(ratio, 'f', 4, 64),
 		"consumeQueueDiskRatio":    strconv.FormatFloat(ratio, 'f', 4, 64),
 		"remainHowManyDataToFlush": fmt.Sprintf("%d B", s.Unflushed),
@@ -125,16 +124,6 @@ func (a *runtimeInfo) addDelays(table map[string]string) {
 		bounds := a.state.Range(consumequeue.Key{Topic: t.ID, Queue: level - 1})
 		table["scheduleMessageOffset_"+strconv.Itoa(int(level))] = fmt.Sprintf("%d,%d", cursor, bounds.Max)
 	}
-}
-
-// earliest returns the wall time, in Unix milliseconds, from which messages are retained: that of the oldest log
-// boundary, or the start of this process if that is earlier.
-func (a *runtimeInfo) earliest() int64 {
-	times := []int64{a.started.UnixMilli()}
-	for _, b := range a.state.Boundaries() {
-		times = append(times, b.WallTime)
-	}
-	return slices.Min(times)
 }
 
 // uptime formats d as RocketMQ does: [ 0 days, 1 hours, 2 minutes, 3 seconds ].

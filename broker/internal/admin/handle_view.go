@@ -3,6 +3,7 @@ package admin
 import (
 	"errors"
 	"math"
+	"net/netip"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
@@ -28,6 +29,7 @@ type views struct {
 	state    *state.State
 	workers  *rpc.Workers
 	hasLease func() bool
+	host     func() netip.AddrPort
 	viaAlias func(r *rpc.Request) bool
 	fanOuts  *registrar.FanOuts
 	forward  func(r *rpc.Request) bool // to the leader; false if it is not known
@@ -36,7 +38,7 @@ type views struct {
 }
 
 func newViews(d *Deps) *views {
-	return &views{state: d.State, workers: d.Workers, hasLease: d.Self.HasLease, viaAlias: d.ViaAlias, fanOuts: d.FanOuts, forward: d.Forward, gate: d.Gate, auth: d.Auth}
+	return &views{state: d.State, workers: d.Workers, hasLease: d.Self.HasLease, viaAlias: d.ViaAlias, fanOuts: d.FanOuts, forward: d.Forward, gate: d.Gate, auth: d.Auth, host: d.Host}
 }
 
 func (v *views) Rules() []rpc.Rule {
@@ -50,6 +52,9 @@ func (v *views) byOffset(r *rpc.Request) error {
 	var q protocol.ViewMessageHeader
 	if err := q.Decode(r.Ext); err != nil {
 		return err
+	}
+	if r.NeedsLeaderAsStoreHost() && !v.hasLease() && v.forward(r) {
+		return nil
 	}
 	stored, err := v.state.MessageAt(offset.Physical(q.Offset))
 	if errors.Is(err, commitlog.ErrNotFound) {
@@ -65,8 +70,16 @@ func (v *views) byOffset(r *rpc.Request) error {
 	if err := v.auth.MayRead(r, &m); err != nil {
 		return err
 	}
-	r.Succeed(protocol.Fields{}, stored)
+	r.Succeed(protocol.Fields{}, v.withStoreHosts(r, stored))
 	return nil
+}
+
+// withStoreHosts gives stored messages, in place, the store host that the client of r needs.
+func (v *views) withStoreHosts(r *rpc.Request, stored []byte) []byte {
+	if r.NeedsLeaderAsStoreHost() && v.hasLease() {
+		rpc.SetStoreHosts(stored, v.host())
+	}
+	return stored
 }
 
 // missing ends a search that found nothing. Only the leader says so, with answer: another member may merely not have the message yet.
@@ -93,6 +106,9 @@ func (v *views) byKey(r *rpc.Request) error {
 	var q protocol.QueryMessageHeader
 	if err := q.Decode(r.Ext); err != nil {
 		return err
+	}
+	if index, _ := r.Ext.Get("indexType"); index == "T" {
+		return rpc.Refuse(rpc.ErrNotFound, "messages are not indexed by tag; mqadmin printMsg -s TAG finds them")
 	}
 	if v.viaAlias(r) && v.forward(r) {
 		return nil
@@ -144,7 +160,7 @@ func (v *views) find(r *rpc.Request, q *protocol.QueryMessageHeader, limit int) 
 			return err
 		}
 	}
-	r.Respond(protocol.Success, remark, f.header.AppendFields(nil), f.body)
+	r.Respond(protocol.Success, remark, f.header.AppendFields(nil), v.withStoreHosts(r, f.body))
 	return nil
 }
 

@@ -44,6 +44,8 @@ type Member struct {
 	LostName      func() error                // why the member serves no clients: another broker group has won its name
 	Joining       func() bool                 // the member has not got the cluster's users and settings yet
 	Audit         func(r *rpc.Request)        // arranges for the change that r makes to be written to the audit log
+
+	OnResponse func(rpc.Exchange, time.Duration) // see rpc.Request
 }
 
 // New returns a dispatcher that keeps requests waiting until Start is called. rules says which request codes exist, admin lists the networks that may send
@@ -66,6 +68,9 @@ func (d *Dispatcher) Serve(r *remoting.Request) {
 	req := &rpc.Request{Request: r, Client: r.Conn.RemoteAddr(), Deadline: r.Received.Add(d.waitBudgetOf(r)), FirstOnewayAttempt: r.IsOneway()}
 	if known := d.hosts.Load(); known != nil {
 		req.Hosts = known.forClient(req.Client.Addr())
+	}
+	if m, rule := d.recovered.Load(), d.ruleOf(r); m != nil && rule != nil {
+		req.OnResponse, req.LongPoll = m.OnResponse, rule.PollTime != nil && rule.PollTime(r.Ext) > 0
 	}
 	d.accept(req)
 }

@@ -29,7 +29,7 @@ import (
 type Pending struct {
 	rpc.Replicated
 	Writer    *Writer
-	traffic   *stats.Traffic
+	Metrics   *stats.Metrics
 	Kind      state.Waiting
 	topic     string
 	FindByKey func(hash uint32, max int) (found []offset.Physical, whole bool, err error) // state.State.FindEver
@@ -39,9 +39,9 @@ type Pending struct {
 }
 
 // NewPending returns the pending messages of one kind, which are stored in queue 0 of topic.
-func NewPending(replicated rpc.Replicated, writer *Writer, traffic *stats.Traffic, logger hclog.Logger, kind state.Waiting, topic string) Pending {
+func NewPending(replicated rpc.Replicated, writer *Writer, metrics *stats.Metrics, logger hclog.Logger, kind state.Waiting, topic string) Pending {
 	return Pending{
-		Replicated: replicated, Writer: writer, traffic: traffic, Kind: kind, topic: topic, FindByKey: replicated.State.FindEver,
+		Replicated: replicated, Writer: writer, Metrics: metrics, Kind: kind, topic: topic, FindByKey: replicated.State.FindEver,
 		Messages: replicated.State.NonBlocking(), DueTimes: &DueTimes{}, Logger: logger,
 	}
 }
@@ -247,7 +247,10 @@ func (p *Pending) collectResults(notStored, all []Replacement, results []raftlog
 		switch results[0].Code {
 		case state.OK:
 			if s.Topic != nil {
-				p.traffic.In.For(s.Topic.ID).Add(1, len(s.Msg.Body))
+				p.Metrics.Traffic.In.For(s.Topic.ID).Add(1, len(s.Msg.Body))
+				if p.Kind == state.TimedMessages && s.Topic.Name != p.topic {
+					p.Metrics.RocketMQ.Released(s.Topic).Observe(1, 0)
+				}
 			}
 		case state.Stale:
 		default:

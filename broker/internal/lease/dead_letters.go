@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -186,5 +187,12 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 	ingest.ToDeadLetter(&copied, target, m.Host(), p.Deliveries)
 	letter := ingest.NewRecord(target, copied)
 	letter.Command = p.settle(true)
-	return m.Writer.PutCopyFor(payer, letter, done)
+	moved := m.Metrics.RocketMQ.DeadLetters(m.State.Topic(msginfo.OriginTopic(&copied)), strings.TrimPrefix(target.Name, message.DLQPrefix))
+	return m.Writer.PutCopyFor(payer, letter, rpc.OutcomeFunc(func(o raftlog.Outcome) {
+		if o.Err == nil && o.Results[0].Code == state.OK {
+			moved.Observe(1, 0)
+			m.Metrics.Traffic.In.For(target.ID).Add(1, len(copied.Body))
+		}
+		done.Done(o)
+	}))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -41,6 +42,7 @@ type Manager struct {
 	Writer    *ingest.Writer
 	Backlog   *backlog.View
 	Events    *events.Recorder
+	Metrics   *stats.Metrics
 	Logger    hclog.Logger
 	Scanner   Scanner // set by package pop
 

@@ -149,6 +149,7 @@ func (s *sender) serve(r *rpc.Request) error {
 	}
 	done := s.newCompletion()
 	*done = sendCompletion{sender: s, r: r, count: d.Count(), host: d.Msg.StoreHost, queue: d.header.QueueID, uniqueKey: d.props.UniqueKey, traffic: s.metrics.Traffic.In.For(d.Topic.ID), sendKey: d.SendKey}
+	done.counts = s.countsOf(d)
 	if d.Msg.Topic == message.TimerTopic {
 		due, _ := message.Property(d.Msg.Properties, message.PropertyTimerOutMillis)
 		done.recallHandle = ingest.RecallHandle(d.header.Topic, s.brokerName, due, d.props.UniqueKey)
@@ -174,6 +175,7 @@ type sendCompletion struct {
 	queue        int32
 	uniqueKey    string         // UNIQ_KEY of a single message
 	traffic      *stats.Counter // the topic's incoming traffic
+	counts       sendCounts
 	sendKey      state.SendKey
 	recallHandle string // the recall handle of a scheduled message
 }
@@ -212,6 +214,7 @@ func (p *sendCompletion) Done(o raftlog.Outcome) {
 		}
 	}
 	p.sender.metrics.RecordSend(p.traffic, p.count, len(p.r.Body), time.Since(p.r.Received))
+	p.counts.record(p.count)
 	p.reply(o.Results)
 	p.sender.events.SendAnswered()
 	p.r.Recycle() // its body has been copied into the log, and a send that was proposed waits nowhere else

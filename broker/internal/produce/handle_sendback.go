@@ -44,10 +44,11 @@ type redelivery struct {
 	settings *settings.Settings
 	auth     *auth.Authorizer
 	traffic  *stats.Traffic
+	counts   *stats.RocketMQCounts
 }
 
 func newRedelivery(d *Deps) *redelivery {
-	return &redelivery{Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, delays: d.Router.Delays, settings: d.Settings, auth: d.Auth, traffic: &d.Metrics.Traffic}
+	return &redelivery{Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, delays: d.Router.Delays, settings: d.Settings, auth: d.Auth, traffic: &d.Metrics.Traffic, counts: d.Metrics.RocketMQ}
 }
 
 func (s *redelivery) Rules() []rpc.Rule {
@@ -186,19 +187,24 @@ func (s *redelivery) propose(r *rpc.Request, next ingest.Record, back *stats.Cou
 		return err
 	}
 	done := &sentBack{Responder: rpc.Responder{Request: r, Gate: s.Gate}, counters: [2]*stats.Counter{back, s.traffic.In.For(next.Topic.ID)}, bytes: len(next.Msg.Body)}
+	if group, isDLQ := strings.CutPrefix(next.Topic.Name, message.DLQPrefix); isDLQ {
+		done.deadLetters = s.counts.DeadLetters(s.State.Topic(msginfo.OriginTopic(&next.Msg)), group)
+	}
 	return s.writer.PutSentBack(s.ChargedTo(r), next, done)
 }
 
 // sentBack is the completion of a send-back's proposal.
 type sentBack struct {
 	rpc.Responder
-	counters [2]*stats.Counter
-	bytes    int
+	counters    [2]*stats.Counter
+	bytes       int
+	deadLetters *stats.Histogram // nil for a retry
 }
 
 // Done counts the message if it was stored, and answers the request. It runs on a goroutine of the raftlog.Node.
 func (b *sentBack) Done(o raftlog.Outcome) {
 	if o.Err == nil && rpc.ResultError(o.Results[0]) == nil {
+		b.deadLetters.Observe(1, 0)
 		for _, t := range b.counters {
 			t.Add(1, b.bytes)
 		}

@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"net/netip"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -48,6 +50,7 @@ type puller struct {
 	owners     *clients.QueueOwners
 	offsets    *offsets.Committer
 	replicas   *replica.Monitor
+	host       func() netip.AddrPort
 	longPolls  *LongPolls
 	leads      func() bool                 // this member leads and its lease is valid
 	confirm    func(done func(leads bool)) // see raftlog.Node.ConfirmLeader
@@ -69,7 +72,7 @@ func newPuller(d *Deps) *puller {
 	p := &puller{
 		Replicated: d.Replicated, topics: d.Topics, consumers: d.Consumers, owners: d.Owners, offsets: d.Committer, replicas: d.Replicas, longPolls: d.LongPolls, leads: d.Self.HasLease,
 		confirm: d.Node.ConfirmLeader, forward: d.Forward, hasAliases: d.HasAliases, settings: d.Settings, workers: d.Workers, metrics: d.Metrics, auth: d.Auth,
-		quotas: d.Quotas, lightQueues: d.LightQueues,
+		quotas: d.Quotas, lightQueues: d.LightQueues, host: d.Host,
 	}
 	p.longPolls.grown, p.longPolls.look = p.grown, p.look
 	return p
@@ -446,6 +449,9 @@ func (p *puller) reply(r *rpc.Request, q *pull, res pullResult) {
 		by := stats.GroupTopic{Group: q.group.Name, Topic: q.key.Topic}
 		p.metrics.RecordQueueRead(by, q.key.Queue, res.readTime)
 		p.metrics.RecordDelivery(by, res.count, len(res.body), time.Since(r.Received))
+		if q.leads && by.Group == message.ToolsConsumerGroup && r.NeedsLeaderAsStoreHost() {
+			rpc.SetStoreHosts(res.body, p.host())
+		}
 	}
 	fields := protocol.Fields{
 		{Key: "suggestWhichBrokerId", Value: strconv.FormatInt(suggested, 10)},

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -25,11 +26,34 @@ func (r *Request) Reply(resp *remoting.Command) {
 			resp = rewrite(r.Hosts, resp)
 		}
 	}
+	if r.OnResponse != nil && !r.Answered() {
+		r.OnResponse(Exchange{r.Code, resp.Code, r.LongPoll, r.IsOneway()}, max(time.Since(r.Received), r.replyAfter))
+	}
 	if r.replyAfter > 0 {
 		r.replyLater(*resp)
 		return
 	}
 	r.Request.Reply(resp)
+}
+
+// NeedsLeaderAsStoreHost reports whether a look-up of messages may come from RocketMQ's admin library. That library
+// reports a message as consumed only if its store host is the present master, and asks the store host to redeliver it.
+// Source: DefaultMQAdminExtImpl#consumed and #consumeMessageDirectly.
+func (r *Request) NeedsLeaderAsStoreHost() bool { return r.Language == protocol.Java }
+
+// SetStoreHosts makes host the store host of the stored messages in body. Their offset message ids then name that
+// member, which has them at the same positions (design D2).
+func SetStoreHosts(body []byte, host netip.AddrPort) {
+	for len(body) > 0 {
+		m, size, err := message.DecodeStored(body)
+		if err != nil {
+			return
+		}
+		if m.StoreHost != host {
+			message.ChangeStoreHosts(body[:size], HostMap{m.StoreHost: host})
+		}
+		body = body[size:]
+	}
 }
 
 // RewriteStoreHosts rewrites, in place, the store hosts in a response whose body consists of stored messages.

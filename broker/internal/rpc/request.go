@@ -83,7 +83,16 @@ type Request struct {
 	ArchiveWait        context.Context                   // set while the handler may wait for the object store; good for one attempt
 	QuotaTurns         uint8                             // the quotas for which a pull or pop has already waited, as bits that package quota defines
 
+	OnResponse func(Exchange, time.Duration) // counts the response and how long it took; may be nil
+	LongPoll   bool                          // that time may include a wait for messages
+
 	replyAfter time.Duration // if positive, the response is not sent before this long after the request arrived
+}
+
+// Exchange classifies an answered request for metrics.
+type Exchange struct {
+	Request, Response int32 // the codes
+	LongPoll, Oneway  bool
 }
 
 // Succeed replies with code 0.

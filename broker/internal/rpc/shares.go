@@ -57,6 +57,7 @@ func (r *Request) ParkPoll(waiting, limit int64) bool {
 			limit = common
 		}
 	}
+	r.LongPoll = true
 	return waiting <= limit && r.Park()
 }
 

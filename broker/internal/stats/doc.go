@@ -9,10 +9,11 @@
 //
 // Handlers report to [Metrics] (metrics.go). It keeps the member's totals and rates (meter.go, daily_totals.go), the
 // latency of sends (distribution.go) and of fsync calls (timedfs.go), and a [Counter] (counter.go) for each topic and
-// consumer group (traffic.go). [Metrics.Run] takes the samples from which rates are computed. There are three outputs:
+// consumer group (traffic.go). [Metrics.Run] takes the samples from which rates are computed. There are four outputs:
 //
 //   - Prometheus: collector.go exports the metrics that metrics_list.go declares, and reads gauges from [Sources] at
 //     each scrape.
+//   - RocketMQ 5's own metrics: rocketmq.go exports those of rocketmq_list.go, partly from rocketmq_counts.go.
 //   - VIEW_BROKER_STATS_DATA: handle_stats.go.
 //   - GET_BROKER_RUNTIME_INFO, which package admin serves: runtime_info.go.
 //

@@ -16,12 +16,16 @@ type Lag struct {
 	Clients      int               // connected clients of the consumer group
 	Oldest       consumequeue.Unit // the unit of the oldest of these messages; zero if there is none
 	OldestStored int64             // the store time of Oldest in Unix milliseconds; 0 if unknown
+	ReadyStored  int64             // the same for the oldest message that has not been popped
 }
 
 // Plus returns the sum of two lags, with the earlier OldestStored. The field Oldest remains that of l.
 func (l Lag) Plus(o Lag) Lag {
 	if l.OldestStored == 0 || o.OldestStored > 0 && o.OldestStored < l.OldestStored {
 		l.OldestStored = o.OldestStored
+	}
+	if l.ReadyStored == 0 || o.ReadyStored > 0 && o.ReadyStored < l.ReadyStored {
+		l.ReadyStored = o.ReadyStored
 	}
 	l.Messages += o.Messages
 	l.InFlight += o.InFlight
@@ -36,3 +40,6 @@ func (l Lag) Age(now time.Time) time.Duration {
 	}
 	return max(0, now.Sub(time.UnixMilli(l.OldestStored)))
 }
+
+// ReadyAge is Age for the oldest message that has not been popped.
+func (l Lag) ReadyAge(now time.Time) time.Duration { return Lag{OldestStored: l.ReadyStored}.Age(now) }

@@ -30,6 +30,7 @@ type Metrics struct {
 	fsyncs                                   *prometheus.HistogramVec
 
 	Traffic                Traffic
+	RocketMQ               *RocketMQCounts
 	putHistory, getHistory history // samples of putCount and getCount
 	sendLatency            distribution
 	longestRead            atomic.Int64 // the longest read of a pull, in milliseconds
@@ -44,6 +45,7 @@ func New() *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: m.Name, Help: m.Help, Buckets: latencyBuckets})
 	}
 	return &Metrics{
+		RocketMQ:   newRocketMQCounts(),
 		PutLatency: histogram(metricPutLatency), pullLatency: histogram(metricPullLatency), applyLatency: histogram(metricApply),
 		fsyncs: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: metricFsync.Name, Help: metricFsync.Help, Buckets: fsyncBuckets}, metricFsync.Labels),
 	}
@@ -162,6 +164,7 @@ func (m *Metrics) Run(ctx context.Context, s *state.State) {
 }
 
 func (m *Metrics) sampleCounters(now time.Time, s *state.State) {
+	m.RocketMQ.dropDeleted(s)
 	m.putHistory.record(now, m.putCount())
 	m.getHistory.record(now, m.getCount())
 	m.Traffic.sample(now, func(id uint32) bool { return s.TopicByID(id) != nil }, func(name string) bool { return s.Group(name) != nil })

@@ -2,7 +2,11 @@ package stats
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/state"
 )
 
 // AddRuntimeInfo adds rates and totals to the table of a GET_BROKER_RUNTIME_INFO response. Tools compute today's and
@@ -41,4 +45,14 @@ func average(sum, n int64) string {
 		return "0"
 	}
 	return strconv.FormatFloat(float64(sum)/float64(n), 'f', 1, 64)
+}
+
+// Earliest returns the wall time, in Unix milliseconds, from which messages are retained: that of the oldest log
+// boundary, or the start of this process if that is earlier.
+func Earliest(s *state.State, started time.Time) int64 {
+	times := []int64{started.UnixMilli()}
+	for _, b := range s.Boundaries() {
+		times = append(times, b.WallTime)
+	}
+	return slices.Min(times)
 }

@@ -116,12 +116,12 @@ func (t *transactions) end(r *rpc.Request) error {
 			return err
 		}
 	}
-	return t.proposeEnd(r, next)
+	return t.proposeEnd(r, &m, next)
 }
 
 // proposeEnd proposes one end of a transaction at a time. The half message has paid for one copy, and a repeated commit
 // would write another to the log, although without effect.
-func (t *transactions) proposeEnd(r *rpc.Request, next ingest.Replacement) error {
+func (t *transactions) proposeEnd(r *rpc.Request, half *message.Message, next ingest.Replacement) error {
 	at := next.Offset
 	if _, inFlight := t.ending.LoadOrStore(at, true); inFlight {
 		return raftlog.ErrBusy // r waits in the gate
@@ -131,8 +131,13 @@ func (t *transactions) proposeEnd(r *rpc.Request, next ingest.Replacement) error
 		r.Succeed(nil, nil)
 		return nil
 	}
+	ended := t.Metrics.RocketMQ.Transactions(t.State.Topic(msginfo.OwningTopic(half)), next.Topic != nil)
+	seconds := max(0, t.wallClock().UnixMilli()-half.StoreTimestamp) / 1000
 	err := t.End([]ingest.Replacement{next}, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		t.ending.Delete(at)
+		if o.Err == nil && o.Results[0].Code == state.OK {
+			ended.Observe(1, seconds)
+		}
 		(&ingest.EndResponder{Request: r, Gate: t.Gate}).Done(o)
 	}))
 	if err != nil {

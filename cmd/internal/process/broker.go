@@ -223,6 +223,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 		}
 	}
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
+	o.RocketMQMetrics = p.rocketMQMetrics
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
 	o.Floating, o.BalancerTold = p.floater.status, m.balancer.told

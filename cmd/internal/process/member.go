@@ -126,6 +126,7 @@ func (m *member) open() (err error) {
 		p.founding.Attach(&o, m.raftPeers)
 	}
 	o.Logger, o.Metrics = p.logger.Named(g.Name), m.metrics()
+	o.RocketMQMetrics = prometheus.WrapRegistererWith(prometheus.Labels{"cluster": p.config.Cluster, "node_type": "broker", "node_id": g.Name}, p.rocketMQMetrics)
 	if in.broker, err = broker.New(o); err != nil {
 		return err
 	}

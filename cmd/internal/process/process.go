@@ -36,6 +36,8 @@ type process struct {
 	ports    *listeners
 	notifier notifier
 	machine  machine.Simulated
+	// rocketMQMetrics has the metrics of the members under RocketMQ's names and labels.
+	rocketMQMetrics *prometheus.Registry
 	// certificates are this node's; nil if it has none.
 	certificates *tlsport.Certificates
 	// nameServerReady says what the NameServer of this process waits for; nil if there is none.
@@ -74,6 +76,7 @@ func newProcess(ctx context.Context, env command.Environment, c *config.Loaded) 
 		notifier: notifierOf(env.Environ),
 		machine:  machine.Of(ctx),
 	}
+	p.rocketMQMetrics = prometheus.NewRegistry()
 	p.notifier.supervised = ports.supervised
 	p.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	limitMemory(env.Environ, p.logger)
