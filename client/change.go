@@ -31,6 +31,8 @@ type TopicChange struct {
 	HideUnread bool
 	// KeepDraining ignores ReadQueues where the topic has WriteQueues already, so that consumers can drain extra queues.
 	KeepDraining bool
+	// Unit and UnitSub are the two bits of topicSysFlag, by which NameServers list the topics of RocketMQ's unit mode.
+	Unit, UnitSub *bool
 }
 
 // TopicChanged is a topic on one broker before and after a change.
@@ -141,6 +143,13 @@ func (c *TopicChange) apply(t protocol.TopicConfig) protocol.TopicConfig {
 			*f.to = *f.from
 		}
 	}
+	for bit, on := range []*bool{c.Unit, c.UnitSub} {
+		if on != nil && *on {
+			t.TopicSysFlag |= 1 << bit
+		} else if on != nil {
+			t.TopicSysFlag &^= 1 << bit
+		}
+	}
 	if c.Order != nil {
 		t.Order = *c.Order
 	}
@@ -199,7 +208,7 @@ func (t *TopicChanged) differences() (all []string) {
 		was, is any
 	}{
 		{"read queues", t.Was.ReadQueueNums, t.Is.ReadQueueNums}, {"write queues", t.Was.WriteQueueNums, t.Is.WriteQueueNums},
-		{"perm", t.Was.Perm, t.Is.Perm}, {"order", t.Was.Order, t.Is.Order},
+		{"perm", t.Was.Perm, t.Is.Perm}, {"order", t.Was.Order, t.Is.Order}, {"topicSysFlag", t.Was.TopicSysFlag, t.Is.TopicSysFlag},
 	} {
 		if f.was != f.is {
 			all = append(all, fmt.Sprintf("%s %v -> %v", f.name, f.was, f.is))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,6 +51,7 @@ type GroupChange struct {
 	Enabled, Ordered, Broadcast, FromMin, Notify *bool
 	RetryMax, RetryQueues                        *int32
 	BrokerID, SlowBrokerID                       *int64
+	RetryPolicy                                  *json.RawMessage
 	Attributes                                   map[string]string // a key with the prefix - removes the attribute
 
 	Rewrite bool // send the request even where it changes nothing, as RocketMQ's tool does
@@ -63,6 +65,7 @@ func (c *GroupChange) apply(g protocol.SubscriptionGroupConfig) protocol.Subscri
 	override(&g.NotifyConsumerIDsChangedEnable, c.Notify)
 	override(&g.RetryMaxTimes, c.RetryMax)
 	override(&g.RetryQueueNums, c.RetryQueues)
+	override(&g.GroupRetryPolicy, c.RetryPolicy)
 	override(&g.BrokerID, c.BrokerID)
 	override(&g.WhichBrokerWhenConsumeSlowly, c.SlowBrokerID)
 	if len(c.Attributes) > 0 {

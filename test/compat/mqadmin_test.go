@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -14,136 +15,146 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
+	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-// mqadminVersions are the lines of RocketMQ whose mqadmin is held against ours.
-var mqadminVersions = []string{"4.9.8", "5.5.0"}
+var mqadminAll = flag.Bool("mqadmin-all", false, "TestMQAdminBesideOurs also runs every option, mqadmin 4.9.8, and leader changes")
 
-// besides are commands that both run. The words in capitals stand for what the test made. Those that change something
-// come last, and leave it as it is.
-const besides = `clusterList
-clusterList -m
-brokerStatus -b LEADER
-getBrokerConfig -b LEADER
-getNamesrvConfig
-topicList
-topicList -c
-topicRoute -t TOPIC
-topicRoute -t TOPIC -l
-topicStatus -t TOPIC
-topicClusterList -t TOPIC
-allocateMQ -t TOPIC -i 10.0.0.1,10.0.0.2,10.0.0.3
-statsAll -t TOPIC
-queryCq -t TOPIC -q 0 -i 0 -c 2 -b LEADER
-queryCq -t TOPIC -q 0 -i 1 -c 1 -b LEADER -g GROUP
-consumerProgress -g GROUP
-consumerProgress -g GROUP -t TOPIC
-consumerProgress -g GROUP -s true
-consumerProgress
-consumerConnection -g GROUP
-consumerConnection -g GROUP -b LEADER
-consumerStatus -g GROUP -i CLIENT
-getConsumerConfig -g GROUP
-producer -b LEADER
-brokerConsumeStats -b LEADER
-queryMsgById -i OFFSETID -t TOPIC
-queryMsgById -i OFFSETID
-queryMsgByKey -t TOPIC -k key-1
-queryMsgByUniqueKey -t TOPIC -i UNIQUEID
-queryMsgByOffset -t TOPIC -b BROKER -i 0 -o 0
-printMsg -t TOPIC
-printMsgByQueue -t TOPIC -a BROKER -i 0 -p true -d true -f true
-consumeMessage -t TOPIC -b BROKER -i 0 -o 0 -c 2
-haStatus -b LEADER
-haStatus -b FOLLOWER
-getBrokerEpoch -b BROKER
-getControllerMetaData -a FOLLOWER
-getSyncStateSet -a LEADER -b BROKER
-updateKvConfig -s SPACE -k k -v v
-deleteKvConfig -s SPACE -k k
-updateOrderConf -t TOPIC -m put -v BROKER:2
-updateOrderConf -t TOPIC -m get
-updateOrderConf -t TOPIC -m delete
-wipeWritePerm -b BROKER
-addWritePerm -b BROKER
-updateTopic -c DefaultCluster -t TOPIC -r 2 -w 2
-updateTopicPerm -c DefaultCluster -t TOPIC -p 6
-updateTopicList -c DefaultCluster -f TOPICS
-updateSubGroup -c DefaultCluster -g GROUP
-updateSubGroupList -c DefaultCluster -f GROUPS
-setConsumeMode -c DefaultCluster -t TOPIC -g GROUP -m PULL
-setConsumeMode -b LEADER -t TOPIC -g GROUP -m PULL -q 0
-updateBrokerConfig -b LEADER -k fileReservedTime -v 72
-updateNamesrvConfig -k listenPort -v 1
-cleanExpiredCQ -b LEADER
-cleanUnusedTopic -b LEADER
-deleteExpiredCommitLog -b LEADER
-cloneGroupOffset -s GROUP -d OTHER -t TOPIC
-skipAccumulatedMessage -g OTHER -t TOPIC
-resetOffsetByTime -g OTHER -t TOPIC -s now
-resetOffsetByTime -g OTHER -t TOPIC -s now -b LEADER -q 0 -o 1
-sendMessage -t SENT -p hello
-checkMsgSendRT -t SENT -a 2
-sendMsgStatus -b BROKER -c 1
-exportMetadata -c DefaultCluster -f FOLDER
-exportConfigs -c DefaultCluster -f FOLDER
-exportMetrics -c DefaultCluster -f FOLDER
-electMaster -a LEADER -b 0 -bn BROKER -c DefaultCluster
-deleteSubGroup -c DefaultCluster -g GONE
-deleteTopic -c DefaultCluster -t GONE`
-
-// TestMQAdminBesideOurs holds what RocketMQ's mqadmin prints against what ours does, command by command. Where they
-// differ, docs/mqadmin.md says why.
+// TestMQAdminBesideOurs compares RocketMQ's mqadmin with ours: their options, and what they print.
 func TestMQAdminBesideOurs(t *testing.T) {
 	t.Parallel()
-	for _, version := range mqadminVersions {
-		requireClient(t, "java-"+version)
-	}
-	reserveJVMs(t, 1) // the two take turns
+	requireClient(t, "java-5.5.0")
+	reserveJVMs(t, 1)
 	c := newOwnCluster(t, clusterOptions{})
+	stock := &stockAdmin{t: t, cluster: &c.cluster, version: "5.5.0"}
+	compareOptions(t, c, stock)
 	names := mqadminNames(t, c)
-	var lines [][]string
+	for line := range strings.Lines(besides) {
+		compareOutputs(t, c, stock, names.Replace(line))
+	}
+	if !*mqadminAll {
+		return
+	}
+	for line := range strings.Lines(moreBesides) {
+		compareOutputs(t, c, stock, names.Replace(line))
+	}
+	if out := c.mqadmin(strings.Fields(names.Replace("printMsg -t %LMQ%light -l SENT"))); !strings.Contains(out, "MSGID: light-id") {
+		t.Errorf("printMsg -l: %s", out)
+	}
+	requireClient(t, "java-4.9.8")
+	old := &stockAdmin{t: t, cluster: &c.cluster, version: "4.9.8"}
+	known := old.options()
 	for line := range strings.Lines(besides) {
 		words := strings.Fields(line)
-		for i, word := range words {
-			words[i] = names.Replace(word)
+		unknown := func(word string) bool { _, ok := known[words[0]][word]; return word[0] == '-' && !ok }
+		if !slices.ContainsFunc(append(words, "-n"), unknown) && !slices.Contains(otherIn4, words[0]) {
+			compareOutputs(t, c, old, names.Replace(line))
 		}
-		lines = append(lines, words)
 	}
-	explained := explainedCommands(t)
-	var stock []*stockAdmin
-	for _, version := range mqadminVersions {
-		stock = append(stock, &stockAdmin{t: t, cluster: &c.cluster, version: version})
+
+	first := c.node(0)
+	checkConclusions(t, c, stock, names, true)
+	c.kill(first)
+	c.node(0)
+	checkConclusions(t, c, stock, names, false)
+	c.start(first)
+	checkConclusions(t, c, stock, names, true)
+}
+
+// otherIn4 are the commands for which mqadmin 4.x prints other columns or lines than 5.x.
+var otherIn4 = []string{"clusterList", "topicStatus", "getConsumerConfig", "consumerProgress", "topicRoute", "updateTopic"}
+
+// stockOption is an option of RocketMQ's mqadmin.
+type stockOption struct {
+	long     string
+	hasValue bool
+}
+
+// options returns the options of each command by their short names, such as -t.
+func (a *stockAdmin) options() map[string]map[string]stockOption {
+	all := map[string]map[string]stockOption{}
+	for line := range strings.Lines(a.run([]string{"options"})) {
+		f := strings.Fields(line)
+		if all[f[0]] == nil {
+			all[f[0]] = map[string]stockOption{}
+		}
+		all[f[0]]["-"+strings.Replace(f[1], "null", "-"+f[2], 1)] = stockOption{"--" + f[2], f[3] == "true"}
 	}
-	for _, words := range lines {
-		// Counters and offsets may change between two programs' runs, so the outputs are compared until they agree. A
-		// comparison may include the start of both JVMs, and mqadmin has no setting for its timeout of 5 s.
-		err := poll(t.Context(), catchUp, func() error {
-			ours, titled, outputs := c.mqadmin(words), false, ""
-			for _, s := range stock {
-				theirs := s.run(words)
-				same := func() bool {
-					return theirs == notKnown || explained[words[0]] || slices.Equal(comparable(theirs), comparable(ours))
-				}
-				if !same() {
-					ours = c.mqadmin(words)
-				}
-				s.keep(words, ours, theirs)
-				if !same() {
-					return fmt.Errorf("%s differs, and docs/mqadmin.md does not say why\n%s\n--- ours\n%s", s.version, theirs, ours)
-				}
-				outputs += "--- " + s.version + "\n" + theirs + "\n"
-				titled = titled || firstTitle(theirs) == firstTitle(ours)
+	return all
+}
+
+// compareOptions checks that each of our commands has exactly RocketMQ's options, and that some line runs each.
+func compareOptions(t *testing.T, c *ownCluster, stock *stockAdmin) {
+	all := stock.options()
+	commands := regexp.MustCompile(`(?m)^   (\w+) `).FindAllStringSubmatch(c.raftmq("mqadmin", "help"), -1)
+	if len(commands) == 0 {
+		t.Fatal("mqadmin help lists no commands")
+	}
+	for _, m := range commands {
+		command, help := m[1], c.raftmq("mqadmin", "help", m[1])
+		ours := map[string]bool{} // whether it takes a value
+		for _, o := range regexp.MustCompile(`(-[\w-]+)( [A-Z])?`).FindAllStringSubmatch(strings.Split(help, "\n")[1], -1) {
+			ours[o[1]] = o[2] != ""
+			if _, ok := all[command][o[1]]; !ok && o[1] != "--dry-run" {
+				t.Errorf("RocketMQ has no %s %s", command, o[1])
 			}
-			if !titled {
-				return fmt.Errorf("ours begins with other columns than both\n%s--- ours\n%s", outputs, ours)
+		}
+		for short, o := range all[command] {
+			hasValue, has := ours[short]
+			run := regexp.MustCompile(`(?m)^` + command + ` (.* )?(` + short + `|` + o.long + `)\b`)
+			switch {
+			case strings.Contains(help, short+", "+o.long+" is not supported: "):
+			case !has || hasValue != o.hasValue || short != o.long && !strings.Contains(help, short+", "+o.long+"\n"):
+				t.Errorf("RocketMQ has %s %s %+v, and we have\n%s", command, short, o, help)
+			case short != "-n" && !run.MatchString(besides+"\n"+moreBesides) && !regexp.MustCompile(notRun).MatchString(command+" "+short):
+				t.Errorf("no line runs %s %s", command, short)
 			}
-			return nil
-		})
-		if err != nil {
-			t.Fatalf("%s: %v", strings.Join(words, " "), err)
+		}
+	}
+}
+
+// compareOutputs runs a command line with both tools until their outputs agree. Counters and offsets may change between
+// two runs, and mqadmin has no setting for its timeout of 5 s.
+func compareOutputs(t *testing.T, c *ownCluster, stock *stockAdmin, line string) {
+	t.Helper()
+	words := strings.Fields(line)
+	as := func(side string, run func([]string) string) string {
+		return strings.NewReplacer("of-raftmq", "SIDE", "of-apache", "SIDE").Replace(run(strings.Fields(strings.ReplaceAll(line, "SIDE", side))))
+	}
+	err := poll(t.Context(), catchUp, func() error {
+		ours, theirs := as("of-raftmq", c.mqadmin), as("of-apache", stock.run)
+		same := func() bool { return slices.Equal(comparable(words[0], theirs), comparable(words[0], ours)) }
+		if !same() {
+			ours = as("of-raftmq", c.mqadmin)
+		}
+		if stock.keep(words, ours, theirs); !same() {
+			return fmt.Errorf("%s differs\n%s\n--- ours\n%s", stock.version, theirs, ours)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatalf("%v: %v", words, err)
+	}
+}
+
+// checkConclusions checks both tools. RocketMQ's looks an offset message ID up only at the member that stored it.
+func checkConclusions(t *testing.T, c *ownCluster, stock *stockAdmin, names *strings.Replacer, storeHostRuns bool) {
+	t.Helper()
+	for line, want := range conclusions {
+		tools := map[string]func([]string) string{"ours": c.mqadmin}
+		if storeHostRuns || !strings.Contains(line, "OFFSETID") {
+			tools[stock.version] = stock.run
+		}
+		for name, run := range tools {
+			eventually(t, catchUp, func() error {
+				if out := run(strings.Fields(names.Replace(line))); !strings.Contains(out, names.Replace(want)) {
+					return fmt.Errorf("%s, %s: want %q\n%s", line, name, want, out)
+				}
+				return nil
+			})
 		}
 	}
 }
@@ -171,16 +182,6 @@ func (a *stockAdmin) keep(words []string, ours, theirs string) {
 	if err := os.WriteFile(filepath.Join(dir, name[:min(len(name), 120)]+"."+a.version), []byte(theirs+"\n--- ours\n"+ours), 0o644); err != nil {
 		a.t.Error(err)
 	}
-}
-
-// firstTitle is the first line with the names of columns, "" if there is none.
-func firstTitle(out string) string {
-	for line := range strings.Lines(out) {
-		if strings.HasPrefix(line, "#") {
-			return strings.TrimSpace(line)
-		}
-	}
-	return ""
 }
 
 var compatJava = filepath.Join("..", "..", "scripts", "compat-java.sh")
@@ -260,11 +261,24 @@ var changing = []struct {
 	{regexp.MustCompile(`\s+`), " "},
 }
 
-var emptyList = regexp.MustCompile(`\[\s+\]`)
+var (
+	emptyList = regexp.MustCompile(`\[\s+\]`)
+	javaMap   = regexp.MustCompile(`\{\w+=[^{}\n]*\}`)
+)
 
 // comparable are the lines of an output without what changes, and without the further names under which routes show
 // followers; sorted, as the order of some is that of a hash table.
-func comparable(out string) (lines []string) {
+func comparable(command, out string) (lines []string) {
+	for _, d := range differences {
+		if slices.Contains(strings.Fields(d.commands), command) {
+			out = regexp.MustCompile("(?m)"+d.pattern).ReplaceAllString(out, "")
+		}
+	}
+	out = strings.NewReplacer(`{"result":{`, "", `],"`, "\n\"", "]}}", "").Replace(out) // a line for each client of allocateMQ
+	out = strings.ReplaceAll(out, "]MessageTrack", "]\nMessageTrack")
+	out = javaMap.ReplaceAllStringFunc(out, func(entries string) string {
+		return fmt.Sprint(slices.Sorted(strings.SplitSeq(strings.Trim(entries, "{}"), ", ")))
+	})
 	out = emptyList.ReplaceAllString(strings.ReplaceAll(out, `": `, `":`), "[]") // as fastjson prints them
 	for line := range strings.Lines(out) {
 		for _, c := range changing {
@@ -278,9 +292,7 @@ func comparable(out string) (lines []string) {
 	return lines
 }
 
-// explainedCommands are those in the table of docs/mqadmin.md.
-func explainedCommands(t *testing.T) map[string]bool {
-	t.Helper()
+func TestMQAdminDifferencesAreDocumented(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "mqadmin.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -291,7 +303,13 @@ func explainedCommands(t *testing.T) map[string]bool {
 			all[string(name[1])] = true
 		}
 	}
-	return all
+	for _, d := range differences {
+		for _, command := range strings.Fields(d.commands) {
+			if !all[command] {
+				t.Errorf("the table in docs/mqadmin.md lacks %s", command)
+			}
+		}
+	}
 }
 
 // mqadminNames makes what the commands are about: two messages in a topic that an online group has consumed.
@@ -300,21 +318,30 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 	topic, group, other, dir := c.newTopic(t, 2), unique(t, "g"), unique(t, "other"), t.TempDir()
 	s := &sink{}
 	c.startConsumer(t, group, topic, "*", s, fromFirst()) // else it skips a message that is stored while it looks for the end of the queue
-	producer := c.newProducer(t)
+	producers, sentTopic := unique(t, "producers"), c.newTopic(t, 2)
+	sender := c.newProducer(t, producer.WithGroupName(producers), producer.WithQueueSelector(producer.NewManualQueueSelector()))
+	var between int64 // a time after the first message, and not after the second
 	var first *primitive.SendResult
 	for i, tag := range []string{"TagA", "TagB"} {
 		queue := primitive.MessageQueue{Topic: topic, BrokerName: "RaftNode00", QueueId: 0}
-		m := primitive.NewMessage(topic, []byte("body of "+tag)).WithTag(tag).WithKeys([]string{fmt.Sprint("key-", i+1)})
+		m := primitive.NewMessage(topic, []byte("正文 of "+tag)).WithTag(tag).WithKeys([]string{fmt.Sprint("key-", i+1), "both"})
+		m.WithProperty("UNIQ_KEY", "id-of-"+tag) // RocketMQ's tool would take a hexadecimal one for an address, and dial it
 		m.Queue = &queue
-		sent, err := producer.SendSync(t.Context(), m)
+		sent, err := sender.SendSync(t.Context(), m)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if first == nil {
-			first = sent
+			first, between = sent, time.Now().UnixMilli()+10
+			eventually(t, settle, func() error {
+				if time.Now().UnixMilli() <= between {
+					return errors.New("the clock stands still")
+				}
+				return nil
+			})
 		}
 	}
-	s.waitBodies(t, catchUp, []string{"body of TagA", "body of TagB"})
+	s.waitBodies(t, catchUp, []string{"正文 of TagA", "正文 of TagB"})
 	eventually(t, catchUp, func() error { // its consumer commits every few seconds
 		if out := c.raftmq("mqadmin", "consumerProgress", "-g", group, "-n", c.namesrv[0]); !strings.Contains(out, "Consume Diff Total: 0") {
 			return errors.New(out)
@@ -322,6 +349,14 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 		return nil
 	})
 	c.raftmq("mqadmin", "updateSubGroup", "-c", "DefaultCluster", "-g", other, "-n", c.namesrv[0])
+	light := primitive.NewMessage(sentTopic, []byte("正文")).WithTag("TagA").WithKeys([]string{"key"})
+	light.WithProperty("UNIQ_KEY", "light-id")
+	light.WithProperty("INNER_MULTI_DISPATCH", "%LMQ%light")
+	light.Queue = &primitive.MessageQueue{Topic: sentTopic, BrokerName: "RaftNode00"}
+	if _, err := sender.SendSync(t.Context(), light); err != nil {
+		t.Fatal(err)
+	}
+	traced := strings.Fields(c.raftmq("mqadmin", "sendMessage", "-t", sentTopic, "-p", "traced", "-m", "true", "-n", c.namesrv[0]))
 	addrs := c.waitRoute(t, topic, 2).Brokers[0].BrokerAddrs
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -332,8 +367,10 @@ func mqadminNames(t *testing.T, c *ownCluster) *strings.Replacer {
 	}
 	client, _, _ := strings.Cut(strings.SplitAfterN(c.raftmq("mqadmin", "consumerConnection", "-g", group, "-n", c.namesrv[0]), "\n", 2)[1], " ")
 	return strings.NewReplacer(
+		"TRACE_TOPIC", "TRACE_TOPIC", // a name, not a placeholder
 		"TOPICS", file("topics.json", `[{"topicName":"`+unique(t, "listed")+`","readQueueNums":2,"writeQueueNums":2,"perm":6}]`),
 		"GROUPS", file("groups.json", `[{"groupName":"`+unique(t, "listed")+`"}]`),
 		"TOPIC", topic, "GROUP", group, "OTHER", other, "CLIENT", client, "BROKER", "RaftNode00", "LEADER", addrs["0"], "FOLLOWER", addrs["1"],
-		"OFFSETID", first.OffsetMsgID, "UNIQUEID", first.MsgID, "SENT", c.newTopic(t, 2), "GONE", unique(t, "gone"), "FOLDER", dir)
+		"PRODUCERS", producers, "TRACED", traced[len(traced)-1], "BETWEEN", fmt.Sprint(between), "LATER", fmt.Sprint(time.Now().UnixMilli()),
+		"OFFSETID", first.OffsetMsgID, "UNIQUEID", first.MsgID, "SENT", sentTopic, "GONE", unique(t, "gone"), "FOLDER", dir)
 }

@@ -23,7 +23,7 @@ var commands = []command{
 	{"clusterRT", "Repeatedly measure the send latency of each broker", "[-a N] [-s N] [-c CLUSTER] [-p BOOL] [-m ROOM] [-i N]", clusterRT},
 	{"brokerStatus", "Show the runtime statistics of brokers", "(-b ADDR | -c CLUSTER)", brokerStatus},
 	{"getBrokerConfig", "Show the settings of brokers", "(-b ADDR | -c CLUSTER)", getBrokerConfig},
-	{"updateBrokerConfig", "Change a setting of a broker group", "(-b ADDR | -c CLUSTER) -k KEY -v VALUE", everywhere(updateBrokerConfig)},
+	{"updateBrokerConfig", "Change a setting of a broker group", "(-b ADDR | -c CLUSTER) -k KEY -v VALUE [-a BOOL]", everywhere(updateBrokerConfig)},
 	{"brokerConsumeStats", "Show the lag of all consumer groups on a broker", "-b ADDR [-t N] [-l N] [-o BOOL]", brokerConsumeStats},
 	{"sendMsgStatus", "Measure the send latency of one broker", "-b BROKER [-s N] [-c N]", sendMsgStatus},
 	{"cleanExpiredCQ", "Clean up expired consume queues", "[-b ADDR] [-c CLUSTER]", cleanExpiredCQ},
@@ -46,7 +46,8 @@ var commands = []command{
 	{"topicRoute", "Show the route of a topic as consumers get it", "-t TOPIC [-l]", topicRoute},
 	{"topicStatus", "Show the offsets of a topic's queues", "-t TOPIC [-c CLUSTER]", topicStatus},
 	{"topicClusterList", "List the clusters that have a topic", "-t TOPIC", topicClusterList},
-	{"updateTopic", "Create or update a topic", "(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-w N] [-p N] [-o BOOL] [-a ATTRIBUTES]", everywhere(updateTopic)},
+	{"updateTopic", "Create or update a topic",
+		"(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-w N] [-p N] [-o BOOL] [-u BOOL] [-s BOOL] [-a ATTRIBUTES]", everywhere(updateTopic)},
 	{"updateTopicList", "Create or update topics from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateTopicList)},
 	{"updateTopicPerm", "Change a topic's permission: 2 write, 4 read, 6 both", "(-b ADDR | -c CLUSTER) -t TOPIC -p N", everywhere(updateTopicPerm)},
 	{"updateStaticTopic", "Create a static topic, or add logical queues to it", "(-b BROKERS | -c CLUSTER) -t TOPIC -qn N", updateStaticTopic},
@@ -56,7 +57,7 @@ var commands = []command{
 	{"statsAll", "Show the traffic of topics and their consumer groups", "[-a] [-t TOPIC]", statsAll},
 	{"deleteTopic", "Delete a topic and its consumer offsets", "-c CLUSTER -t TOPIC", everywhere(deleteTopic)},
 
-	{"updateSubGroup", "Create or update a consumer group", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-i N] [-w N] [-a BOOL] [--attributes ATTRIBUTES]", everywhere(updateSubGroup)},
+	{"updateSubGroup", "Create or update a consumer group", "(-b ADDR | -c CLUSTER) -g GROUP [-s BOOL] [-m BOOL] [-d BOOL] [-o BOOL] [-q N] [-r N] [-p JSON] [-i N] [-w N] [-a BOOL] [--attributes ATTRIBUTES]", everywhere(updateSubGroup)},
 	{"updateSubGroupList", "Create or update consumer groups from a file", "(-b ADDR | -c CLUSTER) -f FILE", everywhere(updateSubGroupList)},
 	{"setConsumeMode", "Set a consumer group's consume mode for a topic: PULL or POP", "(-b ADDR | -c CLUSTER) -t TOPIC -g GROUP -m MODE [-q N]", everywhere(setConsumeMode)},
 	{"getConsumerConfig", "Show the settings of a consumer group", "-g GROUP", getConsumerConfig},
@@ -70,15 +71,18 @@ var commands = []command{
 	{"skipAccumulatedMessage", "Reset a consumer group's offsets to the end of a topic", "-g GROUP -t TOPIC [-f BOOL] [-c CLUSTER]", everywhere(skipAccumulatedMessage)},
 	{"cloneGroupOffset", "Copy the offsets of one consumer group to another", "-s GROUP -d GROUP -t TOPIC [-o BOOL]", everywhere(cloneGroupOffset)},
 
-	{"sendMessage", "Send a message", "-t TOPIC -p BODY [-k KEYS] [-c TAG] [-b BROKER] [-i N]", sendMessage},
+	{"sendMessage", "Send a message", "-t TOPIC -p BODY [-k KEYS] [-c TAG] [-b BROKER] [-i N] [-m BOOL]", sendMessage},
 	{"consumeMessage", "Print messages", "-t TOPIC [-b BROKER] [-i N] [-o N] [-g GROUP] [-s TIME] [-e TIME] [-c N]", consumeMessage},
-	{"queryMsgById", "Find messages by offset message ID", "-i IDS [-t TOPIC] [-g GROUP] [-d CLIENT] [-c CLUSTER]", queryMsgByID},
-	{"queryMsgByKey", "Find messages by key", "-t TOPIC -k KEY [-b N] [-e N] [-m N] [-c CLUSTER]", queryMsgByKey},
-	{"queryMsgByUniqueKey", "Find a message by the unique ID that its producer assigned", "-t TOPIC -i ID [-g GROUP] [-d CLIENT] [-a] [-c CLUSTER]", queryMsgByUniqueKey},
+	{"queryMsgById", "Find messages by offset message ID, or with -t by unique ID",
+		"-i IDS [-t TOPIC] [-g GROUP] [-d CLIENT] [-s BOOL] [-u UNIT] [-f CHARSET] [-c CLUSTER]", queryMsgByID},
+	{"queryMsgByKey", "Find messages by key", "-t TOPIC -k KEY [-b N] [-e N] [-m N] [-p K] [-c CLUSTER]", queryMsgByKey},
+	{"queryMsgByUniqueKey", "Find a message by the unique ID that its producer assigned",
+		"-t TOPIC -i ID [-g GROUP] [-d CLIENT] [-a] [-s N] [-e N] [-c CLUSTER]", queryMsgByUniqueKey},
 	{"queryMsgTraceById", "Show the trace of a message, if the clients have tracing enabled", "-i ID [-t TOPIC] [-b N] [-e N] [-c N]", queryMsgTraceByID},
-	{"queryMsgByOffset", "Show the message at an offset of a queue", "-t TOPIC -b BROKER -i N -o N", queryMsgByOffset},
-	{"printMsg", "Print the messages of a topic", "-t TOPIC [-s TAGS] [-b TIME] [-e TIME] [-d BOOL]", printMsg},
-	{"printMsgByQueue", "Print the messages of a queue, or count them by tag", "-t TOPIC -a BROKER -i N [-s TAGS] [-b TIME] [-e TIME] [-p BOOL] [-d BOOL] [-f BOOL]", printMsgByQueue},
+	{"queryMsgByOffset", "Show the message at an offset of a queue", "-t TOPIC -b BROKER -i N -o N [-f CHARSET] [-r TOPIC]", queryMsgByOffset},
+	{"printMsg", "Print the messages of a topic", "-t TOPIC [-s TAGS] [-b TIME] [-e TIME] [-d BOOL] [-c CHARSET] [-l TOPIC]", printMsg},
+	{"printMsgByQueue", "Print the messages of a queue, or count them by tag",
+		"-t TOPIC -a BROKER -i N [-s TAGS] [-b TIME] [-e TIME] [-p BOOL] [-d BOOL] [-f BOOL] [-c CHARSET]", printMsgByQueue},
 	{"checkMsgSendRT", "Measure the send latency of a topic", "-t TOPIC [-a N] [-s N]", checkMsgSendRT},
 
 	{"exportMetadata", "Write topics and consumer groups to a file", "(-b ADDR | -c CLUSTER) [-f FOLDER] [-t] [-g] [-s]", exportMetadata},
@@ -139,7 +143,7 @@ func Run(ctx context.Context, args []string, out, stderr io.Writer, connect Conn
 		return fmt.Errorf("%w %s is not included in raftmq; RocketMQ's own mqadmin works with this cluster, too, for the features that raftmq has\n'mqadmin help' lists the available commands", ErrUsage, args[0])
 	}
 	if slices.Contains(args[1:], "-h") || slices.Contains(args[1:], "--help") {
-		fmt.Fprintln(out, c.help())
+		fmt.Fprintln(out, c.help()+c.optionList())
 		return nil
 	}
 	c, args, err := c.dry(args[1:])

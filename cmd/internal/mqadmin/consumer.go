@@ -146,11 +146,7 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 		}
 		known = true
 		c.printf("=============================%s:%s=============================\n", groups[i].Cluster, groups[i].Name)
-		var policy struct{ Type string }
-		if json.Unmarshal(g.GroupRetryPolicy, &policy) != nil || policy.Type == "" {
-			policy.Type = "CUSTOMIZED"
-		}
-		retry := "GroupRetryPolicy{type=" + policy.Type + ", exponentialRetryPolicy=null, customizedRetryPolicy=null}"
+		retry := retryPolicyText(g.GroupRetryPolicy)
 		for _, field := range []struct {
 			name  string
 			value any
@@ -222,4 +218,24 @@ func attributesText(attributes map[string]string) string {
 		pairs = append(pairs, name+"="+attributes[name])
 	}
 	return "{" + strings.Join(pairs, ", ") + "}"
+}
+
+// retryPolicyText prints a groupRetryPolicy as Java does.
+func retryPolicyText(encoded []byte) string {
+	var policy struct {
+		Type                   string
+		ExponentialRetryPolicy *struct{ Initial, Max, Multiplier int64 }
+		CustomizedRetryPolicy  *struct{ Next []int64 }
+	}
+	_ = json.Unmarshal(encoded, &policy) // none is the default
+	exponential, customized := "null", "null"
+	if p := policy.ExponentialRetryPolicy; p != nil {
+		exponential = fmt.Sprintf("ExponentialRetryPolicy{initial=%d, max=%d, multiplier=%d}",
+			cmp.Or(p.Initial, 5000), cmp.Or(p.Max, 7_200_000), cmp.Or(p.Multiplier, 2))
+	}
+	if p := policy.CustomizedRetryPolicy; p != nil {
+		customized = "CustomizedRetryPolicy{next=" + strings.ReplaceAll(fmt.Sprint(p.Next), " ", ", ") + "}"
+	}
+	return fmt.Sprintf("GroupRetryPolicy{type=%s, exponentialRetryPolicy=%s, customizedRetryPolicy=%s}",
+		cmp.Or(policy.Type, "CUSTOMIZED"), exponential, customized)
 }

@@ -19,7 +19,7 @@
 // # Invariants
 //
 //  1. What a script reads goes to the output, errors are returned; RocketMQ prints both and ends with exit code 0.
-//  2. The synopsis is the only description of a command's options.
+//  2. The synopsis is the only description of a command's options; long_options.go adds their long names.
 //
 // # Concurrency
 //

@@ -3,6 +3,7 @@ package mqadmin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,6 +33,9 @@ func updateSubGroup(ctx context.Context, c *call) error {
 		BrokerID: given(c, 'i', c.number), SlowBrokerID: given(c, 'w', c.number),
 	}
 	change.Defaults.ConsumeFromMinEnable, change.Defaults.ConsumeBroadcastEnable = false, false
+	if c.has('p') {
+		change.RetryPolicy = new(json.RawMessage(c.text('p', "")))
+	}
 	if c.has('A') {
 		for attribute := range strings.SplitSeq(c.text('A', ""), ",") {
 			key, value, _ := strings.Cut(strings.TrimSpace(attribute), "=")

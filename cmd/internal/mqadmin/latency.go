@@ -82,8 +82,7 @@ func sendMsgStatus(ctx context.Context, c *call) error {
 		case first:
 			first = false
 		default:
-			c.printf("rt=%dms, SendResult=SendResult [sendStatus=%s, msgId=%s, offsetMsgId=%s, messageQueue=MessageQueue [topic=%s, brokerName=%s, queueId=%d], queueOffset=%d]\n",
-				took.Milliseconds(), sendStatus[r.Code], r.UniqueID, r.OffsetID, r.Queue.Topic, r.Queue.Broker, r.Queue.ID, r.QueueOffset)
+			c.printf("rt=%dms, SendResult=%s\n", took.Milliseconds(), sendResultText(r))
 		}
 	})
 	if err == nil {

@@ -1,11 +1,14 @@
 package mqadmin
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/encoding/htmlindex"
 )
 
 // ErrUsage is a command line that names no command or has wrong options; its text says what to write.
@@ -50,6 +53,14 @@ func (v values) bool(letter byte, otherwise bool) bool {
 	return otherwise
 }
 
+// decoded returns a body as text, from the character set that an option names. Without it the bytes are unchanged.
+func (v values) decoded(letter byte, body []byte) string {
+	if charset, err := htmlindex.Get(v[letter]); err == nil {
+		body, _ = charset.NewDecoder().Bytes(body) // invalid bytes become U+FFFD
+	}
+	return string(body)
+}
+
 // synopsisOption matches one option of a synopsis: what stands before it, its name, and the kind of its value, if it takes one.
 var synopsisOption = regexp.MustCompile(`([\[(|]?) ?-(-?\w+)(?: (\w+))?`)
 
@@ -89,6 +100,13 @@ func (c *command) parse(args []string) (values, error) {
 		if len(arg) < 2 || arg[0] != '-' {
 			return nil, c.misuse("unexpected argument %q", arg)
 		}
+		name, _, _ := strings.Cut(arg, "=")
+		if short := c.shortName(name); short != "" {
+			name, arg = "-"+short, "-"+short+arg[len(name):]
+		}
+		if why := unsupported[c.name+" "+name]; why != "" {
+			return nil, c.misuse("%s is not supported: %s", name, why)
+		}
 		letter, value := c.split(arg[1:])
 		kind, known := kinds[letter]
 		switch {
@@ -103,7 +121,7 @@ func (c *command) parse(args []string) (values, error) {
 		}
 		value = strings.TrimSpace(value)
 		if !fits(kind, value) {
-			return nil, c.misuse("-%c %s: want %s", letter, value, map[string]string{"N": "a number", "BOOL": "true or false"}[kind])
+			return nil, c.misuse("-%c %s: want %s", letter, value, wanted[kind])
 		}
 		given[letter] = value
 	}
@@ -135,8 +153,21 @@ func (c *command) split(word string) (letter byte, value string) {
 	return word[0], strings.TrimPrefix(word[1:], "=")
 }
 
+// wanted describes the kinds of values that fits checks.
+var wanted = map[string]string{
+	"N": "a number", "BOOL": "true or false", "CHARSET": "a character set, such as UTF-8 or GBK", "JSON": "a JSON object",
+	"K": "K, because only keys are indexed; printMsg -s finds messages by tag",
+}
+
 func fits(kind, value string) bool {
 	switch kind {
+	case "CHARSET":
+		_, err := htmlindex.Get(value)
+		return err == nil
+	case "JSON":
+		return json.Unmarshal([]byte(value), new(map[string]any)) == nil
+	case "K":
+		return value == "K"
 	case "N":
 		_, err := strconv.ParseInt(value, 10, 64)
 		return err == nil

@@ -12,10 +12,12 @@ import (
 func TestOptions(t *testing.T) {
 	c := &command{name: "updateTopic", synopsis: "(-b ADDR | -c CLUSTER) -t TOPIC [-r N] [-o BOOL] [-m]"}
 	for line, want := range map[string]values{
-		"-b 1.2.3.4:10911 -t orders":    {'b': "1.2.3.4:10911", 't': "orders"},
-		"-c Main -torders -r=4 -m":      {'c': "Main", 't': "orders", 'r': "4", 'm': "true"},
-		"-t orders -c Main -o TRUE -r4": {'c': "Main", 't': "orders", 'r': "4", 'o': "TRUE"},
-		"-n ns1:9876;ns2:9876 -cA -tB":  {'n': "ns1:9876;ns2:9876", 'c': "A", 't': "B"},
+		"-b 1.2.3.4:10911 -t orders":         {'b': "1.2.3.4:10911", 't': "orders"},
+		"-c Main -torders -r=4 -m":           {'c': "Main", 't': "orders", 'r': "4", 'm': "true"},
+		"-t orders -c Main -o TRUE -r4":      {'c': "Main", 't': "orders", 'r': "4", 'o': "TRUE"},
+		"--clusterName A --topic=B --read 4": {'c': "A", 't': "B", 'r': "4"},
+		"-clusterName A -t --topic":          {'c': "A", 't': "--topic"},
+		"-n ns1:9876;ns2:9876 -cA -tB":       {'n': "ns1:9876;ns2:9876", 'c': "A", 't': "B"},
 	} {
 		if got, err := c.parse(strings.Fields(line)); err != nil || !maps.Equal(got, want) {
 			t.Errorf("%s: %v, %v", line, got, err)
@@ -28,7 +30,7 @@ func TestOptions(t *testing.T) {
 		"-c Main -t x -r many":  "want a number",
 		"-c Main -t x -o maybe": "want true or false",
 		"-c Main -t x -q 1":     "there is no option -q",
-		"-c Main -t x --topic":  "there is no option --topic",
+		"-c Main -t x --tropic": "there is no option --tropic",
 		"-c Main -t x y":        `unexpected argument "y"`,
 	} {
 		if got, err := c.parse(strings.Fields(line)); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), want) {

@@ -26,32 +26,47 @@ func queryMsgByOffset(ctx context.Context, c *call) error {
 	q := client.Queue{Topic: c.text('t', ""), Broker: c.text('b', ""), ID: int32(c.number('i', 0))}
 	r := client.NewPullRequest(q, offset.Queue(c.number('o', 0)))
 	r.Max = 1
-	got, err := pullStored(ctx, c.client.NewPullConsumer(message.ToolsConsumerGroup), r)
+	source, err := c.sourceOf(ctx, q, c.text('r', q.Topic))
 	if err != nil {
 		return err
+	}
+	got, err := source.pull(ctx, r)
+	if err != nil {
+		return err
+	}
+	if len(got.Messages) == 0 && c.has('r') {
+		return fmt.Errorf("%s on %s has no message at offset %d", q.Topic, q.Broker, r.Offset)
 	}
 	if len(got.Messages) == 0 {
 		return fmt.Errorf("queue %d of topic %s on %s has no message at offset %d; it has %d to %d",
 			q.ID, q.Topic, q.Broker, r.Offset, got.Bounds.Min, got.Bounds.Max-1)
 	}
-	printMessage(c, got.Messages[0])
+	printMessage(ctx, c, got.Messages[0])
 	return nil
 }
 
 // printMsg prints the messages of all queues between two times.
 func printMsg(ctx context.Context, c *call) error {
-	route, err := c.client.Route(ctx, c.text('t', ""))
+	topic := c.text('t', "")
+	route, err := c.client.Route(ctx, c.text('l', topic))
 	if err != nil {
 		return err
 	}
 	for _, q := range route.ReadQueues() {
-		from, end, err := c.extent(ctx, q)
+		if q.Topic = topic; route.Topic != topic && q.ID != 0 { // a light queue has one queue in each broker group
+			continue
+		}
+		source, err := c.sourceOf(ctx, q, route.Topic)
+		if err != nil {
+			return err
+		}
+		from, end, err := c.extent(ctx, source, q, 'b')
 		if err != nil {
 			return err
 		}
 		queue := fmt.Sprintf("MessageQueue [topic=%s, brokerName=%s, queueId=%d]", q.Topic, q.Broker, q.ID)
 		c.printf("minOffset=%d, maxOffset=%d, %s\n", from, end, queue)
-		if err := c.walk(ctx, q, from, end, func(m *message.Message) { printLine(c, q.Broker, m, c.bool('d', true)) }); err != nil {
+		if err := c.walk(ctx, source, q, from, end, func(m *message.Message) { printLine(c, q.Broker, m, c.body(m, true)) }); err != nil {
 			return err
 		}
 		c.printf("--------------------------------------------------------\n")
@@ -62,17 +77,18 @@ func printMsg(ctx context.Context, c *call) error {
 // printMsgByQueue is printMsg for one queue, and may count the messages by tag.
 func printMsgByQueue(ctx context.Context, c *call) error {
 	q := client.Queue{Topic: c.text('t', ""), Broker: c.text('a', ""), ID: int32(c.number('i', 0))}
-	from, end, err := c.extent(ctx, q)
+	source := c.topicSource(message.ToolsConsumerGroup)
+	from, end, err := c.extent(ctx, source, q, 'b')
 	if err != nil {
 		return err
 	}
 	tags := map[string]int{}
-	err = c.walk(ctx, q, from, end, func(m *message.Message) {
+	err = c.walk(ctx, source, q, from, end, func(m *message.Message) {
 		if tag, _ := message.Property(m.Properties, message.PropertyTags); tag != "" {
 			tags[tag]++
 		}
 		if c.bool('p', false) {
-			printLine(c, q.Broker, m, c.bool('d', false))
+			printLine(c, q.Broker, m, c.body(m, false))
 		}
 	})
 	if err != nil || !c.bool('f', false) {
@@ -84,21 +100,24 @@ func printMsgByQueue(ctx context.Context, c *call) error {
 	return nil
 }
 
-func printLine(c *call, broker string, m *message.Message, body bool) {
-	text := "NOT PRINT BODY"
-	if body {
-		text = string(m.Body)
+// body is what printMsg and printMsgByQueue print as the body. byDefault stands for a missing -d.
+func (c *call) body(m *message.Message, byDefault bool) string {
+	if !c.bool('d', byDefault) {
+		return "NOT PRINT BODY"
 	}
+	return c.decoded('c', m.Body)
+}
+
+func printLine(c *call, broker string, m *message.Message, text string) {
 	c.printf("MSGID: %s %s BODY: %s\n", c.shown(uniqueID(m)), c.shown(messageText(broker, m)), c.shown(text))
 }
 
 // walk calls do with the messages of a queue that pass -s, from from to below end.
-func (c *call) walk(ctx context.Context, q client.Queue, from, end offset.Queue, do func(m *message.Message)) error {
-	consumer := c.client.NewPullConsumer(message.ToolsConsumerGroup)
+func (c *call) walk(ctx context.Context, s source, q client.Queue, from, end offset.Queue, do func(m *message.Message)) error {
 	for from < end && writable(ctx) {
 		r := client.NewPullRequest(q, from)
 		r.Tags = c.text('s', "*")
-		got, err := pullStored(ctx, consumer, r)
+		got, err := s.pull(ctx, r)
 		if err != nil {
 			return err
 		}

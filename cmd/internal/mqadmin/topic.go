@@ -180,7 +180,7 @@ func updateTopic(ctx context.Context, c *call) error {
 		return err
 	}
 	change := client.TopicChange{Name: c.text('t', ""), ReadQueues: c.int32('r'), WriteQueues: c.int32('w'), Perm: c.int32('p'), Attributes: c.text('a', "")}
-	change.Order = given(c, 'o', c.bool)
+	change.Order, change.Unit, change.UnitSub = given(c, 'o', c.bool), given(c, 'u', c.bool), given(c, 's', c.bool)
 	if !c.has('b') {
 		addrs = nil
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/client"
 	terminal "github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -85,4 +86,17 @@ func printTraces(c *call, traces []trace) {
 			c.printf("\n")
 		}
 	}
+}
+
+// sendTrace writes the trace of a send, in the form that tracesOf reads.
+func sendTrace(ctx context.Context, producer *client.Producer, m *client.Message, r client.SendResult, began time.Time) error {
+	host, _, _ := message.ParseOffsetID(r.OffsetID)
+	record := strings.Join([]string{
+		"Pub", fmt.Sprint(began.UnixMilli()), "DefaultRegion", "mqadmin", m.Topic, r.UniqueID, m.Tags, strings.Join(m.Keys, " "), host.String(),
+		fmt.Sprint(len(m.Body)), fmt.Sprint(time.Since(began).Milliseconds()), "0", r.OffsetID, "true\x02",
+	}, "\x01")
+	if _, err := producer.Send(ctx, &client.Message{Topic: message.TraceTopic, Body: []byte(record), Keys: append([]string{r.UniqueID}, m.Keys...)}); err != nil {
+		return fmt.Errorf("the message was sent, but not its trace: %w", err)
+	}
+	return nil
 }

@@ -154,7 +154,8 @@ func hasAll(t *protocol.TopicConfig, c client.TopicChange) bool {
 			return false
 		}
 	}
-	return is(t.ReadQueueNums, c.ReadQueues) && is(t.WriteQueueNums, c.WriteQueues) && is(t.Perm, c.Perm) && is(t.Order, c.Order)
+	return is(t.ReadQueueNums, c.ReadQueues) && is(t.WriteQueueNums, c.WriteQueues) && is(t.Perm, c.Perm) && is(t.Order, c.Order) &&
+		is(t.TopicSysFlag&1 != 0, c.Unit) && is(t.TopicSysFlag&2 != 0, c.UnitSub)
 }
 
 func is[T comparable](value T, named *T) bool { return named == nil || *named == value }
