@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +50,8 @@ type Result struct {
 
 // conversion is one call of Convert.
 type conversion struct {
-	files    []*file
+	files    []*file // of brokers
+	proxies  []*file
 	config   config.Config
 	remarks  []Remark
 	problems config.Problems
@@ -59,6 +61,10 @@ type conversion struct {
 func Convert(files []File, o Options) (*Result, error) {
 	c := conversion{config: config.Default()}
 	for _, in := range files {
+		if isProxyFile(in) {
+			c.proxies = append(c.proxies, c.readProxy(in, len(files)+len(c.proxies)))
+			continue
+		}
 		f := read(in)
 		f.number = len(c.files)
 		if len(f.entries) == 0 {
@@ -68,18 +74,14 @@ func Convert(files []File, o Options) (*Result, error) {
 		}
 		c.files = append(c.files, f)
 	}
+	if len(c.files) == 0 && len(c.proxies) > 0 {
+		c.problems = append(c.problems, config.Problem{Origin: c.proxies[0].name, Message: "this is the file of a proxy", Hint: "add the files of the brokers"})
+	}
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
 	c.spell()
-	c.containers()
-	c.members(o.Hosts)
-	for _, s := range settings {
-		c.take(&s)
-	}
-	c.defaults()
-	c.dataDir()
-	c.dropped()
+	c.takeAll(o.Hosts)
 	c.secrets()
 	if len(c.problems) == 0 {
 		c.problems = c.config.Validate()
@@ -91,15 +93,35 @@ func Convert(files []File, o Options) (*Result, error) {
 	return &Result{c.config, c.remarks}, nil
 }
 
+// takeAll takes over, or remarks on, every key of the files.
+func (c *conversion) takeAll(hosts []string) {
+	c.takeProxies()
+	c.containers()
+	c.members(hosts)
+	for _, s := range settings {
+		c.take(&s)
+	}
+	c.defaults()
+	c.dataDir()
+	c.dropped()
+}
+
+// secretWords matches a key or value that may have a password.
+var secretWords = regexp.MustCompile(`(?i)passw|secret|credential|token|AuthenticationUser|ExporterHeader`)
+
 // remark notes what became of an entry; equal ones of several files become one.
 func (c *conversion) remark(e *entry, text string) {
+	value := e.value
+	if secretWords.MatchString(e.key + " " + value) {
+		value = "********"
+	}
 	for i := range c.remarks {
-		if r := &c.remarks[i]; r.Key == e.key && r.Value == e.value && r.Text == text {
+		if r := &c.remarks[i]; r.Key == e.key && r.Value == value && r.Text == text {
 			r.Places = append(r.Places, e.place())
 			return
 		}
 	}
-	c.remarks = append(c.remarks, Remark{[]string{e.place()}, e.key, e.value, text, e.file.number, e.line})
+	c.remarks = append(c.remarks, Remark{[]string{e.place()}, e.key, value, text, e.file.number, e.line})
 }
 
 func (c *conversion) problem(e *entry, message, hint string) {

@@ -4,7 +4,8 @@
 //
 // [Convert] takes the files that RocketMQ's brokers were started with (-c broker.conf), of masters and slaves or of a
 // DLedger group, and returns the [config.Config] that comes nearest, with a [Remark] for each key that is left out or
-// means something else here.
+// means something else here. It also takes a proxy's rmq-proxy.json (proxy.go). [ForBroker], [ForProxy] and
+// [ForNameServer] configure a single process from its own files instead (process.go).
 //
 // # What it is not
 //

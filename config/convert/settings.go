@@ -40,6 +40,9 @@ var settings = []setting{
 	{"transactionCheckMax", true, "transaction.check_max", nil},
 }
 
+// messageSizeMax is the upper bound of limits.message_size.
+const messageSizeMax = 8 * config.MiB
+
 // take takes one key over from all files.
 func (c *conversion) take(s *setting) {
 	if !s.ofGroup {
@@ -65,6 +68,10 @@ func (c *conversion) set(block any, s *setting, e *entry) {
 	written, err := e.value, error(nil)
 	if s.written != nil {
 		written, err = s.written(e.value)
+	}
+	if n, _ := strconv.ParseInt(e.value, 10, 64); e.key == "maxMessageSize" && n > int64(messageSizeMax) {
+		written = messageSizeMax.String()
+		c.remark(e, "lowered to "+written+", the most that "+s.ours+" allows")
 	}
 	if err == nil {
 		err = config.Set(block, s.ours, written)
@@ -142,7 +149,7 @@ var gone = []struct{ prefix, why string }{
 	{"enablePropertyFilter", "SQL92 filters need no setting"},
 	{"timerWheelEnable", "scheduled messages need no setting"},
 	{"recallMessageEnable", "scheduled messages can always be recalled"},
-	{"metrics", "the admin port has /metrics for Prometheus"},
+	{"metrics", "the admin port has /metrics/rocketmq for Prometheus"},
 	{"traceTopicEnable", "RMQ_SYS_TRACE_TOPIC is always there"},
 	{"storePath", "a member keeps all its data in data_dir/NODE/GROUP"},
 	{"transientStorePool", "it tunes the JVM"},

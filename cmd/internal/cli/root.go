@@ -33,6 +33,9 @@ import (
 
 // Run executes the command that the arguments name and prints its error, if any, before returning it.
 func Run(ctx context.Context, env command.Environment) error {
+	if script := server.NewScript(env); script != nil {
+		return command.Execute(ctx, script, env)
+	}
 	args, err := arguments(env.Args)
 	if err == nil {
 		args, err = benchcmd.RocketMQOptions(args)

@@ -2,18 +2,18 @@ package cli
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
 
 // scripts are the names of RocketMQ's scripts that the binary answers to, each with the command that it is then.
-var scripts = map[string]string{"mqnamesrv": "namesrv", "mqbroker": "broker", "mqadmin": "mqadmin"}
+var scripts = map[string]string{"mqnamesrv": "namesrv", "mqbroker": "broker", "mqproxy": "proxy", "mqadmin": "mqadmin"}
 
 // scriptOptions are the options of mqnamesrv and mqbroker that ours have not, with what to do instead.
 var scriptOptions = map[string]string{
-	"-p":             "raftmq config show FILE prints the configuration",
-	"-m":             "raftmq config show FILE prints the configuration",
-	"--enable-proxy": "there is no proxy, clients connect to the brokers; leave it out",
+	"-p": "raftmq config show FILE prints the configuration",
+	"-m": "raftmq config show FILE prints the configuration",
 }
 
 // arguments returns the command line after the program's name, for a name of RocketMQ's with the command in front.
@@ -24,6 +24,7 @@ func arguments(args []string) ([]string, error) {
 	case "":
 		return args[1:], nil
 	case "namesrv", "broker":
+		args = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--enable-proxy" }) // every broker serves gRPC
 		for _, arg := range args[1:] {
 			if instead := scriptOptions[arg]; instead != "" {
 				return nil, command.Usagef("%s %s: %s", name, arg, instead)

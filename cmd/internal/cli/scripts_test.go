@@ -21,13 +21,14 @@ func TestOptionsOfRocketMQsScripts(t *testing.T) {
 		"/usr/bin/mqnamesrv -c x.hcl": "namesrv -c x.hcl",
 		"mqbroker -n ns:9876":         "broker -n ns:9876",
 		"mqadmin clusterList":         "mqadmin clusterList",
+		"mqbroker --enable-proxy":     "broker",
 		"raftmq -p":                   "-p",
 	} {
 		if got, err := arguments(strings.Fields(line)); err != nil || strings.Join(got, " ") != want {
 			t.Errorf("%s: %v, %v", line, got, err)
 		}
 	}
-	for _, line := range []string{"mqbroker -c broker.hcl -p", "mqnamesrv -p", "mqbroker -n ns:9876 --enable-proxy"} {
+	for _, line := range []string{"mqbroker -c broker.hcl -p", "mqnamesrv -p"} {
 		if _, err := arguments(strings.Fields(line)); command.ExitCode(err) != command.ExitUsage {
 			t.Errorf("%s: %v", line, err)
 		}

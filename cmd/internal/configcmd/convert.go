@@ -20,6 +20,7 @@ func newConfigConvert() *cobra.Command {
 		Long: `Print the cluster file that most closely matches the broker configuration files of a RocketMQ cluster, either
 masters and slaves, the members of a DLedger group, or brokers under a Controller. Comments at the top list every
 key that was dropped or has a different meaning, and every default that differs. Follower aliases are turned off.
+You can add the proxy's rmq-proxy.json. Passwords are not copied.
 
 The output contains new secrets for replication, broker registration and the admin ports, so make the file
 readable only by its owner (chmod 600).`,

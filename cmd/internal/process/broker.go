@@ -45,6 +45,7 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	p.members.Store(members)
 	p.founding.UseBucket(p.tierStore)
 	prometheus.WrapRegistererWith(prometheus.Labels{"cluster": p.config.Cluster, "node": node}, p.metrics).MustRegister(&standbyGauges{p.founding.Restorable})
+	p.secondGRPCAt = o.SecondGRPC
 	grpc, err := members.grpc(asked)
 	if err != nil {
 		return err
@@ -52,6 +53,9 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	added := &addedMembers{members: members}
 	services := slices.Concat([]service{p.searching(), added.following(layouts)}, grpc, members.services(), []service{{"added members", added.run}})
 	services = append(services, p.floater.services(members)...)
+	if o.RocketMQMetrics != "" {
+		services = append(services, p.metricsPort(o.RocketMQMetrics))
+	}
 	admin, err := p.adminOf(node, members, "")
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []service{{"grpc port", func(ctx context.Context) error {
+	return append(m.process.secondGRPC(o), service{"grpc port", func(ctx context.Context) error {
 		serving, stop := context.WithCancel(ctx)
 		defer stop()
 		defer context.AfterFunc(asked, stop)()
@@ -52,7 +52,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 		}
 		<-ctx.Done()
 		return nil
-	}}}, nil
+	}}), nil
 }
 
 // listenGRPC opens the port for the clients of RocketMQ 5. Those for Java and Go speak TLS unless told otherwise, and
@@ -101,7 +101,8 @@ func RunProxy(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	services := []service{{"grpc port", served.Run}}
+	p.secondGRPCAt = o.SecondGRPC
+	services := append(p.secondGRPC(p.proxyOptions(ln)), service{"grpc port", served.Run})
 	if c.GRPC.AdminListen != "" {
 		admin, err := p.listen("admin", c.GRPC.AdminListen)
 		if err != nil {

@@ -38,6 +38,8 @@ type process struct {
 	machine  machine.Simulated
 	// rocketMQMetrics has the metrics of the members under RocketMQ's names and labels.
 	rocketMQMetrics *prometheus.Registry
+	// secondGRPCAt is Options.SecondGRPC.
+	secondGRPCAt string
 	// certificates are this node's; nil if it has none.
 	certificates *tlsport.Certificates
 	// nameServerReady says what the NameServer of this process waits for; nil if there is none.

@@ -15,4 +15,6 @@ type Options struct {
 	// Unlisted is the error of a node that is not in the cluster file. It stands unless the running cluster knows the
 	// node.
 	Unlisted error
+	// SecondGRPC and RocketMQMetrics are the further listen addresses that RocketMQ's files ask for, or "".
+	SecondGRPC, RocketMQMetrics string
 }

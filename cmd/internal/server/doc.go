@@ -9,5 +9,6 @@
 //
 // Each command merges the cluster file, the environment and its flags into a configuration, and passes it to package
 // process. raftmq server has no cluster file and builds its configuration from flags; the others also pass a function
-// that loads theirs again on SIGHUP.
+// that loads theirs again on SIGHUP. Under the names of RocketMQ's start scripts, the configuration can come from
+// RocketMQ's own files (script.go).
 package server

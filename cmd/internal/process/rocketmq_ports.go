@@ -1,0 +1,51 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/raftmq/raftmq/proxy"
+)
+
+// secondGRPC serves gRPC at Options.SecondGRPC too, with the options of the first port. That is 8080 unless somebody
+// has chosen another, so the process does without it if it is in use.
+func (p *process) secondGRPC(o proxy.Options) []service {
+	if p.secondGRPCAt == "" {
+		return nil
+	}
+	ln, err := p.listenGRPC(p.secondGRPCAt)
+	if err != nil {
+		p.logger.Warn("gRPC clients are not served at remotingListenPort", "error", err)
+		return nil
+	}
+	o.Listener, o.Metrics = ln, nil
+	return []service{{"second grpc port", func(ctx context.Context) error {
+		second, err := proxy.New(o)
+		if err != nil {
+			return err
+		}
+		return second.Run(ctx)
+	}}}
+}
+
+// metricsPort serves RocketMQ's metrics under every path, as RocketMQ's Prometheus exporter does.
+func (p *process) metricsPort(address string) service {
+	return service{"metrics port", func(ctx context.Context) error {
+		ln, err := p.listen("metrics", address)
+		if err != nil {
+			return err
+		}
+		const timeout = 30 * time.Second
+		handler := promhttp.HandlerFor(p.rocketMQMetrics, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
+		server := &http.Server{Handler: handler, ReadTimeout: timeout, WriteTimeout: timeout}
+		defer context.AfterFunc(ctx, func() { server.Close() })()
+		if err := server.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+			return err
+		}
+		return nil
+	}}
+}
