@@ -183,7 +183,7 @@ var differences = []struct{ commands, pattern string }{
 	{"sendMsgStatus queryMsgById", `, recallHandle=null`},
 	{"resetOffsetByTime", `^(start reset|rollback) consumer offset by specified.*`},
 	{"producerConnection", `^#.*|^\d{4} |:\d+ `},
-	{"topicRoute", `,\s*\{\s*("brokerAddrs":\{[^}]*\},\s*)?"brokerName":"~[^}]*\}|"|^Total:.*`},
+	{"topicRoute", `,\s*\{\s*("brokerAddrs":\{[^}]*\},\s*)?"brokerName":"~[^}]*\}|[" ]|^Total:.*`},
 	{"sendMessage checkMsgSendRT sendMsgStatus queryMsgById", `~\d+|~|queue(Id|Offset)=\d+`},
 	{"sendMessage checkMsgSendRT", ` \d+( |$)`},
 	{"allocateMQ", `"queueId":\d+`},
