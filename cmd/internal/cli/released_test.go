@@ -91,6 +91,10 @@ func TestReleasedCommands(t *testing.T) {
 	for _, name := range mqadminCommands(t) {
 		commands.Add("raftmq mqadmin "+name, "command")
 		_, synopsis, _ := strings.Cut(raftmq(t, nil, "mqadmin", "help", name).Stdout, "usage: mqadmin "+name)
+		synopsis, longNames, _ := strings.Cut(synopsis, "\n")
+		for _, m := range regexp.MustCompile(`(?m)^  (-\w+), (--\w+)$`).FindAllStringSubmatch(longNames, -1) {
+			flags.Add("raftmq mqadmin "+name+" "+m[2], "long for "+m[1])
+		}
 		for _, m := range option.FindAllStringSubmatch(synopsis, -1) {
 			flags.Add("raftmq mqadmin "+name+" "+m[2], cmp.Or(kind[m[3]], "string")+", "+need[m[1]])
 		}
