@@ -3,6 +3,7 @@ package continuous
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -112,10 +113,15 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 
 // canContinue reports whether the chunks should go on without a gap although the archive has overtaken them, given the
 // first entry of the log. An unbroken chain lets a restore fall back on an older snapshot without a loss. That is worth
-// uploading a part of the newest interval again, but not more.
+// uploading a part of the newest interval again, or of one that little log has followed, as at a restart.
 func (w *writer) canContinue(a *state.Archive, first offset.Index) bool {
 	newest := a.Record(w.point)
-	return w.uploadsLog() && !w.starts && newest != nil && w.uploaded >= newest.After && w.uploaded >= first
+	if !w.uploadsLog() || w.starts || newest == nil || w.uploaded < first {
+		return false
+	}
+	boundaries := w.deps.State.Boundaries()
+	next := slices.IndexFunc(boundaries, func(b state.Boundary) bool { return b.Index >= w.uploaded })
+	return w.uploaded >= newest.After || !w.failed && next >= 0 && newest.End-boundaries[next].End <= backup.ObjectBytes
 }
 
 // archiveLags reports whether more than one interval waits to be archived, as after an outage or in an old broker group
