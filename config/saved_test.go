@@ -91,3 +91,16 @@ func TestFilesAsTheyAreSaved(t *testing.T) {
 		}
 	}
 }
+
+func TestPastedYAMLIsExplained(t *testing.T) {
+	for text, want := range map[string]string{
+		"a: 1\n```": "code fence", "a:\n\tb: 1": "indented with a tab", "a: x\u00a0y\nb:\u00a02": "no-break space",
+	} {
+		if line, cause := PastedCause(text); line != 2 || !strings.Contains(cause, want) {
+			t.Errorf("%q: line %d: %s", text, line, cause)
+		}
+	}
+	if _, _, err := loadNamedText(t, "c.yaml", "log:\n  level:\u00a0info\n"); err == nil || !strings.Contains(err.Error(), "no-break space") {
+		t.Errorf("the only key of a block: %v", err)
+	}
+}

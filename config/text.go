@@ -51,12 +51,31 @@ var blanks = map[rune]string{
 	'\u2009': "a thin space", '\u200b': "a zero-width space", '\ufeff': "a byte-order mark",
 }
 
+// PastedCause looks in a YAML text that does not parse for what copying from a web page or an editor leaves behind. It
+// returns the first such line and its description, which quotes nothing, or 0 and "".
+func PastedCause(text string) (line int, cause string) {
+	for i, l := range strings.Split(text, "\n") {
+		if strings.HasPrefix(l, "```") {
+			return i + 1, "the line is a Markdown code fence; remove it"
+		}
+		if key, value, ok := strings.Cut(l, ":"); ok { // a value may contain any character
+			_, size := utf8.DecodeRuneInString(value)
+			l = key + ":" + value[:size]
+		}
+		if p := blankBehind(Problem{Line: 1}, []string{l}, true, true); p != nil {
+			return i + 1, p.Message + "; " + p.Hint
+		}
+	}
+	return 0, ""
+}
+
 // blankBehind finds the invisible character that explains a problem in lines, nil if there is none: one of blanks on
 // the line of the problem or the one before; if the syntax is wrong, also a tab that indents YAML, and one of blanks
 // that does so on any line, since YAML may notice it late.
 func blankBehind(p Problem, lines []string, yaml, syntax bool) *Problem {
 	for i, line := range lines {
 		here, near := i+1 == p.Line, i+1 == p.Line || i+2 == p.Line
+		near = near || yaml && i == p.Line && strings.HasSuffix(p.Message, "not a block") // its first key has become text
 		code, _, _ := strings.Cut(line, "#")
 		indent := len(code) - len(strings.TrimLeftFunc(code, unicode.IsSpace))
 		column := 0

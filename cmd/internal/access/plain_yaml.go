@@ -13,6 +13,8 @@ import (
 	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/raftmq/raftmq/config"
 )
 
 // yamlFile reads YAML as RocketMQ does, with the YAML 1.1 rules of SnakeYAML 2.0. The yaml package only parses: it
@@ -76,6 +78,10 @@ func (f *yamlFile) syntaxError(text string, err error) error {
 		cause = "a value that starts with * is an alias, and this one has no anchor; put the value in quotes"
 	case strings.Contains(cause, "cannot start any token"):
 		cause += "; indent with spaces, and put a value that starts with %, @ or ` in quotes"
+	default:
+		if line, pasted := config.PastedCause(strings.Join(lines[:min(first, len(lines))], "")); line > 0 {
+			first, cause = line, pasted
+		}
 	}
 	return f.errorAt(first, "invalid YAML: %s", cause)
 }

@@ -40,7 +40,7 @@ type Admin struct {
 	localOnly  bool
 	tokenFile  string
 	needsToken bool
-	skipped    error          // why a source of credentials was not used
+	skipped    error          // why a source of credentials was not used, or may be wrong
 	current    *config.Loaded // see Current
 	ports      []string       // of current
 	implied    *string        // see nameServers

@@ -28,6 +28,9 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 		return nil, err
 	}
 	a.skipped = errors.Join(a.skipped, err)
+	if doubt := config.PasswordDoubt(c.Token); doubt != "" {
+		a.skipped = errors.Join(a.skipped, fmt.Errorf("the admin token %s", doubt))
+	}
 	if c.Token != "" {
 		c.Trusted = a.named()
 	} else if _, cluster, err := a.Configuration(); err == nil && cluster != nil && a.Settings.File == "" {

@@ -67,6 +67,9 @@ func LoadContexts(environ []string) (*Contexts, error) {
 	decoder := yaml.NewDecoder(strings.NewReader(config.PlainText(text)))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(all); err != nil && !errors.Is(err, io.EOF) {
+		if line, cause := config.PastedCause(config.PlainText(text)); line > 0 {
+			return nil, Usagef("%s:%d: %s", all.file, line, cause)
+		}
 		return nil, Usagef("%s: %w", all.file, err)
 	}
 	return all, nil

@@ -100,6 +100,9 @@ func toolsLogin(file string) (Login, error) {
 		Others    map[string]any `yaml:",inline"`
 	}
 	if yaml.Unmarshal([]byte(config.PlainText(text)), &tools) != nil { // the error could quote the password
+		if line, cause := config.PastedCause(config.PlainText(text)); line > 0 {
+			return Login{}, Usagef("%s is invalid in line %d: %s", file, line, cause)
+		}
 		return Login{}, Usagef("%s is invalid; expected two lines, accessKey: USER and secretKey: PASSWORD", file)
 	}
 	if tools.AccessKey != "" && tools.SecretKey != "" {
