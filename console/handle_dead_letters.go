@@ -2,25 +2,22 @@ package console
 
 import (
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"mime"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
+	letterformat "github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -175,7 +172,8 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 	write := func(l *DeadLetter) error { return json.NewEncoder(w).Encode(l) }
 	if format == "csv" {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-		write = startCSV(w)
+		writeRow := letterformat.StartCSV(w)
+		write = func(l *DeadLetter) error { return writeRow(&l.Letter) }
 	}
 	for at := q.bounds.Min; at < q.bounds.Max; at++ {
 		l, err := q.read(at)
@@ -186,29 +184,6 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 			panic(http.ErrAbortHandler) // the download must fail, rather than look complete
 		}
 	}
-}
-
-// startCSV writes the header of an export, and returns the function that writes a row. The byte order mark tells
-// spreadsheets that the text is UTF-8.
-func startCSV(w io.Writer) func(*DeadLetter) error {
-	io.WriteString(w, "\uFEFFoffset,id,topic,tag,keys,attempts,sent,died,encoding,body\n") // an error means that the client has gone
-	out := csv.NewWriter(w)
-	return func(l *DeadLetter) error {
-		row := []string{strconv.FormatInt(l.Offset, 10), l.ID, l.Topic, l.Tag, l.Keys, strconv.Itoa(int(l.Attempts)),
-			l.Sent.UTC().Format(time.RFC3339Nano), l.Died.UTC().Format(time.RFC3339Nano), l.Encoding, l.Body}
-		for i := range row {
-			row[i] = escapeFormula(row[i])
-		}
-		return out.WriteAll([][]string{row})
-	}
-}
-
-// escapeFormula prefixes an apostrophe to a cell that a spreadsheet would evaluate.
-func escapeFormula(cell string) string {
-	if trimmed := strings.TrimLeft(cell, " \t\r\n"); trimmed != "" && strings.ContainsRune("=+-@", rune(trimmed[0])) {
-		return "'" + cell
-	}
-	return cell
 }
 
 // Resend is the body of POST /v1/groups/{group}/consumers/{consumer}/resend, which resends dead letters. Empty filter

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/localroutes"
 	"github.com/raftmq/raftmq/internal/admin"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -66,7 +66,7 @@ func newOperator(m inspectable, r *http.Request, group string) (*operator, error
 				return connectLocally(m, r), nil
 			}
 			ours, theirs := net.Pipe()
-			localNameServer{group, m.Inspector()}.serve(theirs)
+			localroutes.NameServer{Group: group, Address: memberAddress, Inspector: m.Inspector()}.Serve(theirs)
 			return ours, nil
 		}})
 	return &operator{client: c, broker: group, clientHost: callerOf(r).clientHost}, err
@@ -222,36 +222,3 @@ func remarkOf(err error) string {
 
 // routesAddress is the address of an operator's in-memory NameServer.
 const routesAddress = "routes:1"
-
-// localNameServer answers route queries for one broker group, and names the local member as its leader.
-type localNameServer struct {
-	group     string
-	inspector *broker.Inspector
-}
-
-// serve answers on a connection until the client closes it.
-func (n localNameServer) serve(conn net.Conn) {
-	remoting.NewConn(conn, remoting.ClientOptions{Handler: remoting.HandlerFunc(func(r *remoting.Request) { r.Reply(n.answer(r)) })})
-}
-
-func (n localNameServer) answer(r *remoting.Request) *remoting.Command {
-	member := protocol.BrokerData{BrokerName: n.group, BrokerAddrs: map[int64]string{0: memberAddress}}
-	switch r.Code {
-	case protocol.CodeGetBrokerClusterInfo:
-		return &remoting.Command{Body: protocol.ClusterInfo{BrokerAddrTable: map[string]protocol.BrokerData{n.group: member}}.Encode()}
-	case protocol.CodeGetRouteInfoByTopic:
-		var h protocol.RouteHeader
-		if err := h.Decode(r.Ext); err != nil {
-			return &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}
-		}
-		t := n.inspector.Topic(h.Topic)
-		if t == nil {
-			return &remoting.Command{Code: protocol.TopicNotExist, Remark: "there is no topic " + h.Topic}
-		}
-		queues := protocol.QueueData{BrokerName: n.group, Perm: t.Perm, ReadQueueNums: t.ReadQueues, WriteQueueNums: t.WriteQueues}
-		route := protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{member}, QueueDatas: []protocol.QueueData{queues}}
-		layout, selector := n.inspector.FixedLayout(h.Topic)
-		return &remoting.Command{Ext: protocol.Fields{}.Set(topicattr.LayoutField, layout).Set(topicattr.SelectorField, selector), Body: route.Encode()}
-	}
-	return &remoting.Command{Code: protocol.RequestCodeNotSupported, Remark: "only routes are known here"}
-}
