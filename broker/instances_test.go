@@ -119,6 +119,25 @@ func TestEachInstanceHasItsFilterAndSkipsAreCounted(t *testing.T) {
 	}
 }
 
+// After a rebalance, the former owner of a queue still has a pull parked there, and discards the response.
+func TestAParkedPullSkipsNothing(t *testing.T) {
+	resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
+		older, answered := instance(g, "old").declare("CLUSTERING", "paid", 1, leader), make(chan *remoting.Command, 1)
+		go func() {
+			answered <- older.ask(leader, 11, pullFields("g", "T", 0, 10, "sysFlag", protocol.PullSuspend), nil)
+		}()
+		g.pass(time.Second)
+		g.send(leader, "T", 0, "TAGS\x01refunded\x02", "m", protocol.Success)
+		if next, skips := number(t, <-answered, "nextBeginOffset"), g.instances(leader).Skips; next != 10 || len(skips) != 0 {
+			t.Errorf("it continues at %d, and has skipped %+v", next, skips)
+		}
+		older.wantPull(leader, 10, protocol.PullRetryImmediately, 11)
+		if skips := g.instances(leader).Skips; len(skips) != 1 {
+			t.Errorf("the next pull has skipped %+v", skips)
+		}
+	})
+}
+
 func TestInstancesWithOtherTopicsOrModelsDoNotInterfere(t *testing.T) {
 	resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
 		a := instance(g, "a").declare("CLUSTERING", "*", 1, leader)

@@ -335,7 +335,10 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 		}
 		return true
 	}
-	if why == wakeAppend && (q.filter.Expression != nil || q.light != nil) && res.status == statusNoMatch && res.skips == nil { // stay parked, and do not read these messages again
+	if why == wakeAppend && res.skips != nil { // the client may have given the queue up while it waited; if not, it pulls again
+		res = homeResult(q)
+	}
+	if why == wakeAppend && (q.filter.Expression != nil || q.light != nil) && res.status == statusNoMatch { // stay parked, and do not read these messages again
 		q.from = res.next
 		q.checked.Store(int64(q.from))
 		return false
