@@ -58,8 +58,11 @@ func (a *Archiver) NoteBackup(ctx context.Context, err error) { a.problems.note(
 
 // watchAccess keeps the problems current that no other work of this member would find or clear, until ctx ends.
 func (a *Archiver) watchAccess(ctx context.Context) {
+	var seen *string // a.unread at the last tick; while reads keep failing, the store needs no further request
 	for checked := time.Now(); wait.Sleep(ctx, wait.UntilTick(time.Now(), checkInterval)); {
-		if a.problems.get(reading).err != nil && a.answersAbout(ctx, *a.unread.Load()) {
+		if object := a.unread.Load(); object != seen {
+			seen = object
+		} else if object != nil && a.problems.get(reading).err != nil && a.answersAbout(ctx, *object) {
 			a.problems.note(ctx, reading, nil)
 		}
 		p, pause := a.problems.get(checking), time.Since(checked)
