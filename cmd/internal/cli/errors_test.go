@@ -94,6 +94,7 @@ func remoteCommandLines(t *testing.T, address string) (lines [][]string) {
 		"migrate": "--from " + address + " --to " + address, "backup create": t.TempDir(), "group delete": "g --yes", "dlq purge": "g --yes",
 		"node add": "n3 --host 127.0.0.1", "node remove": "n3", "cluster add-group": "g3",
 		"topic trim": "t --to last", "topic update": "t --perm r", "apply": "-f " + inputFile(t, "topic: []"),
+		"group unsubscribe": "g --topic t --dry-run", "message redeliver": "x --group g",
 		"topic resize": "t --queues 2 --yes", "cluster retire-group": "g1 --yes",
 		"light delete": "t/x --yes",
 		"quota set":    "Topic:t --send-messages 1", "quota delete": "Topic:t", "tier off": "--discard",
