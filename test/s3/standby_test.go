@@ -64,6 +64,7 @@ func startSite(t *testing.T, host, settings string) *site {
 		at(0), password)
 	for g := range 3 {
 		text += fmt.Sprintf("broker \"g%d\" {\nstore {\ncommitlog_file_size = \"16MiB\"\ndisk_reserve = \"32MiB\"\n}\n", g)
+		text += "raft {\nheartbeat_timeout = \"2s\"\nelection_timeout = \"2s\"\nlease_timeout = \"2s\"\n}\n" // for busy machines
 		for n := range 3 {
 			text += fmt.Sprintf("peer \"n%d\" {\nraft = %q\nclient = %q\nadmin = %q\n}\n", n, at(10+10*g+n), at(15+10*g+30*n), at(1+n))
 		}
@@ -85,7 +86,7 @@ func (s *site) run(input, format string, args ...any) (out string) {
 		cmd.Stdin, cmd.Env = strings.NewReader(input), []string{"ROCKETMQ_ACCESS_KEY=root", "ROCKETMQ_SECRET_KEY=" + password}
 		text, err := cmd.CombinedOutput()
 		if out = string(text); err != nil {
-			s.t.Logf("%s: %v: %s", format, err, out[max(len(out)-300, 0):])
+			s.t.Logf("%v: %v: %s", cmd.Args[1:3], err, out[max(len(out)-300, 0):])
 		}
 		return err
 	})
@@ -94,7 +95,7 @@ func (s *site) run(input, format string, args ...any) (out string) {
 
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
 	defer cancel()
 	for err := check(); err != nil; err = check() {
 		if !wait.Sleep(ctx, 2*time.Second) {

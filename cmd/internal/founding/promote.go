@@ -78,6 +78,8 @@ func (n *Node) planPromotion(ctx context.Context, c *config.Config, p restore.Pr
 				return nil, fmt.Errorf("%s: %w", source.Group, err)
 			}
 			one.NameServers = one.prepared.NameServers()
+		} else if !one.Restored.At.Equal(p.At) {
+			return nil, fmt.Errorf("%s was restored with another --at; stop the node and move that directory away to restore again", one.member.Dir)
 		}
 		all = append(all, one)
 	}

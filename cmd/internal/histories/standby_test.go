@@ -131,6 +131,7 @@ func TestBucketWithoutAManifestIsRestored(t *testing.T) {
 	onIdleCluster(t, plan{oneGroup, tier}, func(h *history) {
 		sent := h.fillWithAddedGroup()
 		h.crash(slices.Concat(h.nodes, h.nameServers)...)
+		h.Pass(backup.HeartbeatInterval) // their last writes arrive
 		h.deleteObjects("_cluster/")
 		s := h.spareSite()
 		s.config.Brokers[0].Peers, s.nodes, s.user = s.config.Brokers[0].Peers[:1], s.nodes[:1], ""
@@ -150,6 +151,7 @@ func TestBrokerGroupsWithoutABackupAreNamed(t *testing.T) {
 	onIdleCluster(t, plan{tier}, func(h *history) {
 		h.fillWithAddedGroup()
 		h.crash(slices.Concat(h.nodes, h.nameServers)...)
+		h.Pass(backup.HeartbeatInterval) // their last writes arrive
 		listed := h.groups[1]
 		h.deleteObjects(listed + "/")
 		h.deleteObjects("added/")
