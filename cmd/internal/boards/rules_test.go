@@ -42,6 +42,8 @@ const (
 
 // healthy are the series of a cluster without trouble, every minute for three hours.
 var healthy = map[string]string{
+	`raftmq_consumer_skipped_messages{` + ofSkips + `}`: "0+0x180",
+
 	`up{instance="n0:8082",job="raftmq"}`:                         "1+0x180",
 	`raftmq_raft_state{` + ofMember + `,state="leader"}`:          "1+0x180",
 	`raftmq_raft_state{` + ofMember + `,state="follower"}`:        "0+0x180",
