@@ -242,6 +242,14 @@ groups:
         annotations:
           description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers or find out why they fail. Delete the consumer group if it is no longer used.
           summary: Consumer group {{ $labels.consumer_group }} lags more than 15 minutes on topic {{ $labels.topic }}
+      - alert: RaftmqMessagesSkipped
+        expr: raftmq_consumer_skipped_messages > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          description: Once all clients subscribe to them, replay them with raftmq group reset {{ $labels.consumer_group }} --topic {{ $labels.topic }} --to skipped.
+          summary: In consumer group {{ $labels.consumer_group }}, {{ $labels.skipped_by }} skipped {{ $value }} messages that {{ $labels.wanted_by }} subscribed to
       - alert: RaftmqDeadLetters
         expr: increase(rocketmq_send_to_dlq_messages_total[10m]) > 0 or (rocketmq_send_to_dlq_messages_total unless rocketmq_send_to_dlq_messages_total offset 10m) > 0
         for: 0s
