@@ -244,3 +244,60 @@ func TestAliasesDoNotDoubleAResetWhileAMemberIsDown(t *testing.T) {
 		}
 	})
 }
+
+// A client that has reconnected pulls for up to 30 s before its next heartbeat.
+func TestAReconnectedInstanceDoesNotGetAnothersFilter(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		for _, tag := range []string{"a", "b"} {
+			g.send(leader, "T", 0, "TAGS\x01"+tag+"\x02", tag, protocol.Success)
+		}
+		older := instance(g, "old").declare("CLUSTERING", "a", 1, leader)
+		instance(g, "new").declare("CLUSTERING", "b", 2, leader)
+		instance(g, "newest").declare("CLUSTERING", "b", 3, leader)
+		_ = older.conn.Close()
+		for _, pause := range []time.Duration{time.Second, 10 * time.Second} { // before and after the leader notes that it has left
+			g.pass(pause)
+			for version, want := range []string{"a b", "a b", "b", "b"} { // Go clients send 0
+				for _, member := range []int{leader, (leader + 1) % 3} {
+					resp := instance(g, "").ask(member, 11, pullFields("g", "T", 0, 0, "sysFlag", 0, "subVersion", version), nil)
+					if got := bodiesOf(t, resp); got != want {
+						t.Errorf("after %s, version %d gets %q from member %d, want %q", pause, version, got, member, want)
+					}
+				}
+			}
+		}
+		if skips := g.instances(leader).Skips; len(skips) != 1 || skips[0].Count != 1 {
+			t.Errorf("the old instance discards b, and the skips are %+v", skips)
+		}
+	})
+}
+
+// Heartbeats with an unchanged fingerprint carry no subscriptions.
+func TestATopicLeavesWithItsLastInstance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits until a subscription is abandoned")
+	}
+	for distance := range 2 {
+		three(t, func(t *testing.T, g *testGroup, leader int) {
+			g.send(leader, "T", 0, "", "m", protocol.Success)
+			at := (leader + distance) % 3
+			older, newer := instance(g, "old").declare("CLUSTERING", "*", 1, at), instance(g, "new")
+			var d protocol.HeartbeatData
+			if err := d.Decode(consumerHeartbeat("new", "g", "U")); err != nil {
+				t.Fatal(err)
+			}
+			d.HeartbeatFingerprint = 7
+			newer.ask(at, 34, nil, d.Encode())
+			d.WithoutSub, d.ConsumerDataSet[0].SubscriptionDataSet = true, nil
+			for _, want := range []string{"active", "abandoned"} {
+				newer.ask(at, 34, nil, d.Encode())
+				g.pass(25 * time.Second)
+				if rec, _ := g.members[leader].broker.State().Subscription("g", "T"); rec.Status.String() != want {
+					t.Errorf("the subscription is %s, want %s", rec.Status, want)
+				}
+				_ = older.conn.Close()
+				g.pass(time.Second)
+			}
+		})
+	}
+}

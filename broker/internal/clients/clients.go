@@ -197,6 +197,9 @@ func (c *table) consumeLocked(ch Client, d *protocol.ConsumerData, fingerprint i
 	}
 	mustReport = g.join(ch)
 	c.dropLostLocked(g, ch.ClientID)
+	if n := len(ch.subscriptions); withoutSub && !unsure && 0 < n && n < len(g.subscriptions) { // the other topics may have lost their last instance
+		d, withoutSub = &protocol.ConsumerData{SubscriptionDataSet: ch.subscriptionData()}, false
+	}
 	// A pull consumer that picks its own queues has no subscriptions, and must not erase those of the others.
 	if only := g.isOnly(ch.ClientID); !withoutSub && (only || len(d.SubscriptionDataSet) > 0) {
 		topics, altered := g.describe(d, only)

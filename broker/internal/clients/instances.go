@@ -5,8 +5,11 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/selector"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -151,6 +154,26 @@ type Puller struct {
 	ClientID          string    // "" if its connection has sent no heartbeat
 	Ambiguous         bool      // the instances differ, and it may be any of them
 	Variants          []Variant // of the whole consumer group
+
+	Absent  []selector.Selector // further filters that it may have; see ConsiderAbsent
+	unknown bool                // its version is an earlier one, which no connected instance is known to have
+}
+
+// ConsiderAbsent makes p ambiguous if it may be an instance that has reconnected, and whose filter only the record of
+// its subscription still has.
+func (p *Puller) ConsiderAbsent(s *state.State, group, topic string) {
+	if !p.unknown {
+		return
+	}
+	rec, _ := s.Subscription(group, topic)
+	for _, u := range rec.Filters {
+		if u.Filter == FilterOf(&p.Subscription.Data) || u.Ended != 0 && time.Since(time.UnixMilli(u.Ended)) > clientExpiry {
+			continue
+		}
+		if filter, err := selector.Parse(u.Type, u.Expression); err == nil {
+			p.Ambiguous, p.Absent = true, append(p.Absent, filter)
+		}
+	}
 }
 
 // SharesQueues reports whether some instances divide the topic's queues among themselves.
@@ -187,6 +210,7 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 			p.Subscription, p.Version = own, version
 		}
 	}
+	p.unknown = p.Subscription != nil && version < p.Version && g.withVersion(topic, from.Client.Addr(), version) == nil
 	return p
 }
 

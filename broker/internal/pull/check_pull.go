@@ -90,6 +90,7 @@ func (p *puller) subscribe(q *pull) (err error) {
 	}
 	byTag := selector.IsTagExpression(h.ExpressionType)
 	s := &q.instance
+	s.ConsiderAbsent(p.State, h.ConsumerGroup, h.Topic)
 	switch {
 	case s.Broadcasting && !q.group.ConsumeBroadcastEnable:
 		return rpc.Forbidden(protocol.ForbiddenBroadcast, "the consumer group["+h.ConsumerGroup+"] can not consume by broadcast way")

@@ -43,7 +43,7 @@ func contestOf(s *state.State, q *pull) *contest {
 	default:
 		own, filter = in.Subscription.Canonical, in.Subscription.Filter
 	}
-	var c contest
+	c := contest{own: slices.Clone(in.Absent)}
 	for _, v := range in.Variants {
 		if ambiguous {
 			c.own = append(c.own, v.Filter)
