@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/admin/placement"
@@ -149,6 +150,8 @@ var probes = map[int32]probe{
 	lightadmin.CodeList:     {fields: "topic=$topic"},
 	lightadmin.CodeDescribe: {fields: "topic=$topic", answer: protocol.InvalidParameter}, // test/light has the tenants of light queues
 	lightadmin.CodeDelete:   {fields: "topic=$topic", answer: protocol.InvalidParameter},
+
+	deadletter.CodeAuditResend: {fields: "group=$group", body: `{"count":1}`},
 
 	msgtrace.CodeFindCopies: {body: `{"key":"k","topic":"$topic"}`},
 	admin.CodeTrimTopic:     {fields: "topic=$topic", body: `[0]`},

@@ -57,7 +57,7 @@ type Deps struct {
 
 // Feature lists the handlers of this package.
 var Feature = rpc.Feature[Deps]{
-	rpc.Factory(newTraces),
+	rpc.Factory(newTraces), rpc.Factory(newResendAudit),
 	rpc.Factory(newTrimmer), rpc.Factory(newChangeChecker),
 	rpc.Factory(newBrokerAdmin), rpc.Factory(newTopicAdmin), rpc.Factory(newGroupAdmin), rpc.Factory(newViews), rpc.Factory(newConsumerStats),
 	rpc.Factory(newBrokerStats), rpc.Factory(newConsumerStatus), rpc.Factory(newRelays), rpc.Factory(newQueueInspection), rpc.Factory(newSubscriptionAdmin),

@@ -194,6 +194,33 @@ func TestResendToTheTopicKeepsAKeyInItsQueue(t *testing.T) {
 	})
 }
 
+func TestResendsAndRedeliveriesLeaveOneAuditRow(t *testing.T) {
+	simulate(t, simcluster.Separate(1, 1, 1), func(c cluster) {
+		for _, line := range []string{"topic create orders", "group reset billing --topic orders --to first", "topic create %DLQ%billing --queues 1"} {
+			c.must(line)
+		}
+		for _, g := range c.Groups {
+			c.sendRaw(g, "orders", "UNIQ_KEY="+g.Name)
+			c.sendRaw(g, "%DLQ%billing", "RETRY_TOPIC=orders UNIQ_KEY="+g.Name)
+		}
+		for _, s := range []step{
+			{command: "dlq resend billing --dry-run"},
+			{command: "dlq resend billing", want: "resent dead letters: Group:billing (count=3 to=group)"},
+			{command: "dlq resend billing"},
+			{command: "dlq resend billing --to topic --broker g1", want: "(count=1 to=topic)"},
+			{command: "message redeliver g2 --group billing", want: "redelivered a message: Topic:orders Group:billing (id=g2)"},
+		} {
+			c.Pass(time.Second)
+			since := time.Now()
+			c.must(s.command)
+			c.Pass(time.Second)
+			if rows := c.auditRows(since); len(rows) != min(len(s.want), 1) || !strings.Contains(fmt.Sprint(rows), s.want) {
+				t.Errorf("%s leaves %v, want %q", s.command, rows, s.want)
+			}
+		}
+	})
+}
+
 func TestARefusalIsReportedOnce(t *testing.T) {
 	simulate(t, simcluster.Separate(1, 1, 1), func(c cluster) {
 		for _, line := range []string{"topic create orders", "group reset billing --topic orders --to first", "user create idle"} {

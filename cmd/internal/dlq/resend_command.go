@@ -85,6 +85,11 @@ func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, out
 	out.Flush()
 	o := outcome{DryRun: s.Dry}
 	o.Sent, o.Before = s.Sent()
+	if done := (deadletter.Summary{Count: o.Sent, ToTopic: s.ToTopic}); o.Sent > 0 && !s.Dry {
+		if err := done.Audit(ctx, s.Reader); err != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
+		}
+	}
 	if errors.Is(err, deadletter.ErrOrderly) {
 		return err
 	}

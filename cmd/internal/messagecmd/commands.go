@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 )
 
@@ -104,6 +105,10 @@ as a new message. Offsets and other consumer groups are not affected. Each run d
 				m, err := msgtrace.Redelivery{Key: key, Topic: f.topic, Group: group, Timeout: f.Timeout}.Run(ctx, c)
 				if err != nil {
 					return err
+				}
+				done := deadletter.Summary{Topic: m.Topic, ID: m.ID}
+				if err := done.Audit(ctx, deadletter.Reader{Client: c, Group: group, Timeout: f.Timeout}); err != nil {
+					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
 				}
 				return f.output.Print(cmd, m, func() {
 					fmt.Fprintf(cmd.OutOrStdout(), "message %s of topic %s will be redelivered to %s\n", command.Plain(m.ID), m.Topic, group)
