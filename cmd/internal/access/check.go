@@ -146,12 +146,19 @@ func (c *checking) agreed(cmd *cobra.Command, env command.Environment) error {
 // set has the requests of all groups checked or not.
 func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error {
 	var failures []error
+	var done []string
 	for _, group := range f.Groups() {
 		if err := setAt(cmd.Context(), c, f, group, on); err != nil {
 			failures = append(failures, fmt.Errorf("broker group %s: %w", group, err))
 			continue
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: access control is %s\n", group, map[bool]string{true: "on", false: "off"}[on])
+		done = append(done, group+": ")
+	}
+	if len(failures)+len(f.Unseen()) == 0 && command.IsTerminal(cmd.OutOrStdout()) { // scripts rely on a line for each broker group
+		done = []string{""}
+	}
+	for _, prefix := range done {
+		fmt.Fprintf(cmd.OutOrStdout(), "%saccess control is %s\n", prefix, map[bool]string{true: "on", false: "off"}[on])
 	}
 	for _, group := range f.Unseen() {
 		failures = append(failures, fmt.Errorf("broker group %s: nothing was changed there, because none of its admin ports is reachable; specify one with --admin, or run the command on one of its nodes", group))
