@@ -186,13 +186,15 @@ func sendRequest(ctx context.Context, c Client, method, path string, body any) (
 	if err != nil {
 		return nil, err
 	}
-	if c.Token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.Token)
-	}
 	if c.For != "" {
 		req.Header.Set(headerFor, c.For)
 	}
 	c.Credentials.attach(req, sent)
+	if c.Token != "" && c.Credentials != nil && c.Credentials.signsOnly {
+		req.Header.Set(headerSignature, sign(signedWithToken, []byte(c.Token), signedText(req, sent))+","+req.Header.Get(headerSignature))
+	} else if c.Token != "" && !hasBearer(req) {
+		req.Header.Set("Authorization", "Bearer "+c.Token)
+	}
 	resp, err := transport().RoundTrip(req)
 	if err != nil {
 		return nil, fmt.Errorf("admin port %s: %w", c.Address, err)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/console/internal/connlimit"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -326,7 +327,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ln := limitConnections(inner, 1)
+	ln := connlimit.Listen(inner, 1)
 	accepted := make(chan net.Conn)
 	go func() {
 		defer close(accepted)

@@ -25,6 +25,7 @@ type Credentials struct {
 	clientHost  string      // the client's host
 	delegated   bool        // the client does not have the token
 	peerSecrets [][]byte
+	signsOnly   bool // Client.Token is proven by a signature instead of being sent
 }
 
 // Client returns a client of one admin port that uses these credentials.

@@ -76,4 +76,6 @@ type Options struct {
 	Promote func(context.Context, restore.Promotion) (restore.Promoted, error)
 	// RocketMQMetrics has the metrics of /metrics/rocketmq. Optional.
 	RocketMQMetrics prometheus.Gatherer
+	// SecretsNeedTLS refuses passwords and the token over plain HTTP, and keeps the token out of requests to other nodes.
+	SecretsNeedTLS bool
 }

@@ -16,6 +16,7 @@ type peers struct {
 	topology   *topology
 	secrets    [][]byte
 	token      string
+	signsOnly  bool // the token is never sent
 	discovered discoveryCaches
 	hung       hungPorts
 }
@@ -24,7 +25,7 @@ type peers struct {
 // client's rights and no others.
 func (ps *peers) onBehalfOf(r *http.Request) *Credentials {
 	from := callerOf(r)
-	c := &Credentials{clientHost: clientOf(r), delegated: !from.admin, peerSecrets: ps.secrets}
+	c := &Credentials{clientHost: clientOf(r), delegated: !from.admin, peerSecrets: ps.secrets, signsOnly: ps.signsOnly}
 	if from.admin {
 		c.Token = ps.token
 	} else if from.key != nil {

@@ -126,7 +126,7 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 			p.Out.Host, p.Out.Header = to, http.Header{} // without headerAnyNode: it goes no further
 			rt.peers.onBehalfOf(r).attach(p.Out, body)
 			for _, name := range proxiedHeaders {
-				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || rt.topology.trusts(to)) {
+				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || rt.topology.trusts(to) && !rt.peers.signsOnly) {
 					p.Out.Header.Set(name, value)
 				}
 			}

@@ -246,7 +246,9 @@ func (h *handlers) routes(o Options) http.Handler {
 		case "/healthz", "/readyz", "/startupz", "/metrics", "/metrics/rocketmq", usagePath:
 			port.ServeHTTP(w, r)
 		default:
-			rest.ServeHTTP(w, r)
+			if !o.SecretsNeedTLS || !refusePlainSecrets(w, r) {
+				rest.ServeHTTP(w, r)
+			}
 		}
 	}), bodyBytesMax)
 }

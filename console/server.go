@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/raftmq/raftmq/console/internal/connlimit"
 )
 
 // Bounds on what a peer can make the admin port hold.
@@ -68,7 +70,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer stopRecording()
 	background.Go(func() { s.members.record(recording) })
 	failed := make(chan error, 1)
-	go func() { failed <- server.Serve(limitConnections(s.listener, connectionsMax)) }()
+	go func() { failed <- server.Serve(connlimit.Listen(s.listener, connectionsMax)) }()
 	select {
 	case err := <-failed:
 		return err
@@ -98,45 +100,4 @@ func serverContext(r *http.Request) context.Context {
 // errorLog takes what net/http complains of.
 func errorLog(logger hclog.Logger) *log.Logger {
 	return logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
-}
-
-// limitConnections returns ln with at most n open connections; further ones wait in the kernel's queue.
-func limitConnections(ln net.Listener, n int) net.Listener {
-	return &limitedListener{Listener: ln, slots: make(chan struct{}, n), closed: make(chan struct{})}
-}
-
-type limitedListener struct {
-	net.Listener
-	slots  chan struct{}
-	once   sync.Once
-	closed chan struct{}
-}
-
-func (l *limitedListener) Accept() (net.Conn, error) {
-	select {
-	case l.slots <- struct{}{}:
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-	c, err := l.Listener.Accept()
-	if err != nil {
-		<-l.slots
-		return nil, err
-	}
-	return &limitedConn{Conn: c, release: sync.OnceFunc(func() { <-l.slots })}, nil
-}
-
-func (l *limitedListener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return l.Listener.Close()
-}
-
-type limitedConn struct {
-	net.Conn
-	release func()
-}
-
-func (c *limitedConn) Close() error {
-	defer c.release()
-	return c.Conn.Close()
 }

@@ -32,7 +32,9 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 		a.skipped = errors.Join(a.skipped, fmt.Errorf("the admin token %s", doubt))
 	}
 	if c.Token != "" {
-		c.Trusted = a.named()
+		if to, _ := a.connection(); !to.signsOnly { // Login has returned the error
+			c.Trusted = a.named()
+		}
 	} else if _, cluster, err := a.Configuration(); err == nil && cluster != nil && a.Settings.File == "" {
 		// The token of a dev cluster only signs: --admin may name another cluster, and processes that were started without
 		// the token would refuse it.

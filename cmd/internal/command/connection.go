@@ -17,19 +17,25 @@ type connection struct {
 	from     string              // the source, for messages
 	needsTLS bool                // even without a CA, in which case the system trust store applies
 	groups   map[string][]string // the broker groups of a cluster file, by cluster name
+
+	signsOnly bool // the admin token is never sent, because requests to admin ports are not encrypted
 }
+
+// SecretsNeedTLS reports whether a cluster keeps passwords and the admin token out of plain HTTP, as one of config init
+// --secure does. Enforced TLS alone does not, because scripts for older releases send them that way.
+func SecretsNeedTLS(c *config.Config) bool { return c.TLS.Mode == "enforcing" && c.Admin.RequireLogin }
 
 func contextConnection(c Context) connection {
 	if c.Name == "" {
 		return connection{}
 	}
-	return connection{Context: c, from: "context " + c.Name}
+	return connection{Context: c, from: "context " + c.Name, signsOnly: c.TLSCA != "" && c.AccessKey != ""}
 }
 
 // fileConnection uses TLS only if the file enforces it: until then, some nodes may have no certificate.
 func fileConnection(c *config.Config, from string) connection {
 	to := connection{from: from, needsTLS: c.TLS.Mode == "enforcing", groups: map[string][]string{c.Cluster: groupNames(c)}}
-	to.Namesrv = strings.Join(c.Namesrv.Addrs, ";")
+	to.Namesrv, to.signsOnly = strings.Join(c.Namesrv.Addrs, ";"), SecretsNeedTLS(c)
 	if isReadable(c.Admin.PasswordFile) {
 		to.AccessKey, to.SecretKeyFile = c.Admin.User, c.Admin.PasswordFile
 	}

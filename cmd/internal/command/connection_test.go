@@ -47,6 +47,20 @@ tls: {mode: enforcing, client_auth: require, cert_file: "{node}.pem", key_file: 
 	}
 }
 
+func TestTheTokenOfASecureClusterIsNotSent(t *testing.T) {
+	for login, sent := range map[string]bool{"false": true, "true": false} {
+		dir := writeFiles(t, map[string]string{"c.yaml": `
+nodes: [{id: n0, raft: "a:1", client: "a:5"}]
+broker: [{name: g, raft: {insecure: true}}]
+tls: {mode: enforcing, cert_file: n.pem, key_file: n.key, ca_file: ca.pem}
+admin: {token: 9f8a7c6e5d4b3a2f1e0d, require_login: ` + login + "}"})
+		c, err := (&Admin{Settings: Settings{File: filepath.Join(dir, "c.yaml")}}).Credentials()
+		if err != nil || c.Token == "" || (len(c.Trusted) > 0) != sent {
+			t.Errorf("require_login = %s: %+v, %v", login, c, err)
+		}
+	}
+}
+
 func TestAdminPortsAreFoundThroughNamesrvAddrUnlessANodeIsLocal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := netsim.New().Host("127.0.0.1")

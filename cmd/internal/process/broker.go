@@ -227,6 +227,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 		}
 	}
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
+	o.SecretsNeedTLS = command.SecretsNeedTLS(&p.config.Config)
 	o.RocketMQMetrics = p.rocketMQMetrics
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
