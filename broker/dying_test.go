@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
@@ -169,7 +170,9 @@ func TestAConsumersQuestionOutlivesItsLeader(t *testing.T) {
 		protocol.CodeSearchOffsetByTimestamp:    fields("topic", "T", "queueId", 0, "timestamp", 1),
 		protocol.CodeGetTopicConfig:             fields("topic", "T"),
 		protocol.CodeGetSubscriptionGroupConfig: fields("group", "g"),
+		msgtrace.CodeFindCopies:                 nil,
 	}
+	bodies := map[int32][]byte{msgtrace.CodeFindCopies: []byte(`{"key":"k"}`)}
 	for code, ext := range questions {
 		t.Run(fmt.Sprint("request ", code), func(t *testing.T) {
 			withDoors(t, func(g *testGroup, leader int) {
@@ -179,10 +182,10 @@ func TestAConsumersQuestionOutlivesItsLeader(t *testing.T) {
 				}
 				g.commit(leader, 1, protocol.Success)
 				follower := (leader + 1) % 3
-				want := g.call(follower, code, ext, nil)
+				want := g.call(follower, code, ext, bodies[code])
 				g.net.SetLatency(g.members[leader].name, g.members[follower].name, time.Millisecond)
 				g.kill(leader)
-				if got := g.call(follower, code, ext, nil); got.Code != protocol.Success || !slices.Equal(got.Ext, want.Ext) || string(got.Body) != string(want.Body) {
+				if got := g.call(follower, code, ext, bodies[code]); got.Code != protocol.Success || !slices.Equal(got.Ext, want.Ext) || string(got.Body) != string(want.Body) {
 					t.Errorf("answered %d %q %v %s, before %v %s", got.Code, got.Remark, got.Ext, got.Body, want.Ext, want.Body)
 				}
 			})
