@@ -29,6 +29,7 @@ type flags struct {
 	command.Client
 	filter deadletter.Filter
 	since  string
+	only   string // --broker, if the reader applies it instead of the client
 }
 
 func (f *flags) add(cmd *cobra.Command, env command.Environment) {
@@ -55,7 +56,7 @@ func (f *flags) with(cmd *cobra.Command, group string, do func(ctx context.Conte
 	defer cancel()
 	return f.Connect(func(c *client.Client) error {
 		err := do(ctx, deadletter.Reader{Client: c, Group: group, Filter: f.filter, Timeout: f.Timeout})
-		if err == nil {
+		if err == nil && f.only == "" {
 			command.NoteAbsent(ctx, cmd, c)
 		}
 		return err

@@ -45,12 +45,11 @@ that were already resent, so it is safe to repeat; --again sends them anyway.`,
 				return err
 			}
 			s.ToTopic = to == "topic"
-			only := ""
 			if s.ToTopic { // the queue of a key may be in another broker group than its dead letter
-				only = f.TakeBroker()
+				f.only = f.TakeBroker()
 			}
 			return f.with(cmd, args[0], func(ctx context.Context, r deadletter.Reader) error {
-				if err := r.LimitTo(ctx, only); err != nil {
+				if err := r.LimitTo(ctx, f.only); err != nil {
 					return err
 				}
 				s.Reader = r
