@@ -160,7 +160,7 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 		m.setTrouble(m.catchUp(last, old))
 	}
 	r := m.report(last)
-	r.complete = complete
+	r.complete = complete && !m.hasSourceBeyond(old)
 	return r, nil
 }
 

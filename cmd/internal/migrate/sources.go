@@ -97,3 +97,15 @@ func (m *Mirror) missing() (names []string) {
 }
 
 func (m *Mirror) isMissing(name string) bool { return name != "" && slices.Contains(m.missing(), name) }
+
+// hasSourceBeyond reports whether the last look found a broker that registered too late to be among the copied ones.
+func (m *Mirror) hasSourceBeyond(copied []broker) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, registered := range m.sources {
+		if registered && !slices.ContainsFunc(copied, func(b broker) bool { return b.name == name }) {
+			return true
+		}
+	}
+	return false
+}
