@@ -106,6 +106,11 @@ func (o *promoteCommand) plan(cmd *cobra.Command) (nodes *console.Nodes, plan re
 	if len(plan.Groups)+len(o.Running) == 0 {
 		return nil, plan, command.Usagef("--without leaves nothing to restore; for a new cluster, use another tier prefix")
 	}
+	if len(plan.Groups) == 0 && !o.At.IsZero() {
+		return nil, plan, command.Usagef("--at has no effect: all broker groups already run on these nodes, and only empty ones are restored")
+	} else if len(o.Running) > 0 && !o.At.IsZero() {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: --at does not apply to what already runs: %s\n", command.Readable(strings.Join(o.Running, ", ")))
+	}
 	if !check.TakeOver {
 		if err := o.checkEnded(cmd.Context(), plan); err != nil {
 			return nil, plan, err

@@ -339,6 +339,7 @@ func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, re
 
 func warnOfLeftOut(cmd *cobra.Command, groups []string) {
 	for _, name := range groups {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; if the cluster is to go on without it, run raftmq cluster retire-group %[1]s --force\n", name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; if the cluster is to go on without it, run raftmq cluster retire-group %[1]s --force\n"+
+			"that also deletes its archive and its backup from the bucket, after tier.delete_delay\n", name)
 	}
 }

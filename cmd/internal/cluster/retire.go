@@ -93,7 +93,7 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 	o.warnOfLoss(checking, cmd)
 	question := "Retire broker group " + r.Group + " for good?"
 	if r.Force {
-		question += " The messages that it has not delivered will be lost."
+		question += " The messages that it has not delivered will be lost. So will its backup in the bucket, if it has one, after tier.delete_delay."
 	}
 	if !o.yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
 		return command.Usagef("nothing changed; answer y, or add --yes")

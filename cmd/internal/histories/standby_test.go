@@ -87,6 +87,7 @@ func TestStandbyReplacesARunningClusterOnlyOnRequest(t *testing.T) {
 		h.Pass(time.Second)
 		s.once(s.nodes[1], "cluster promote --take-over")
 		s.once(s.nodes[1], "cluster promote") // nothing is left to do
+		s.refuses("--at has no effect", "cluster promote --at 5s")
 		s.refuses("", "topic produce orders -m anonymous --timeout 1s")
 		s.user = h.user
 		s.hasOrders(sent)
