@@ -24,6 +24,8 @@ type HostOptions struct {
 	Contact string
 	// AccessControl reports whether the node knows that the cluster requires a login.
 	AccessControl func() bool
+	// Awaited returns broker groups that the NameServers should expect although no cluster file has them. Optional.
+	Awaited func() []string
 }
 
 // Guest asks one member at its Raft port. The member needs no leader. A request that the member cannot answer, for

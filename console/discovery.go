@@ -22,6 +22,7 @@ type Nodes struct {
 	Denied  []*DeniedError  `json:"-"`       // the refusals of those among Silent that run, but want other credentials
 
 	Floating []FloatingAddress `json:"floating,omitempty"` // who holds each floating address
+	Awaited  []string          `json:"-"`                  // those among Known that are in a Process.Awaited
 
 	credentials *Credentials       // with which they were asked
 	failures    map[string]error   // by admin address, why it did not answer
@@ -139,7 +140,7 @@ func (c *Nodes) merge(a portAnswer) []string {
 		c.Silent, c.failures[a.address] = append(c.Silent, a.err.Error()), a.err
 		return nil
 	}
-	c.Known = append(c.Known, a.process.Groups...)
+	c.Known, c.Awaited = slices.Concat(c.Known, a.process.Groups, a.process.Awaited), append(c.Awaited, a.process.Awaited...)
 	c.Floating = mergeFloating(c.Floating, a.process.Floating)
 	others := slices.Clone(a.process.Admins)
 	for i, m := range a.process.Members {

@@ -24,6 +24,7 @@ type nodeHandler struct {
 	started    time.Time
 	nameServer string
 	admins     func() []string
+	awaited    func() []string
 	layout     func() *layout.Layout
 	floating   func() []FloatingAddress
 }
@@ -33,6 +34,9 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 		Groups: h.topology.groups(), Members: []MemberView{}}
 	if h.floating != nil {
 		p.Floating = h.floating()
+	}
+	if h.awaited != nil {
+		p.Awaited = h.awaited()
 	}
 	if h.admins != nil {
 		p.Admins = h.admins()

@@ -62,7 +62,7 @@ func newHandlers(o Options) *handlers {
 		summary: &summaryHandler{local: local, topology: topo, peers: others, recorders: histories},
 		health:  &healthHandler{local: local, nameServer: o.NameServer, nameServerReady: o.NameServerReady, balancerTold: o.BalancerTold},
 		session: &sessionHandler{auth: auth, local: local, topology: topo},
-		nodes: &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer,
+		nodes: &nodeHandler{local: local, topology: topo, peers: others, recorders: histories, drainer: o.Drainer, awaited: o.Awaited,
 			floating: o.Floating, version: o.Version, pid: os.Getpid(), started: time.Now(), nameServer: o.NameServer, admins: o.Admins, layout: o.Layout},
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},
 		nameServers: &nameServerHandler{local: local, slots: make(chan struct{}, nameServerQueriesMax), dial: o.Dial},

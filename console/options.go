@@ -78,4 +78,5 @@ type Options struct {
 	RocketMQMetrics prometheus.Gatherer
 	// SecretsNeedTLS refuses passwords and the token over plain HTTP, and keeps the token out of requests to other nodes.
 	SecretsNeedTLS bool
+	Awaited        func() []string // returns Process.Awaited; optional
 }

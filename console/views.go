@@ -18,6 +18,7 @@ type Process struct {
 	Members    []MemberView `json:"members"`
 	// Floating are the floating addresses of all nodes, as this one sees them.
 	Floating []FloatingAddress `json:"floating,omitempty"`
+	Awaited  []string          `json:"awaited,omitempty"` // broker groups that were restored here and that the cluster file lacks
 }
 
 // MemberView is one member of one group as it sees itself.

@@ -64,6 +64,7 @@ func findClusterInfo(s *Server, asker netip.Addr) (found response, absent, retir
 
 // absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them. Expected are the
 // configured ones, and every other Raft group that the table remembers, unless it was removed from the configuration or is retired.
+// So are those that a member awaits after a restore.
 func (o *Options) absent(t *table) string {
 	configured := o.Groups
 	if o.CurrentGroups != nil {
@@ -78,6 +79,11 @@ func (o *Options) absent(t *table) string {
 	for _, name := range t.names {
 		if g := t.groups[name]; len(g.members) == 0 && g.size > 0 && !slices.Contains(configured, name) && !slices.Contains(o.Groups, name) {
 			absent = append(absent, g.cluster+"/"+name)
+		}
+	}
+	for _, name := range t.unknownAwaited() {
+		if !slices.Contains(absent, name) {
+			absent = append(absent, name)
 		}
 	}
 	return strings.Join(slices.DeleteFunc(absent, func(name string) bool { return t.retired[name] }), ";")

@@ -50,6 +50,7 @@ type group struct {
 	topics        map[string]queues
 	writeWiped    bool           // by code 205, until 327 or until the group is empty
 	retired       string         // the broker groups that its leader calls retired, separated by commas
+	awaited       string         // the last topicattr.AwaitedField of any member
 	kvGroup       string         // the broker group that stores the KV entries, by its registrations
 	forget        deadline       // scheduled while it has no members
 	revision      uint64         // see routeIndex
@@ -116,6 +117,7 @@ type registration struct {
 	topics          map[string]queues
 	deleted         []string // with since
 	retired         string   // see group.retired
+	awaited         string   // see group.awaited
 	kvGroup         string   // see group.kvGroup
 	scope           scope
 	label           string // of the table of topics after this, "" if it has none
@@ -170,6 +172,9 @@ func (t *table) register(now time.Time, r *registration) (registered, error) {
 	out := registered{changed: t.enter(now, g, r), evicted: evicted}
 	if r.id == 0 || r.kvGroup != "" && g.byID(0) == nil { // a follower may lag, or run with an older cluster file
 		t.kvGroups.set(g, r.kvGroup)
+	}
+	if r.awaited != "" {
+		g.awaited = r.awaited
 	}
 	if r.id == 0 {
 		t.hadLeader = true

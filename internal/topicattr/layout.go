@@ -53,6 +53,8 @@ const (
 	// RetiredField lists the retired broker groups, separated by commas: by name in a leader's registration, and as
 	// CLUSTER/NAME in the cluster list.
 	RetiredField = "raftmqRetiredGroups"
+	// AwaitedField, in a registration, lists restored broker groups that no cluster file has, separated by commas.
+	AwaitedField = "raftmqAwaitedGroups"
 )
 
 const (

@@ -61,6 +61,8 @@ type Registrar struct {
 	withdrawn atomic.Bool // see SetWithdrawn
 	// Joining reports whether the broker group must stay out of the routes, because it is new and waits for the cluster catalog. Set it before Run.
 	Joining func() bool
+	// Awaited returns the names for topicattr.AwaitedField. It may be nil. Set it before Run.
+	Awaited func() []string
 
 	mu           sync.Mutex
 	wakes        []wait.Bell          // one for each NameServer

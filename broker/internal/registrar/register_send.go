@@ -119,6 +119,9 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if retired := g.Topics.settings.RetiredGroups(); id == 0 && len(retired) > 0 {
 		ext = ext.Set(topicattr.RetiredField, strings.Join(retired, ","))
 	}
+	if g.Awaited != nil && len(g.Awaited()) > 0 {
+		ext = ext.Set(topicattr.AwaitedField, strings.Join(g.Awaited(), ","))
+	}
 	if ns.incremental && ns.kvGroup != "" {
 		ext = ext.Set(namesrvkv.GroupField, ns.kvGroup)
 	}

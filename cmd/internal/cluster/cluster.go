@@ -91,13 +91,23 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		return err
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), operationsNotice(f))
-	if wrong := f.Unhealthy(); len(wrong) > 0 {
+	if wrong := append(f.Unhealthy(), o.notStarted(f)...); len(wrong) > 0 {
 		return command.Unhealthyf("%s", strings.Join(wrong, "\n       "))
 	}
 	if o.admin.Group == "" {
 		fmt.Fprint(cmd.ErrOrStderr(), uncheckedNotice(f))
 	}
 	return nil
+}
+
+// notStarted has a line for each restored broker group that has no member yet.
+func (o *clusterStatusCommand) notStarted(f *console.Nodes) (lines []string) {
+	for _, group := range f.Unseen() {
+		if o.admin.Group == "" && slices.Contains(f.Awaited, group) {
+			lines = append(lines, fmt.Sprintf("broker group %s has not started since its restore began", group))
+		}
+	}
+	return lines
 }
 
 // operationsNotice has a line for each resize and retirement that is in progress or has failed recently.

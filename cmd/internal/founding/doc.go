@@ -12,6 +12,7 @@
 //	standby.go makes empty members wait if the bucket has a backup
 //	promote.go restores that backup on the running node
 //	sources.go says what a restore from the bucket consists of, and where it goes
+//	awaited.go names the restored broker groups that the cluster file lacks
 //	users.go   gets the users for an admin port whose own members do not know them
 //
 // # Invariants

@@ -10,6 +10,7 @@ import (
 	"net"
 	"path"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -77,6 +78,7 @@ type Node struct {
 	surveys surveys
 	users   borrowedUsers
 	standby standby
+	awaited sync.Map // the keys are broker groups; see Awaited
 }
 
 // New reads the node's identity, or makes a new one. It writes nothing.
@@ -93,6 +95,7 @@ func New(o Options) *Node {
 		id.Cluster = cmp.Or(id.Cluster, l.Cluster)
 	}
 	n.id.Store(&id)
+	n.findRestored()
 	return n
 }
 
@@ -197,7 +200,7 @@ func (n *Node) Attach(o *broker.Options, peers func() []raftlog.Peer) {
 		text, _ := json.Marshal(n.describe()) // plain structs always encode
 		return text
 	}
-	o.Host.AccessControl = n.hasAccessControl
+	o.Host.AccessControl, o.Host.Awaited = n.hasAccessControl, n.Awaited
 	for _, p := range peers() {
 		if p.Name == o.Node {
 			o.Host.Contact = contact{o.Node, o.Name, p.Address}.sign(o.Raft.Secret)

@@ -121,6 +121,9 @@ func (n *Node) restoreAll(ctx context.Context, c *config.Config, all []*promotio
 			return fmt.Errorf("broker group %s is not on standby; see raftmq cluster status. Nothing was changed", one.Group)
 		}
 	}
+	for _, one := range all {
+		n.await(one.Group)
+	}
 	failures := make([]error, len(all))
 	var wg sync.WaitGroup
 	for i, one := range all {

@@ -238,7 +238,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Layout = func() *layout.Layout { return p.current().Layout() }
 	o.Placed, o.ChangeLayout = m.isPlaced, p.changeLayout
 	if p.founding != nil {
-		o.ClusterUsers, o.Promote = p.founding.Users, p.founding.Promote
+		o.ClusterUsers, o.Promote, o.Awaited = p.founding.Users, p.founding.Promote, p.founding.Awaited
 	}
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil

@@ -1,0 +1,42 @@
+package founding
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/raftlog"
+)
+
+// A restored broker group that the cluster file lacks gets its members from the catalog group, which serves by then.
+// Until they run, only the node with the restored directory can tell tools that the cluster is incomplete.
+
+// findRestored awaits the broker groups that were restored here and have not started since.
+func (n *Node) findRestored() {
+	o := n.options
+	names, _ := o.FS.List(o.Dir) // an empty node has no directory
+	for _, name := range names {
+		if !strings.Contains(name, ".") && raftlog.RestoreNote(raftlog.Options{FS: o.FS, Dir: path.Join(o.Dir, name)}) != "" {
+			n.await(name)
+		}
+	}
+}
+
+func (n *Node) await(group string) {
+	if !slices.ContainsFunc(n.options.Config().Brokers, func(g config.Broker) bool { return g.Name == group }) {
+		n.awaited.Store(group, true)
+	}
+}
+
+// Awaited returns the restored broker groups that begin on this node although its cluster file lacks them, sorted. It
+// leaves out those that have moved away.
+func (n *Node) Awaited() (groups []string) {
+	for name := range n.awaited.Range {
+		if g := groupIn(n.layout(), name.(string)); g == nil || g.RunsOn(n.options.Name) {
+			groups = append(groups, name.(string))
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
