@@ -12,11 +12,20 @@ import (
 
 var mayReadTopic, mayJoinGroup = rpc.OnTopic(access.Sub), rpc.OnGroup(access.Sub)
 
-// pullPermissions requires Sub on the topic, and on the consumer group unless the pull only browses.
+// pullPermissions requires Sub on the topic, and on the consumer group unless the pull only browses. A rule that
+// denies the consumer group forbids browsing too.
 func pullPermissions(r *rpc.Request, need rpc.Require) {
-	if mayReadTopic(r, need); !browses(r.Ext) {
+	if mayReadTopic(r, need); !browses(r.Ext) || isDeniedToolsGroup(r) {
 		mayJoinGroup(r, need)
 	}
+}
+
+func isDeniedToolsGroup(r *rpc.Request) bool {
+	if r.Account == nil {
+		return false
+	}
+	_, rule := r.Account.Rules.Decide(rpc.GroupResource(message.ToolsConsumerGroup), access.Sub, r.Client.Addr())
+	return rule != nil && rule.Deny
 }
 
 // browses reports whether a pull names the tools' consumer group, brings its own filter and commits nothing. It then

@@ -83,6 +83,18 @@ func TestAReaderOfATopicCanBrowseButNotCommit(t *testing.T) {
 		pull := client.PullRequest{Queue: client.Queue{Topic: "a", Broker: "g0"}, Commit: 0}
 		_, err := c.NewClient("u", password).NewPullConsumer(message.ToolsConsumerGroup).Pull(c.Ctx, pull)
 		c.Refused(err, "Group:TOOLS_CONSUMER")
+
+		for rule, denies := range map[string]bool{
+			`"Group:TOOLS_CONSUMER", deny: sub`: true, `"Group:TOOLS*", deny: all`: true, `"*", deny: sub, default: true`: true,
+			`"Group:other", deny: sub`: false, `"Group:*", deny: delete`: false, `"Group:*", deny: sub, from: 192.0.2.1`: false,
+		} {
+			c.expect(0, "apply -f - --prune", `user: [{name: u, rule: [{resource: "Topic:a", allow: sub}, {resource: `+rule+`}]}]`)
+			if denies {
+				c.expect(1, "topic consume a -e --access-key u", "", "Group:TOOLS_CONSUMER")
+			} else {
+				c.expectBodies("a --access-key u", "x")
+			}
+		}
 	})
 }
 
@@ -116,6 +128,22 @@ func TestTrimUpdateAndDescribe(t *testing.T) {
 		c.expectBodies("a", "5 6")
 		c.must("topic trim a --to last --broker g0 --yes")
 		c.expectBodies("a --group slow --timeout 1m", "")
+	})
+}
+
+func TestTrimAndPipesCoverTheKindsOfTopics(t *testing.T) {
+	simulate(t, simcluster.Shared(2, 1), func(c cluster) {
+		for name, keys := range map[string]string{"static": "logical_queues: 3", "keyed": "ordered: true", "placed": "broker_groups: g1"} {
+			c.expect(0, "apply -f -", fmt.Sprintf("topic: [{name: %s, %s}]", name, keys))
+			c.expect(0, "topic produce "+name, "0\n1\n2\n3\n")
+			advance(10 * time.Second)
+			c.expect(0, "topic produce "+name, "4\n")
+			c.expect(0, "topic trim "+name+" --to 5s --yes", "", "4 messages deleted")
+			c.expect(0, "topic produce "+name+" -i json --keep-queue", c.expect(0, "topic consume -e -o json "+name, ""))
+			c.expectBodies(name, "4 4")
+			c.expect(0, "topic update "+name+" --perm r", "")
+			c.expect(0, "topic trim "+name+" --to last --yes", "", "2 messages deleted")
+		}
 	})
 }
 
