@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,23 +16,59 @@ func isProxyFile(in File) bool {
 	return config.Format(in.Name) == "json" || strings.HasPrefix(strings.TrimSpace(config.PlainText(in.Text)), "{")
 }
 
+// RocketMQ reads the file with fastjson, which accepts comments and trailing commas, and ignores the case, hyphens and
+// underscores of a key.
+var (
+	stringOrComment = regexp.MustCompile(`"(\\.|[^"\\])*"|//.*|/\*(?s:.*?)\*/`)
+	stringOrComma   = regexp.MustCompile(`"(\\.|[^"\\])*"|,\s*[]}]`)
+
+	proxySwitches = []string{"authenticationEnabled", "authorizationEnabled", "aclEnable", "enableACL", "tlsTestModeEnable"}
+	proxyKeys     = append([]string{"namesrvAddr", "grpcServerPort", "remotingListenPort", "proxyMode", "tlsCertPath", "tlsKeyPath",
+		"initAuthenticationUser"}, proxySwitches...)
+)
+
+// strictJSON removes comments and trailing commas, and keeps the numbers of the lines.
+func strictJSON(text string) string {
+	text = stringOrComment.ReplaceAllStringFunc(text, func(match string) string {
+		if match[0] == '"' {
+			return match
+		}
+		return " " + strings.Repeat("\n", strings.Count(match, "\n"))
+	})
+	return stringOrComma.ReplaceAllStringFunc(text, func(match string) string { return strings.TrimPrefix(match, ",") })
+}
+
+// proxyKey returns the usual spelling of a key that has an effect.
+func proxyKey(key string) string {
+	plain := strings.NewReplacer("_", "", "-", "").Replace(strings.TrimSpace(key))
+	if i := slices.IndexFunc(proxyKeys, func(known string) bool { return strings.EqualFold(known, plain) }); i >= 0 {
+		return proxyKeys[i]
+	}
+	return key
+}
+
 // readProxy reads the members of the file's JSON object as entries.
 func (c *conversion) readProxy(in File, number int) *file {
-	f, text := &file{name: in.Name, number: number}, config.PlainText(in.Text)
+	f, text := &file{name: in.Name, number: number}, strictJSON(config.PlainText(in.Text))
 	lineAt := func(offset int) int { return 1 + strings.Count(text[:max(offset, 0)], "\n") }
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &members); err != nil && strings.TrimSpace(text) != "" {
-		p := config.Problem{Origin: in.Name, Message: "the proxy's file is not a JSON object", Hint: "JSON has no comments, and no comma before a brace"}
+		p := config.Problem{Origin: in.Name, Message: "the proxy's file is not a JSON object", Hint: "check its commas, quotes and spaces"}
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok { // its text could quote a password
 			p.Origin = (&entry{file: f, line: lineAt(int(syntax.Offset))}).place()
 		}
 		c.problems = append(c.problems, p)
 	}
 	for _, key := range slices.Sorted(maps.Keys(members)) {
-		e := entry{file: f, key: key, value: string(members[key]), line: lineAt(strings.Index(text, `"`+key+`"`))}
+		e := entry{file: f, key: proxyKey(key), value: string(members[key]), line: lineAt(strings.Index(text, `"`+key+`"`))}
+		if e.value == "null" {
+			continue
+		}
 		_ = json.Unmarshal(members[key], &e.value) // a value that is not a string stays as it is written
-		if strings.EqualFold(key, "namesrvAddr") { // RocketMQ's manual has nameSrvAddr
-			e.key = "namesrvAddr"
+		if slices.Contains(proxySwitches, e.key) { // a guess could leave the broker open
+			if e.value = strings.ToLower(e.value); e.value != "true" && e.value != "false" {
+				c.problem(&e, "write true or false", "")
+			}
 		}
 		f.add(e)
 	}
