@@ -32,7 +32,9 @@ func (p *Placement) Apply(group string, t state.Topic) state.Topic {
 	q := p.Groups[group]
 	t.ID, t.ReadQueues, t.WriteQueues = 0, max(t.Queues(), q.Read, q.Write), q.Write
 	attributes := topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
-	if kind := topicattr.KindOf(t.Name, t.Order, attributes); p.hashed && kind.Is(topicattr.Compacted) {
+	if kind := topicattr.KindOf(t.Name, t.Order, attributes); p.hashed && p.Selector != nil {
+		attributes = topicattr.With(attributes, topicattr.AttributeSelector, string(*p.Selector))
+	} else if p.hashed && kind.Is(topicattr.Compacted) {
 		attributes[topicattr.AttributeSelector] = string(topicattr.Undecided)
 	} else if p.hashed && !kind.Is(topicattr.Lite) {
 		attributes[topicattr.AttributeSelector] = string(topicattr.Hash)
@@ -45,6 +47,18 @@ func (p *Placement) Apply(group string, t state.Topic) state.Topic {
 	}
 	t.Attributes = attributes
 	return t
+}
+
+// checkSelector returns an error if the topic cannot begin with the selector that the change names.
+func (p *Placement) checkSelector() error {
+	switch s := p.Selector; {
+	case s == nil || *s == topicattr.Jump:
+	case *s != topicattr.Enforced && *s != topicattr.Custom || !topicattr.KindOf(p.Topic.Name, false, p.Topic.Attributes).Is(topicattr.Compacted):
+		return invalid("topic %s cannot have the selector %.16q", p.Topic.Name, *s)
+	case !p.hashed:
+		return invalid("the selector %s needs a new topic, and release 0.8 or later in all broker groups", *s)
+	}
+	return nil
 }
 
 // decodeTopic returns the topic in a record, or the zero Topic for nil.
@@ -141,6 +155,9 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	}
 	if version != p.Expected {
 		return nil, ErrPlacementChanged
+	}
+	if err := p.checkSelector(); err != nil {
+		return nil, err
 	}
 	for _, group := range p.Names() {
 		if s.state.Catalog().Get(BrokerGroupKey(group)) == nil && s.stateOf(group) != placement.Retired {

@@ -102,6 +102,27 @@ quota set Group:billing --consume-bytes 7kB/h`) {
 	}
 }
 
+func TestARebuiltTopicKeepsItsSelector(t *testing.T) {
+	simulate(t, simcluster.Shared(2, 1), func(c cluster) {
+		c.expect(0, "apply -f -", `topic: [{name: custom, compacted: true}, {name: enforced, compacted: true}, {name: undecided, compacted: true},
+			{name: hash, ordered: true}, {name: jump, ordered: true, selector: jump}]`)
+		c.must("topic produce custom -m x --key a --broker g0 --queue 0")
+		c.must("topic produce enforced -m x --key a")
+		advance(5 * time.Second)
+		export := c.expect(0, "export", "", "selector: custom", "selector: enforced", "selector: jump")
+		c.expect(0, "apply -f - --prune", "topic: []", "5 deleted")
+		c.expect(0, "apply -f -", export, "5 created")
+		c.expect(0, "apply -f -", export, noChanges)
+		for _, name := range []string{"custom", "enforced", "undecided", "hash", "jump"} {
+			if out := c.must("topic describe " + name); !strings.Contains(strings.Join(strings.Fields(out), " "), "selector "+name) {
+				c.T.Errorf("want the selector %s:\n%s", name, out)
+			}
+		}
+		c.expect(2, "apply -f -", `topic: [{name: custom, compacted: true, selector: enforced}]`, "it has the selector custom")
+		c.expect(2, "apply -f -", `topic: [{name: other, ordered: true, selector: custom}]`, "a compacted one")
+	})
+}
+
 func TestApplyChangesOnlyWhatDiffers(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "shop.secret")
 	if err := os.WriteFile(secret, []byte(password+"\r\n"), 0o600); err != nil {
@@ -128,6 +149,15 @@ func TestApplyChangesOnlyWhatDiffers(t *testing.T) {
 		}
 		c.expect(0, "topic produce b -m x --access-key shop", "")
 		c.expect(0, "apply -f -", `{user: [{name: root, super: true, password: "${OTHER}"}, {name: z}], group: [{name: h}]}`, "2 created, 1 updated")
+	})
+}
+
+func TestPruneKeepsTheProgressOfAMigration(t *testing.T) {
+	simulate(t, simcluster.Shared(1, 1), func(c cluster) {
+		for _, group := range []string{"raftmq_migrate", "raftmq_migrate_billing", "raftmq_migrated"} {
+			c.must("group create " + group)
+		}
+		c.expect(0, "apply -f - --prune", "group: []", "- group raftmq_migrated", "1 deleted")
 	})
 }
 

@@ -146,7 +146,7 @@ func (c *cluster) readGroups(ctx context.Context, leader admin.Leader) error {
 	var all protocol.SubscriptionGroupWrapper
 	err := leader.Query(ctx, protocol.CodeGetAllSubscriptionGroupConfig, nil, &all)
 	for name, g := range all.SubscriptionGroupTable {
-		if !message.IsSystemGroup(name) {
+		if !isSystemGroup(name) {
 			c.groups.put(name, leader.Name, g)
 		}
 	}
@@ -225,7 +225,7 @@ func (c *cluster) hasSubject(text string) bool {
 	case admin.QuotaTopic:
 		return c.topics[s.Name] != nil || c.isSystemTopic(s.Name)
 	case admin.QuotaGroup:
-		return c.groups[s.Name] != nil || message.IsSystemGroup(s.Name)
+		return c.groups[s.Name] != nil || isSystemGroup(s.Name)
 	default:
 		return c.users[s.Name] != nil
 	}

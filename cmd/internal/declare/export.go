@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -118,6 +119,9 @@ func (c *cluster) exportTopic(settings protocol.TopicConfig) topic {
 	}
 	if route.FixedLayout != "" {
 		t.Ordered, t.ReadQueues = new(true), nil
+		if name := cmp.Or(route.Selector, jump); selectors[name] != nil && t.Type != topicattr.TypeLite {
+			t.Selector = name
+		}
 	} else if t.isOrdered() {
 		t.Ordered = new(false)
 	}

@@ -45,8 +45,14 @@ var groupKeys = map[string]string{
 	topicattr.AttributeLiteParent: "lite_parent", topicattr.AttributeLiteModel: "lite_mode", topicattr.AttributeLiteWildcard: "lite_mode",
 }
 
+// isSystemGroup also covers the consumer groups in which raftmq migrate keeps its progress. They have no connected
+// clients that would keep --prune from deleting them.
+func isSystemGroup(name string) bool {
+	return message.IsSystemGroup(name) || strings.HasPrefix(name+"_", topicattr.MigrationProducer+"_")
+}
+
 func (g *group) validate(report reporter) {
-	report(g.At, "name", cmp.Or(message.ValidateGroup(g.Name), unless(!message.IsSystemGroup(g.Name), "%s is a system consumer group", g.Name)))
+	report(g.At, "name", cmp.Or(message.ValidateGroup(g.Name), unless(!isSystemGroup(g.Name), "%s is a system consumer group", g.Name)))
 	report(g.At, "max_retries", unless(valueOr(g.MaxRetries, 0) >= -1, "use 0 or more"))
 	report(g.At, "start", topicattr.CheckStart("", cmp.Or(g.Start, string(topicattr.StartLast))))
 	_, err := topicattr.ParsePriorityFactor(strconv.Itoa(valueOr(g.PriorityFactor, 0)))

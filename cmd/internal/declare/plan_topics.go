@@ -153,7 +153,7 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 	case t.LogicalQueues > 0:
 		t.run = p.putStatic(t, groups)
 	case t.isOrdered() || t.BrokerGroups != nil:
-		where := placement.Where{Groups: placement.Selection{Names: groups, Queues: layout}, Ordered: new(t.isOrdered())}
+		where := placement.Where{Groups: placement.Selection{Names: groups, Queues: layout, Selector: selectors[t.Selector]}, Ordered: new(t.isOrdered())}
 		t.run = func(ctx context.Context) error {
 			if t.isOrdered() {
 				_, err := p.Put(ctx, p.topicChange(first), where)
@@ -179,6 +179,8 @@ func (p *plan) keepsPlacement(t *topicPlan, layout topicattr.Layout) bool {
 		p.refuse(t.subject(), "ordered", "it has a fixed layout, which cannot be removed")
 	case !ordered && valueOr(t.Ordered, false) && t.Type != topicattr.TypeLite: // whose first message fixes the layout
 		p.refuse(t.subject(), "ordered", "it exists; only raftmq topic resize can give it a fixed layout")
+	case t.Selector != "" && t.Selector != cmp.Or(route.Selector, jump):
+		p.refuse(t.subject(), "selector", "it has the selector %s, and only a new topic can get another; remove this key", cmp.Or(route.Selector, jump))
 	case t.BrokerGroups != nil && slices.ContainsFunc(layout.Groups(), dropped):
 		p.refuse(t.subject(), "broker_groups", "it has queues in %s; only raftmq topic resize takes a broker group away", strings.Join(layout.Groups(), ", "))
 	default:

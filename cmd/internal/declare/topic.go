@@ -25,6 +25,7 @@ type topic struct {
 	Layout        topicattr.Layout `key:"layout"`
 	LogicalQueues int32            `key:"logical_queues"`
 	Ordered       *bool            `key:"ordered"`
+	Selector      string           `key:"selector"`
 
 	Type            string            `key:"type"`
 	Compacted       bool              `key:"compacted"`
@@ -51,6 +52,11 @@ var topicKeys = map[string]string{
 // perms has the values of the key perm, by RocketMQ's bits. x lets the topic be a template for new topics.
 var perms = []string{"none", "x", "w", "wx", "r", "rx", "rw", "rwx"}
 
+// selectors has the values of the key selector: those that a new topic does not get by default.
+var selectors = map[string]*topicattr.Selector{jump: new(topicattr.Jump), "enforced": new(topicattr.Enforced), "custom": new(topicattr.Custom)}
+
+const jump = "jump" // routes leave it out
+
 func (t *topic) validate(report reporter) {
 	report(t.At, "name", message.ValidateTopic(t.Name))
 	t.Type = strings.ToUpper(t.Type)
@@ -70,6 +76,8 @@ func (t *topic) validate(report reporter) {
 	report(t.At, "lite_expiration", err)
 	validateAttributes(t.At, t.Attributes, topicKeys, report)
 	t.validateQueues(report)
+	fits := t.isOrdered() && selectors[t.Selector] != nil && (t.Compacted || t.Selector == jump)
+	report(t.At, "selector", unless(t.Selector == "" || fits, "an ordered topic may have jump, and a compacted one also enforced or custom"))
 }
 
 func (t *topic) validateQueues(report reporter) {

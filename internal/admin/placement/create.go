@@ -33,7 +33,7 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	case newest != nil && !isCompacted && kindOf(change).Is(topicattr.Compacted):
 		return nil, refuse("topic %s exists, and only a new topic can be compacted; choose another name, or delete the topic first", change.Name)
 	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
-		return c.createOrdered(ctx, s, change, chosen, sel.Queues)
+		return c.createOrdered(ctx, s, change, chosen, sel)
 	case ordered && newest.Layout == "" && !isCompacted:
 		return nil, s.adviseResize("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)
 	case isCompacted && newest.Layout != "" && change.WriteQueues != nil && *change.WriteQueues != newest.Write:
@@ -102,10 +102,9 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 }
 
 // createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So
-// no producer ever sees a part of them. write is nil for equal shares.
-func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string,
-	write topicattr.Layout) ([]client.TopicChanged, error) {
-	queues, none := int32(8), int32(0)
+// no producer ever sees a part of them.
+func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string, sel Selection) ([]client.TopicChanged, error) {
+	write, queues, none := sel.Queues, int32(8), int32(0)
 	if change.WriteQueues != nil {
 		queues = *change.WriteQueues
 	}
@@ -127,7 +126,7 @@ func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.Top
 	if s.status[first].Topic == nil {
 		s.status[first].Topic = &TopicStatus{}
 	}
-	if err := c.place(ctx, s, write, write.String(), nil); err != nil {
+	if err := c.commit(ctx, s, write, Change{Layout: write.String(), Selector: sel.Selector}); err != nil {
 		return nil, fmt.Errorf("topic %s may have no queues yet; run the command again: %w", s.topic, err)
 	}
 	var all []client.TopicChanged

@@ -122,6 +122,9 @@ type Change struct {
 	Resize   *Resize           `json:"resize,omitempty"`
 
 	Operation string `json:"operation,omitempty"` // if set, the operation with this id must be in progress
+
+	// Selector, if set, replaces the one that a new topic with a fixed layout gets by default.
+	Selector *topicattr.Selector `json:"selector,omitempty"`
 }
 
 // Names returns the broker groups that c mentions anywhere, sorted. Its layouts must be valid.

@@ -207,10 +207,15 @@ func (s *survey) requireCatalog(groups []string) error {
 
 // place replaces the placement that s has seen.
 func (c Cluster) place(ctx context.Context, s *survey, write topicattr.Layout, fixed string, resize *Resize) error {
+	return c.commit(ctx, s, write, Change{Layout: fixed, Resize: resize})
+}
+
+// commit adds the versions and the queues to a change, and sends it.
+func (c Cluster) commit(ctx context.Context, s *survey, write topicattr.Layout, change Change) error {
 	via, newest := s.newest()
 	// A version from the clock is higher than those of a deleted topic of the same name, whose command may still run.
-	change := Change{Expected: newest.Version, Version: max(newest.Version+1, time.Now().UnixMilli()), Groups: map[string]Queues{}, Layout: fixed, Resize: resize}
-	change.Operation = c.operation
+	change.Expected, change.Version = newest.Version, max(newest.Version+1, time.Now().UnixMilli())
+	change.Groups, change.Operation = map[string]Queues{}, c.operation
 	for group, n := range write {
 		change.Groups[group] = Queues{Write: n}
 	}
@@ -228,6 +233,8 @@ type Selection struct {
 	Count int
 	// Queues, if set, has the queues that a new ordered topic gets in each of Names.
 	Queues topicattr.Layout `json:"-"`
+	// Selector, if set, is that of a new ordered topic.
+	Selector *topicattr.Selector `json:"-"`
 }
 
 // ParseSelection parses a number, or names that are separated by commas.
