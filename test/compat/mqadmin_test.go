@@ -124,11 +124,20 @@ func compareOutputs(t *testing.T, c *ownCluster, stock *stockAdmin, line string)
 	as := func(side string, run func([]string) string) string {
 		return strings.NewReplacer("of-raftmq", "SIDE", "of-apache", "SIDE").Replace(run(strings.Fields(strings.ReplaceAll(line, "SIDE", side))))
 	}
+	missing := !strings.Contains(line, "SIDE") // the other deletions are those of GONE
+	runOurs := func(words []string) string {
+		out := c.mqadmin(words)
+		if missing {
+			out = withoutWarning(words, out)
+		}
+		missing = true // if the line is repeated
+		return out
+	}
 	err := poll(t.Context(), catchUp, func() error {
-		ours, theirs := as("of-raftmq", c.mqadmin), as("of-apache", stock.run)
+		ours, theirs := as("of-raftmq", runOurs), as("of-apache", stock.run)
 		same := func() bool { return slices.Equal(comparable(words[0], theirs), comparable(words[0], ours)) }
 		if !same() {
-			ours = as("of-raftmq", c.mqadmin)
+			ours = as("of-raftmq", runOurs)
 		}
 		if stock.keep(words, ours, theirs); !same() {
 			return fmt.Errorf("%s differs\n%s\n--- ours\n%s", stock.version, theirs, ours)
@@ -138,6 +147,21 @@ func compareOutputs(t *testing.T, c *ownCluster, stock *stockAdmin, line string)
 	if err != nil {
 		t.Fatalf("%v: %v", words, err)
 	}
+}
+
+// withoutWarning removes the line that ours must print first when it deletes a name that does not exist. If that line
+// is absent, it adds one that fails the comparison.
+func withoutWarning(words []string, out string) string {
+	kind := map[string]string{"deleteTopic": "Topic", "deleteSubGroup": "Group", "deleteUser": "User"}[words[0]]
+	if kind == "" {
+		return out
+	}
+	name := words[1+slices.Index(words, "-"+strings.ToLower(kind[:1]))]
+	warning := regexp.MustCompile(`^warning: ` + kind + ":" + regexp.QuoteMeta(name) + ` does not exist(; did you mean \S+\?)?\n`)
+	if !warning.MatchString(out) {
+		return "no warning that " + name + " does not exist\n" + out
+	}
+	return warning.ReplaceAllString(out, "")
 }
 
 // checkConclusions checks both tools. RocketMQ's looks an offset message ID up only at the member that stored it.
@@ -162,12 +186,10 @@ func checkConclusions(t *testing.T, c *ownCluster, stock *stockAdmin, names *str
 // mqadmin runs a command with ours, and returns what it prints.
 func (c *ownCluster) mqadmin(words []string) string {
 	cmd := exec.CommandContext(c.t.Context(), c.binary, append([]string{"mqadmin"}, append(slices.Clone(words), "-n", c.namesrv[0])...)...)
-	cmd.Dir = c.t.TempDir()    // some write files
-	var stderr strings.Builder // warnings are not compared, as those of RocketMQ's tool are not
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	cmd.Dir = c.t.TempDir() // some write files
+	out, err := cmd.CombinedOutput()
 	if err != nil {
-		return string(out) + stderr.String() + "\n" + err.Error()
+		return string(out) + "\n" + err.Error()
 	}
 	return string(out)
 }
