@@ -1,12 +1,16 @@
 package histories
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 type action struct {
@@ -17,6 +21,7 @@ type action struct {
 
 const (
 	unorderedTopics = "plain|placed|kept|priority|delayed|scheduled|transactional"
+	trimmedTopics   = unorderedTopics + "|ordered|lite|light"
 	removals        = "remove-node|replace-machines|machine-dies"
 )
 
@@ -38,6 +43,8 @@ var actions = map[string]action{
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
 	"resubscribe":      {do: (*history).changeSubscriptions},
 	"pause-consumer":   {do: (*history).pauseConsumer},
+	"trim":             {do: (*history).trim, after: trimmedTopics},
+	"apply":            {do: (*history).apply},
 
 	"wipe-disk":             {disaster: true, do: (*history).wipeDisk},
 	"wipe-and-start":        {disaster: true, do: (*history).wipeAndStart},
@@ -298,6 +305,47 @@ func (h *history) shortRetention() {
 		hasOffsets := reader != replay && !strings.Contains(reader, "broadcast")
 		return m.first.Before(expired) && (reported || !hasOffsets)
 	})
+}
+
+// trim deletes the older messages of a topic. Its readers are still owed all others.
+func (h *history) trim() {
+	t, cut := oneOf(h.Rand, h.topicsOf(trimmedTopics)), time.Now().Add(-time.Second-h.upTo(15*time.Second)).Truncate(time.Second)
+	t.allow(func(_ string, m sent) bool { return m.first.Before(cut) })
+	line := fmt.Sprintf("topic trim %s --to %s --yes", t.name, cut.Format(time.RFC3339))
+	err := h.operate("%s", line)
+	h.repair()
+	if err != nil {
+		h.insist(func() error {
+			if err = h.try("%s", line); err != nil && !strings.Contains(err.Error(), "pop consumers have not acknowledged") {
+				return err
+			}
+			return nil
+		})
+	}
+	if out := h.must("%s --dry-run", line); err == nil && !strings.Contains(out, ": 0 messages") {
+		h.T.Errorf("the trim has left older messages:\n%s", out)
+	}
+}
+
+// apply declares new topics beside the exported ones, and prunes them again. The workload must lose nothing.
+func (h *history) apply() {
+	h.repair()
+	var exported struct{ Topic json.RawMessage }
+	h.Must(json.Unmarshal([]byte(h.must("export -o json")), &exported))
+	name, dir := h.newName("declared"), vfs.MemDir(h.T)
+	present, added := filepath.Join(dir, "present.yaml"), filepath.Join(dir, "added.yaml")
+	h.Must(os.WriteFile(present, fmt.Appendf(nil, `{"topic": %s}`, exported.Topic), 0o600))
+	h.Must(os.WriteFile(added, fmt.Appendf(nil, `{group: [{name: %s, max_retries: 3}],
+  topic: [{name: %[1]s-a}, {name: %[1]s-b, ordered: true}, {name: %[1]s-c, broker_groups: %s}]}`, name, oneOf(h.Rand, h.groups)), 0o600))
+	h.complete("apply -f %s -f %s", present, added)
+	h.repair()
+	if out := h.must("apply -f %s -f %s", present, added); !strings.HasPrefix(out, "0 created, 0 updated, 0 deleted") {
+		h.T.Errorf("a second run of apply has made changes:\n%s", out)
+	}
+	h.must("apply -f %s --prune", present)
+	if out := h.must("export"); strings.Contains(out, name+"-") {
+		h.T.Errorf("the pruned topics still exist:\n%s", out)
+	}
 }
 
 // pauseConsumer lets a consumer group fall behind for the rest of the history.
