@@ -185,7 +185,8 @@ func TestAConsumersQuestionOutlivesItsLeader(t *testing.T) {
 				want := g.call(follower, code, ext, bodies[code])
 				g.net.SetLatency(g.members[leader].name, g.members[follower].name, time.Millisecond)
 				g.kill(leader)
-				if got := g.call(follower, code, ext, bodies[code]); got.Code != protocol.Success || !slices.Equal(got.Ext, want.Ext) || string(got.Body) != string(want.Body) {
+				if got := g.call(follower, code, ext, bodies[code]); got.Code != protocol.Success || !slices.Equal(got.Ext, want.Ext) ||
+					string(got.Body) != string(want.Body) {
 					t.Errorf("answered %d %q %v %s, before %v %s", got.Code, got.Remark, got.Ext, got.Body, want.Ext, want.Body)
 				}
 			})

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/namesrv"
@@ -27,11 +28,11 @@ import (
 
 // testCluster is a NameServer and real broker groups on loopback. Each node has one member and an admin port.
 type testCluster struct {
-	t       testing.TB
-	namesrv string
-	nodes   []*testNode
-	reloads atomic.Int64
-	sampled time.Time // of the last call of sample
+	t           testing.TB
+	namesrv     string
+	nodes       []*testNode
+	nodeChanges atomic.Int64
+	sampled     time.Time // of the last call of sample
 }
 
 type testNode struct {
@@ -136,7 +137,11 @@ func (c *testCluster) options(n *testNode, token string, secret []byte, groups [
 		Drainer: &switched{}, Pprof: true,
 		Groups:   func() []string { return groups },
 		Settings: func() []Setting { return []Setting{{Key: "node", Value: n.name}} },
-		Reload:   func() (Reloaded, error) { c.reloads.Add(1); return Reloaded{}, nil },
+		Promote: func(context.Context, restore.Promotion) (restore.Promoted, error) {
+			c.nodeChanges.Add(1)
+			return restore.Promoted{}, nil
+		},
+		Reload: func() (Reloaded, error) { c.nodeChanges.Add(1); return Reloaded{}, nil },
 		PeersOf: func(group string) (names []string) {
 			for _, peer := range c.of(group) {
 				names = append(names, peer.name)

@@ -157,6 +157,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		group("PUT /users/{user}/rules", "/users/"+tenantB+"/rules", rule, denied, ""),
 		group("DELETE /users/{user}/rules/{resource}", "/users/"+tenantB+"/rules/Topic:payroll", "", denied, ""),
 		group("DELETE /users/{user}", "/users/"+tenantB, "", denied, ""),
+		{"POST /v1/promote", "/v1/promote", "{}", denied, ""},
 		{"POST /v1/reload", "/v1/reload", "", denied, ""},
 		{"POST /v1/drain", "/v1/drain", "", denied, `"safe":true`},
 		{"DELETE /v1/drain", "/v1/drain", "", denied, `"safe":false`},
@@ -355,7 +356,7 @@ func (c *testCluster) observe() string {
 			return strings.Contains(c.must(leader, root, "GET", "/v1/groups/g/events", ""), marker+n.name)
 		})
 	}
-	seen := []string{fmt.Sprint("reloads: ", c.reloads.Load())}
+	seen := []string{fmt.Sprint("reloads: ", c.nodeChanges.Load())}
 	for _, path := range []string{"topics", "topics/payroll", "consumers", "access"} {
 		seen = append(seen, sampledFields.ReplaceAllString(c.must(leader, root, "GET", "/v1/groups/g/"+path, ""), ""))
 	}
