@@ -65,6 +65,7 @@ var board = []row{
 		lines("Lag in messages", "rocketmq_consumer_lag_messages"),
 		lines("Popped, not acknowledged", "rocketmq_consumer_inflight_messages"),
 		lines("Ready, in flight and retrying", "raftmq_consumer_backlog_messages"),
+		lines("Skipped by another instance's filter", "raftmq_consumer_skipped_messages"),
 		lines("Lag in seconds", "raftmq_consumer_lag_seconds"),
 		lines("Connected consumers", "raftmq_consumer_clients"),
 		lines("Messages out", "raftmq_consumer_messages_out_total"),
