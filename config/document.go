@@ -151,7 +151,7 @@ func (d documentDecoder) scalar(t *tree, v reflect.Value) error {
 	case strings.ContainsRune(t.literal, utf8.RuneError):
 		return errors.New("the value is not UTF-8 text")
 	case v.Kind() == reflect.String:
-		v.SetString(text)
+		v.SetString(cmp.Or(t.spelled, text))
 	case v.Kind() == reflect.Bool:
 		is, known := map[string]bool{"true": true, "on": true, "false": false, "off": false}[text]
 		if !known {

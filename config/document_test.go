@@ -49,3 +49,12 @@ func TestDocumentProblemsHaveAPlaceAndNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestUnquotedNamesKeepTheirSpelling(t *testing.T) {
+	for _, name := range []string{"1.10", "1e3", "True", "+7", "12"} {
+		var got testDocument
+		if problems := DecodeDocument("f", "yaml", []byte("item: [{name: "+name+"}]"), []string{}, &got); problems != nil || got.Items[0].Name != name {
+			t.Errorf("%s was read as %+v: %v", name, got, problems)
+		}
+	}
+}

@@ -5,6 +5,7 @@ type tree struct {
 	kind    treeKind
 	value   any    // of a scalar: string, int64, float64, bool or nil
 	literal string // of a string: its text before variables are expanded
+	spelled string // of a YAML number or boolean: its text
 	items   []*tree
 	members []member
 	// label is the label of an HCL block, which the schema turns into a member of its own.

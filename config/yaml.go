@@ -60,6 +60,8 @@ func (p *yamlParser) node(n *yaml.Node) *tree {
 		t.value = p.scalar(n)
 		if s, ok := t.value.(string); ok {
 			t.value, t.literal = markYAML(s), s
+		} else {
+			t.spelled = n.Value
 		}
 		if len(p.problems) > before {
 			t.kind = invalid
