@@ -96,9 +96,12 @@ func (s *script) run(cmd *cobra.Command) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the messages in %s are not read; raftmq migrate copies them from a running RocketMQ\n", old)
 	}
 	if p.Authenticates {
-		if err := writeFirstPassword(c, p.Password); err != nil {
-			return err
-		}
+		err = writeFirstPassword(c, p.Password)
+	} else {
+		err = removeFirstPassword(c)
+	}
+	if err != nil {
+		return err
 	}
 	return process.RunBroker(cmd.Context(), o, c.Node, "")
 }
@@ -110,7 +113,7 @@ func (s *script) load() (*convert.Process, *config.Loaded, error) {
 		return nil, nil, err
 	}
 	if p.User != "" {
-		p.Config.Admin.User, p.Config.Admin.PasswordFile = p.User, filepath.Join(cmp.Or(s.variable("RAFTMQ_DATA_DIR"), p.Config.DataDir), "first.password")
+		p.Config.Admin.User, p.Config.Admin.PasswordFile = p.User, filepath.Join(cmp.Or(s.variable("RAFTMQ_DATA_DIR"), p.Config.DataDir), firstPasswordFile)
 	}
 	flags := map[string]config.Flag{}
 	if addrs := cmp.Or(s.namesrv, p.NameServers, s.javaProperty("rocketmq.namesrv.addr")); addrs != "" {
@@ -209,6 +212,16 @@ func defaultBrokerName(dataDir string) string {
 	}
 	name, _ := os.Hostname()
 	return name
+}
+
+const firstPasswordFile = "first.password"
+
+// removeFirstPassword removes what a failed start with authentication has left, before the broker creates open data.
+func removeFirstPassword(c *config.Loaded) error {
+	if path := filepath.Join(c.DataDir, firstPasswordFile); path != c.Admin.PasswordFile && exists(path) {
+		return os.Remove(path)
+	}
+	return nil
 }
 
 // writeFirstPassword writes the file from which a new cluster takes the password of its first user. Data without that
