@@ -147,6 +147,7 @@ func TestAClosedPortIsExplained(t *testing.T) {
 		"IDS", fmt.Sprintf("7F000001%08X%016X", netip.MustParseAddrPort(address).Port(), 0)) // an offset message ID contains the broker's address
 	for _, name := range mqadminCommands(t) {
 		_, synopsis, _ := strings.Cut(raftmq(t, nil, "mqadmin", "help", name).Stdout, "[-n NAMESERVERS]")
+		synopsis, _, _ = strings.Cut(synopsis, "\n") // the long names follow
 		args := []string{"mqadmin", name, "-n", address}
 		for word := range strings.FieldsSeq(optional.ReplaceAllString(synopsis, "")) {
 			if word == "N" {
