@@ -32,6 +32,7 @@ func TestOnlyAProvedSuccessorEndsAMemberForGood(t *testing.T) {
 		c := &Claims{
 			History: history, Cluster: func() identity.ClusterID { return "2" }, Secret: secret, RequiresLogin: func() bool { return false },
 			name: "g", uuid: func() string { return "a" }, logger: hclog.NewNullLogger(), refusals: map[string]*outrankedError{},
+			Fenced: func() bool { return false },
 		}
 		for i, step := range []struct {
 			nameServer string

@@ -105,7 +105,7 @@ func TestPlansUseAllWordsAndAvoidTheExclusions(t *testing.T) {
 	for _, e := range exclusions {
 		words := strings.Fields(strings.ReplaceAll(e.pattern, "|", " "))
 		if !matched[e.pattern] || slices.ContainsFunc(words, func(w string) bool { return !used[w] }) {
-			t.Errorf("the exclusion %q has an unknown word, or matches no plan", e.pattern)
+			t.Errorf("the exclusion %q (%s) has an unknown word, or matches no plan", e.pattern, e.symptom)
 		}
 	}
 }
