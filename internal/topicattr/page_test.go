@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// checkPageTable compares rows with the table of docs/topic-kinds.md that has the same heading. UPDATE=1 rewrites it.
+// checkPageTable compares rows with the table of docs/limits.md that has the same heading. UPDATE=1 rewrites it.
 func checkPageTable(t *testing.T, rows [][]string) {
-	const page = "../../docs/topic-kinds.md"
+	const page = "../../docs/limits.md"
 	line := func(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 	want := line(rows[0]) + strings.Repeat("|---", len(rows[0])) + "|\n"
 	for _, row := range rows[1:] {
@@ -63,8 +63,8 @@ func TestPageListsTheGuarantees(t *testing.T) {
 			cell := "all"
 			if r.Kind.Refusal(c) != "" {
 				cell = "refused"
-			} else if remedy := ResendRemedies[c]; remedy != "" {
-				cell = "all, but a resend is refused: use `" + remedy + "`"
+			} else if ResendRemedies[c] != "" {
+				cell = "no resend"
 			}
 			row = append(row, cell)
 		}
