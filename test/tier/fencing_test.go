@@ -1,15 +1,19 @@
 package tier
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/objectstore"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
 	"github.com/raftmq/raftmq/internal/tier/backup"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -132,6 +136,60 @@ func TestLateHeartbeatsFenceNobody(t *testing.T) {
 		}
 		g.awaitOwner(1)
 	})
+}
+
+// The followers take the leader's process for dead, so its successor writes while its lease still runs.
+func TestLeaderThatIsDeposedWithinItsLeaseFencesNobody(t *testing.T) {
+	skipIfShort(t)
+	simulate(t, 3, func(g *group) {
+		var slow atomic.Pointer[member] // its reads wait
+		waiting, proceed := wait.NewBell(), make(chan struct{})
+		g.configure = func(o *broker.Options) {
+			o.Tier.Store = slowEntries{g.store, func() {
+				if m := slow.Load(); m != nil && m.name == o.Node {
+					waiting.Ring()
+					<-proceed
+				}
+			}}
+		}
+		g.start()
+		g.awaitOwner(1)
+		old, archive := g.leader(), g.state().Archive().Name
+		for _, m := range g.members { // of two writers, the one that started later is taken for the copy
+			if m != old {
+				m.crash()
+				g.start()
+			}
+		}
+		g.run(2 * backup.HeartbeatInterval)
+		writer := func() string {
+			e, err := backup.ReadEntry(g.ctx, g.store, archive)
+			g.must(err)
+			return e.Writer
+		}
+		slow.Store(old)
+		<-waiting
+		before := writer()
+		old.Node.Process().Net.Kill()
+		g.sim.UntilEvery(time.Millisecond, func() string { return unless(writer() != before, "no successor has written") })
+		close(proceed)
+		g.run(2 * backup.HeartbeatInterval)
+		old.crash()
+		g.awaitOwner(1)
+	})
+}
+
+// slowEntries calls delay before each read of the cluster manifest.
+type slowEntries struct {
+	objectstore.Store
+	delay func()
+}
+
+func (s slowEntries) Get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	if strings.HasPrefix(name, backup.EntryName("")) {
+		s.delay()
+	}
+	return s.Store.Get(ctx, name, offset, length)
 }
 
 // Another history claims the archive between two deletions of one round.

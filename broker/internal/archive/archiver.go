@@ -99,7 +99,7 @@ func (a *Archiver) Lead(ctx context.Context) {
 	a.damage.reset(true)
 	defer a.damage.reset(false)
 	var loops sync.WaitGroup
-	loops.Go(func() { (&heartbeat{Archiver: a}).run(ctx) })
+	loops.Go(func() { (&heartbeat{Archiver: a, term: term}).run(ctx) })
 	if !a.AwaitProbation(ctx) {
 		loops.Wait()
 		return

@@ -15,9 +15,10 @@ import (
 )
 
 // A copy of a broker group's disks has the original's lineage, so the owner's object does not tell the two apart. Their
-// heartbeats do. A leader reads the entry, checks its lease, and then writes. If it reads an entry whose writer has
-// read its own, both have held a lease in turns, which two leaders of one Raft group never do. The member that started
-// later is the copy. A leader that has archived less than the entry says is a copy in any case, and does not write.
+// heartbeats do. A leader that reads another's entry has a majority confirm its leadership, and then writes. If it
+// reads an entry whose writer has read its own, both have led in turns, which two leaders of one Raft group never do.
+// The member that started later is the copy. A leader that has archived less than the entry says is a copy in any case,
+// and does not write.
 const (
 	// A member that begins to lead within youngTime of its start may be a copy. It changes nothing in the archive until
 	// its entry has stood for probationTime.
@@ -31,6 +32,7 @@ const (
 // heartbeat maintains the broker group's entry in the cluster manifest during one term.
 type heartbeat struct {
 	*Archiver
+	term      offset.Term
 	writer    string
 	other     backup.Entry // the last one from another leader of this history
 	contested time.Time    // when it was found
@@ -38,7 +40,7 @@ type heartbeat struct {
 
 // run ends with ctx.
 func (h *heartbeat) run(ctx context.Context) {
-	term, isYoung := uint64(h.LeaderTerm()), time.Since(h.Started) < youngTime
+	term, isYoung := uint64(h.term), time.Since(h.Started) < youngTime
 	h.writer = rand.Text()
 	if !isYoung {
 		h.soleTerm.Store(term)
@@ -75,6 +77,10 @@ func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 		return errStale
 	}
 	if old.IsRecent() && old.Owner == t.Owner && old.Writer != h.writer {
+		// The lease is not enough: followers that take this process for dead do not wait for its end.
+		if _, err := h.Node.Acknowledged(ctx); err != nil || h.LeaderTerm() != h.term {
+			return errStale
+		}
 		isOutdated, isNew := old.Archived > h.archived(), !old.Alive.Equal(h.other.Alive)
 		isYounger := cmp.Or(old.Started.Compare(h.Started), cmp.Compare(old.Writer, h.writer)) < 0
 		if isOutdated && isNew && h.other.Writer != "" || isYounger && old.Saw == h.writer {
