@@ -23,8 +23,21 @@ func TestTheArchiveOfARetiredBrokerGroupExpires(t *testing.T) {
 			c.configureMember(o)
 			o.Tier = broker.TierOptions{Store: c.Bucket, DeleteDelay: time.Minute}
 		}
-		objects := func(group string) int {
-			return len(slices.DeleteFunc(storetest.Names(c.T, c.Bucket, ""), func(name string) bool { return !strings.Contains(name, group+"/") }))
+		objects := func(group string) []string {
+			return slices.DeleteFunc(storetest.Names(c.T, c.Bucket, ""), func(name string) bool { return !strings.Contains(name, group+"/") })
+		}
+		// Names are compared, not counts: a request that was under way at the crash can still add an object.
+		checkKept := func(names []string) {
+			c.t.Helper()
+			if len(names) == 0 {
+				c.t.Fatal("the broker group has no objects")
+			}
+			stored := storetest.Names(c.T, c.Bucket, "")
+			for _, name := range names {
+				if !slices.Contains(stored, name) {
+					c.t.Fatalf("%s was deleted", name)
+				}
+			}
 		}
 		c.start(c.groups...)
 		c.run(15 * time.Second)
@@ -41,9 +54,8 @@ func TestTheArchiveOfARetiredBrokerGroupExpires(t *testing.T) {
 		}
 		c.groups[3].crash()
 		down := objects("g3")
-		if c.run(50 * time.Second); retired == 0 || objects("g1") != retired {
-			c.t.Fatalf("before the delay is over, g1 has %d of %d objects", objects("g1"), retired)
-		}
+		c.run(50 * time.Second) // less than the delay
+		checkKept(retired)
 		failed := map[string]bool{}
 		c.Bucket.SetFaults(func(r memstore.Request) (f memstore.Fault) { // interrupts the deletion at every object
 			if r.Method == "Delete" && !failed[r.Name] {
@@ -51,9 +63,8 @@ func TestTheArchiveOfARetiredBrokerGroupExpires(t *testing.T) {
 			}
 			return f
 		})
-		c.Until(func() string { return simcluster.Unless(objects("g1") == 0, "g1 has %d objects", objects("g1")) })
-		if objects("g2") != restored || objects("g3") != down {
-			c.t.Errorf("other objects were deleted: %v", storetest.Names(c.T, c.Bucket, ""))
-		}
+		c.Until(func() string { return simcluster.Unless(len(objects("g1")) == 0, "g1 has %v", objects("g1")) })
+		checkKept(restored)
+		checkKept(down)
 	})
 }
