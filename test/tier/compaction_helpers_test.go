@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -152,7 +153,7 @@ func (g *group) checkLastValues(q client.Queue) {
 func withAndWithoutTierCompacting(t *testing.T, members int, test func(g *group)) {
 	t.Run("tier=false", func(t *testing.T) { simulateCompaction(t, members, false, briefRetention, test) })
 	t.Run("tier=true", func(t *testing.T) {
-		skipLong(t)
+		race.SkipLong(t)
 		simulateCompaction(t, members, true, briefRetention, test)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -23,7 +24,7 @@ var compactedKeys = flag.Int("compacted-keys", 0, "the number of keys with which
 // Random sends, crashes, leadership transfers and replacements. A consumer that starts at any moment, on any member,
 // ends with the last value of each key.
 func TestCompactionHistories(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	for seed := *firstSeed; seed < *firstSeed+2*uint64(*histories); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = 6*time.Second, 128<<10 }

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
@@ -239,7 +240,7 @@ func TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver(t *testing.T) {
 // The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could
 // ever be removed.
 func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = time.Minute, 2<<20 }
 	simulateCompaction(t, 1, false, configure, func(g *group) {
 		g.members[0].disk.SetCapacity(20 << 20)
@@ -363,7 +364,7 @@ func TestSurvivorsAreRestoredFromTheBucket(t *testing.T) {
 	for _, logBackup := range []bool{false, true} {
 		t.Run(fmt.Sprint("backup=", logBackup), func(t *testing.T) {
 			if logBackup {
-				skipLong(t)
+				race.SkipLong(t)
 			}
 			configure := func(o *broker.Options) {
 				o.Retention, o.Tier.LocalRetention, o.Tier.Backup = 20*time.Second, 15*time.Second, logBackup

@@ -22,7 +22,7 @@ func withAndWithoutTier(t *testing.T, members int, test func(g *group)) {
 	for _, tiered := range []bool{false, true} {
 		t.Run(fmt.Sprint("tier=", tiered), func(t *testing.T) {
 			if tiered && members > 1 {
-				skipLong(t)
+				race.SkipLong(t)
 			}
 			simulate(t, members, func(g *group) {
 				if !tiered {
@@ -217,15 +217,8 @@ func TestRetentionBeyondTheLogNeedsATier(t *testing.T) {
 }
 
 // skipLong skips a test that takes a second of CPU or more, in short runs and with the race detector.
-func skipLong(t *testing.T) {
-	race.SkipSlow(t)
-	if testing.Short() {
-		t.Skip("long")
-	}
-}
-
 func TestUnacknowledgedMessageDelaysExpiryAndThenBecomesADeadLetter(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	withAndWithoutTier(t, 1, func(g *group) {
 		q := queue("brief", 0)
 		g.putTopic("brief", 1, "+retention=1m")
@@ -253,7 +246,7 @@ func (g *group) proposeCommand(command []byte) {
 }
 
 func TestReserveTimeOfAnEarlierReleaseDeletesNothing(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	simulate(t, 1, func(g *group) {
 		g.configure = withoutTier
 		g.start()

@@ -43,14 +43,8 @@ func (m *member) awaitTierState(want string) {
 	})
 }
 
-func skipShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates minutes")
-	}
-}
-
 func TestLeaderHandsOverToTheMemberThatCanUseTheStore(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	for name, fault := range map[string]func(context.Context, bool) error{
 		"wrong key": func(context.Context, bool) error { return objectstore.ErrMisconfigured },
 		"no route":  func(ctx context.Context, _ bool) error { <-ctx.Done(); return ctx.Err() },
@@ -96,7 +90,7 @@ func TestLeaderHandsOverToTheMemberThatCanUseTheStore(t *testing.T) {
 }
 
 func TestOutageShowsOnAllMembersAndMovesNoLeader(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	simulate(t, 3, func(g *group) {
 		g.start()
 		g.archiveAll()
@@ -129,7 +123,7 @@ func (g *group) refuseObjects(part string, err error) {
 }
 
 func TestUnreadableObjectsBlockOnlyTheirOwnMessages(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	for part, failure := range map[string]error{
 		"/":           objectstore.ErrUnreadable, // the owner's object and the backup too
 		"/intervals/": objectstore.SuspectError{Err: errors.New("access denied")},
@@ -162,7 +156,7 @@ func TestUnreadableObjectsBlockOnlyTheirOwnMessages(t *testing.T) {
 }
 
 func TestFailedReadsShowInTheStatusAndAreNoDamage(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	for part, failure := range map[string]error{"/data-": errOutage, "/": objectstore.SuspectError{Err: errOutage}} {
 		simulate(t, 1, func(g *group) {
 			q := queue("orders", 0)
@@ -183,7 +177,7 @@ func TestFailedReadsShowInTheStatusAndAreNoDamage(t *testing.T) {
 }
 
 func TestChangesWithoutMessagesAreBackedUpWithinAnInterval(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	simulate(t, 1, func(g *group) {
 		g.configure = func(o *broker.Options) { o.Tier.DeleteDelay = 24 * time.Hour }
 		g.start()
@@ -201,7 +195,7 @@ func TestChangesWithoutMessagesAreBackedUpWithinAnInterval(t *testing.T) {
 }
 
 func TestContinuousBackupDoesNotCountAsAFile(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	simulate(t, 1, func(g *group) {
 		var ahead atomic.Int64
 		g.configure = func(o *broker.Options) {

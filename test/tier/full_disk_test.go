@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -36,7 +37,7 @@ func (g *group) startWithoutTier(configure func(o *broker.Options)) {
 // simulateSmallDisk runs a test on one member with a small disk and the topic orders. With compacts, it also has the
 // compacted topic of stateQueue.
 func simulateSmallDisk(t *testing.T, compacts bool, test func(g *group)) {
-	skipLong(t)
+	race.SkipLong(t)
 	simulate(t, 1, func(g *group) {
 		g.startWithoutTier(func(o *broker.Options) {
 			o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes = 11<<20, smallInterval, 1<<20
@@ -135,7 +136,7 @@ func TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes(t *testing.T) {
 
 // The copy of a very small message takes much more disk space than its stored size.
 func TestSmallPendingMessagesLeaveAFullDisk(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	for name, m := range map[string]client.Message{"delay level": {DelayLevel: 5}, "scheduled": delayedBy(60)} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, func(g *group) {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/objectstore/memstore"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/race"
 	archived "github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -69,7 +70,7 @@ func forEachOutage(t *testing.T, test func(g *group, beginOutage func())) {
 	for name, fault := range map[string]memstore.Fault{"errors": {Err: errOutage}, "silence": {Delay: time.Hour}} {
 		t.Run(name, func(t *testing.T) {
 			if fault.Delay > 0 {
-				skipLong(t)
+				race.SkipLong(t)
 			}
 			simulate(t, 3, func(g *group) {
 				test(g, func() { g.store.SetFaults(func(memstore.Request) memstore.Fault { return fault }) })
@@ -175,7 +176,7 @@ func TestArchivedMessagesAreFetchedBeforeTheyAreDue(t *testing.T) {
 }
 
 func TestTimersAreDeliveredThroughACacheThatHoldsNothing(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	simulate(t, 1, func(g *group) {
 		g.startWithOrders(func(o *broker.Options) { o.Tier.CacheBytes = 1 })
 		due := time.Now().Add(30 * time.Second)

@@ -11,7 +11,7 @@ import (
 
 // A restore has exactly the messages from before its time, or from before the end of the last listed period.
 func TestRestoreAtEveryTime(t *testing.T) {
-	skipShort(t)
+	skipIfShort(t)
 	for _, logBackup := range []bool{true, false} {
 		simulate(t, 1, func(g *group) {
 			g.configure = func(o *broker.Options) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -44,7 +45,7 @@ func (g *group) restartWithRetention(retention time.Duration) {
 }
 
 func TestShortenedRetentionCanBeUndoneForAWhile(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	ofTopic := func(attributes string) func(*group) { return func(g *group) { g.putTopic("orders", 2, attributes) } }
 	ofGroup := func(d time.Duration) func(*group) { return func(g *group) { g.restartWithRetention(d) } }
 	for name, c := range map[string]struct {
@@ -123,7 +124,7 @@ func TestRetentionThatWasMistypedAtCreationCanBeRaised(t *testing.T) {
 }
 
 func TestShortenedRetentionFreesAFullDiskAtOnce(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	simulate(t, 1, func(g *group) {
 		g.startWithoutTier(func(o *broker.Options) {
 			o.Retention, o.RetentionUndo, o.BoundaryBytes, o.Raft.ReserveBytes = 24*time.Hour, 24*time.Hour, smallInterval, 1<<20
@@ -142,7 +143,7 @@ func TestShortenedRetentionFreesAFullDiskAtOnce(t *testing.T) {
 }
 
 func TestTopicsThatCannotHideKeepTheirFormerRetentionForAWhile(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	withUndo(t, 1, func(g *group, _ bool) {
 		parent := queue("devices", 0)
 		g.putCompactedTopic()
@@ -164,7 +165,7 @@ func TestTopicsThatCannotHideKeepTheirFormerRetentionForAWhile(t *testing.T) {
 // A disk that is too small for the retention falls below store.disk_free_min again and again, until an interval is
 // removed.
 func TestShortenedRetentionCanBeUndoneOnADiskThatStaysAtItsMinimum(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	for _, keepUnread := range []bool{false, true} {
 		simulate(t, 1, func(g *group) {
 			g.startWithoutTier(func(o *broker.Options) {
@@ -195,7 +196,7 @@ func TestShortenedRetentionCanBeUndoneOnADiskThatStaysAtItsMinimum(t *testing.T)
 }
 
 func TestRaisedRetentionBringsBackTheLogDuringAnOutage(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	for _, raised := range []string{"+retention=10m", "+retention=8m"} {
 		simulate(t, 1, func(g *group) {
 			g.configure = func(o *broker.Options) { o.Retention, o.RetentionUndo = 24*time.Hour, undoPeriod }
@@ -222,7 +223,7 @@ func TestRaisedRetentionBringsBackTheLogDuringAnOutage(t *testing.T) {
 }
 
 func TestShortenedRetentionCanBeUndoneAfterARestore(t *testing.T) {
-	skipLong(t)
+	race.SkipLong(t)
 	withUndo(t, 1, func(g *group, tiered bool) {
 		q := queue("orders", 0)
 		g.putTopic("orders", 1, "")
