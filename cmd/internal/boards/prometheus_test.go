@@ -65,6 +65,7 @@ func TestQueriesAreAnswered(t *testing.T) {
 	go work(ctx, t, at(0))
 	go askForRoutes(ctx, t, at(8))
 	commandtest.Eventually(t, "a backup is taken", func() bool { return commandtest.Run(t, "backup", "create", dir, "--admin", at(6)).Code == 0 })
+	go disagree(ctx, t, at(0))
 	go exceedQuota(ctx, t, at(0))
 	commandtest.Eventually(t, "a quota is set", func() bool {
 		return commandtest.Run(t, "quota", "set", "Topic:limited", "--send-messages", "10", "-n", at(0)).Code == 0
@@ -150,7 +151,7 @@ func work(ctx context.Context, t *testing.T, nameServer string) {
 	defer c.Close()
 	producer := c.NewProducer(client.ProducerOptions{})
 	send := func(i int) {
-		m := &client.Message{Topic: "orders", Body: []byte(strconv.Itoa(i))}
+		m := &client.Message{Topic: "orders", Tags: "new", Body: []byte(strconv.Itoa(i))}
 		if i%10 == 0 {
 			m.DelayLevel = 1
 		}
@@ -177,6 +178,28 @@ func work(ctx context.Context, t *testing.T, nameServer string) {
 		send(i)
 		<-tick.C
 	}
+}
+
+// disagree runs two instances of a consumer group, of which one skips the messages that the other subscribes to.
+func disagree(ctx context.Context, t *testing.T, nameServer string) {
+	for _, tag := range []string{"old", "new"} {
+		c, err := client.New(client.Options{NameServers: []string{nameServer}})
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer c.Close()
+		consumer, err := c.NewPushConsumer(client.ConsumerOptions{
+			Group: "shipping", Subscriptions: []client.Subscription{{Topic: "orders", Tags: tag}},
+			Handle: func(context.Context, client.Queue, []*message.Message) client.Result { return client.Consumed },
+		})
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		go func() { _ = consumer.Run(ctx) }()
+	}
+	<-ctx.Done()
 }
 
 // askForRoutes does what a client of RocketMQ 5 begins with, until ctx ends.
