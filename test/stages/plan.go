@@ -81,16 +81,18 @@ func checks(campaign bool) []phase {
 	busy := phase{lanes: 2, stages: []stage{
 		// With the race detector, a test in virtual time uses one core (see internal/bubble). The largest package gets a lane
 		// to itself.
-		{name: "race-broker", tests: &goTest{env: raceEnv, flags: "-race -timeout 60m", packages: "./broker"}},
+		{name: "race-broker", tests: &goTest{env: raceEnv, flags: pick("-short ", "") + "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
 		{name: "clients", script: "scripts/clients.sh"},
+		{name: "features", tests: &goTest{env: lessGC, flags: "-timeout 20m", packages: "./broker ./proxy ./test/light ./test/priority ./config/..."}},
 		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip 'Histories|" + hoursOfRetention + "'",
 			packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
 		{name: "contract", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/contract"}},
 		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
-		{name: "features", tests: &goTest{env: lessGC, flags: "-timeout 20m", packages: "./broker ./proxy ./test/light ./test/priority ./config/..."}},
+	}, background: []stage{
+		{name: "cross", script: lessGC + "scripts/cross.sh"},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
@@ -107,10 +109,9 @@ func checks(campaign bool) []phase {
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
-		{name: "lint", script: lessGC + "scripts/form.sh" + pick("", " -all-releases")},
 		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
+		{name: "lint", script: lessGC + "scripts/form.sh" + pick("", " -all-releases")},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
-		{name: "cross", script: lessGC + "scripts/cross.sh"},
 		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh"},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
