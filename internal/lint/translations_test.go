@@ -55,7 +55,7 @@ func sections(page string) []section {
 
 // TestTranslationsKeepInStep compares each Chinese page with the English one, section by section.
 func TestTranslationsKeepInStep(t *testing.T) {
-	for _, name := range []string{"README", "docs/rocketmq", "docs/tutorial"} {
+	for _, name := range []string{"README", "deploy/README", "docs/clients", "docs/rocketmq", "docs/tutorial"} {
 		english, translated := readPage(t, name+".md"), readPage(t, name+chinese)
 		for page, other := range map[string]string{english: filepath.Base(name) + chinese, translated: filepath.Base(name) + ".md"} {
 			if first, _, _ := strings.Cut(page, "\n"); !strings.Contains(first, "]("+other+")") {
