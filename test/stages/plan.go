@@ -140,6 +140,7 @@ func search(full bool) []phase {
 			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 		{name: "mqadmin", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestMQAdminBesideOurs", packages: ".", args: "-mqadmin-all"}},
 		{name: "rocketmq-image", script: "scripts/rocketmq-image.sh"},
+		{name: "tutorial", script: "scripts/tutorial.sh"},
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
 		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize",
 			packages: ".", args: "-groups 2 -resize go"}},

@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Runs the commands of docs/tutorial.md from the page's text, and checks the output that the page promises. Only the
+# ports differ: they begin at PORT_BASE. Needs Java 17 and Maven. TEST_BINARY names the program; otherwise it is built.
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/.." && pwd)
+base=${PORT_BASE:-27000}
+work=$(mktemp -d)
+consumer=
+
+clean_up() {
+  [[ -z $consumer ]] || kill "$consumer" || true
+  [[ ! -d $work/raftmq-dev ]] || "$work/raftmq" dev down --dir "$work/raftmq-dev"
+  rm -rf "$work"
+}
+trap clean_up EXIT
+
+fail() {
+  echo "FAIL: $*" >&2
+  exit 1
+}
+
+# run runs one command of the page. The consumer stays in the background, as if in its own terminal.
+run() {
+  local command=${1//:9876/:$base}
+  command=${command/dev up/dev up --port-base $base}
+  echo "\$ $command"
+  if [[ $command == *OrderConsumer ]]; then
+    eval "exec $command" >consumer.out &
+    consumer=$!
+  else
+    eval "$command" >last.out || fail "exit code $?: $(cat last.out)"
+    cat last.out
+  fi
+}
+
+# await waits until the consumer has printed a line.
+await() {
+  local deadline=$((SECONDS + 120))
+  until grep -sxF "$1" consumer.out; do
+    ((SECONDS < deadline)) || fail "the consumer did not print \"$1\": $(cat consumer.out)"
+    sleep 0.2
+  done
+}
+
+if [[ -n ${TEST_BINARY:-} ]]; then
+  ln -s "$(realpath "$TEST_BINARY")" "$work/raftmq"
+else
+  go build -C "$root" -o "$work/raftmq" ./cmd/raftmq
+fi
+cd "$work"
+mkdir examples
+cp -r "$root/examples/java" examples/
+export PATH=$work:$PATH
+
+promise='prints `received ([^`]+)`'
+in_block=false received=() read_back=0
+while IFS= read -r line <&3; do
+  if [[ $line == '```sh' ]]; then
+    in_block=true
+  elif [[ $line == '```' ]]; then
+    in_block=false
+  elif $in_block; then
+    run "$line"
+  elif [[ $line =~ $promise ]]; then
+    received+=("${BASH_REMATCH[1]}")
+    await "received ${BASH_REMATCH[1]}"
+  fi
+  if [[ $line == 'raftmq topic consume '* ]]; then
+    for body in "${received[@]}"; do
+      grep -qF "$body" last.out || fail "the topic lacks \"$body\""
+      read_back=$((read_back + 1))
+    done
+  fi
+done 3<"$root/docs/tutorial.md"
+
+((read_back == 3)) || fail "$read_back messages were received and read back, want 3"
+[[ ! -e raftmq-dev ]] || fail "the cluster's data is still there"
+echo PASS
