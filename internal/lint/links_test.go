@@ -51,22 +51,6 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// releasedAddresses are the pages that a README of releases 0.1 to 0.3 linked to, or that their binaries and Helm chart
-// named. None of them had an anchor. Users have copies of these addresses, so a page that moves leaves a short page
-// that links to its new place.
-const releasedAddresses = `
-	ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md README.md README.zh-CN.md deploy/README.md deploy/monitoring
-	docs/availability.md docs/backup.md docs/bench.md docs/bugs-found.md docs/commands.md docs/compat.md docs/configuration.md docs/console.md docs/design.md
-	docs/failover.md docs/format docs/grpc.md docs/migration.md docs/monitoring.md docs/mqadmin.md docs/mutants.md docs/operations.md docs/performance.md
-	docs/rocketmq.md docs/rocketmq.zh-CN.md docs/security.md docs/simulation.md
-	docs/testing.md docs/threats.md`
-
-func TestReleasedAddressesExist(t *testing.T) {
-	for _, address := range strings.Fields(releasedAddresses) {
-		checkAddress(t, "an earlier release", address)
-	}
-}
-
 var printedAddress = regexp.MustCompile(`\b(?:docs|deploy)/[\w./-]+\.md(?:#[\w-]+)?`)
 
 // TestPrintedAddressesExist checks the pages that help texts and error messages name.

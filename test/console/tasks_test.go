@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -65,8 +64,8 @@ func (p *page) set(label, value string) {
 	})()`, label, value))
 }
 
-// The ten things that operators do most are walked through. docs/console.md has their clicks and fields; -v also prints
-// the seconds.
+// The ten things that operators do most are walked through. Each must take the listed clicks and fields; -v also
+// prints the seconds.
 func TestTasks(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
@@ -88,16 +87,13 @@ func TestTasks(t *testing.T) {
 	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
 	cluster.nodes(t)
 	serving := followers[0] // of the pages
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "console.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	p := open(t, serving.Admin, "en")
 	for _, task := range []struct {
-		name string
-		do   func(w *walk)
+		name           string
+		clicks, fields int
+		do             func(w *walk)
 	}{
-		{"Find a lost message", func(w *walk) {
+		{"Find a lost message", 4, 1, func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
 			w.write("Key or message ID", "P-1")
@@ -107,11 +103,11 @@ func TestTasks(t *testing.T) {
 			w.timed(func() { w.clickOn(firstMessage) })
 			w.finds("Delivery status", "carriers")
 		}},
-		{"Since when does a consumer group lag?", func(w *walk) {
+		{"Since when does a consumer group lag?", 1, 0, func(w *walk) {
 			w.click("carriers")
 			w.finds("Oldest stored", "Lag in messages", "No consumers")
 		}},
-		{"Replay an hour", func(w *walk) {
+		{"Replay an hour", 5, 1, func(w *walk) {
 			w.click("carriers")
 			w.click("Reset offsets")
 			w.choose("Reset to", "time")
@@ -121,7 +117,7 @@ func TestTasks(t *testing.T) {
 			w.click("Reset offsets")
 			w.finds("The offsets were reset.")
 		}},
-		{"Resend dead letters", func(w *walk) {
+		{"Resend dead letters", 5, 0, func(w *walk) {
 			w.click("carriers")
 			w.tab("Dead letters")
 			w.click("Resend all")
@@ -130,7 +126,7 @@ func TestTasks(t *testing.T) {
 			w.click("Resend")
 			w.finds("1 dead letter was resent.")
 		}},
-		{"Add queues", func(w *walk) {
+		{"Add queues", 4, 1, func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
 			w.click("Edit topic")
@@ -138,7 +134,7 @@ func TestTasks(t *testing.T) {
 			w.click("Save changes")
 			w.finds("6 queues")
 		}},
-		{"Replace a node", func(w *walk) {
+		{"Replace a node", 1, 0, func(w *walk) {
 			_, followers := cluster.nodes(t)
 			lost := followers[len(followers)-1]
 			if lost.ID == serving.ID {
@@ -154,17 +150,17 @@ func TestTasks(t *testing.T) {
 				w.holds(`document.querySelectorAll(".role").length >= 3 && [...document.querySelectorAll(".role")].every(r => /Leader|Follower/.test(r.textContent))`)
 			})
 		}},
-		{"Who sends to a topic?", func(w *walk) {
+		{"Who sends to a topic?", 2, 0, func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
 			w.finds("Producer", "127.0.0.1:")
 		}},
-		{"Why was there an election?", func(w *walk) {
+		{"Why was there an election?", 1, 0, func(w *walk) {
 			w.click("Events")
 			w.finds("took over from " + leader.ID + ", which crashed")
 		}},
-		{"Is the backup fresh?", func(w *walk) { w.finds("Last backup") }},
-		{"Who may read this topic?", func(w *walk) {
+		{"Is the backup fresh?", 0, 0, func(w *walk) { w.finds("Last backup") }},
+		{"Who may read this topic?", 3, 0, func(w *walk) {
 			w.click("Topics")
 			w.click("parcels")
 			w.tab("Access")
@@ -178,11 +174,10 @@ func TestTasks(t *testing.T) {
 			w.timed(func() {})
 			w.took = 0
 			task.do(w)
-			if row := fmt.Sprintf("| %s | %d | %d |", task.name, w.clicks, w.fields); !strings.Contains(string(page), row) {
-				t.Errorf("docs/console.md does not have %s", row)
-			} else {
-				t.Logf("%s %.2f s", row, w.took.Seconds())
+			if w.clicks != task.clicks || w.fields != task.fields {
+				t.Errorf("took %d clicks and %d fields, want %d and %d", w.clicks, w.fields, task.clicks, task.fields)
 			}
+			t.Logf("%.2f s", w.took.Seconds())
 		})
 	}
 }

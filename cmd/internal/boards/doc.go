@@ -13,6 +13,6 @@
 //
 //  1. Every metric that this program exports is on the board.
 //  2. Every rule has fired in a test, and none fires for a cluster without trouble.
-//  3. deploy/monitoring and the tables of docs/monitoring.md are what the commands and lists say.
+//  3. deploy/monitoring and the tables of docs/metrics.md are what the commands and lists say.
 //  4. An alert has the severity and the thresholds of the rule of package health that names it.
 package boards

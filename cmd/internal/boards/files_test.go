@@ -53,7 +53,7 @@ func tableRow(cells ...string) string {
 
 // TestPageListsMetricsAndRules holds the tables of the page.
 func TestPageListsMetricsAndRules(t *testing.T) {
-	const name = "../../../docs/monitoring.md"
+	const name = "../../../docs/metrics.md"
 	content, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
