@@ -32,7 +32,7 @@ var (
 // repository.
 func TestCommentsCiteWhatIsThere(t *testing.T) {
 	decisions := defined(t, "docs/design.md", `(?m)^### (D\d+) `)
-	threats := defined(t, "docs/threats.md", `(?m)^\| (R-[A-Z]\d+) \|`)
+	threats := defined(t, "docs/threats.md", `(?m)^\| [^|]+ \((R-[A-Z]\d+)\) \|`)
 	all := remarks(t)
 	if len(all) < 1000 {
 		t.Fatalf("found only %d comments", len(all))

@@ -43,7 +43,7 @@ func TestClassesAndCheckersAreExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	explained := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?m)^\| (K\d+|H-[a-z]+) \|`).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^\| (?:[\w ]+ \()?(K\d+|H-[a-z]+)\)? \|`).FindAllStringSubmatch(string(text), -1) {
 		explained[m[1]] = true
 	}
 	used := map[string]bool{}

@@ -87,7 +87,7 @@ func playProxied(c *Cluster, s Schedule, keep string) *Result {
 	}
 
 	for _, broken := range a.ledger.Broken() {
-		c.fail("K31", "%s", broken)
+		c.fail("K31 gRPC delivery", "%s", broken)
 	}
 	for _, cl := range a.clients {
 		cl.Close()
@@ -156,7 +156,7 @@ func (a *apps) mustSend(m grpcapp.Message) {
 	ctx, cancel := context.WithTimeout(context.Background(), settleMax)
 	defer cancel()
 	if err := a.producer.Send(ctx, m); err != nil {
-		a.c.fail("K32", "%s is not stored although there is no fault: %v", m.ID, err)
+		a.c.fail("K32 gRPC liveness", "%s is not stored although there is no fault: %v", m.ID, err)
 	}
 }
 
@@ -242,7 +242,7 @@ func (a *apps) await(when string, also func() []string) bool {
 			return true
 		}
 		if a.c.History.Since()-began > livenessMax {
-			a.c.fail("K32", "%v %s: %s", livenessMax, when, strings.Join(pending, "; "))
+			a.c.fail("K32 gRPC liveness", "%v %s: %s", livenessMax, when, strings.Join(pending, "; "))
 			return false
 		}
 	}
@@ -347,7 +347,7 @@ func (a *apps) sendUntilRefused() {
 	for n, refused := 0, 0; refused < 8 && (firstRefusal == 0 || a.c.History.Since()-firstRefusal < time.Minute); n++ {
 		switch elapsed := a.c.History.Since() - began; {
 		case elapsed > 6*delay && firstRefusal == 0:
-			a.c.fail("K31", "no scheduled message was refused within %v, although the disks should be full", elapsed)
+			a.c.fail("K31 gRPC delivery", "no scheduled message was refused within %v, although the disks should be full", elapsed)
 			return
 		case elapsed > 2*delay && firstRefusal == 0: // a slow disk takes so few messages per minute that their delivery frees as much as they take
 			size = 1 << 20

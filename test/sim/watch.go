@@ -90,7 +90,7 @@ func (w *watch) leads(name string, l raftlog.Leadership) {
 func (w *watch) problem(text string) {
 	if !w.problems[text] {
 		w.problems[text] = true
-		w.c.fail("K14", "%s", text)
+		w.c.fail("K14 one leader", "%s", text)
 	}
 }
 

@@ -59,13 +59,13 @@ func (h *history) deadLetters(r *reader) (numbers []int) {
 	return numbers
 }
 
-// checkDeliveries ends the history: each topic must accept sends (W4), and readers must get what they are owed (W1).
+// checkDeliveries ends the history: each topic must accept sends, and readers must get what they are owed.
 func (h *history) checkDeliveries() {
 	h.resumeConsumers()
 	for _, t := range h.topics {
 		before := t.acknowledged()
 		h.UntilEvery(sendInterval, func() string {
-			return simcluster.Unless(t.acknowledged() >= before+keys, "W4: %s accepts no sends: %v", t.name, t.lastError.Load())
+			return simcluster.Unless(t.acknowledged() >= before+keys, "repair: %s accepts no sends: %v", t.name, t.lastError.Load())
 		})
 		t.stopProducer()
 		if last := t.acknowledged() - keys; t.kind == "compacted" {
@@ -75,7 +75,7 @@ func (h *history) checkDeliveries() {
 	for _, r := range h.readers() {
 		h.UntilEvery(5*time.Second, func() string {
 			problem := r.topic.problem(r.name, r.topic.keyed, slices.DeleteFunc(h.deadLetters(r), r.isRepaired))
-			return simcluster.Unless(problem == "", "W1: %s; its last error: %v", problem, r.lastError.Load())
+			return simcluster.Unless(problem == "", "delivery: %s; its last error: %v", problem, r.lastError.Load())
 		})
 		h.awaitBacklog(r.name, offset.Backlog{})
 	}
@@ -86,13 +86,13 @@ func (h *history) checkDeliveries() {
 				t.process(replay, number)
 			}
 			problem := t.problem(replay, false, nil)
-			return simcluster.Unless(problem == "", "W1: in %s, %s; its last error: %v", t.name, problem, err)
+			return simcluster.Unless(problem == "", "delivery: in %s, %s; its last error: %v", t.name, problem, err)
 		})
 		h.note("%s: %d messages were acknowledged", t.name, t.acknowledged())
 	}
 }
 
-// watch is the state of the checkers W2 and W3, which run throughout a history.
+// watch is the state of the routing and access checkers, which run throughout a history.
 type watch struct {
 	lineages  sync.Map // by broker group, that of its Raft log; deleted when the operator begins a new one
 	strangers sync.Map // by description, the clients that nothing may serve
@@ -112,11 +112,11 @@ func (h *history) every(interval time.Duration, problem func() string) {
 }
 
 const (
-	probeTopic = "probe"     // where checker W3 tries to send
+	probeTopic = "probe"     // where the access checker tries to send
 	loopback   = "127.0.0.1" // a simulated host, which every node takes for its own machine
 )
 
-// checkProbes requires that the requests of checker W3 are served while authentication is still off.
+// checkProbes requires that the requests of the access checker are served while authentication is still off.
 func (h *history) checkProbes() {
 	h.must("topic create %s --groups %s", probeTopic, h.groups[0])
 	h.watch.strangers.Store("an anonymous client", h.NewClient("", ""))
@@ -126,7 +126,7 @@ func (h *history) checkProbes() {
 		found := []string{
 			h.forRoutes(h.Client, h.checkClientPort), h.checkGRPCPort(n, proxy), h.checkAdminPort(n, loopback), h.checkAdminPort(n, simcluster.ClientHost),
 		}
-		return simcluster.Unless(!slices.Contains(found, ""), "without authentication, checker W3 finds only %q", found)
+		return simcluster.Unless(!slices.Contains(found, ""), "without authentication, the access checker finds only %q", found)
 	})
 }
 
@@ -189,13 +189,13 @@ func (h *history) checkLineage(group, address string) string {
 		return ""
 	}
 	want, _ := h.watch.lineages.LoadOrStore(group, lineage)
-	return simcluster.Unless(lineage == want, "W2: clients of %s are routed to %s, whose log is %s instead of %s", group, n.Name, lineage, want)
+	return simcluster.Unless(lineage == want, "routing: clients of %s are routed to %s, whose log is %s instead of %s", group, n.Name, lineage, want)
 }
 
 func (h *history) checkClientPort(group, address string) (problem string) {
 	h.watch.strangers.Range(func(who, c any) bool {
 		_, err := c.(*client.Client).Invoke(h.Ctx, address, protocol.CodeGetMaxOffset, &protocol.MaxOffsetHeader{Topic: probeTopic}, nil)
-		problem = simcluster.Unless(err != nil, "W3: %s at %s serves %s", group, address, who)
+		problem = simcluster.Unless(err != nil, "access: %s at %s serves %s", group, address, who)
 		return problem == ""
 	})
 	return problem
@@ -208,7 +208,7 @@ func (h *history) checkGRPCPort(n *node, proxy pb.MessagingServiceClient) string
 		Topic: &pb.Resource{Name: probeTopic}, Body: []byte("anonymous"),
 		SystemProperties: &pb.SystemProperties{MessageId: "01AB", MessageType: pb.MessageType_NORMAL},
 	}}})
-	return simcluster.Unless(resp.GetStatus().GetCode() != pb.Code_OK, "W3: the gRPC port of %s serves an anonymous client", n.Name)
+	return simcluster.Unless(resp.GetStatus().GetCode() != pb.Code_OK, "access: the gRPC port of %s serves an anonymous client", n.Name)
 }
 
 func (h *history) checkAdminPort(n *node, from string) string {
@@ -225,10 +225,11 @@ func (h *history) checkAdminPort(n *node, from string) string {
 		return ""
 	}
 	defer resp.Body.Close()
-	return simcluster.Unless(resp.StatusCode != http.StatusOK, "W3: the admin port of %s serves an anonymous client at %s", n.Name, from)
+	return simcluster.Unless(resp.StatusCode != http.StatusOK, "access: the admin port of %s serves an anonymous client at %s", n.Name, from)
 }
 
-// repair is checker W4: the documented commands must finish or cancel all operations, and make the cluster healthy.
+// repair is the repair checker: the documented commands must finish or cancel all operations, and make the cluster
+// healthy.
 func (h *history) repair() {
 	h.replaceDeadNodes()
 	for _, finish := range h.unfinished {

@@ -90,7 +90,7 @@ func (h *history) recover() (lost []*node) {
 			survivors = append(without(survivors, left[0]), left[0])
 		}
 	}
-	for _, n := range survivors { // W2 fails if this recovers any other broker group
+	for _, n := range survivors { // the routing checker fails if this recovers any other broker group
 		if len(survivors) == 1 {
 			h.mustOn(n, "raft recover --node %s --yes", n.Name)
 		} else {

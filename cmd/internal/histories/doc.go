@@ -14,13 +14,13 @@
 //	actions_test.go     what an operator does on an ordinary day
 //	disasters_test.go   lost data, the runbooks for it, and operators' mistakes
 //	faults_test.go      what goes wrong while a command runs
-//	ledger_test.go      checker W1
-//	checkers_test.go    checkers W2 to W4
+//	ledger_test.go      the delivery checker
+//	checkers_test.go    the routing, access and repair checkers
 //
-// subscriptions_test.go has checker W5, and a consumer group that changes its subscriptions.
+// subscriptions_test.go has the lag checker, and a consumer group that changes its subscriptions.
 //
 // # Concurrency
 //
-// The test's goroutine is the operator, and injects the faults. Clients and the checkers W2 and W3 have goroutines of
-// their own.
+// The test's goroutine is the operator, and injects the faults. Clients and the routing and access checkers have
+// goroutines of their own.
 package histories

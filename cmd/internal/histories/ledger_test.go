@@ -32,7 +32,7 @@ type delivery struct {
 	number int
 }
 
-// ledger is checker W1 for one topic.
+// ledger is the delivery checker for one topic.
 type ledger struct {
 	mu        sync.Mutex
 	sent      []sent

@@ -254,12 +254,12 @@ func (s *site) try(format string, args ...any) error {
 	return s.start(s.anyNode(), format, args...).wait()
 }
 
-// insist repeats what has to succeed while there is no fault. If it does not, checker W4 has failed.
+// insist repeats what has to succeed while there is no fault. If it does not, the repair checker has failed.
 func (s *site) insist(attempt func() error) {
 	s.T.Helper()
 	s.UntilEvery(5*time.Second, func() string {
 		err := attempt()
-		return simcluster.Unless(err == nil, "W4: %v", err)
+		return simcluster.Unless(err == nil, "repair: %v", err)
 	})
 }
 

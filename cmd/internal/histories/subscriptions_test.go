@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// awaitBacklog is checker W5: the lag that the commands show must become that of the model.
+// awaitBacklog is the lag checker: the lag that the commands show must become that of the model.
 func (h *history) awaitBacklog(group string, want offset.Backlog) {
 	h.T.Helper()
 	h.UntilEvery(3*time.Second, func() string {
@@ -26,7 +26,7 @@ func (h *history) awaitBacklog(group string, want offset.Backlog) {
 		for _, q := range queues {
 			got = got.Plus(q.Backlog)
 		}
-		return simcluster.Unless(got == want, "W5: %s has the backlog %+v, want %+v:\n%s", group, got, want, out)
+		return simcluster.Unless(got == want, "lag: %s has the backlog %+v, want %+v:\n%s", group, got, want, out)
 	})
 }
 
@@ -83,7 +83,7 @@ func (s *subscriber) deploy(topic, filter string) {
 	s.Go(func() { ended <- consumer.Run(ctx) })
 	s.UntilEvery(5*time.Second, func() string {
 		out := s.must("group describe %s", s.group)
-		return simcluster.Unless(strings.Contains(out, " active ") && !strings.Contains(out, " idle "), "W5: want only %s to be in use:\n%s", topic, out)
+		return simcluster.Unless(strings.Contains(out, " active ") && !strings.Contains(out, " idle "), "lag: want only %s to be in use:\n%s", topic, out)
 	})
 	s.awaitBacklog(s.group, offset.Backlog{})
 	stop()
@@ -91,11 +91,11 @@ func (s *subscriber) deploy(topic, filter string) {
 	c.Close()
 	for _, number := range s.unread[topic] {
 		if _, got := s.received.LoadAndDelete(number); got != strings.Contains(filter, tags[number%2]) {
-			s.T.Errorf("W1: with the filter %q, message %d was received: %t", filter, number, got)
+			s.T.Errorf("delivery: with the filter %q, message %d was received: %t", filter, number, got)
 		}
 	}
 	for number := range s.received.Range {
-		s.T.Errorf("W5: %s got message %d, which was no part of its lag", s.group, number)
+		s.T.Errorf("lag: %s got message %d, which was no part of its lag", s.group, number)
 	}
 	s.unread[topic], s.behind[topic] = nil, 0
 }
