@@ -4,10 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"go/format"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -16,47 +19,103 @@ var update = flag.Bool("update", false, "rewrite generated documents")
 
 const compatHead = `# Request codes
 
-This page lists every request code that RocketMQ defines, and how a raftmq broker and NameServer handle it. An unsupported request gets response
-code 3, " request type N not supported", and the connection stays open.
+This page lists every request code that RocketMQ defines. It is generated: go test ./broker -run TestCompatPage -update.
 
-The class of a request determines who may send it. Admin requests are accepted from the broker's own machine and from the networks in admin.allow.
-Peer requests are exchanged between brokers and NameServers.
-
-A follower either serves a request from the state that it has applied, or forwards it to the leader. While there is no leader, the request waits
-up to 2 s and then gets response code 14.
-
-This page is generated: go test ./broker -run TestCompatPage -update.
-
-| code | name | class | broker | on a follower | NameServer | differs from RocketMQ |
-|---|---|---|---|---|---|---|
+The class of a request determines [who may send it](security.md). Peer requests are exchanged between brokers and NameServers.
 `
 
+// The sections of docs/compat.md. Each request code is in one of them.
+const (
+	byLeader = `
+## Served by the leader
+
+A follower forwards these requests. While there is no leader, a request waits up to 2 s and then gets response code 14.
+`
+	byMember = `
+## Served by every member
+
+A follower answers these requests from the state that it has applied.
+`
+	byNameServer = `
+## Served by a NameServer
+`
+	unsupported = `
+## Not supported
+
+These requests get response code 3, " request type N not supported", and the connection stays open.
+`
+	forOthers = `
+## Addressed to clients or a Controller
+`
+)
+
+// compatSection returns the section that lists a request code. Its rule is nil unless a broker serves it.
+func compatSection(info protocol.CodeInfo, rule *rpc.Rule) string {
+	switch {
+	case rule != nil && rule.Follower == rpc.FollowerForwards:
+		return byLeader
+	case rule != nil:
+		return byMember
+	case info.NameServer != protocol.AnsweredNotSupported:
+		return byNameServer
+	case info.To&(protocol.ToBroker|protocol.ToNameServer) != 0:
+		return unsupported
+	}
+	return forOthers
+}
+
 func compatPage() string {
-	var b strings.Builder
-	b.WriteString(compatHead)
 	rules := startingRules()
 	served := map[int32]protocol.CodeInfo{}
 	for _, info := range append(Requests(), namesrv.Requests()...) {
 		served[info.Code] = info
 	}
+	sections := map[string][]protocol.CodeInfo{}
 	for _, info := range protocol.Codes {
 		if as, ok := served[info.Code]; ok {
 			info = as
 		}
-		broker, follower, names := "", "", ""
-		if info.To&protocol.ToBroker != 0 {
-			broker = info.Broker.String()
-		}
-		if r := rules[info.Code]; r != nil {
-			follower = r.Follower.String()
-		}
-		if info.To&protocol.ToNameServer != 0 {
-			names = info.NameServer.String()
-		}
-		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | %s | %s |\n", info.Code, info.Name, info.Class, broker, follower, names, info.Note)
+		section := compatSection(info, rules[info.Code])
+		sections[section] = append(sections[section], info)
 	}
-	b.WriteString(refusalsPage())
+	page := compatHead
+	for _, section := range []string{byLeader, byMember, byNameServer} {
+		page += section + servedRequests(sections[section])
+	}
+	for _, section := range []string{unsupported, forOthers} {
+		page += section + "\n" + requestNames(sections[section]...) + "\n"
+	}
+	return page + refusalsPage()
+}
+
+// servedRequests returns a table of the requests that differ from RocketMQ, and one of the others by class.
+func servedRequests(infos []protocol.CodeInfo) string {
+	var b strings.Builder
+	b.WriteString("\n| Request | Class | Difference from RocketMQ |\n|---|---|---|\n")
+	same := map[protocol.Class][]protocol.CodeInfo{}
+	for _, info := range infos {
+		if info.Broker == protocol.NoEffect {
+			info.Note = "No effect. " + info.Note
+		}
+		if info.Note == "" {
+			same[info.Class] = append(same[info.Class], info)
+		} else {
+			fmt.Fprintf(&b, "| %s | %s | %s |\n", requestNames(info), info.Class, info.Note)
+		}
+	}
+	b.WriteString("\n| Class | Other requests |\n|---|---|\n")
+	for _, class := range slices.Sorted(maps.Keys(same)) {
+		fmt.Fprintf(&b, "| %s | %s |\n", class, requestNames(same[class]...))
+	}
 	return b.String()
+}
+
+func requestNames(infos ...protocol.CodeInfo) string {
+	var names []string
+	for _, info := range infos {
+		names = append(names, fmt.Sprintf("%s (%d)", info.Name, info.Code))
+	}
+	return strings.Join(names, ", ")
 }
 
 // servedTable is the source of protocol's table of the codes that are served.
