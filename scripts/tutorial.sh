@@ -39,6 +39,7 @@ await() {
   local deadline=$((SECONDS + 120))
   until grep -sxF "$1" consumer.out; do
     ((SECONDS < deadline)) || fail "the consumer did not print \"$1\": $(cat consumer.out)"
+    kill -0 "$consumer" || fail "the consumer has exited"
     sleep 0.2
   done
 }
@@ -52,6 +53,8 @@ cd "$work"
 mkdir examples
 cp -r "$root/examples/java" examples/
 export PATH=$work:$PATH
+# The examples keep the client's timeout of 3 s, which a JVM that starts slowly can exceed.
+export JDK_JAVA_OPTIONS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${JDK_JAVA_OPTIONS:-}"
 
 promise='prints `received ([^`]+)`'
 in_block=false received=() read_back=0
