@@ -6,7 +6,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 base=${PORT_BASE:-27000}
 work=$(mktemp -d)
-consumer=
+consumer= consumer_command= repeats=0
 
 clean_up() {
   [[ -z $consumer ]] || kill "$consumer" || true
@@ -20,16 +20,24 @@ fail() {
   exit 1
 }
 
+# may_repeat reports whether the output in a file shows that a Java client's first request timed out. That happens to a
+# cold JVM on a busy machine, before it has sent any message.
+may_repeat() {
+  grep -qE 'IllegalStateException: .*Remoting(Timeout|SendRequest|Connect)Exception' "$1" && ((++repeats <= 10))
+}
+
 # run runs one command of the page. The consumer stays in the background, as if in its own terminal.
 run() {
   local command=${1//:9876/:$base}
   command=${command/dev up/dev up --port-base $base}
   echo "\$ $command"
   if [[ $command == *OrderConsumer ]]; then
-    eval "exec $command" >consumer.out &
-    consumer=$!
+    eval "exec $command" >consumer.out 2>&1 &
+    consumer=$! consumer_command=$1
   else
-    eval "$command" >last.out || fail "exit code $?: $(cat last.out)"
+    until eval "$command" >last.out 2>&1; do
+      may_repeat last.out || fail "$(cat last.out)"
+    done
     cat last.out
   fi
 }
@@ -39,7 +47,11 @@ await() {
   local deadline=$((SECONDS + 120))
   until grep -sxF "$1" consumer.out; do
     ((SECONDS < deadline)) || fail "the consumer did not print \"$1\": $(cat consumer.out)"
-    kill -0 "$consumer" || fail "the consumer has exited"
+    if ! kill -0 "$consumer" 2>/dev/null; then
+      consumer=
+      may_repeat consumer.out || fail "the consumer has exited: $(cat consumer.out)"
+      run "$consumer_command"
+    fi
     sleep 0.2
   done
 }
@@ -53,7 +65,6 @@ cd "$work"
 mkdir examples
 cp -r "$root/examples/java" examples/
 export PATH=$work:$PATH
-# The examples keep the client's timeout of 3 s, which a JVM that starts slowly can exceed.
 export JDK_JAVA_OPTIONS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${JDK_JAVA_OPTIONS:-}"
 
 promise='prints `received ([^`]+)`'
