@@ -92,7 +92,7 @@ var arrows = map[string][]string{
 	"cmd/internal/osproc":        {},
 	"internal/awake":             {},
 	"internal/wait":              {},
-	"cmd/internal/tlsport":       {"cmd/internal/preamble"},
+	"cmd/internal/tlsport":       {"cmd/internal/preamble", "internal/machine"},
 	"cmd/internal/preamble":      {},
 	"cmd/internal/haproxy":       {"cmd/internal/command", "config"},
 	"internal/metric":            {},

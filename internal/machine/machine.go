@@ -32,3 +32,15 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 }
+
+// Dialer opens a connection.
+type Dialer = func(ctx context.Context, address string) (net.Conn, error)
+
+// Bind makes a dialer that builds on Dial, as that for TLS does, connect from m whatever context it is called with. A
+// nil dialer stands for plain TCP, both as the argument and as the result.
+func (m Simulated) Bind(dial Dialer) Dialer {
+	if dial == nil {
+		return m.Dial
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) { return dial(With(ctx, m), address) }
+}

@@ -65,14 +65,12 @@ func (a *Admin) Login() (Login, error) {
 
 // Dialer returns how the command connects to the client ports of brokers; nil means in plain text.
 func (a *Admin) Dialer() (func(ctx context.Context, address string) (net.Conn, error), error) {
-	if dial := a.Settings.Env.Dial; dial != nil {
-		return dial, nil
-	}
 	c, err := a.connection()
 	if err != nil {
 		return nil, err
 	}
-	return c.dialer(a.Settings.Env.Environ)
+	dial, err := c.dialer(a.Settings.Env.Environ)
+	return a.Settings.Env.Bind(dial), err
 }
 
 // Token is the one of --token-file, else that of the context or the cluster file, "" if there is none.

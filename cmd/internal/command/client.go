@@ -198,13 +198,11 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	if err != nil {
 		return err
 	}
-	dial := f.Env.Dial
-	if dial == nil {
-		if dial, err = f.Dialer(); err != nil {
-			return err
-		}
+	dial, err := f.Dialer()
+	if err != nil {
+		return err
 	}
-	if dial == nil {
+	if dial = f.Env.Bind(dial); dial == nil {
 		dial = new(plainDialer).dial
 	}
 	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, ExpectedGroups: expected,

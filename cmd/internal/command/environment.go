@@ -6,6 +6,8 @@ import (
 	"net"
 	"os"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // Environment is what the commands see of the process they run in.
@@ -14,8 +16,13 @@ type Environment struct {
 	Environ        []string
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	// Dial connects to NameServers and brokers. Nil: as Environ says.
+	// Dial replaces TCP, below any TLS, for connections to NameServers and brokers.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+}
+
+// Bind puts a dialer on the network of Dial. Nil stands for plain TCP.
+func (e Environment) Bind(dial machine.Dialer) machine.Dialer {
+	return machine.Simulated{Dial: e.Dial}.Bind(dial)
 }
 
 // ThisProcess is the environment of this process.

@@ -72,6 +72,19 @@ func (p *process) handshakeFailed() func(net.Addr, error) {
 // listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it
 // is for this machine, or has a token.
 func (p *process) listen(name, address string, protocols ...string) (net.Listener, error) {
+	ln, err := p.listenPlain(name, address)
+	if err != nil || p.certificates == nil {
+		return ln, err
+	}
+	t, mode := p.config.TLS, tlsport.Permissive
+	if t.Mode == "enforcing" && name != "admin" {
+		mode = tlsport.Enforcing
+	}
+	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
+}
+
+// listenPlain opens a port without TLS.
+func (p *process) listenPlain(name, address string) (net.Listener, error) {
 	if p.machine.Listen != nil {
 		return p.machine.Listen(address)
 	}
@@ -82,14 +95,7 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 	if err == nil && !strings.HasPrefix(name, "raft.") {
 		ln = p.behindBalancer(ln)
 	}
-	if err != nil || p.certificates == nil {
-		return ln, err
-	}
-	t, mode := p.config.TLS, tlsport.Permissive
-	if t.Mode == "enforcing" && name != "admin" {
-		mode = tlsport.Enforcing
-	}
-	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
+	return ln, err
 }
 
 // behindBalancer lets the configured load balancers tell the addresses of their clients on ln.
@@ -122,5 +128,5 @@ func (p *process) dial() func(ctx context.Context, address string) (net.Conn, er
 	if p.certificates == nil || !p.config.TLS.BetweenNodes {
 		return p.machine.Dial
 	}
-	return p.certificates.Dial
+	return p.machine.Bind(p.certificates.Dial)
 }

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"net"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // dialTimeout bounds the way to a server, with the handshake.
@@ -16,9 +18,15 @@ func (c *Certificates) Dial(ctx context.Context, address string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: c.Client(host)}
-	conn, err := d.DialContext(ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	socket, err := machine.Dial(ctx, address)
 	if err != nil {
+		return nil, explain(err, address, c.believed())
+	}
+	conn := tls.Client(socket, c.Client(host))
+	if err := conn.HandshakeContext(ctx); err != nil {
+		socket.Close()
 		return nil, explain(err, address, c.believed())
 	}
 	return conn, nil
