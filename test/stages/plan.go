@@ -173,6 +173,7 @@ func search(full bool) []phase {
 		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
 		{name: "many-subscriptions", tests: &goTest{flags: "-timeout 20m -run TestUnchangedHeartbeats", packages: "./cmd/internal/contract",
 			args: "-consumer-groups 2000"}},
+		{name: "manual", tests: &goTest{flags: "-timeout 20m -run TestManual", packages: "./cmd/internal/histories", args: "-whole-manual"}},
 		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories",
 			args: "-histories " + seeds(100)}},
 		{name: "large-cluster", tests: &goTest{flags: "-timeout 30m -run TestADeadNodeOfALargeCluster",

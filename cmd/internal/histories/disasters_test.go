@@ -27,7 +27,7 @@ func (h *history) wipeAndStart() {
 	h.Pass(20 * time.Second)
 }
 
-// rejoin gives stopped nodes empty disks, and follows "Rejoin a member" in docs/operations.md.
+// rejoin gives stopped nodes empty disks, and follows "A damaged member" in docs/recovery.md.
 func (h *history) rejoin(nodes ...*node) {
 	h.nodes = without(h.nodes, nodes...)
 	h.Pass(10 * time.Second)
@@ -73,8 +73,7 @@ func (h *history) loseGroup(group string) {
 	}
 }
 
-// recover stops two nodes of a broker group and returns them, after "Recover from the loss of a majority" in
-// docs/operations.md.
+// recover stops two nodes of a broker group and returns them, after "A majority" in docs/recovery.md.
 func (h *history) recover() (lost []*node) {
 	placement := h.placement()
 	lost = placement[oneOf(h.Rand, h.groups)]
@@ -142,7 +141,7 @@ func (h *history) backUp() map[string]string {
 	return files
 }
 
-// restoreFiles follows "Restore a backup" in docs/backup.md.
+// restoreFiles follows "The cluster, from backup files" in docs/recovery.md.
 func (h *history) restoreFiles() {
 	since, line := time.Now(), "backup restore"
 	files := h.backUp()
@@ -186,7 +185,7 @@ func (h *history) loseAllMachines() {
 	h.lose(since, h.groups...)
 }
 
-// restoreBucket loses all machines, and follows "Restore from the bucket" in docs/backup.md on new ones.
+// restoreBucket loses all machines, and follows "The cluster, from the bucket" in docs/recovery.md on new ones.
 // With startFirst, the empty nodes run for a while before the operator arrives.
 func (h *history) restoreBucket(startFirst bool) {
 	if h.loseAllMachines(); startFirst {

@@ -18,6 +18,7 @@
 //	checkers_test.go    the routing, access and repair checkers
 //
 // subscriptions_test.go has the lag checker, and a consumer group that changes its subscriptions.
+// manual_test.go runs the deployment guide and the recovery page from their text, in the shell of shell_test.go.
 //
 // # Concurrency
 //

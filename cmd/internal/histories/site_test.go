@@ -164,24 +164,28 @@ func (n *node) memberDir(files simcluster.Storage, group string) string {
 	return filepath.Join(files.RealDir, n.Name, group)
 }
 
-// serve runs the machine's service, and starts it again as the systemd unit does.
+// serve runs the machine's service.
 func (n *node) serve(p *simcluster.Process) {
-	line, env := n.withFile(n.service), command.Environment{Stdout: io.Discard, Stderr: io.Discard}
+	line := n.withFile(n.service)
+	p.Go(func(ctx context.Context) { n.site.supervise(ctx, p, line, nil) })
+}
+
+// supervise runs a service until ctx ends, and starts it again as the systemd unit does.
+func (w *world) supervise(ctx context.Context, p *simcluster.Process, line string, environ []string) {
+	env := command.Environment{Environ: environ, Stdout: io.Discard, Stderr: io.Discard}
 	if os.Getenv("SIM_LOG") != "" {
-		env.Stderr = prefixed(n.Name)
+		env.Stderr = prefixed(p.Node.Name)
 	}
-	p.Go(func(ctx context.Context) {
-		for {
-			err := n.site.execute(ctx, p.Net, env, line)
-			if ctx.Err() != nil || p.Net.Killed() {
-				return
-			}
-			n.site.note("%s exits: %v", n.Name, err)
-			if code := command.ExitCode(err); code == command.ExitUsage || code == command.ExitQuarantined || !wait.Sleep(ctx, time.Second) {
-				return
-			}
+	for {
+		err := w.execute(ctx, p.Net, env, line)
+		if ctx.Err() != nil || p.Net.Killed() {
+			return
 		}
-	})
+		w.note("%s exits: %v", p.Node.Name, err)
+		if code := command.ExitCode(err); code == command.ExitUsage || code == command.ExitQuarantined || !wait.Sleep(ctx, time.Second) {
+			return
+		}
+	}
 }
 
 // prefixed writes log lines to standard error, after a node's name.
@@ -255,9 +259,9 @@ func (s *site) try(format string, args ...any) error {
 }
 
 // insist repeats what has to succeed while there is no fault. If it does not, the repair checker has failed.
-func (s *site) insist(attempt func() error) {
-	s.T.Helper()
-	s.UntilEvery(5*time.Second, func() string {
+func (w *world) insist(attempt func() error) {
+	w.T.Helper()
+	w.UntilEvery(5*time.Second, func() string {
 		err := attempt()
 		return simcluster.Unless(err == nil, "repair: %v", err)
 	})

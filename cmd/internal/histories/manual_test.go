@@ -1,0 +1,328 @@
+package histories
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/simcluster"
+)
+
+var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 20 s of CPU")
+
+// procedures follow each other on one cluster. Each must run its blocks, which are named by their heading and their
+// number below it.
+var procedures = []struct {
+	run    func(*manual)
+	always bool // also without -whole-manual
+	blocks []string
+}{
+	{(*manual).deploy, true, []string{"Three machines 1", "Three machines 2", "Three machines 3", "Three machines 4", "Recovery 1"}},
+	{(*manual).loseDisk, true, []string{"A disk 1"}},
+	{(*manual).damageMember, false, []string{"A damaged member 1"}},
+	{(*manual).loseMachine, false, []string{"A machine 1", "A machine 2"}},
+	{(*manual).loseMajority, false, []string{"A majority 1"}},
+	{(*manual).restoreFiles, false, []string{"The cluster, from backup files 1"}},
+	{(*manual).restoreBucket, false, []string{"The cluster, from the bucket 1"}},
+	{(*manual).loseGroup, false, []string{"A broker group 1"}},
+	{(*manual).deleteTopic, true, []string{"A deleted topic 1", "A deleted topic 2", "A deleted topic 3", "A deleted topic 4"}},
+	{(*manual).giveUpGroup, false, []string{"A broker group 2"}},
+	{(*manual).addNodeWithView, true, []string{"Clients in several networks 1"}},
+	{(*manual).generateBalancer, true, []string{"HAProxy 1"}},
+}
+
+// blocksNotRun gives the reason for each block of the pages that TestManual leaves out.
+var blocksNotRun = map[string]string{"Kubernetes 1": "it needs Helm and a Kubernetes cluster"}
+
+// logUpload is the time within which the continuous backup has a message.
+const logUpload = 12 * time.Second
+
+func TestManualHasNoUntestedBlock(t *testing.T) {
+	listed := slices.Collect(maps.Keys(blocksNotRun))
+	for _, p := range procedures {
+		listed = append(listed, p.blocks...)
+	}
+	found := slices.Sorted(maps.Keys(readBlocks(t)))
+	for _, name := range without(found, listed...) {
+		t.Errorf("block %q needs a procedure, or a reason in blocksNotRun", name)
+	}
+	for _, name := range without(listed, found...) {
+		t.Errorf("the pages have no block %q", name)
+	}
+}
+
+// TestManual deploys a secure cluster and takes it through every loss, with the commands of the pages. The test itself
+// only causes the losses, takes the steps that the pages give in prose, and checks the outcomes.
+func TestManual(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
+	repository, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := simcluster.Options{Seed: 1, RealFiles: true, NameServers: -1, Layout: func(c *simcluster.Cluster) { c.NameServers = nameServersOf(production) }}
+	simcluster.Run(t, o, func(c *simcluster.Cluster) {
+		m := &manual{fleet: newFleet(c, repository), blocks: readBlocks(t), used: map[string]bool{}}
+		defer m.journal.printIfFailed(t)
+		for _, p := range procedures {
+			if !p.always && !*wholeManual {
+				continue
+			}
+			p.run(m)
+			m.checkOrders()
+			for _, name := range p.blocks {
+				if !m.used[name] {
+					t.Errorf("block %q was not run", name)
+				}
+			}
+		}
+	})
+}
+
+// manual is an operator who follows the pages.
+type manual struct {
+	*fleet
+	blocks      map[string]string
+	used        map[string]bool
+	workstation *shell
+	nodes       [3]*shell
+	orders      int // messages sent
+}
+
+var headingOrBlock = regexp.MustCompile("(?ms)^#+ ([^\n]+)$|^ *```\\w*\n(.*?)^ *```")
+
+func readBlocks(t *testing.T) map[string]string {
+	blocks, count, heading := map[string]string{}, map[string]int{}, ""
+	for _, name := range []string{"deploy/README.md", "docs/recovery.md"} {
+		page, err := os.ReadFile("../../../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range headingOrBlock.FindAllStringSubmatch(string(page), -1) {
+			if match[1] != "" {
+				heading = match[1]
+				continue
+			}
+			count[heading]++
+			blocks[fmt.Sprint(heading, " ", count[heading])] = match[2]
+		}
+	}
+	return blocks
+}
+
+// block returns the lines of a block, after replacing pairs of old and new text, and the network.
+func (m *manual) block(name string, replacements ...string) (lines []string) {
+	if m.blocks[name] == "" {
+		m.T.Fatalf("the pages have no block %q", name)
+	}
+	m.used[name] = true
+	for line := range strings.Lines(strings.NewReplacer(append(replacements, "10.0.0.", production)...).Replace(m.blocks[name])) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return lines
+}
+
+func (m *manual) expect(text, want string, count int) {
+	m.T.Helper()
+	if got := strings.Count(text, want); got != count {
+		m.T.Fatalf("%q appears %d times, want %d:\n%s", want, got, count, text)
+	}
+}
+
+// awaitRefusal waits until a command fails with a text.
+func (s *shell) awaitRefusal(want, line string) {
+	s.T.Helper()
+	s.UntilEvery(time.Second, func() string {
+		_, err := s.raftmq(line)
+		return simcluster.Unless(err != nil && strings.Contains(err.Error(), want), "%s: got %v, want an error with %q", line, err, want)
+	})
+}
+
+// adaptFile gives a new cluster file a tier, the machine's own data directory, and the economies of initialConfig.
+func (s *shell) adaptFile(rehearsal bool) {
+	s.replace("cluster.hcl", `"/var/lib/raftmq"`, `"../../var/lib/raftmq"`)
+	for block, keys := range map[string]string{
+		"raft {":    `heartbeat_timeout="2s" election_timeout="2s" lease_timeout="1s"`,
+		"store {":   `commitlog_file_size="1MiB" boundary_size="1MiB" tail_cache="1MiB" disk_reserve="4MiB" disk_free_min="0B"`,
+		"namesrv {": `heartbeat_interval="3s"`,
+	} {
+		s.replace("cluster.hcl", block, block+"\n"+strings.ReplaceAll(keys, " ", "\n"))
+	}
+	s.write("cluster.hcl", s.read("cluster.hcl")+fmt.Sprintf(`linger = "1s"
+tier {
+  directory = "bucket"
+  interval = "%s"
+  backup = true
+  rehearsal = %t
+}
+`, tierInterval, rehearsal))
+}
+
+// prepare gives a node an empty machine, and copies the files to it.
+func (m *manual) prepare(node, address int) {
+	m.nodes[node] = m.install(address)
+	m.workstation.run(m.block("Three machines 2", "10.0.0.10", m.nodes[node].host, "n0", fmt.Sprint("n", node))...)
+}
+
+func (m *manual) start(nodes ...int) {
+	for _, node := range nodes {
+		m.nodes[node].run(m.block("Three machines 3", "n0", fmt.Sprint("n", node))...)
+	}
+}
+
+func (m *manual) awaitHealth() { m.nodes[0].run(m.block("Recovery 1")...) }
+
+const asShop = " --access-key shop --secret-key-file shop.password"
+
+// checkOrders checks that the cluster is healthy, has each message once, accepts more, and enforces its rules.
+func (m *manual) checkOrders() {
+	m.awaitHealth()
+	m.expect(m.workstation.run("raftmq topic consume orders --from first --until-end"+asShop), "hello", m.orders)
+	m.workstation.run("raftmq topic produce orders -m hello --count 24" + asShop) // to all queues
+	m.orders += 24
+	m.workstation.awaitRefusal("permission", "topic create forbidden"+asShop)
+	m.Pass(time.Second) // all followers have the messages
+}
+
+func (m *manual) generateBalancer() {
+	s := m.install(249)
+	s.run(m.block("HAProxy 1", "10.0.0.", spare)...)
+	for node := range 3 {
+		m.expect(s.read("haproxy.cfg"), fmt.Sprint(spare, 10+node, ":10931"), 1)
+	}
+	m.expect(s.read("raftmq.nft"), "10931", 1)
+}
+
+func (m *manual) deploy() {
+	m.workstation = m.install(250)
+	m.workstation.run(m.block("Three machines 1")...)
+	m.workstation.adaptFile(false)
+	for node := range m.nodes {
+		m.prepare(node, 10+node)
+		m.start(node)
+	}
+	m.workstation.run(m.block("Three machines 4")...)
+	m.orders++
+	for _, s := range append(m.nodes[:], m.workstation) {
+		s.write("cluster.hcl", s.read("cluster.hcl")+"bootstrap = false\n")
+	}
+	m.workstation.awaitRefusal("NameServer", "topic list --timeout 1s -n "+production+"10:9876"+asShop) // in plain text
+}
+
+func (m *manual) loseDisk() {
+	m.nodes[2].run("systemctl stop raftmq-broker", "rm -r /var/lib/raftmq/*")
+	m.nodes[2].run(m.block("A disk 1")...)
+}
+
+func (m *manual) damageMember() {
+	n := m.nodes[1]
+	n.run("systemctl stop raftmq-broker")
+	for _, segment := range n.files("/var/lib/raftmq/n1/RaftNode01/commitlog/*") {
+		m.Must(os.WriteFile(segment, []byte(strings.Repeat("rot!", 1<<18)), 0o600))
+	}
+	n.run("systemctl start raftmq-broker")
+	n.awaitRefusal("quarantined", "cluster status -c cluster.hcl")
+	n.run(m.block("A damaged member 1")...)
+	m.expect(strings.Join(n.files("/var/lib/raftmq/n1/set-aside/*"), " "), "RaftNode0", 1)
+}
+
+func (m *manual) loseMachine() {
+	m.nodes[1].destroy()
+	m.workstation.run(m.block("A machine 1")...)
+	m.prepare(1, 13)
+	m.start(1)
+	for _, node := range []int{0, 2} {
+		m.awaitHealth()
+		m.workstation.run(m.block("A machine 2", "10.0.0.10", m.nodes[node].host)...)
+	}
+	m.UntilEvery(time.Second, func() string {
+		status := m.workstation.run("raftmq cluster status")
+		return simcluster.Unless(strings.Count(status, " 3/3 ") == 9, "not every member is registered at every NameServer:\n%s", status)
+	})
+}
+
+func (m *manual) loseMajority() {
+	m.prepare(1, 13)
+	m.prepare(2, 12)
+	m.nodes[0].run(m.block("A majority 1", "raft recover", "raft recover --yes")...)
+	m.start(1, 2)
+}
+
+func (m *manual) loseCluster() {
+	for node, address := range []int{10, 13, 12} {
+		m.prepare(node, address)
+	}
+}
+
+func (m *manual) restoreFiles() {
+	m.workstation.run("mkdir -p /backups", "raftmq backup create /backups/ -c cluster.hcl")
+	m.loseCluster()
+	m.nodes[0].run("mkdir -p /restore", "scp root@"+m.workstation.host+":/backups/* /restore/")
+	m.nodes[0].run(m.block("The cluster, from backup files 1")...)
+	m.start(0, 1, 2)
+}
+
+func (m *manual) restoreBucket() {
+	m.Pass(logUpload)
+	m.loseCluster()
+	m.Pass(5 * time.Second) // their last writes arrive
+	m.nodes[0].run(m.block("The cluster, from the bucket 1")...)
+	m.start(0, 1, 2)
+}
+
+func (m *manual) wipeGroup() {
+	for _, n := range m.nodes {
+		n.run("systemctl stop raftmq-broker", "rm -r /var/lib/raftmq/*/RaftNode02")
+	}
+	m.start(0, 1, 2)
+	m.nodes[0].awaitRefusal("cluster promote", "cluster status -c cluster.hcl")
+}
+
+func (m *manual) loseGroup() {
+	m.Pass(logUpload)
+	m.wipeGroup()
+	m.nodes[0].run(m.block("A broker group 1")...)
+}
+
+func (m *manual) giveUpGroup() {
+	m.orders -= strings.Count(m.workstation.run("raftmq topic consume orders --from first --until-end --broker RaftNode02"), "hello")
+	m.wipeGroup()
+	m.Pass(30 * time.Second)
+	m.nodes[0].run(m.block("A broker group 2", "--force", "--force --yes")...)
+}
+
+// The copy's file lacks two of the broker groups, and a further one is added after the deletion.
+func (m *manual) deleteTopic() {
+	const consumed = 8
+	w, spare := m.workstation, m.install(20)
+	w.run(fmt.Sprint("raftmq topic consume orders --group billing --from first --count ", consumed))
+	m.Pass(logUpload)
+	at := time.Now()
+	m.Pass(time.Second)
+	w.run("raftmq topic delete orders --yes", "raftmq cluster add-group after")
+	m.Pass(logUpload)
+
+	w.run(m.block("A deleted topic 1")...)
+	spare.run(m.block("A deleted topic 2")...)
+	spare.adaptFile(true)
+	spare.awaitRefusal("the oldest is", "backup restore --from-bucket --read-only --at 1h -c cluster.hcl")
+	spare.awaitRefusal("in the past", "backup restore --from-bucket --read-only --at 2200-01-01 -c cluster.hcl")
+	spare.run(m.block("A deleted topic 3", "TIME", at.Format(time.RFC3339))...)
+	w.run(m.block("A deleted topic 4")...)
+	spare.destroy()
+	m.expect(w.run("raftmq topic consume orders --group billing --from first --until-end"), "hello", m.orders-consumed)
+	w.run("raftmq tier status --strict")
+}
+
+func (m *manual) addNodeWithView() {
+	m.workstation.run(m.block("Clients in several networks 1", "10.0.0.13", production+"14")...) // n1 has moved to 13
+	m.expect(m.workstation.run("raftmq node list -o json"), "192.168.1.13:20911", 1)
+}
