@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/internal/simcluster"
 )
 
-var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 20 s of CPU")
+var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 25 s of CPU")
 
 // procedures follow each other on one cluster. Each must run its blocks, which are named by their heading and their
 // number below it.
@@ -325,4 +325,5 @@ func (m *manual) deleteTopic() {
 func (m *manual) addNodeWithView() {
 	m.workstation.run(m.block("Clients in several networks 1", "10.0.0.13", production+"14")...) // n1 has moved to 13
 	m.expect(m.workstation.run("raftmq node list -o json"), "192.168.1.13:20911", 1)
+	m.workstation.run("raftmq node remove n3") // it has no machine
 }
