@@ -20,10 +20,10 @@ fail() {
   exit 1
 }
 
-# may_repeat reports whether the output in a file shows that a Java client's first request timed out. That happens to a
-# cold JVM on a busy machine, before it has sent any message.
+# may_repeat reports whether the output in a file shows that a request of a Java client timed out. That happens to a
+# cold JVM on a busy machine, because the examples keep the client's timeout of 3 s.
 may_repeat() {
-  grep -qE 'IllegalStateException: .*Remoting(Timeout|SendRequest|Connect)Exception' "$1" && ((++repeats <= 10))
+  grep -qE 'Remoting(TooMuchRequest|Timeout|SendRequest|Connect)Exception' "$1" && ((++repeats <= 10))
 }
 
 # run runs one command of the page. The consumer stays in the background, as if in its own terminal.
