@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/internal/simcluster"
 )
 
-var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 25 s of CPU")
+var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 40 s of CPU")
 
 // procedures follow each other on one cluster. Each must run its blocks, which are named by their heading and their
 // number below it.
