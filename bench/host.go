@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -41,6 +43,11 @@ type Broker struct {
 	Address string            `json:"address"`
 	Version string            `json:"version,omitempty"`
 	Config  map[string]string `json:"config,omitempty"`
+	// RaftmqVersion is empty for Apache RocketMQ and for raftmq before 0.8. Version is always a release of RocketMQ.
+	RaftmqVersion string `json:"raftmq_version,omitempty"`
+	// Replicas includes the leader. It counts the voters or, if the broker does not report them, the registered members.
+	Replicas int    `json:"replicas,omitempty"`
+	Flush    string `json:"flush,omitempty"` // sync or async
 }
 
 // DescribeHost describes this machine. dir, if not "", is the directory whose disk is probed; version is that of the program.
@@ -71,11 +78,15 @@ func (t *Target) DescribeBrokers(ctx context.Context) []Broker {
 	}
 	var out []Broker
 	for _, g := range groups {
-		b := Broker{Name: g.Name, Address: g.Leader()}
+		b := Broker{Name: g.Name, Address: g.Leader(), Replicas: len(g.Addrs)}
 		if info, err := c.Admin().BrokerInfo(ctx, b.Address); err == nil {
-			b.Version = info["brokerVersionDesc"]
+			b.Version, b.RaftmqVersion = info["brokerVersionDesc"], info["raftmqVersion"]
+			if voters, err := strconv.Atoi(info["raftVoters"]); err == nil {
+				b.Replicas = voters
+			}
 		}
 		if all, err := c.Admin().BrokerConfig(ctx, b.Address); err == nil {
+			b.Flush = strings.ToLower(strings.TrimSuffix(all["flushDiskType"], "_FLUSH"))
 			b.Config = map[string]string{}
 			for _, name := range tellingSettings {
 				if value, ok := all[name]; ok {
@@ -139,5 +150,32 @@ func (e *Environment) Text() string {
 	if e.Load != "" {
 		s += ", load before " + e.Load
 	}
-	return s
+	return s + brokersText(e.Brokers)
+}
+
+// brokersText has a clause for each set of like broker groups: "; 3 broker groups: raftmq 0.8.0, 3 replicas, sync flush".
+func brokersText(brokers []Broker) string {
+	groups := map[string]int{}
+	for _, b := range brokers {
+		if b.Replicas == 0 { // a report of an earlier release
+			continue
+		}
+		version := cmp.Or(b.Version, "unknown version")
+		if b.RaftmqVersion != "" {
+			version = "raftmq " + b.RaftmqVersion
+		}
+		groups[fmt.Sprintf("%s, %s, %s flush", version, counted(b.Replicas, "replica"), cmp.Or(b.Flush, "unknown"))]++
+	}
+	var text strings.Builder
+	for _, kind := range slices.Sorted(maps.Keys(groups)) {
+		fmt.Fprintf(&text, "; %s: %s", counted(groups[kind], "broker group"), kind)
+	}
+	return text.String()
+}
+
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
 }

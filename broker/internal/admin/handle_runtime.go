@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/release"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -53,6 +54,7 @@ func (a *runtimeInfo) get(r *rpc.Request) error {
 		"runtime":           uptime(time.Since(a.started)),
 		"brokerVersion":     strconv.Itoa(int(protocol.Version)),
 		"brokerVersionDesc": "V5_3_3",
+		"raftmqVersion":     release.Version(),
 		"goroutines":        strconv.Itoa(runtime.NumGoroutine()),
 
 		"pullThreadPoolQueueSize":         strconv.Itoa(a.longPolls()),
@@ -94,6 +96,12 @@ func (a *runtimeInfo) addLog(table map[string]string) {
 	if total > 0 && free >= 0 {
 		ratio = float64(total-free) / float64(total)
 	}
+	voters := 0
+	for _, m := range s.Members {
+		if m.Voter {
+			voters++
+		}
+	}
 	for name, value := range map[string]string{
 		"brokerActive":             strconv.FormatBool(s.State == "leader"),
 		"earliestMessageTimeStamp": strconv.FormatInt(stats.Earliest(a.state, a.started), 10),
@@ -108,6 +116,7 @@ func (a *runtimeInfo) addLog(table map[string]string) {
 		"raftLeader":               string(s.Leader),
 		"raftCommitIndex":          strconv.FormatInt(int64(s.CommitIndex), 10),
 		"raftAppliedIndex":         strconv.FormatInt(int64(s.AppliedIndex), 10),
+		"raftVoters":               strconv.Itoa(voters),
 		"flushMode":                s.Flush,
 	} {
 		table[name] = value
