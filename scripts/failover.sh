@@ -15,7 +15,7 @@
 #   dead-node       the same of one node among three broker groups on three nodes, without follower aliases. Runs alone
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
-# The mode "table" runs alone, as root on Linux, and prints the table of docs/failover.md; see failover-table.sh. Its options and defaults:
+# The mode "table" runs alone, as root on Linux, and prints the table that docs/performance.md summarizes; see failover-table.sh. Its options and defaults:
 #   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=4  queues=3
 #   clients=java-4.9.8,java-5.5.0,go,grpc-java; and dir, raftmq, journals and latency as below
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures what clients cost that have nothing to do, on a three-node group of this machine. Prints a table of docs/performance.md.
+# Measures what clients cost that have nothing to do, on a three-node group of this machine. docs/performance.md quotes its table.
 #
 #   scripts/idle.sh [COUNT [SECONDS]]   default: 9900 clients, and 60 s until their memory is read
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures what users and TLS cost the senders of a three-node group of this machine. Prints the table of docs/performance.md.
+# Measures what users and TLS cost the senders of a three-node group of this machine. docs/performance.md quotes its table.
 #
 #   scripts/security.sh [ROUNDS]   default: 5
 #

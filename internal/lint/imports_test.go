@@ -105,8 +105,7 @@ var arrows = map[string][]string{
 	"test/sim":                   {"*"},
 	"test/catalog":               {},
 	"test/cluster":               {"*"},
-	"test/emptygrpc":             {},
-	"test/floorbroker":           {"remoting", "remoting/protocol", "remoting/message", "internal/vfs", "internal/wait"},
+	"test/performance":           {},
 	"test/grpcapp":               {},
 	"test/upgrade":               {},
 	"test/history":               {"client", "test/linear"},
@@ -266,7 +265,7 @@ var homes = []struct {
 	imports string // prefix
 	in      []string
 }{
-	{"github.com/hashicorp/raft", []string{"raftlog", "test/floorbroker"}}, // the latter measures the library alone
+	{"github.com/hashicorp/raft", []string{"raftlog"}},
 	{"github.com/spf13/viper", []string{"config"}},
 	{"github.com/hashicorp/hcl", []string{"config"}},
 	{"github.com/spf13/cobra", []string{"cmd"}},
@@ -277,9 +276,9 @@ var homes = []struct {
 	{"github.com/vishvananda/netlink", []string{"cmd/internal/floating/netif"}},
 	{"github.com/mdlayher/arp", []string{"cmd/internal/floating/netif"}},
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/machine", "internal/simcluster", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store"}},
-	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}},
-	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/emptygrpc", "internal/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
-	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3"}},
+	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "internal/simcluster/simproxy"}},
+	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "internal/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
+	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3", "test/performance"}},
 	{"unsafe", nil},
 }
 

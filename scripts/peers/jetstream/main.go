@@ -33,7 +33,7 @@ import (
 const (
 	connections = 4
 	subjects    = 8                // as many as the topics of raftmq bench have queues
-	readyWithin = 3 * time.Minute  // for a stream: the servers may have to be fetched and built first
+	readyWithin = 30 * time.Second // for a stream: the servers have to elect a leader first
 	lastAnswers = 10 * time.Second // after the end of sending
 	pause       = 10 * time.Millisecond
 )
@@ -140,7 +140,7 @@ func leaderName(server string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	stream, err := js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{Name: "bench", Subjects: []string{"bench.*"}, Storage: jetstream.FileStorage, Replicas: 3})
 	if err != nil {

@@ -92,7 +92,7 @@ func cell(e pair.Effect) string {
 	return text
 }
 
-// missesGoal holds an effect against the goals in docs/failover.md.
+// missesGoal reports whether Java consumers paused, or sends failed, for longer than the set-up should allow.
 func missesGoal(setup, client string, e pair.Effect) bool {
 	java := strings.Contains(client, "java")
 	switch {

@@ -1,0 +1,94 @@
+import java.util.Random;
+import java.util.Scanner;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+
+/**
+ * Sends messages of 1 KiB synchronously with the stock Java producers. One process serves all runs, because a JVM needs
+ * a minute to reach its full speed. Each input line is a command, and its answer begins with "ok" or "error":
+ *
+ * <pre>
+ * remoting NAMESRV TOPIC   starts a producer with its defaults
+ * grpc ENDPOINT TOPIC      starts a producer with its defaults, but without TLS
+ * send THREADS MILLIS      answers with the acknowledged sends, the failed sends and the seconds that they took
+ * close                    stops the producer
+ * </pre>
+ */
+public class Producers {
+    private static final byte[] BODY = new byte[1024];
+    private static Callable<Boolean> sender;
+    private static AutoCloseable closer;
+
+    public static void main(String[] args) {
+        new Random(0).nextBytes(BODY);
+        for (Scanner in = new Scanner(System.in); in.hasNextLine(); ) {
+            try {
+                System.out.println("ok " + execute(in.nextLine().split(" ")));
+            } catch (Exception e) {
+                System.out.println("error " + e + ", caused by " + e.getCause());
+            }
+        }
+        System.exit(0);
+    }
+
+    private static String execute(String[] words) throws Exception {
+        switch (words[0]) {
+            case "remoting" -> startRemoting(words[1], words[2]);
+            case "grpc" -> startGrpc(words[1], words[2]);
+            case "close" -> closer.close();
+            case "send" -> {
+                return send(Integer.parseInt(words[1]), Long.parseLong(words[2]));
+            }
+            default -> throw new IllegalArgumentException(words[0]);
+        }
+        return "";
+    }
+
+    private static void startRemoting(String nameServer, String topic) throws Exception {
+        DefaultMQProducer producer = new DefaultMQProducer("stock-producer");
+        producer.setNamesrvAddr(nameServer);
+        producer.start();
+        sender = () -> producer.send(new Message(topic, BODY)).getSendStatus() == SendStatus.SEND_OK;
+        closer = producer::shutdown;
+    }
+
+    private static void startGrpc(String endpoint, String topic) throws Exception {
+        ClientServiceProvider provider = ClientServiceProvider.loadService();
+        ClientConfiguration configuration = ClientConfiguration.newBuilder().setEndpoints(endpoint).enableSsl(false).build();
+        Producer producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic).build();
+        sender = () -> producer.send(provider.newMessageBuilder().setTopic(topic).setBody(BODY).build()) != null;
+        closer = producer;
+    }
+
+    private static String send(int threads, long millis) throws InterruptedException {
+        LongAdder acknowledged = new LongAdder(), failed = new LongAdder();
+        CompletableFuture<Long> deadline = new CompletableFuture<>(); // set once all threads exist
+        ExecutorService pool = Executors.newFixedThreadPool(threads);
+        for (int i = 0; i < threads; i++) {
+            pool.execute(() -> {
+                for (long end = deadline.join(); System.nanoTime() - end < 0; ) {
+                    try {
+                        (sender.call() ? acknowledged : failed).increment();
+                    } catch (Exception e) {
+                        failed.increment();
+                    }
+                }
+            });
+        }
+        pool.shutdown();
+        long start = System.nanoTime();
+        deadline.complete(start + TimeUnit.MILLISECONDS.toNanos(millis));
+        pool.awaitTermination(1, TimeUnit.HOURS);
+        return acknowledged + " " + failed + " " + (System.nanoTime() - start) / 1e9;
+    }
+}

@@ -1,0 +1,197 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// deliveredShareMin is the part of the offered rate that a system must deliver to keep up.
+const deliveredShareMin = 0.9
+
+// A load takes samples of length d from a system. Each sample follows a third of that time under the same load.
+type load func(s *system, d time.Duration) error
+
+// benchRun is the part of a run in a report of "raftmq bench" that the samples need.
+type benchRun struct {
+	Streams  []benchStream
+	Failures map[string]int
+	Unsent   float64
+}
+
+type benchStream struct {
+	Messages, Errors float64
+	Rate             float64 `json:"messages_per_second"`
+	Latency          struct {
+		P99 float64 `json:"p99_us"`
+	}
+}
+
+func (b benchStream) sample(section string, level int) sample {
+	return sample{Section: section, Level: level, Rate: b.Rate, P99: b.Latency.P99 / 1000, Failed: b.Errors / max(1, b.Messages+b.Errors)}
+}
+
+func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string) (*benchRun, error) {
+	args := []string{"bench", kind, "-n", s.nameServer, "-t", kind, "--warmup", (d / 3).String(), "--duration", d.String(), "--no-progress", "-o", "json"}
+	out, err := output("", 3*d, r.raftmq, append(args, flags...)...)
+	if err != nil {
+		return nil, err
+	}
+	var report struct{ Runs [1]benchRun }
+	return &report.Runs[0], json.Unmarshal(out, &report)
+}
+
+// withProducer starts a Java producer, and calls use for each number of threads.
+func (r *runner) withProducer(protocol, address string, threads []int, use func(threads int) error) error {
+	err := retry(patience/2, func() error {
+		_, err := r.java.ask(0, protocol, address, stockTopic)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer r.java.ask(0, "close")
+	for _, n := range threads {
+		if err := use(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stockSends completes the template for each number of threads.
+func (r *runner) stockSends(s *system, d time.Duration, protocol, address string, template sample) error {
+	return r.withProducer(protocol, address, threadCounts, func(threads int) error {
+		if _, _, _, err := r.java.send(threads, d/3); err != nil {
+			return err
+		}
+		cpuBefore, compilingBefore := s.cpuMicros()
+		acknowledged, failed, seconds, err := r.java.send(threads, d)
+		if err != nil {
+			return err
+		}
+		if acknowledged == 0 {
+			return fmt.Errorf("all %.0f sends of the %s producer failed", failed, protocol)
+		}
+		x := template
+		x.Level, x.Rate, x.Failed = threads, acknowledged/seconds, failed/(acknowledged+failed)
+		cpuAfter, compilingAfter := s.cpuMicros()
+		x.CPU, x.Compiling = (cpuAfter-cpuBefore)/acknowledged, (compilingAfter-compilingBefore)/max(1, cpuAfter-cpuBefore)
+		return r.record(s, x)
+	})
+}
+
+func (s *system) cpuMicros() (total, compiling float64) {
+	for ; s != nil; s = s.backend {
+		t, c := cpuMicros(s.name)
+		total, compiling = total+t, compiling+c
+	}
+	return total, compiling
+}
+
+func (r *runner) remoting(s *system, d time.Duration) error {
+	return r.stockSends(s, d, "remoting", s.nameServer, sample{Section: remotingSection})
+}
+
+func (r *runner) grpc(s *system, d time.Duration) error {
+	return r.stockSends(s, d, "grpc", s.grpc, sample{Section: grpcSection})
+}
+
+func (r *runner) delayed(s *system, d time.Duration) (err error) {
+	if err := r.startDelayLine(); err != nil {
+		return err
+	}
+	if err := ip("rule add " + delayRule); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, ip("rule delete "+delayRule)) }()
+	rtt, err := roundTrip()
+	if err != nil {
+		return err
+	}
+	if rtt < 2*oneWayDelay {
+		return fmt.Errorf("the delay has no effect: a round trip takes %v", rtt)
+	}
+	return r.stockSends(s, d, "remoting", s.nameServer, sample{Section: delaySection, RoundTrip: rtt.Seconds() * 1000})
+}
+
+// steady measures latency at a low rate, for longer than the other loads because a p99 needs many messages.
+func (r *runner) steady(s *system, d time.Duration) error {
+	run, err := r.bench(s, d*3/2, "e2e", "--rate", strconv.Itoa(steadyRate))
+	if err != nil {
+		return err
+	}
+	return r.record(s, run.Streams[0].sample(sendLatencySection, steadyRate), run.Streams[1].sample(latencySection, steadyRate))
+}
+
+// curve raises the offered load until the system falls behind. The higher rates then count as overloaded too.
+func (r *runner) curve(s *system, d time.Duration) (err error) {
+	var x sample
+	for _, rate := range offeredRates {
+		if x.Overloaded {
+			x = sample{Section: curveSection, Level: rate, Overloaded: true}
+		} else if x, err = r.offer(s, d, rate); err != nil {
+			return err
+		}
+		if err := r.record(s, x); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *runner) offer(s *system, d time.Duration, rate int) (sample, error) {
+	run, err := r.bench(s, d, "e2e", "--rate", strconv.Itoa(rate))
+	if err != nil && strings.Contains(err.Error(), "nothing was measured") { // every send was refused or came too late
+		return sample{Section: curveSection, Level: rate, Overloaded: true}, nil
+	}
+	if err != nil {
+		return sample{}, err
+	}
+	sent, x := run.Streams[0], run.Streams[1].sample(curveSection, rate)
+	x.Overloaded = x.P99 > latencyMillisMax || x.Rate < deliveredShareMin*float64(rate) || sent.Errors+run.Unsent > failedShareMax*sent.Messages
+	return x, nil
+}
+
+func (r *runner) pop(s *system, d time.Duration) error {
+	endpoint, _, _ := strings.Cut(s.grpc, ";")
+	run, err := r.bench(s, d, "receive", "--endpoint", endpoint, "-w", strconv.Itoa(popsInFlight))
+	if err != nil {
+		return err
+	}
+	return r.record(s, run.Streams[1].sample(popSection, popsInFlight), run.Streams[2].sample(ackSection, popsInFlight))
+}
+
+func (r *runner) generator(s *system, d time.Duration) error {
+	for _, n := range sendsInFlight {
+		run, err := r.bench(s, d, "produce", "-w", strconv.Itoa(n))
+		if err != nil {
+			return err
+		}
+		if err := r.record(s, run.Streams[0].sample(generatorSection, n)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// publish is the counterpart of generator for JetStream.
+func (r *runner) publish(s *system, d time.Duration) error {
+	for _, n := range sendsInFlight {
+		out, err := output("", 2*d, "publish", jetStreamServers, "1KiB", strconv.Itoa(n), (d / 3).String(), d.String())
+		if err != nil {
+			return err
+		}
+		var size, inFlight, rate, p50, p99 float64
+		if _, err := fmt.Sscan(string(out), &size, &inFlight, &rate, &p50, &p99); err != nil {
+			return err
+		}
+		if err := r.record(s, sample{Section: generatorSection, Level: n, Rate: rate, P99: p99 / 1000}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"log"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+type options struct {
+	tools, raftmq, baseline, peers, docs, only string
+	rounds                                     int
+	each, warmUp, limit                        time.Duration
+}
+
+func (o *options) resultsFile() string { return filepath.Join(o.docs, "performance.jsonl") }
+
+func main() {
+	var o options
+	flag.StringVar(&o.tools, "tools", "", "`directory` that scripts/performance.sh has prepared")
+	flag.StringVar(&o.raftmq, "raftmq", "", "`program` to measure")
+	flag.StringVar(&o.baseline, "baseline", "", "another raftmq `program`; the comparison is printed, and stays out of the page")
+	flag.StringVar(&o.peers, "peers", "", "`versions` of the peers, for the page")
+	flag.StringVar(&o.docs, "docs", "docs", "`directory` of performance.md; a run replaces its tables, its chart and performance.jsonl")
+	flag.StringVar(&o.only, "only", "", "measure only the systems whose names match this `regexp`")
+	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each of the two parts of the plan")
+	flag.DurationVar(&o.each, "each", 3*time.Second, "length of a sample in the first part; the second part takes two thirds of it")
+	flag.DurationVar(&o.warmUp, "warm-up", 90*time.Second, "load on RocketMQ before its first sample; DLedger gets a third more")
+	flag.DurationVar(&o.limit, "limit", time.Hour, "stop after this time, and keep the samples so far")
+	renderOnly := flag.Bool("render", false, "only write the page from performance.jsonl")
+	flag.Parse()
+	if flag.NArg() > 0 || o.rounds < 1 || o.each <= 0 || o.warmUp <= 0 {
+		flag.Usage()
+		os.Exit(2)
+	}
+	log.SetFlags(log.Ltime)
+
+	var err error
+	if !*renderOnly {
+		err = measure(&o)
+	}
+	if err = errors.Join(err, render(&o, os.Stdout)); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,213 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	chartFile   = "pictures/latency.svg"
+	notMeasured = "Not measured.\n"
+)
+
+func rate(x sample) float64 { return x.Rate }
+func p99(x sample) float64  { return x.P99 }
+func cpu(x sample) float64  { return x.CPU }
+
+var (
+	steadyLatency = figure{title: "End-to-end p99 at 1,000 msg/s, ms", section: latencySection, level: steadyRate, value: p99}
+	sendLatency   = figure{title: "Send p99 at 1,000 msg/s, ms", section: sendLatencySection, level: steadyRate, value: p99}
+	pops          = figure{title: "Popped, msg/s", section: popSection, level: popsInFlight, value: rate}
+	acks          = figure{title: "Acknowledged, msg/s", section: ackSection, level: popsInFlight, value: rate}
+)
+
+// render writes the page and the chart, and prints the comparison of the first part of the plan.
+func render(o *options, out io.Writer) error {
+	file, err := os.Open(o.resultsFile())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	r, err := readResults(file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	fmt.Fprint(out, r.comparison())
+
+	pagePath, chartPath := filepath.Join(o.docs, "performance.md"), filepath.Join(o.docs, chartFile)
+	old, err := os.ReadFile(pagePath)
+	if err != nil {
+		return err
+	}
+	page, err := fill(string(old), r.blocks())
+	if err != nil {
+		return err
+	}
+	err = errors.Join(os.WriteFile(pagePath, []byte(page), 0o644), os.MkdirAll(filepath.Dir(chartPath), 0o755), os.WriteFile(chartPath, r.chart(), 0o644))
+	for _, x := range r.samples {
+		if x.Section == failureSection {
+			err = errors.Join(err, fmt.Errorf("round %d lacks samples of %s", x.Round, x.System))
+		}
+	}
+	return err
+}
+
+// fill replaces the text between <!--NAME--> and <!--/NAME--> with each block.
+func fill(page string, blocks map[string]string) (string, error) {
+	for name, text := range blocks {
+		begin, end := "<!--"+name+"-->", "<!--/"+name+"-->"
+		before, rest, _ := strings.Cut(page, begin)
+		_, after, found := strings.Cut(rest, end)
+		if !found {
+			return "", fmt.Errorf("the page lacks %s or %s", begin, end)
+		}
+		page = before + begin + "\n\n" + text + "\n" + end + after
+	}
+	return page, nil
+}
+
+func (r *results) blocks() map[string]string {
+	var generator []figure
+	for _, n := range sendsInFlight {
+		generator = append(generator, figure{title: thousands(n) + " in flight", section: generatorSection, level: n, value: rate, spread: true})
+	}
+	generator = append(generator, figure{title: "Its p99, ms", section: generatorSection, level: slices.Max(sendsInFlight), value: p99})
+	serverCPU := figure{title: "CPU, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu}
+	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
+	return map[string]string{
+		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s.\n",
+			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*3/2, r.WarmUpSeconds),
+		"remoting": r.table(append(threadRates(remotingSection), serverCPU), raftmq, raftmqOneGroup, rocketMQSingle, rocketMQDLedger),
+		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSingle, rocketMQDLedger) +
+			fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),
+		"grpc": r.table(threadRates(grpcSection), raftmq, rocketMQProxy) +
+			fmt.Sprintf("\nWith %d in flight, `raftmq bench receive` pops %s messages per second and acknowledges %s (%s rounds).\n",
+				popsInFlight, r.cell(raftmq, pops), r.cell(raftmq, acks), r.rounds(raftmq, pops)),
+		"generator": r.table(generator, raftmq, raftmqOneGroup, jetStreamSync, raftmqAsync, jetStream, rocketMQDLedger),
+		"latency": fmt.Sprintf("![p99 latency against offered load](%s)\n\nAt %s messages per second, p99 is %s ms, and %s ms for single RocketMQ (%s rounds).\n",
+			chartFile, thousands(steadyRate), r.cell(raftmq, steadyLatency), r.cell(rocketMQSingle, steadyLatency), r.rounds(raftmq, steadyLatency)),
+	}
+}
+
+func threadRates(section string) (figures []figure) {
+	for _, n := range threadCounts {
+		title := fmt.Sprintf("%d threads", n)
+		if n == 1 {
+			title = "1 thread"
+		}
+		figures = append(figures, figure{title: title, section: section, level: n, value: rate, spread: true})
+	}
+	return figures
+}
+
+// table has a row for each system that has samples.
+func (r *results) table(figures []figure, systems ...string) string {
+	titles, rows := []string{"System (rounds)"}, ""
+	for _, f := range figures {
+		titles = append(titles, f.title)
+	}
+	for _, system := range systems {
+		if rounds := r.rounds(system, figures...); rounds != "0" {
+			cells := []string{system + " (" + rounds + ")"}
+			for _, f := range figures {
+				cells = append(cells, r.cell(system, f))
+			}
+			rows += row(cells...)
+		}
+	}
+	if rows == "" {
+		return notMeasured
+	}
+	return markdownTable(titles, rows)
+}
+
+// comparison sets raftmq beside the baseline and a single RocketMQ broker.
+func (r *results) comparison() string {
+	var rates, costs []figure
+	for _, f := range threadRates(remotingSection) {
+		costs = append(costs, figure{title: f.title + ", server CPU per message, µs", section: f.section, level: f.level, value: cpu})
+		f.title += ", msg/s"
+		rates = append(rates, f)
+	}
+	rows := ""
+	for _, f := range slices.Concat(rates, costs, []figure{sendLatency, steadyLatency, pops, acks}) {
+		f.spread = true
+		rows += row(f.title, r.cell(raftmq, f), r.cell(baseline, f), r.cell(rocketMQSingle, f),
+			summary(r.ratios(baseline, f), true), summary(r.ratios(rocketMQSingle, f), true),
+			r.rounds(raftmq, f)+", "+r.rounds(baseline, f)+", "+r.rounds(rocketMQSingle, f))
+	}
+	return markdownTable([]string{"Median (range)", r.Version, cmp.Or(r.Baseline, baseline), rocketMQSingle, "Over baseline", "Over RocketMQ", "Rounds"}, rows)
+}
+
+func row(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+
+func markdownTable(titles []string, rows string) string {
+	if strings.Contains(rows, "†") {
+		rows += fmt.Sprintf("\n† Over %g %% of a round's requests failed.\n", 100*failedShareMax)
+	}
+	if strings.Contains(rows, "‡") {
+		rows += "\n‡ Understates RocketMQ, whose JVMs were still compiling.\n"
+	}
+	return row(titles...) + strings.Repeat("|---", len(titles)) + "|\n" + rows
+}
+
+func (r *results) cell(system string, f figure) string {
+	text := summary(r.values(system, f), f.spread)
+	if slices.ContainsFunc(r.matching(system, f), func(x sample) bool { return x.Failed > failedShareMax }) {
+		text += "†"
+	}
+	f.value = func(x sample) float64 { return x.Compiling }
+	if shares := r.values(system, f); len(shares) > 0 && median(shares) > compilingShareMax {
+		text += "‡"
+	}
+	return text
+}
+
+// rounds says how many samples a system has of each figure: "5" or "2–3".
+func (r *results) rounds(system string, figures ...figure) string {
+	var counts []int
+	for _, f := range figures {
+		counts = append(counts, len(r.matching(system, f)))
+	}
+	if low, high := slices.Min(counts), slices.Max(counts); low < high {
+		return fmt.Sprintf("%d–%d", low, high)
+	}
+	return strconv.Itoa(counts[0])
+}
+
+func summary(values []float64, spread bool) string {
+	switch {
+	case len(values) == 0:
+		return "–"
+	case len(values) == 1 || !spread:
+		return number(median(values))
+	}
+	return fmt.Sprintf("%s (%s–%s)", number(median(values)), number(slices.Min(values)), number(slices.Max(values)))
+}
+
+// number keeps at most three significant digits.
+func number(x float64) string {
+	switch {
+	case x < 10:
+		return fmt.Sprintf("%.2f", x)
+	case x < 100:
+		return fmt.Sprintf("%.1f", x)
+	}
+	unit := math.Pow10(int(math.Log10(x)) - 2)
+	return thousands(int(math.Round(x/unit) * unit))
+}
+
+func thousands(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"bytes"
+	"encoding/xml"
+	"os"
+	"strings"
+	"testing"
+)
+
+// interrupted is a results file whose run was cut short.
+const interrupted = `{"version":"raftmq"}
+{"round":1,"system":"raftmq","section":"remoting","level":1,"messages_per_second":1000}
+{"round":2,"system":"raftmq","section":"remoting","level":1,"messages_per_second":12345}
+{"round":3,"system":"raftmq","section":"remoting","level":1,"messages_per_second":2000}
+{"round":3,"system":"RocketMQ, single","section":"remoting","level":1,"messages_per_second":4000,"failed_share":0.5,"compiling_share":0.5}
+{"round":4,"system":"raftmq","section":"curve","level":500,"p99_ms":3}
+{"round":4,"system":"raftmq","section":"curve","level":2000,"p99_ms":4}
+{"round":5,"system":"raftmq","section":"curve","level":2000,"overloaded":true}
+{"round":5,"sys`
+
+func TestInterruptedRunIsRendered(t *testing.T) {
+	r, err := readResults(strings.NewReader(interrupted))
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, err := os.ReadFile("../../docs/performance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := fill(string(old), r.blocks())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if again, _ := fill(page, r.blocks()); again != page {
+		t.Error("rendering again changes the page")
+	}
+	for _, want := range []string{"| raftmq (0–3) | 2,000 (1,000–12,300) | – |", "| 4,000†‡ |", notMeasured} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q:\n%s", want, page)
+		}
+	}
+	if got := r.comparison(); !strings.Contains(got, "| – | 0.50 | 3, 0, 1 |") {
+		t.Errorf("the ratio is not that of the only common round:\n%s", got)
+	}
+	if svg := r.chart(); xml.Unmarshal(svg, new(struct{})) != nil || bytes.Count(svg, []byte("<circle")) != 1 {
+		t.Errorf("want well-formed SVG, with a point only before the overload:\n%s", svg)
+	}
+}

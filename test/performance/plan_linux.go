@@ -1,0 +1,158 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// failuresMax is how often a system's start, or one of its loads, may fail in a row before it is left out.
+const failuresMax = 2
+
+type runner struct {
+	*options
+	work           string
+	java           javaClient
+	startDelayLine func() error
+	results        *json.Encoder
+	round          int
+}
+
+// turn is what one system does in a round.
+type turn struct {
+	system        *system
+	loads         []load
+	startFailures int
+	loadFailures  []int
+}
+
+func newTurn(s *system, loads ...load) *turn {
+	return &turn{system: s, loads: loads, loadFailures: make([]int, len(loads))}
+}
+
+// plan returns the two parts of a run. The first ends before the second begins, so a time limit cuts only the second.
+// Each begins with RocketMQ, whose warm-up is also that of the Java client.
+func (r *runner) plan() (first, second []*turn) {
+	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
+	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
+	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(ours, r.steady, r.remoting, r.pop)}
+	if r.baseline != "" {
+		first = append(first, newTurn(r.raftmqSystem(baseline, r.baseline, 3), r.steady, r.remoting, r.pop))
+	}
+	return first, []*turn{
+		newTurn(r.proxySystem(single, 22200), r.grpc),
+		newTurn(ours, r.grpc, r.delayed, r.generator, r.curve),
+		newTurn(single, r.delayed, r.curve),
+		newTurn(r.rocketMQSystem(rocketMQDLedger, "run.sh", 22100, r.warmUp*4/3), r.remoting, r.delayed, r.generator, r.curve),
+		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.remoting, r.generator),
+		newTurn(jetStreamSystem(jetStreamSync, "always"), r.publish),
+		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),
+		newTurn(jetStreamSystem(jetStream, "2m"), r.publish),
+	}
+}
+
+func runPlan(o *options, work string) error {
+	only, err := regexp.Compile(o.only)
+	if err != nil {
+		return err
+	}
+	setting, err := describeSetting(o)
+	if err != nil {
+		return err
+	}
+	file, err := os.Create(o.resultsFile())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	r := &runner{options: o, work: work, java: javaClient{tools: o.tools, home: work}, startDelayLine: sync.OnceValue(startDelayLine),
+		results: json.NewEncoder(io.MultiWriter(file, os.Stderr))}
+	if err := r.results.Encode(setting); err != nil {
+		return err
+	}
+	first, second := r.plan()
+	r.runRounds(first, only, o.each)
+	r.runRounds(second, only, o.each*2/3)
+	return nil
+}
+
+func (r *runner) runRounds(turns []*turn, only *regexp.Regexp, d time.Duration) {
+	for range r.rounds {
+		r.round++
+		for _, t := range turns {
+			if only.MatchString(t.system.name) {
+				r.take(t, d)
+			}
+		}
+		slices.Reverse(turns[1:]) // so that no system always follows the same one
+	}
+}
+
+func (r *runner) take(t *turn, d time.Duration) {
+	s := t.system
+	log.Printf("round %d: %s", r.round, s.name)
+	defer s.leave()
+	if r.attempt(s, &t.startFailures, func() error { return r.enter(s) }) {
+		for i, load := range t.loads {
+			r.attempt(s, &t.loadFailures[i], func() error { return load(s, d) })
+		}
+	}
+}
+
+// attempt runs a step unless it has failed too often, and reports whether it succeeded.
+func (r *runner) attempt(s *system, failures *int, step func() error) bool {
+	if *failures >= failuresMax {
+		return false
+	}
+	if err := step(); err != nil {
+		*failures++
+		log.Printf("FAILED: %s: %v", s.name, errors.Join(err, r.record(s, sample{Section: failureSection})))
+		return false
+	}
+	*failures = 0
+	return true
+}
+
+func (r *runner) record(s *system, samples ...sample) error {
+	for _, x := range samples {
+		x.System, x.Round = s.name, r.round
+		if err := r.results.Encode(x); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func describeSetting(o *options) (s setting, err error) {
+	s = setting{Peers: o.peers, Seconds: o.each.Seconds(), WarmUpSeconds: o.warmUp.Seconds(), LoadBefore: find("/proc/loadavg", `(\S+)`),
+		Machine: fmt.Sprintf("%d cores (%s), Linux %s", runtime.NumCPU(), find("/proc/cpuinfo", `model name\s*: (.*)`),
+			find("/proc/sys/kernel/osrelease", `(\d+\.\d+)`))}
+	if s.Version, err = version(o.raftmq); err == nil && o.baseline != "" {
+		s.Baseline, err = version(o.baseline)
+	}
+	return s, err
+}
+
+func version(program string) (string, error) {
+	out, err := output("", 0, program, "version")
+	line, _, _ := strings.Cut(string(out), "\n")
+	return line, err
+}
+
+// find returns the first submatch of a pattern in a file.
+func find(file, pattern string) string {
+	text, _ := os.ReadFile(file)
+	if match := regexp.MustCompile(pattern).FindSubmatch(text); match != nil {
+		return string(match[1])
+	}
+	return "unknown"
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+)
+
+// The systems, as the results file and the page name them.
+const (
+	raftmq          = "raftmq"
+	baseline        = "baseline"
+	raftmqOneGroup  = "raftmq, one broker group"
+	raftmqAsync     = "raftmq, async"
+	rocketMQSingle  = "RocketMQ, single"
+	rocketMQProxy   = "RocketMQ, single, with proxy"
+	rocketMQDLedger = "RocketMQ, DLedger"
+	jetStreamSync   = "JetStream, sync always"
+	jetStream       = "JetStream"
+)
+
+// The sections say what a sample measured.
+const (
+	remotingSection    = "remoting"
+	grpcSection        = "grpc"
+	delaySection       = "delay"
+	generatorSection   = "generator"
+	sendLatencySection = "send latency"
+	latencySection     = "end-to-end latency"
+	curveSection       = "curve"
+	popSection         = "pop"
+	ackSection         = "ack"
+	failureSection     = "failure" // a start or a load failed; the log has the reason
+)
+
+const (
+	steadyRate        = 1000
+	popsInFlight      = 128
+	latencyMillisMax  = 1000 // a higher p99 means overload
+	failedShareMax    = 0.01 // a higher share of failed requests means overload, and is marked in tables
+	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and is marked in tables
+)
+
+var (
+	threadCounts  = []int{1, 16, 128}
+	sendsInFlight = []int{16, 1024}
+	offeredRates  = []int{500, 2000, 5000, 10000, 20000, 40000}
+)
+
+// setting is the first line of the results file.
+type setting struct {
+	Version       string  `json:"version"`
+	Baseline      string  `json:"baseline,omitempty"`
+	Peers         string  `json:"peers"`
+	Machine       string  `json:"machine"`
+	LoadBefore    string  `json:"load_before"`
+	Seconds       float64 `json:"sample_seconds"`
+	WarmUpSeconds float64 `json:"warm_up_seconds"`
+}
+
+// sample is any later line.
+type sample struct {
+	Round      int     `json:"round"`
+	System     string  `json:"system"`
+	Section    string  `json:"section"`
+	Level      int     `json:"level,omitempty"` // threads, messages in flight, or offered messages per second
+	Rate       float64 `json:"messages_per_second,omitempty"`
+	P99        float64 `json:"p99_ms,omitempty"`
+	CPU        float64 `json:"server_cpu_us,omitempty"`   // per message, of all the system's processes
+	Compiling  float64 `json:"compiling_share,omitempty"` // of that CPU time, in the compilers of JVMs
+	Failed     float64 `json:"failed_share,omitempty"`
+	RoundTrip  float64 `json:"round_trip_ms,omitempty"`
+	Overloaded bool    `json:"overloaded,omitempty"`
+}
+
+type results struct {
+	setting
+	samples []sample
+}
+
+// readResults ignores a last line that was cut short.
+func readResults(in io.Reader) (*results, error) {
+	var r results
+	decoder := json.NewDecoder(in)
+	if err := decoder.Decode(&r.setting); err != nil {
+		return nil, err
+	}
+	for {
+		var x sample
+		if err := decoder.Decode(&x); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return &r, nil
+		} else if err != nil {
+			return nil, err
+		}
+		r.samples = append(r.samples, x)
+	}
+}
+
+// figure selects one value from each round.
+type figure struct {
+	title   string
+	section string
+	level   int
+	value   func(sample) float64
+	spread  bool // the page shows the lowest and highest value too
+}
+
+func (r *results) matching(system string, f figure) []sample {
+	return slices.DeleteFunc(slices.Clone(r.samples), func(x sample) bool { return x.System != system || x.Section != f.section || x.Level != f.level })
+}
+
+func (r *results) values(system string, f figure) (values []float64) {
+	for _, x := range r.matching(system, f) {
+		values = append(values, f.value(x))
+	}
+	return values
+}
+
+// ratios divides raftmq's values by those of another system, in the rounds that have both.
+func (r *results) ratios(other string, f figure) (ratios []float64) {
+	for _, ours := range r.matching(raftmq, f) {
+		for _, theirs := range r.matching(other, f) {
+			if ours.Round == theirs.Round && f.value(theirs) > 0 {
+				ratios = append(ratios, f.value(ours)/f.value(theirs))
+			}
+		}
+	}
+	return ratios
+}
+
+func median(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}
