@@ -120,6 +120,9 @@ type CatalogOptions struct {
 	// FirstUser returns the super user of a new cluster, which then authenticates and authorizes from its first request.
 	// It is called only when a cluster is created, and nothing is served until it succeeds. Nil: a new cluster is open.
 	FirstUser func() (name, password string, err error)
+
+	// StaleUsersMax is how long a broker group with authentication on serves clients while it cannot sync. 0: for ever.
+	StaleUsersMax time.Duration
 }
 
 // TierOptions configure the second tier. They should be the same on all members of a broker group.
@@ -234,7 +237,7 @@ func (o *Options) config() *settings.Config {
 		ForwardBudget: o.ForwardBudget, FollowerReads: o.FollowerReads, HotBytes: o.HotBytes, PullsParkedMax: o.PullsParkedMax, AdminAllow: o.AdminAllow,
 		BoundaryBytes: o.BoundaryBytes, Retention: o.Retention, DeleteAt: o.DeleteAt, RetentionBytes: o.RetentionBytes, DiskFreeMin: o.DiskFreeMin,
 		KeepUnread: o.KeepUnread, DiskReserve: o.Raft.ReserveBytes, CatalogAddresses: o.Catalog.Addresses,
-		BrokerGroups: o.Catalog.Groups, ClusterID: o.Catalog.ClusterID, AccessControl: o.Catalog.AccessControl,
+		BrokerGroups: o.Catalog.Groups, ClusterID: o.Catalog.ClusterID, AccessControl: o.Catalog.AccessControl, StaleUsersMax: o.Catalog.StaleUsersMax,
 		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
 		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo, FeatureLevelMax: o.FeatureLevelMax,
 	}

@@ -16,6 +16,7 @@
 //	            light_progress.go: the same, and the leases, for light queues; measured.go paces those scans
 //	check.go    which part of each topic a change removes, and the report on it
 //	pending.go  the pending messages of the broker group, or of one topic
+//	since.go    whether a topic has got messages since a time
 //	age.go      where the messages of a given age end in each queue
 //
 // # Invariants

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -30,6 +31,12 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 	}
 	u := s.newUpdate()
 	u.keepTopics = from.Lineage != to.Lineage || fetched.KeepTopics
+	if from.Revision == 0 && !s.Joining() { // the catalog may have lost what an interrupted first sync has copied
+		u.keepTopics = true
+	}
+	search, cancel := context.WithTimeout(s.ctx, searchTimeMax)
+	defer cancel()
+	u.usedSinceDeletion = s.usedSinceDeletion(search, u.fetched, fetched.Now)
 	if fetched.Replace { // the first entry may empty the copy
 		u.held = catalogserver.Index(s.deps.State.CatalogCopy().Records("")).Get
 		from.Epoch, from.Lineage, from.Revision = to.Epoch, to.Lineage, 0
@@ -43,6 +50,11 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 		span, err := u.commands(batch)
 		if err != nil {
 			return err
+		}
+		if len(rest) > 0 && from.Revision > 0 && s.hasIdentity() {
+			batch = append(slices.Clip(batch), u.target(to))
+		} else if u.held(catalogserver.TargetKey) != nil {
+			batch = append(slices.Clip(batch), &state.CatalogRecord{CatalogKey: catalogserver.TargetKey})
 		}
 		entry := append(state.AppendSyncCatalog(nil, p, batch, uint16(span.count)), span.bytes...)
 		results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, entry, 1+span.count)
@@ -74,6 +86,8 @@ type update struct {
 	inUse      func(group, topic string) bool
 	room       int  // for more topics
 	keepTopics bool // the broker group was restored or recovered, perhaps to get a deleted topic back (invariant 2)
+
+	usedSinceDeletion func(topic state.CatalogKey) bool // nil unless the records come from the catalog
 }
 
 func (c *Catalog) newUpdate() *update {
@@ -81,6 +95,13 @@ func (c *Catalog) newUpdate() *update {
 		state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{},
 		room: c.deps.TopicsMax - c.deps.State.TopicCount(), inUse: c.deps.InUse,
 	}
+}
+
+// target returns the record which says that the copy is on its way to a position.
+func (u *update) target(to state.CatalogPosition) *state.CatalogRecord {
+	k := catalogserver.HistoryKey
+	history := catalogserver.HistoryIn(catalogserver.Records{k: cmp.Or(u.fetched[k], u.held(k))}, to.Epoch)
+	return &state.CatalogRecord{CatalogKey: catalogserver.TargetKey, Value: history.Head().ID, Revision: to.Revision}
 }
 
 // rank orders the records of a sync. A stamp never precedes its record. Those that describe the copy as a whole change
@@ -228,6 +249,14 @@ func (u *update) lifetime(l *commandList, rec *state.CatalogRecord) {
 func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	held := u.held(rec.CatalogKey)
 	deleted := held != nil && held.Created != rec.Created && !u.keepTopics
+	var own *state.Topic
+	if deleted && u.usedSinceDeletion != nil && u.usedSinceDeletion(rec.CatalogKey) {
+		deleted = false
+		if own = u.state.Topic(rec.Name); own != nil && catalogserver.IsConfined(held) {
+			own = remnant(*own)
+			l.add(state.AppendPutTopic(nil, *own, false))
+		}
+	}
 	if deleted {
 		l.add(state.AppendDeleteTopic(nil, rec.Name))
 	}
@@ -240,7 +269,7 @@ func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	}
 	ifAbsent := t.Attributes[topicattr.AttributeUnplaced] != ""
 	if ifAbsent && !deleted {
-		if own := u.state.Topic(t.Name); own != nil { // it may have more queues here, with messages
+		if own = cmp.Or(own, u.state.Topic(t.Name)); own != nil { // it may have more queues here, with messages
 			t, ifAbsent = *own, false
 		} else if u.room--; u.room < 0 {
 			return nil

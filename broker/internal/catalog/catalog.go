@@ -34,7 +34,10 @@ type Deps struct {
 	AfterRegistered func(then func())
 	Logger          hclog.Logger
 
-	FirstUser func() (name, password string, err error) // see broker.CatalogOptions
+	FirstUser     func() (name, password string, err error) // see broker.CatalogOptions
+	StaleUsersMax func() time.Duration                      // the same
+
+	MayHaveStored func(ctx context.Context, topic string, since time.Time) bool // see backlog.View
 }
 
 // Catalog is a member's connection to the cluster catalog.
@@ -46,6 +49,7 @@ type Catalog struct {
 	joined        atomic.Bool // caches that Joining is false, which it then stays
 	subscriptions atomic.Bool // there may be subscriptions that the catalog lacks
 	failure       atomic.Pointer[failure]
+	usersChecked  atomic.Int64 // the Unix time at which CheckUsersAge last succeeded
 
 	mu      sync.RWMutex
 	session *session // nil unless this member leads

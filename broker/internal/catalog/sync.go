@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ func (s *session) signed(req *catalogserver.Request) *catalogserver.Request {
 	held := s.deps.State.CatalogCopy()
 	req.Group, req.Lineage, req.Detached = s.deps.Config.Name, s.deps.Node.Lineage(), s.isDetached()
 	req.Cluster, req.CatalogLineage = catalogserver.ClusterIn(held).ID, catalogserver.LineageIn(held, s.deps.Group)
-	req.Branch = catalogserver.HistoryIn(held, req.Epoch).Head().ID
+	req.Branch, req.Target = catalogserver.HistoryIn(held, req.Epoch).Head().ID, held.Get(catalogserver.TargetKey)
 	req.Full, req.Partial = s.hasIdentity(), held.Get(catalogserver.OwnerKey) == nil
 	if req.Op == catalogserver.OpJoin {
 		req.Cluster = s.deps.Surroundings().Cluster
@@ -49,7 +50,10 @@ func (s *session) request(ctx context.Context, req *catalogserver.Request) (*cat
 // follow syncs whenever the catalog has changed or there are subscriptions to report, until the term ends.
 func (s *session) follow() {
 	for s.ctx.Err() == nil {
-		s.retry(func() error { return s.sync(s.ctx) })
+		s.retry(func() error {
+			err := s.sync(s.ctx)
+			return cmp.Or(err, s.recordSync(err == nil))
+		})
 		for s.ctx.Err() == nil {
 			p := s.position()
 			resp, err := s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpWatch, Epoch: p.Epoch, Revision: p.Revision})

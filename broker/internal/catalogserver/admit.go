@@ -41,7 +41,7 @@ func (s *Server) check(req *Request) error {
 	if err := s.checkCluster(req); err != nil && (req.Op == OpJoin || !s.mayYield(req)) {
 		return err
 	}
-	if req.Op != OpJoin && req.Op != OpOffer && (req.Op == OpProbe || req.Epoch != p.Epoch || req.Revision > s.point().end(req.Branch)) {
+	if req.Op != OpJoin && req.Op != OpOffer && (req.Op == OpProbe || req.Epoch != p.Epoch || !s.point().continues(req.Branch, req.Revision, req.Target)) {
 		return errDiverged
 	}
 	return nil
@@ -144,7 +144,7 @@ func (s *Server) checkStranger(req *Request) error {
 func (s *Server) admit(req *Request, o *offer) error {
 	catalog, at := s.state.Catalog(), s.point()
 	related := o.revision > 0 && o.Root == at.Root
-	if related && at.end(o.Head().ID) < o.revision {
+	if related && !at.continues(o.Head().ID, o.revision, o.Get(TargetKey)) {
 		if err := s.merge(o); err != nil {
 			return err
 		}

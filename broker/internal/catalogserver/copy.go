@@ -30,6 +30,11 @@ var (
 	OwnerKey = state.CatalogKey{Kind: kindCopy, Scope: localScope, Name: "owner"}
 	// DetachedKey identifies a record that marks a copy as that of another cluster.
 	DetachedKey = state.CatalogKey{Kind: kindCopy, Scope: localScope, Name: "detached"}
+	// TargetKey identifies a record that a copy has between the entries of one sync. Its value and its revision are the
+	// branch and the revision that the sync leads to, some of whose changes the copy has already.
+	TargetKey = state.CatalogKey{Kind: kindCopy, Scope: localScope, Name: "target"}
+	// UnsyncedKey identifies a record of a copy whose syncs fail. Its value says since when, in Unix milliseconds.
+	UnsyncedKey = state.CatalogKey{Kind: kindCopy, Scope: localScope, Name: "unsynced"}
 )
 
 func lineageKey(group string) state.CatalogKey {

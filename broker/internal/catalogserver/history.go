@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"slices"
 	"time"
+
+	"github.com/raftmq/raftmq/broker/state"
 )
 
 // historyMax bounds the branches that a History remembers.
@@ -59,6 +61,11 @@ func (p point) end(branch string) uint64 {
 	default:
 		return p.Branches[at+1].After
 	}
+}
+
+// continues reports whether p has all changes of a copy. target is the copy's record with TargetKey, or nil.
+func (p point) continues(branch string, revision uint64, target *state.CatalogRecord) bool {
+	return revision <= p.end(branch) && (target == nil || target.Revision <= p.end(target.Value))
 }
 
 // common returns the last revision that two points with one root share. If one has forgotten all branches of the other,

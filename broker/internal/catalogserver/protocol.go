@@ -76,6 +76,7 @@ type Request struct {
 	Lineage        string
 	CatalogLineage string                 // of the catalog group, as far as its copy knows
 	Branch         string                 // the newest in its copy's History
+	Target         *state.CatalogRecord   // its copy's record with TargetKey, if a sync is incomplete
 	Detached       bool                   // it was restored as a copy of Cluster, and has followed no catalog since
 	Full           bool                   // it copies the records of all broker groups
 	Partial        bool                   // its copy does not have those yet
@@ -106,6 +107,7 @@ type Response struct {
 	Epoch    string
 	Revision uint64
 	Records  []*state.CatalogRecord
+	Now      int64    // with Records: the present time by the clock of their stamps
 	Complete bool     // Records are all that the broker group copies, without tombstones: what is missing was deleted
 	Groups   []string // after OpChange: the broker groups that follow the catalog
 	Body     []byte   // after OpNodeReport

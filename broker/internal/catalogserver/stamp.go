@@ -22,6 +22,7 @@ const (
 type stamp struct {
 	Changed int64 `json:"changed"`
 	Revoked int64 `json:"revoked,omitempty"` // the last deletion of a user, of its rules or of a quota
+	Deleted int64 `json:"deleted,omitempty"` // the last deletion of a topic
 }
 
 func stampKey(k state.CatalogKey) state.CatalogKey {
@@ -38,8 +39,16 @@ func isRevocable(k state.CatalogKey) bool { return k.Kind == KindAccess && IsAcc
 func (s stamp) renewed(rec *state.CatalogRecord) stamp {
 	if s.Changed = max(s.Changed+1, time.Now().UnixMicro()); rec.Value == "" && isRevocable(rec.CatalogKey) {
 		s.Revoked = s.Changed
+	} else if rec.Value == "" && rec.Kind == KindTopic {
+		s.Deleted = s.Changed
 	}
 	return s
+}
+
+// DeletionAge returns how long before now, a Response.Now, a topic was last deleted. It is 0 if t does not know.
+func DeletionAge(t Table, topic state.CatalogKey, now int64) time.Duration {
+	deleted := cmp.Or(decode[stamp](t.Get(stampKey(topic))).Deleted, now)
+	return time.Duration(now-deleted) * time.Microsecond
 }
 
 // stamps returns the stamps that must be written with records. A revocation or a setting gets one even if it changes

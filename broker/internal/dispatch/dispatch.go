@@ -170,6 +170,10 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		r.Fail(rpc.Refuse(rpc.ErrNoPermission, "request type %d needs the credentials of a super user, because admin.require_login is set", r.Code))
 		return
 	}
+	if err := m.Auth.CheckCurrent(r.Account, r.Rule.Class == protocol.Admin); err != nil && r.Rule.Class != protocol.Peer {
+		r.Fail(err)
+		return
+	}
 	if err := m.LostName(); err != nil && r.Rule.Class != protocol.Peer {
 		r.Fail(rpc.Refuse(rpc.ErrUnavailable, "%v", err))
 		return

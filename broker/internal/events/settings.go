@@ -24,6 +24,7 @@ var reloadable = []struct {
 	key   string
 	value func(o *settings.Config) any
 }{
+	{"admin.stale_users_max", func(o *settings.Config) any { return o.StaleUsersMax }},
 	{"admin.allow", func(o *settings.Config) any { return o.AdminAllow }},
 	{"group.auto_create", func(o *settings.Config) any { return o.AutoCreateGroup }},
 	{"read.from_followers", func(o *settings.Config) any { return o.FollowerReads }},

@@ -34,6 +34,7 @@ type Config struct {
 	FollowerReads  bool
 	HotBytes       int64
 	PullsParkedMax int
+	StaleUsersMax  time.Duration
 	AdminAllow     []string
 
 	BoundaryBytes  int64

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -267,6 +268,7 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 	}
 	if o.secure {
 		c.TLS.Mode, c.Admin.User, c.Admin.PasswordFile, c.Admin.RequireLogin = "enforcing", firstUser, passwordFile, true
+		c.Admin.StaleUsersMax = time.Hour
 		dir := filepath.Join(filepath.Dir(file), certificatesDir)
 		if _, err := os.Stat(dir); err == nil {
 			return fmt.Errorf("%s exists: move the existing certificates away, or create the cluster file in another directory", dir)

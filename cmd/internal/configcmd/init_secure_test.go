@@ -43,7 +43,7 @@ func TestSecureInitKeepsOtherContexts(t *testing.T) {
 	for i, step := range []struct{ file, context string }{{"prod.hcl", "prod"}, {"prod.yaml", "prod-2"}} {
 		file := filepath.Join(t.TempDir(), step.file)
 		c := initAndLoad(t, environ, file, "--secure --hosts 192.0.2.1,192.0.2.2,192.0.2.3")
-		if c.TLS.Mode != "enforcing" || !c.TLS.BetweenNodes || !c.Admin.RequireLogin {
+		if c.TLS.Mode != "enforcing" || !c.TLS.BetweenNodes || !c.Admin.RequireLogin || c.Admin.StaleUsersMax == 0 {
 			t.Errorf("%s leaves something open: %+v, %+v", step.file, c.TLS, c.Admin)
 		}
 		if text, _ := os.ReadFile(file); strings.Count(string(text), "\n") > 40 {

@@ -108,7 +108,7 @@ func brokerHosts(c *config.Config) (hosts []netip.Addr) {
 // That must not keep the node from starting; a broker group that needs the catalog reports that the secrets differ.
 func catalogOptions(c *config.Config) broker.CatalogOptions {
 	first := &c.Brokers[0]
-	o := broker.CatalogOptions{Group: first.Name}
+	o := broker.CatalogOptions{Group: first.Name, StaleUsersMax: c.Admin.StaleUsersMax}
 	if o.Secret, _ = first.Raft.LoadSecret(); c.Tier.Rehearsal {
 		o.Secret = rehearsalSecret(o.Secret)
 	}

@@ -1,0 +1,34 @@
+package backlog
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/loss"
+)
+
+// MayHaveStored reports whether a message for a topic may have been stored since a time, in its queues or as a pending
+// one. If it cannot tell before ctx ends, the answer is yes.
+func (v *View) MayHaveStored(ctx context.Context, topic string, since time.Time) bool {
+	messages := v.state.Blocking(ctx)
+	hasGrown := func(t *state.Topic) bool {
+		for queue := int32(0); t != nil && queue < t.Queues(); queue++ {
+			at, err := messages.OffsetByTime(keyOf(t, queue), since.UnixMilli(), false)
+			if err != nil || at < v.state.Range(keyOf(t, queue)).Max {
+				return true
+			}
+		}
+		return false
+	}
+	var pending loss.Report
+	for name := range pendingKinds {
+		if hasGrown(v.state.Topic(name)) {
+			if addPendingFor(ctx, v.state, messages, loss.Query{Topic: topic}, &pending) != nil {
+				return true
+			}
+			break
+		}
+	}
+	return pending.Incomplete || pending.Pending > 0 || hasGrown(v.state.Topic(topic))
+}
