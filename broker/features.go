@@ -36,6 +36,7 @@ var features = []feature{
 			Workers: m.sendWorkers, Auth: m.auth, Producers: m.clients.Producers, Topics: m.topics, Writer: m.writer, Router: m.router,
 			Scheduled: m.scheduled, Events: m.events, Metrics: m.metrics, Quotas: m.quotas, Node: m.node,
 			HolderGroup: func() string { return m.cleaner.Holder().Group }, Placements: catalog.Placements{Catalog: m.catalog},
+			IsAdministrator: m.isAdmin,
 		}
 	}),
 	newFeature(pull.Feature, func(m *member) pull.Deps {

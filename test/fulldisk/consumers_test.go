@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	letter "github.com/raftmq/raftmq/internal/deadletter"
@@ -95,6 +96,12 @@ func TestDeadLettersAreStoredResentAndPurgedOnAFullDisk(t *testing.T) {
 		}
 		c.fill(0)
 		c.Must(toRetryTopic("CLIENT_INNER_PRODUCER", 17))
+		configure := c.Configure
+		c.Configure = func(o *broker.Options) { configure(o); o.AdminAllow = nil }
+		c.Reload()
+		c.Refused(toRetryTopic(letter.ProducerGroup, 0), "disk full") // only an administrator can purge afterwards
+		c.Configure = configure
+		c.Reload()
 		c.Must(toRetryTopic(letter.ProducerGroup, 0))
 		if group = "bystander"; toRetryTopic("CLIENT_INNER_PRODUCER", 17) == nil {
 			c.T.Error("the dead letter of a consumer group that holds no log has used the reserve")

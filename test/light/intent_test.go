@@ -63,6 +63,31 @@ func TestOnlyAPermissionMakesASendACopy(t *testing.T) {
 	})
 }
 
+func TestWithoutAuthorizationOnlyAnAdministratorMigrates(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		c.Start()
+		c.Must(c.at().putTopic("keys", 1, "+cleanup.policy=COMPACTION"))
+		for _, change := range map[string]func(*broker.Options){
+			"an administrator": nil,
+			"another network":  func(o *broker.Options) { o.AdminAllow = nil },
+			"no login":         func(o *broker.Options) { o.AdminLogin = true },
+		} {
+			c.configure(change)
+			c.Reload()
+			for _, m := range c.Groups[0].Members {
+				to := c.at()
+				to.addr = m.Address
+				if err := to.sendMarked(topicattr.MigrationProducer, "keys", "without a key"); change == nil {
+					c.Must(err)
+				} else {
+					c.refused(err, protocol.NoPermission, "admin command")
+				}
+				c.Must(to.sendMarked("forwarder", "keys", "m", message.PropertyKeys, "k"))
+			}
+		}
+	})
+}
+
 func TestOnlyAMigrationCanMarkACopyOfItsTopic(t *testing.T) {
 	simulate(t, 1, func(c *cluster) {
 		tenant, operator := c.startWithTenants()["a"], c.at()

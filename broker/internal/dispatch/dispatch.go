@@ -170,6 +170,10 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		r.Fail(rpc.Refuse(rpc.ErrNoPermission, "request type %d needs the credentials of a super user, because admin.require_login is set", r.Code))
 		return
 	}
+	if r.Rule.NeedsAdmin != nil && !r.Forwarded && r.Rule.NeedsAdmin(r.Ext) && !m.Auth.AuthorizationEnabled() && !d.IsAdministrator(r) {
+		r.Fail(rpc.Refuse(rpc.ErrNoPermission, "this request belongs to an admin command; see admin.allow and admin.require_login of the broker"))
+		return
+	}
 	if err := m.Auth.CheckCurrent(r.Account, r.Rule.Class == protocol.Admin); err != nil && r.Rule.Class != protocol.Peer {
 		r.Fail(err)
 		return
@@ -262,7 +266,20 @@ func (d *Dispatcher) run(r *rpc.Request) {
 // forwarded request was already checked by the member that has the client's connection.
 func (d *Dispatcher) mayAdminister(r *rpc.Request) bool {
 	m := d.recovered.Load()
-	return r.Forwarded || m != nil && m.Auth.AuthorizationEnabled() || sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client)
+	return r.Forwarded || m != nil && m.Auth.AuthorizationEnabled() || d.hasAdminAddress(r)
+}
+
+func (d *Dispatcher) hasAdminAddress(r *rpc.Request) bool {
+	return sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client)
+}
+
+// IsAdministrator reports whether the client of an authenticated request may send admin requests to this member while
+// authorization is off.
+func (d *Dispatcher) IsAdministrator(r *rpc.Request) bool {
+	if d.AdminLogin.Load() {
+		return r.Account != nil && r.Account.Super
+	}
+	return d.hasAdminAddress(r)
 }
 
 // sameMachine reports whether a client runs on this machine. Such a client dials the advertised address, and its source address is the same.

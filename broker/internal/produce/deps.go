@@ -41,7 +41,8 @@ type Deps struct {
 	Metrics    *stats.Metrics
 	Quotas     *quota.Limiter
 
-	HolderGroup func() string // the consumer group whose unread messages keep the oldest log, or ""
+	HolderGroup     func() string           // the consumer group whose unread messages keep the oldest log, or ""
+	IsAdministrator func(*rpc.Request) bool // see dispatch.Dispatcher
 }
 
 // Feature lists the handlers of this package.

@@ -48,9 +48,9 @@ func newReplier(d *Deps) *replier {
 func (h *replier) Rules() []rpc.Rule {
 	const note = "Waits up to 2 s for a requester that sent its request here and is not connected. The reply is stored in the reply topic after delivery"
 	return []rpc.Rule{
-		{Code: protocol.CodeSendReplyMessage, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards,
+		{Code: protocol.CodeSendReplyMessage, Class: protocol.Produce, Needs: sendPermission, NeedsAdmin: claimsMigration, Follower: rpc.FollowerForwards,
 			Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
-		{Code: protocol.CodeSendReplyMessageV2, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards,
+		{Code: protocol.CodeSendReplyMessageV2, Class: protocol.Produce, Needs: sendPermission, NeedsAdmin: claimsMigration, Follower: rpc.FollowerForwards,
 			Handle: h.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields, Note: note},
 	}
 }

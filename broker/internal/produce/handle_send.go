@@ -57,6 +57,7 @@ type sender struct {
 	auth            *auth.Authorizer
 	quotas          *sendQuotas
 	holderGroup     func() string
+	isAdministrator func(*rpc.Request) bool
 
 	proposed     proposedSends
 	ids          message.UniqueIDs
@@ -70,7 +71,7 @@ func newSender(d *Deps) *sender {
 	s := &sender{
 		Replicated: d.Replicated, writer: d.Writer, topics: d.Topics, host: d.Host, brokerProps: newBrokerProperties(d.Config.Cluster),
 		consumesInOrder: func(group string) bool { return d.State.HasLocks(group, d.GroupClock.Now()) },
-		scheduled:       d.Scheduled, holderGroup: d.HolderGroup, placements: d.Placements,
+		scheduled:       d.Scheduled, holderGroup: d.HolderGroup, placements: d.Placements, isAdministrator: d.IsAdministrator,
 		router: d.Router, now: d.Now, brokerName: d.Config.Name, settings: d.Settings, metrics: d.Metrics, workers: d.Workers, isLeader: d.Self.IsLeader, groupTime: d.GroupClock.Now, events: d.Events, producers: d.Producers, auth: d.Auth,
 		proposed: proposedSends{findStored: d.State.FindSend, hasAbandoned: d.Node.HasAbandonedEntries},
 	}
@@ -80,10 +81,10 @@ func newSender(d *Deps) *sender {
 
 func (s *sender) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeSendMessage, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields},
-		{Code: protocol.CodeSendMessageV2, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields,
+		{Code: protocol.CodeSendMessage, Class: protocol.Produce, Needs: sendPermission, NeedsAdmin: claimsMigration, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields},
+		{Code: protocol.CodeSendMessageV2, Class: protocol.Produce, Needs: sendPermission, NeedsAdmin: claimsMigration, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields,
 			Note: "Never returns 10, 11 or 12. See \"Refused sends\" below"},
-		{Code: protocol.CodeSendBatchMessage, Class: protocol.Produce, Needs: sendPermission, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields},
+		{Code: protocol.CodeSendBatchMessage, Class: protocol.Produce, Needs: sendPermission, NeedsAdmin: claimsMigration, Follower: rpc.FollowerForwards, StoresMessage: true, Handle: s.serve, RewriteHosts: rpc.HostMap.RewriteMessageIDs, ErrorFields: sendErrorFields},
 	}
 }
 

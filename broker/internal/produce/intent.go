@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/access"
@@ -9,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/internal/deadletter"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // intent says what a send is for. It is decided once, by decideIntent, and nothing else looks at what the client
@@ -41,6 +43,16 @@ func (s *sender) decideIntent(d *draft) intent {
 
 func (s *sender) permits(d *draft, topic string, actions access.Action) bool {
 	return !s.auth.Check(d.r.Account, d.r.Client.Addr(), rpc.TopicResource(topic), actions).Denied()
+}
+
+// claimsMigration is the NeedsAdmin of sends. `raftmq migrate` cannot run without admin requests. `raftmq dlq resend`
+// can, and without authorization anybody may read dead letters.
+func claimsMigration(ext protocol.Fields) bool {
+	if !slices.ContainsFunc(ext, func(f protocol.Field) bool { return f.Value == topicattr.MigrationProducer }) {
+		return false
+	}
+	var d draft
+	return d.header.Decode(ext) == nil && d.claimsMigration()
 }
 
 func (d *draft) claimsMigration() bool {
@@ -80,7 +92,7 @@ func (d *draft) mark(producerGroup, property string) (value string) {
 // be unable to go on until its dead letter is stored, and an operator resends dead letters before purging them.
 func (s *sender) freesDisk(d *draft) bool {
 	if d.intent == resend {
-		return s.permits(d, d.resentFrom(), access.Delete)
+		return s.permits(d, d.resentFrom(), access.Delete) && (s.auth.AuthorizationEnabled() || s.isAdministrator(d.r))
 	}
 	return d.intent == retry && d.Topic.Name == message.DLQTopic(s.holderGroup())
 }

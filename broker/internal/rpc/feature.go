@@ -53,6 +53,9 @@ type Rule struct {
 	// RewriteHosts replaces the member addresses in a successful response by those for the client's network. It is nil if
 	// the response has none.
 	RewriteHosts func(h HostMap, resp *remoting.Command) *remoting.Command
+	// NeedsAdmin, if set, reports whether a request of another class is one that only administrators may send. It counts
+	// while authorization is off; with it, the handler checks permissions.
+	NeedsAdmin func(ext protocol.Fields) bool
 	// ErrorFields are put on every error reply.
 	ErrorFields func(r *Request) protocol.Fields
 	// ErrorDelay is how long an error is kept from a client that would take it for something else; nil: no client does.
