@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -73,6 +74,26 @@ func CheckInvisibleTime(millis, least int64) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, %d to %d are possible", millis, least, InvisibleMillisMax)
 	}
 	return nil
+}
+
+// CheckGroup refuses the pops of a consumer group from topics and light queues if it is nil, disabled or a lite group.
+func CheckGroup(g *state.Group) error {
+	switch {
+	case g == nil:
+		return topics.ErrGroupMissing
+	case !g.ConsumeEnable:
+		return rpc.Refuse(rpc.ErrNoPermission, "subscription group no permission, %s", g.Name)
+	case topics.LiteParent(g) != "":
+		return rpc.Refuse(rpc.ErrNoPermission, "%s", topics.RemarkLiteGroup(g))
+	}
+	return nil
+}
+
+// SetProperty sets a property of a message that is being delivered, if it fits.
+func SetProperty(m *message.Message, name, value string) {
+	if all := message.SetProperty(m.Properties, name, value); len(all) <= message.PropertiesMax {
+		m.Properties = all
+	}
 }
 
 // Duration converts an invisibility timeout. Group time has a resolution of one millisecond, so a lease that is one

@@ -139,14 +139,9 @@ func (h *popHandler) validate(p *pop) (err error) {
 	if t := p.queue.Topic; t != nil && t.Perm&protocol.PermRead == 0 {
 		return rpc.Refuse(rpc.ErrNoPermission, "the topic[%s] peeking message is forbidden", t.Name)
 	}
-	if p.group = h.Group(p.header.ConsumerGroup); p.group == nil {
-		return topics.ErrGroupMissing
-	}
-	if !p.group.ConsumeEnable {
-		return rpc.Refuse(rpc.ErrNoPermission, "subscription group no permission, %s", p.group.Name)
-	}
-	if topics.LiteParent(p.group) != "" {
-		return rpc.Refuse(rpc.ErrNoPermission, "%s", topics.RemarkLiteGroup(p.group))
+	p.group = h.Group(p.header.ConsumerGroup)
+	if err := lease.CheckGroup(p.group); err != nil {
+		return err
 	}
 	p.ordered = p.header.Order || p.group.ConsumeMessageOrderly
 	return nil
@@ -363,7 +358,7 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 		receipt.QueueOffset, delivered = int64(read.Offset), append(delivered, int64(read.Offset))
 		body, err = AppendMessage(body, read, func(m *message.Message) {
 			m.ReconsumeTimes += earlier
-			m.Properties = withProperties(m.Properties, message.KeyValue{Name: message.PropertyPopCheckpoint, Value: receipt.String()})
+			lease.SetProperty(m, message.PropertyPopCheckpoint, receipt.String())
 		})
 		if err != nil {
 			return err
@@ -376,14 +371,6 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 	h.RecordDelivery(p.r, &p.queue, p.group.Name, len(delivered), len(body))
 	p.r.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
 	return nil
-}
-
-// withProperties sets properties if they fit.
-func withProperties(properties string, set ...message.KeyValue) string {
-	if all := message.SetProperties(properties, set...); len(all) <= message.PropertiesMax {
-		return all
-	}
-	return properties
 }
 
 func (p *pop) responseHeader() protocol.PopMessageResponseHeader {

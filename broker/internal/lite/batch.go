@@ -233,9 +233,7 @@ func appendLiteMessage(dst []byte, from state.LightMessage, liteTopic string, ea
 	}
 	m.QueueID, m.QueueOffset, m.ReconsumeTimes = 0, from.Offset, m.ReconsumeTimes+earlier
 	if named, _ := message.Property(m.Properties, message.PropertyLiteTopic); named != liteTopic { // it was sent with the name of the light queue
-		if p := message.SetProperty(m.Properties, message.PropertyLiteTopic, liteTopic); len(p) <= message.PropertiesMax {
-			m.Properties = p
-		}
+		lease.SetProperty(&m, message.PropertyLiteTopic, liteTopic)
 	}
 	return message.AppendStored(dst, &m)
 }

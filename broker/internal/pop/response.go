@@ -166,9 +166,7 @@ func (h *handler) restoreTopic(b *batch, part *batchPart, stored []byte, header 
 			return
 		}
 		m.Topic, receipt.QueueOffset = b.topic.Name, int64(m.QueueOffset)
-		if withReceipt := message.SetProperty(m.Properties, message.PropertyPopCheckpoint, receipt.String()); len(withReceipt) <= message.PropertiesMax {
-			m.Properties = withReceipt
-		}
+		lease.SetProperty(&m, message.PropertyPopCheckpoint, receipt.String())
 		all = message.AppendStored(all, &m)
 	})
 	return all
