@@ -186,15 +186,74 @@ func TestNoLateCommitUndoesAReset(t *testing.T) {
 	}
 }
 
-func TestAClientThatKeepsItsOwnOffsetsIsNotRedirectedForever(t *testing.T) {
+// The client may have missed the responses, or may keep its own offsets.
+func TestAClientIsRedirectedAgainButNotForever(t *testing.T) {
 	resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
 		a := instance(g, "a").declare("CLUSTERING", "*", 1, leader)
 		g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3)
-		a.wantPull(leader, 8, protocol.PullOffsetMoved, 3)
-		g.pass(2 * time.Second)
+		for range 10 {
+			a.wantPull(leader, 8, protocol.PullOffsetMoved, 3)
+			a.commitOneway(leader, 8) // takes a second
+		}
+		g.wantOffset(leader, 3)
 		a.wantPull(leader, 8, protocol.Success, 10)
 		a.commitOneway(leader, 10)
 		g.wantOffset(leader, 10)
+	})
+}
+
+func TestOffsetsThatAreMinutesLateDoNotUndoAReset(t *testing.T) {
+	if testing.Short() {
+		t.Skip("lets minutes pass")
+	}
+	for _, stale := range []int64{1, 9} { // the reset skips, or replays
+		resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
+			owner, slow := instance(g, "owner").declare("CLUSTERING", "*", 1, leader), instance(g, "slow")
+			g.commit(leader, stale, protocol.Success)
+			g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3)
+			owner.wantPull(leader, 3, protocol.Success, 5)
+			leader = g.replaceLeader(leader)
+			g.pass(90 * time.Second)
+			follower := (leader + 1) % 3
+			owner.declare("CLUSTERING", "*", 1, 0, 1, 2).commitOneway(follower, stale)
+			slow.ask(leader, 11, pullFields("g", "T", 0, stale), nil)
+			slow.commitOneway(leader, stale)
+			slow.declare("CLUSTERING", "*", 1, 0, 1, 2).commitOneway(leader, stale)
+			g.wantOffset(leader, 3)
+			slow.wantPull(follower, stale, protocol.PullOffsetMoved, 3)
+
+			owner.wantPull(follower, 5, protocol.Success, 7)
+			owner.commitOneway(leader, 7)
+			g.wantOffset(leader, 7)
+			slow.wantPull(leader, 7, protocol.Success, 9) // it takes the queue over
+			slow.commitOneway(follower, 9)
+			g.wantOffset(leader, 9)
+		})
+	}
+}
+
+func TestAliasesDoNotDoubleAResetAcrossALeaderChange(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits until a request is no longer taken for a copy")
+	}
+	withDoors(t, func(g *testGroup, leader int) {
+		g.call(leader, 34, nil, consumerHeartbeat("c", "g", "T"))
+		tool := attach(g, "127.0.0.1")
+		send := func(member int, want uint32) {
+			t.Helper()
+			resp := tool.ask(member, 222, resetFields(), nil)
+			if _, generation, _ := g.members[leader].broker.State().ConsumerOffset("g", "T", 0); resp.Code != 0 || (generation+1)/2 != want {
+				t.Fatalf("code %d after %d resets, want %d", resp.Code, (generation+1)/2, want)
+			}
+		}
+		first := leader
+		send(first, 1)
+		g.kill(first)
+		leader = g.leader(first)
+		send((first+1)%3, 1)
+		send((first+2)%3, 1)
+		g.pass(15 * time.Second)
+		send(leader, 2)
 	})
 }
 
@@ -275,7 +334,7 @@ func TestAReconnectedInstanceDoesNotGetAnothersFilter(t *testing.T) {
 // Heartbeats with an unchanged fingerprint carry no subscriptions.
 func TestATopicLeavesWithItsLastInstance(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits until a subscription is abandoned")
+		t.Skip("waits until the leader notes that an instance has left")
 	}
 	for distance := range 2 {
 		three(t, func(t *testing.T, g *testGroup, leader int) {
@@ -289,7 +348,7 @@ func TestATopicLeavesWithItsLastInstance(t *testing.T) {
 			d.HeartbeatFingerprint = 7
 			newer.ask(at, 34, nil, d.Encode())
 			d.WithoutSub, d.ConsumerDataSet[0].SubscriptionDataSet = true, nil
-			for _, want := range []string{"active", "abandoned"} {
+			for _, want := range []string{"active", "idle"} {
 				newer.ask(at, 34, nil, d.Encode())
 				g.pass(25 * time.Second)
 				if rec, _ := g.members[leader].broker.State().Subscription("g", "T"); rec.Status.String() != want {

@@ -20,7 +20,7 @@ const (
 func init() {
 	registerCommands(commandSpec{
 		kind: kindChangeInstances, name: "changeInstances", level: LevelSafeguards, apply: (*machine).applyChangeInstances,
-		payload:   "queue of a group, u8 operation, fields encoded as in table 42. 1 begin a reset: id, offset, first retained offset, awaited instances. 2 follow it, 3 follow it by broadcast: id, instance. 4 count skips: generation, first retained offset, offsets, skipping and subscribing instances. 5 add, 6 remove a filter: type, expression",
+		payload:   "queue of a group, u8 operation, fields encoded as in table 42. 1 begin a reset: id, offset, first retained offset, awaited instances, end of the queue, request hash, term. 2 follow it, 3 follow it by broadcast: id, instance. 4 count skips: generation, first retained offset, offsets, skipping and subscribing instances. 5 add, 6 remove a filter: type, expression. 7 forget skips: count",
 		onlyIf:    "1: the id is not that of the latest reset; 2, 3: it is; 4: the generation is the present one; 5: there are at most 32 filters then",
 		otherwise: "3; 1",
 	})
@@ -30,7 +30,7 @@ type instanceTable struct{ instances.Table }
 
 var instancesOf = registerTable(
 	tableSpec{table: tableInstances, name: "instances", key: "string group, string topic, i32 queue id or -1 for filters",
-		value: "signed varints, which also give the lengths of texts and lists. Reset: id, offset, awaited instances, instances that followed, end of the guard in group time (ms). Skips: count, first and last offset, time of the last count, skipping and subscribing instances. Filters: each a type and an expression"},
+		value: "signed varints, which also give the lengths of texts and lists. Reset: id, offset, awaited instances, instances that followed, end of the guard in group time (ms), end of the queue, request hash, term, time (ms). Skips: count, first and last offset, time of the last count, skipping and subscribing instances. Filters: each a type and an expression"},
 	func() instanceTable { return instanceTable{instances.Table{}} })
 
 func (r *reader) instancesKey() instances.Key {
@@ -67,19 +67,21 @@ func (m *machine) applyChangeInstances(e entry, payload []byte, r *raftlog.Resul
 		return
 	}
 	t := m.topics.get(k.Topic)
-	if r.Code = NoSuchTopic; t == nil {
+	if r.Code = NoSuchTopic; t == nil && !instances.ConcernsLightQueue(k, change) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	env := instances.Env{WallTime: e.wallTime, GroupTime: m.meta.groupTime}
-	env.Translate = func(o offset.Queue) offset.Queue { return m.withinQueueLocked(t, k.Queue, o) }
+	if env.Translate = func(o offset.Queue) offset.Queue { return o }; t != nil {
+		env.Translate = func(o offset.Queue) offset.Queue { return m.withinQueueLocked(t, k.Queue, o) }
+	}
 	if consumer := offsetsOf(m).get(k.Group, k.Topic, k.Queue); consumer != nil {
 		env.Generation = consumer.generation
 	}
 	row := instancesOf(m).Table[k.Group][k]
 	if r.Code = Stale; change.Apply(&row, env) {
-		r.Code = OK
+		r.Code, e.out.subscribed = OK, e.out.subscribed || k.Queue == WholeTopic
 		m.putInstancesLocked(k, row)
 	}
 }

@@ -11,14 +11,14 @@ import (
 )
 
 // PlanReplay returns the moves that take a consumer group back to its first skipped message in each queue of a scope.
-// No offset moves forward.
+// No offset moves forward. It leaves out light queues.
 func PlanReplay(ctx context.Context, a *client.Admin, group string, scope Scope) (moves []Move, err error) {
 	instances, err := a.Instances(ctx, group)
 	if err != nil {
 		return nil, err
 	}
 	for _, skips := range instances.Skips {
-		if scope.Topic != "" && scope.Topic != skips.Topic {
+		if skips.Light || scope.Topic != "" && scope.Topic != skips.Topic {
 			continue
 		}
 		queues, err := ConsumerLag(ctx, a, group, skips.Topic)

@@ -27,6 +27,7 @@ type Skips struct {
 	By     []string    `json:"by"`   // some of the instances that passed them
 	For    []string    `json:"for"`  // some of those that subscribed to them
 	Queues []FirstSkip `json:"queues"`
+	Light  bool        `json:"light,omitempty"` // Topic is a light queue
 }
 
 // FirstSkip is the offset from which the skipped messages of a queue are replayed.
@@ -54,7 +55,7 @@ func (g *GroupInstances) Add(more GroupInstances) {
 	for _, s := range more.Skips {
 		i := slices.IndexFunc(g.Skips, func(known Skips) bool { return known.Topic == s.Topic })
 		if i < 0 {
-			i, g.Skips = len(g.Skips), append(g.Skips, Skips{Topic: s.Topic})
+			i, g.Skips = len(g.Skips), append(g.Skips, Skips{Topic: s.Topic, Light: s.Light})
 		}
 		sum := &g.Skips[i]
 		sum.Count, sum.By, sum.For, sum.Queues = sum.Count+s.Count, union(sum.By, s.By), union(sum.For, s.For), append(sum.Queues, s.Queues...)

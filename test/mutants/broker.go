@@ -164,7 +164,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "max-offset-ahead", what: "the max offset is one ahead",
-		file: "broker/internal/offsets/handle_query_offset.go", is: "h.held(q.Topic, q.QueueID).Max), nil)", becomes: "h.held(q.Topic, q.QueueID).Max+1), nil)",
+		file: "broker/internal/offsets/handle_query_offset.go", is: "offsetField(end), nil)", becomes: "offsetField(end+1), nil)",
 		pkg: simTests, test: "TestInterleaving06",
 	},
 	{

@@ -24,8 +24,18 @@ func (v *View) Subscription(group, topic string) subscription.Record {
 		rec.Status = subscription.Idle // only this broker group had lost the topic, or a consumer has returned to another
 	case rec.Obsolete() && v.ReadsLight(group, topic):
 		rec.Status, rec.Broadcast = subscription.Idle, false
+	case live.Subscription != nil && live.Broadcasting:
+		usage, _ := v.consumers.Usage(group)
+		rec.Broadcast = usage[topic].Broadcast
+	case recorded && rec.Status == subscription.Idle && v.RunsWithout(group, topic):
+		rec.Status = subscription.Abandoned
 	}
 	return rec
+}
+
+// RunsWithout reports whether a consumer group has connected consumers, none of which reads a topic.
+func (v *View) RunsWithout(group, topic string) bool {
+	return v.consumers.AllHaveUnsubscribed(group, topic) && !v.ReadsLight(group, topic)
 }
 
 // Subscriptions describes the subscriptions of a consumer group, sorted by topic, without that to its retry topic.

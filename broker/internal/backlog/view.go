@@ -163,7 +163,7 @@ func (v *View) readers() map[string]readers {
 
 // withoutUnsubscribed sets the consumer groups aside whose clients no longer subscribe to t. Pop consumers read their
 // retry topic, and lite consumers their parent topic, without such a subscription. An obsolete record is not enough
-// to give up messages: one stray client of a stopped consumer group leaves such a record.
+// to give up messages: a stray client that runs for long enough leaves such a record.
 func (v *View) withoutUnsubscribed(t *state.Topic, all readers) readers {
 	r := readers{broadcasting: all.broadcasting}
 	for _, group := range all.subscribed {

@@ -67,9 +67,10 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 			}
 		}
 		if slices.ContainsFunc(batch, func(rec *state.CatalogRecord) bool {
-			return rec.Kind == catalogserver.KindSubscription && rec.Value == "" || rec.Kind == catalogserver.KindLifetime
+			return rec.Kind == catalogserver.KindSubscription && rec.Value == "" || rec.Kind == catalogserver.KindLifetime ||
+				rec.Kind == catalogserver.KindFilters && rec.Scope == s.deps.Config.Name
 		}) {
-			s.SubscriptionsChanged() // the consumer group may still be subscribed here
+			s.SubscriptionsChanged() // the consumer group may still be subscribed here, or have other filters by now
 		}
 		if len(rest) == 0 {
 			return nil

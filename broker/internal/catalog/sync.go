@@ -190,7 +190,7 @@ func (s *session) fetch(ctx context.Context) error {
 }
 
 // reportSubscriptions writes the subscriptions that the copy lacks to the catalog, with the copy's revision as their
-// value.
+// value, and the changes of the filters in force.
 func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPosition) error {
 	if !s.subscriptions.Swap(false) {
 		return nil
@@ -209,6 +209,9 @@ func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPos
 				req.Records = append(req.Records, catalogserver.Lifetime{Since: rec.Since, Start: rec.Start}.Record(k))
 			}
 		}
+	}
+	if catalogserver.ClusterIn(s.deps.State.CatalogCopy()).ID != "" {
+		req.Records = append(req.Records, catalogserver.ChangedFilters(s.deps.State, s.deps.Config.Name)...)
 	}
 	if len(req.Records) == 0 {
 		return nil

@@ -18,6 +18,7 @@
 //	stream.go      the connections over which it reaches the other leaders for that
 //	static_topic.go  checks the mappings of a static topic across its broker groups
 //	first_use.go   places a topic that a message has created, and decides the selector of a topic
+//	filters.go     the filters that each broker group has in force
 //	admit.go       checks who asks, and takes in an offered copy
 //	copy.go        reads such a copy
 //	history.go     says what a copy and the catalog have in common

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -54,16 +55,22 @@ func RecentSkips(s *state.State, group string, now time.Time) []protocol.Skips {
 // retainedSkips returns the skips of one queue, or nothing if none of those messages is stored any more.
 func retainedSkips(s *state.State, broker string, k instances.Key, skips instances.Skips) []protocol.Skips {
 	t := s.Topic(k.Topic)
-	if skips.Count == 0 || t == nil || k.Queue >= t.ReadQueues {
+	if skips.Count == 0 || t != nil && k.Queue >= t.ReadQueues {
 		return nil
 	}
-	queue := consumequeue.Key{Topic: t.ID, Queue: k.Queue}
-	retained := s.Range(queue).Min
-	if s.Translate(queue, skips.Last) < retained {
+	var held offset.Range
+	if t == nil {
+		held = s.LightRange(k.Topic)
+	} else {
+		queue := consumequeue.Key{Topic: t.ID, Queue: k.Queue}
+		held, skips.First, skips.Last = s.Range(queue), s.Translate(queue, skips.First), s.Translate(queue, skips.Last)
+	}
+	if skips.Last < held.Min {
 		return nil
 	}
-	first := protocol.FirstSkip{Broker: broker, Queue: k.Queue, Offset: int64(max(retained, s.Translate(queue, skips.First)))}
+	first := protocol.FirstSkip{Broker: broker, Queue: k.Queue, Offset: int64(max(held.Min, skips.First))}
 	return []protocol.Skips{{
 		Topic: k.Topic, Count: skips.Count, Last: time.UnixMilli(skips.Noted).UTC(), By: skips.By, For: skips.For, Queues: []protocol.FirstSkip{first},
+		Light: t == nil,
 	}}
 }

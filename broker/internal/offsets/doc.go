@@ -14,6 +14,7 @@
 //   - handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
 //   - [Initial] (initial.go) records where a consumer group starts when its first heartbeat with a topic arrives.
 //     starting_point.go chooses the offsets, and subscriptions.go keeps the subscription records up to date.
+//     late_start.go serves the pull consumers whose beginning this broker group has missed.
 //   - [LagMonitor] (lag_monitor.go) measures all consumer groups for the metrics, and [LagHistory]
 //     (lag_history.go) keeps up to a week of samples.
 //

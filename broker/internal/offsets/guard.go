@@ -14,11 +14,14 @@ import (
 )
 
 // ResetGuard keeps offsets from before a reset from undoing it. Clients do not say whether they know of a reset, so a
-// reset has two phases, both of which are replicated:
+// reset has three phases, all of which are replicated:
 //
 //  1. Until a consumer pulls from the new offset, every other pull is sent there, and all commits are void.
 //  2. For instances.GuardTime after that, the leader serves all pulls of the queue, and a commit counts only if
 //     consumers have read up to it since the reset.
+//  3. For lingerTime more, that still holds where an earlier offset would undo the reset (see Lingers), except for the
+//     instances that have followed it and send their commits straight to the leader. Those commits arrive in order,
+//     and so followers can serve a long replay.
 //
 // The guard itself remembers only what a new leader can do without. It is safe for concurrent use.
 type ResetGuard struct {
@@ -33,15 +36,26 @@ type ResetGuard struct {
 
 // guardedQueue is what this member has seen of a queue since its latest reset.
 type guardedQueue struct {
-	reset     [2]int64     // the number and the id of that reset
-	low, high offset.Queue // consumers have read from low up to high, inclusive
-	used      time.Time
-	// redirected has, for each connection that was sent to the new offset, the time from which it certainly knows.
-	redirected map[clients.Origin]time.Time
+	reset      [2]int64     // the number and the id of that reset
+	low, high  offset.Queue // consumers have read from low up to high, inclusive
+	used       time.Time
+	redirected map[clients.Origin]redirects
 }
 
-// redirectTransit is how long pulls may still arrive that a client sent before it was redirected.
-const redirectTransit = time.Second
+// redirects counts how often a connection was sent to the new offset.
+type redirects struct {
+	count   int
+	arrived time.Time // when the last has certainly arrived, unless it was lost
+}
+
+const (
+	// redirectTransit is how long pulls may still arrive that a client sent before it was redirected.
+	redirectTransit = time.Second
+	// redirectsMax is how many redirects a client may miss. One that ignores as many keeps its own offsets.
+	redirectsMax = 10
+	// lingerTime ends the third phase, in which a commit that is meant to jump is rejected too.
+	lingerTime = 24 * time.Hour
+)
 
 // NewResetGuard returns a guard. groupTime is in ms.
 func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
@@ -50,6 +64,12 @@ func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func()
 
 // Guards reports whether a reset is in its second phase.
 func (g *ResetGuard) Guards(r *instances.Reset) bool { return g.groupTime() < r.GuardedUntil }
+
+// Lingers reports whether the third phase applies to an offset. It does to all while the consumer offset is below the
+// queue's end at the reset, and then to those that the reset has passed over.
+func (g *ResetGuard) Lingers(r *instances.Reset, committed, at offset.Queue) bool {
+	return r.GuardedUntil != 0 && (committed < r.End || at < r.To) && g.groupTime() < r.GuardedUntil+lingerTime.Milliseconds()
+}
 
 // with calls do for a queue, with g.mu held.
 func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
@@ -63,22 +83,21 @@ func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
 	}
 	one, reset := g.queues[q], [2]int64{int64(generation+1) / 2, latest.ID}
 	if one == nil || one.reset != reset {
-		one = &guardedQueue{reset: reset, low: committed, redirected: map[clients.Origin]time.Time{}}
+		one = &guardedQueue{reset: reset, low: committed, redirected: map[clients.Origin]redirects{}}
 		g.queues[q] = one
 	}
 	one.high, one.used = max(one.high, committed), now
 	do(one)
 }
 
-// Redirect reports whether the pull r should be sent to the new offset. It should not if its connection was sent there
-// before: then the client has chosen another offset in full knowledge.
+// Redirect reports whether the pull r should be sent to the new offset. It should not if its connection has committed
+// that offset or was sent there redirectsMax times: then the client has chosen another offset in full knowledge.
 func (g *ResetGuard) Redirect(q state.GroupQueue, r *rpc.Request) (redirect bool) {
 	g.with(q, func(one *guardedQueue) {
-		knows, before := one.redirected[clients.OriginOf(r)]
-		if !before {
-			one.redirected[clients.OriginOf(r)] = time.Now().Add(redirectTransit)
+		sent := one.redirected[clients.OriginOf(r)]
+		if redirect = r.Received.Before(sent.arrived); !redirect && sent.count < redirectsMax {
+			one.redirected[clients.OriginOf(r)], redirect = redirects{sent.count + 1, time.Now().Add(redirectTransit)}, true
 		}
-		redirect = !before || r.Received.Before(knows)
 	})
 	return redirect
 }
@@ -98,7 +117,7 @@ func (g *ResetGuard) NoteRead(q state.GroupQueue, resetID int64, at offset.Queue
 	})
 }
 
-// predatesReset reports whether the second phase rejects the commit c, which came with r. A commit whose sender waits
+// predatesReset reports whether a later phase rejects the commit c, which came with r. A commit whose sender waits
 // for the response is not late, so it is rejected only if that is an instance which has yet to follow the reset.
 func (g *ResetGuard) predatesReset(c state.OffsetCommit, r *rpc.Request, awaited bool) bool {
 	current, generation, _ := g.state.ConsumerOffset(c.Group, c.Topic, c.Queue)
@@ -109,14 +128,18 @@ func (g *ResetGuard) predatesReset(c state.OffsetCommit, r *rpc.Request, awaited
 	if state.ResetUntold(generation) && c.Offset == current { // the redirect has arrived
 		g.with(q, func(one *guardedQueue) {
 			if _, ok := one.redirected[from]; ok {
-				one.redirected[from] = time.Now()
+				one.redirected[from] = redirects{redirectsMax, time.Now()}
 			}
 		})
 	}
 	reset := g.state.Instances(q).Reset
-	if !g.Guards(&reset) || g.HasRead(q, c.Offset) {
+	strict := g.Guards(&reset)
+	if !strict && !g.Lingers(&reset, current, c.Offset) || g.HasRead(q, c.Offset) {
 		return false
 	}
 	id := g.consumers.ClientID(c.Group, from)
-	return !awaited || id != "" && !slices.Contains(reset.Followed, id)
+	if id == "" {
+		return !awaited
+	}
+	return !slices.Contains(reset.Followed, id) || !awaited && (strict || r.Forwarded)
 }

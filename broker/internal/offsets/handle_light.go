@@ -10,6 +10,8 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -138,6 +140,7 @@ func (h *lightOffsets) inBackground(r *rpc.Request, serve func(context.Context, 
 func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer, group string, selected iter.Seq[light.Progress],
 	target func(light.Progress) (offset.Queue, error)) error {
 	var commits []light.Commit
+	var replayed [][]byte // the commands that end the counts of skips
 	flush := func() error {
 		if len(commits) == 0 {
 			return nil
@@ -154,6 +157,10 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 			err = cmp.Or(err, r.TakeOffsetShare(h.State, p.Queue.Name, group))
 			commits = append(commits, light.Commit{Queue: p.Queue.Name, Group: group, Mode: light.Reset, Offset: at, Parent: p.Queue.Parent})
 		}
+		row := state.GroupQueue{Group: group, Topic: p.Queue.Name}
+		if skips := h.State.Instances(row).Skips; skips.Count > 0 && at <= max(skips.First, h.State.LightRange(row.Topic).Min) {
+			replayed = append(replayed, state.AppendChangeInstances(nil, row, &instances.ForgetSkips{Count: skips.Count}, 0))
+		}
 		if err == nil && len(commits) == resetsPerEntry {
 			err = flush()
 		}
@@ -161,7 +168,11 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 			return err
 		}
 	}
-	return flush()
+	err := flush()
+	for i := 0; i < len(replayed) && err == nil; i++ {
+		_, err = rpc.ProposeAndWait(ctx, payer.ProposeReserved, replayed[i], 1)
+	}
+	return err
 }
 
 // LightResultError is rpc.ResultError for the commands of light queues.

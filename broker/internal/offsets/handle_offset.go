@@ -1,6 +1,7 @@
 package offsets
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
@@ -70,7 +71,7 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 			return err
 		}
 		if !ok {
-			return rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffset)
+			return cmp.Or(h.initial.expectChoice(r, q.ConsumerGroup, q.Topic, q.QueueID), rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffset))
 		}
 		r.Succeed(offsetField(o), nil)
 		return nil

@@ -2,6 +2,7 @@ package offsets
 
 import (
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -16,15 +17,18 @@ import (
 // is the leader's to tell, since new consumers start from it; so is the search, whose answer may be max.
 
 // queueQueries serves questions about queues.
-type queueQueries struct{ state *state.State }
+type queueQueries struct {
+	state   *state.State
+	initial *Initial
+}
 
-func newQueueQueries(d *Deps) *queueQueries { return &queueQueries{d.State} }
+func newQueueQueries(d *Deps) *queueQueries { return &queueQueries{d.State, d.InitialOffsets} }
 
 func (h *queueQueries) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeSearchOffsetByTimestamp, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, ReturnsMaxOffset: true, Handle: h.search},
 		{Code: protocol.CodeGetMaxOffset, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReturnsMaxOffset: true, Handle: h.maxOffset,
-			Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset"},
+			Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset. After that query found nothing in a broker group that missed the beginning of the subscription, returns the end of the queue at that time, once"},
 		{Code: protocol.CodeGetMinOffset, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerServes, Handle: h.minOffset},
 		{Code: protocol.CodeGetEarliestMsgStoreTime, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.earliest},
 	}
@@ -59,7 +63,12 @@ func (h *queueQueries) maxOffset(r *rpc.Request) error {
 	if err := q.Decode(r.Ext); err != nil {
 		return err
 	}
-	r.Succeed(offsetField(h.held(q.Topic, q.QueueID).Max), nil)
+	k, _ := h.key(q.Topic, q.QueueID)
+	end, isLate := h.initial.late.take(chooser{clients.OriginOf(r), k})
+	if !isLate {
+		end = h.held(q.Topic, q.QueueID).Max
+	}
+	r.Succeed(offsetField(end), nil)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/instances"
 	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -23,8 +24,9 @@ import (
 
 const (
 	sweepInterval = 5 * time.Second
-	// abandonAfter is how long a consumer group must run without a topic for that subscription to be abandoned.
-	abandonAfter = 10 * time.Second
+	// abandonAfter is how long a consumer group must run without a topic, or only broadcast it, for its offsets there to
+	// stay obsolete after it stops. Only time tells a new version of an application from a stray client.
+	abandonAfter = 10 * time.Minute
 	// reconnectTime is how long a new leader waits for the consumers that its predecessor has noted.
 	reconnectTime = 2 * time.Minute
 )
@@ -70,6 +72,7 @@ func (s *sweeper) Lead(ctx context.Context) {
 			var found commands
 			t.addEnded(&found)
 			t.addMissed(&found)
+			t.addExpiredSkips(&found)
 			more = found.count > 0 && in.proposeAsLeader(ctx, found) == nil && found.isFull()
 		}
 	}
@@ -84,7 +87,7 @@ type sweeps struct {
 	unwanted    map[unwantedTopic]time.Time // since when
 }
 
-// unwantedTopic is an idle subscription of a consumer group whose consumers all subscribe to other topics.
+// unwantedTopic is a subscription whose offsets none of the connected consumers uses.
 type unwantedTopic struct {
 	group, topic string
 	lastUsed     int64
@@ -93,6 +96,11 @@ type unwantedTopic struct {
 // addEnded adds the notes for the subscriptions and filters whose consumers have left.
 func (t *sweeps) addEnded(to *commands) {
 	unwanted := map[unwantedTopic]time.Time{}
+	hasLasted := func(rec subscription.Record) bool {
+		k := unwantedTopic{rec.Group, rec.Topic, rec.LastUsed}
+		unwanted[k] = cmp.Or(t.unwanted[k], time.Now())
+		return time.Since(unwanted[k]) >= abandonAfter
+	}
 	groups, _ := t.State.Groups()
 	for _, g := range groups {
 		var records []subscription.Record // read first: the consumers that they describe are then in usage, or gone
@@ -112,12 +120,11 @@ func (t *sweeps) addEnded(to *commands) {
 				note.Status = subscription.Idle
 			case rec.Status == subscription.Active && hasShrunk(rec, live):
 				note = live
+				note.LastUsed, note.Broadcast = rec.LastUsed, live.Broadcast && rec.Broadcast
+			case rec.Status == subscription.Active && live.Broadcast && !rec.Broadcast && hasLasted(rec):
+				note = live
 				note.LastUsed = rec.LastUsed
-			case rec.Status == subscription.Idle && t.consumers.AllHaveUnsubscribed(g.Name, rec.Topic) && !t.backlog.ReadsLight(g.Name, rec.Topic):
-				k := unwantedTopic{g.Name, rec.Topic, rec.LastUsed}
-				if unwanted[k] = cmp.Or(t.unwanted[k], time.Now()); time.Since(unwanted[k]) < abandonAfter {
-					continue
-				}
+			case rec.Status == subscription.Idle && t.backlog.RunsWithout(g.Name, rec.Topic) && hasLasted(rec):
 				note.Status = subscription.Abandoned
 			default:
 				continue
@@ -130,20 +137,33 @@ func (t *sweeps) addEnded(to *commands) {
 	t.unwanted = unwanted
 }
 
-// hasShrunk reports whether the last consumer with one of the filters of rec, or the last that shares offsets, is gone.
+// hasShrunk reports whether the last consumer with one of the filters of rec is gone.
 func hasShrunk(rec, live subscription.Record) bool {
-	return live.Broadcast && !rec.Broadcast || slices.ContainsFunc(rec.Current(), func(f subscription.Filter) bool { return !live.Has(f) })
+	return slices.ContainsFunc(rec.Current(), func(f subscription.Filter) bool { return !live.Has(f) })
 }
 
 // addMissed begins the subscriptions whose heartbeats have reached only other broker groups, so that their lag shows.
+// Pull consumers have none before they choose an offset, and expectChoice must see that they were missed.
 func (t *sweeps) addMissed(to *commands) {
 	for _, rec := range t.State.CatalogCopy().Records(catalogserver.KindSubscription) {
 		topic, group, _ := strings.Cut(rec.Name, "/")
 		if to.isFull() || t.State.Subscribed(group, topic) || t.State.Group(group) == nil {
 			continue
 		}
-		if began, ok := catalogserver.Beginning(t.State.CatalogCopy(), topic, group); ok && t.addInitial(to, group, topic, topicattr.Start(began.Start)) == nil {
+		began, ok := catalogserver.Beginning(t.State.CatalogCopy(), topic, group)
+		if start := topicattr.Start(began.Start); ok && start != topicattr.StartClient && t.addInitial(to, group, topic, start) == nil {
 			to.add(state.AppendNoteSubscription(nil, subscription.Record{Group: group, Topic: topic, Start: began.Start, Since: began.Since}))
+		}
+	}
+}
+
+// addExpiredSkips forgets the skips of light queues that no longer have those messages. Other rows go with their topic.
+func (t *sweeps) addExpiredSkips(to *commands) {
+	for _, group := range t.State.GroupsWithInstanceRows() {
+		for k, row := range t.State.InstanceRows(group) {
+			if row.Skips.Count > 0 && !to.isFull() && t.State.Topic(k.Topic) == nil && !row.Skips.EndsIn(t.State.LightRange(k.Topic)) {
+				to.add(state.AppendChangeInstances(nil, state.GroupQueue(k), &instances.ForgetSkips{Count: row.Skips.Count}, 0))
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/selector"
@@ -18,17 +19,27 @@ import (
 // filterCheckInterval is how often the leader looks for filters whose grace period has ended.
 const filterCheckInterval = time.Second
 
+// filterReportTime is how long the filters of another broker group may take to arrive through the catalog.
+const filterReportTime = 3 * catalogserver.WatchTime
+
 // filterKeeper decides which filters are in force in the consumer groups that route by filter. A filter is replicated
 // before any pop scans that could skip its messages. It is removed when no instance has had it for the grace period.
 // Only the leader knows since when, so a fail-over starts that period again.
+//
+// A broker group that is new or was down has not seen every instance, so it also puts in force what the catalog lists
+// for the others. It does so once, or else the broker groups would renew each other's filters forever.
 type filterKeeper struct {
 	rpc.Replicated
-	consumers clients.Consumers
-	groupTime func() int64
-	wake      func(state.GroupQueue)
+	brokerName string
+	consumers  clients.Consumers
+	groupTime  func() int64
+	wake       func(state.GroupQueue)
 
-	mu       sync.Mutex
-	lastUsed map[topicFilter]int64 // group time, ms
+	mu        sync.Mutex
+	lastUsed  map[topicFilter]int64     // group time, ms
+	ended     map[topicFilter]time.Time // when their grace period ended here
+	elsewhere map[state.GroupQueue][]instances.Filter
+	readAt    state.CatalogPosition // of the copy from which elsewhere was read
 }
 
 // topicFilter is a filter of one consumer group for one topic. Its queue is state.WholeTopic.
@@ -51,7 +62,7 @@ func (k *filterKeeper) route(req *request) (handled bool, err error) {
 		var commands []byte
 		count := 0
 		k.use(topicFilter{row, own}, time.Until(req.deadline))
-		for _, f := range append(k.declared(row), own) {
+		for _, f := range slices.Concat(k.declared(row), []instances.Filter{own}, k.inherited(row)) {
 			if len(inForce) < instances.FiltersMax && !slices.Contains(inForce, f) {
 				k.use(topicFilter{row, f}, 0)
 				commands, count = state.AppendChangeInstances(commands, row, &instances.AddFilter{Filter: f}, 0), count+1
@@ -78,6 +89,20 @@ func (k *filterKeeper) declared(row state.GroupQueue) (all []instances.Filter) {
 	return all
 }
 
+// inherited returns the filters of the other broker groups that have not ended here.
+func (k *filterKeeper) inherited(row state.GroupQueue) []instances.Filter {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(k.elsewhereLocked(row)), func(f instances.Filter) bool { return !k.ended[topicFilter{row, f}].IsZero() })
+}
+
+func (k *filterKeeper) elsewhereLocked(row state.GroupQueue) []instances.Filter {
+	if p := k.State.CatalogCopy().Position(); p != k.readAt {
+		k.elsewhere, k.readAt = catalogserver.FiltersElsewhere(k.State.CatalogCopy(), k.brokerName), p
+	}
+	return k.elsewhere[row]
+}
+
 // use records that an instance has a filter now and for the time of its long poll.
 func (k *filterKeeper) use(f topicFilter, poll time.Duration) {
 	until := k.groupTime() + max(poll, 0).Milliseconds()
@@ -88,6 +113,9 @@ func (k *filterKeeper) use(f topicFilter, poll time.Duration) {
 
 // start begins the grace period of all filters. It is called at the start of a term as leader.
 func (k *filterKeeper) start() {
+	k.mu.Lock()
+	clear(k.ended)
+	k.mu.Unlock()
 	for _, group := range k.State.GroupsWithInstanceRows() {
 		for key, row := range k.State.InstanceRows(group) {
 			for _, f := range row.Filters {
@@ -101,6 +129,9 @@ func (k *filterKeeper) start() {
 func (k *filterKeeper) expire(ctx context.Context) time.Duration {
 	k.mu.Lock()
 	all := slices.Collect(maps.Keys(k.lastUsed))
+	maps.DeleteFunc(k.ended, func(f topicFilter, at time.Time) bool {
+		return time.Since(at) > filterReportTime && !slices.Contains(k.elsewhereLocked(f.GroupQueue), f.Filter)
+	})
 	k.mu.Unlock()
 	for _, f := range all {
 		var grace time.Duration
@@ -130,6 +161,7 @@ func (k *filterKeeper) forgetIfUnused(f topicFilter, grace time.Duration) bool {
 	unused := grace == 0 || now-k.lastUsed[f] > grace.Milliseconds()
 	if unused {
 		delete(k.lastUsed, f)
+		k.ended[f] = time.Now()
 	}
 	return unused
 }

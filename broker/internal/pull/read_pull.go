@@ -80,6 +80,7 @@ func (p *puller) read(q *pull) pullResult {
 	}
 	if q.light != nil {
 		res := q.readLight(p)
+		p.addSkips(q, &res)
 		q.grant.Settle(res.count, len(res.body))
 		return res
 	}
@@ -98,11 +99,7 @@ func (p *puller) read(q *pull) pullResult {
 		res.status, res.next = statusBeyondEnd, res.held.Max
 	default:
 		p.scan(q, &res)
-		if c := contestOf(p.State, q); c != nil && res.err == nil {
-			if res.skips, res.err = c.findSkips(p.State, q, res.next); res.err != nil {
-				res = pullResult{next: q.from, held: res.held, err: res.err}
-			}
-		}
+		p.addSkips(q, &res)
 	}
 	q.grant.Settle(res.count, len(res.body))
 	return res

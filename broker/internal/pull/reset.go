@@ -26,6 +26,9 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	if generation == 0 {
 		return false
 	}
+	if q.from > current && q.from == p.State.SkipHole(q.key, max(current, p.State.Range(q.key).Min)) {
+		current = q.from // the messages in between are gone, so this is the offset that a consumer is given
+	}
 	queue, guard, id := q.groupQueue(), p.offsets.Guard, q.instance.ClientID
 	reset := p.State.Instances(queue).Reset
 	follow := instances.FollowReset{ID: reset.ID, Instance: id}
@@ -33,7 +36,8 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 		follow.Instance = name
 		return p.deliverReset(r, q, wasParked, p.State.Translate(q.key, reset.To), &instances.FollowBroadcastReset{FollowReset: follow})
 	}
-	switch followed := slices.Contains(reset.Followed, id); {
+	followed, strict := slices.Contains(reset.Followed, id), guard.Guards(&reset)
+	switch {
 	case q.instance.Broadcasting && reset.ID != 0 && (len(reset.Awaited) > 0 || !state.ResetUntold(generation) || q.instance.SharesQueues()):
 	case state.ResetUntold(generation) && reset.ID == 0: // from below state.LevelSafeguards
 		return p.deliverReset(r, q, wasParked, current, nil)
@@ -42,13 +46,14 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	case q.leads && q.resets <= generation && q.from != current: // the reset came after this pull, and another has followed it
 		p.answer(r, q, p.resetResult(q, current))
 		return true
-	case !guard.Guards(&reset):
+	case !strict && !guard.Lingers(&reset, current, q.from):
+	case !strict && !q.leads && followed && id != "" && !q.pinned:
 	case !q.leads:
 		return !wasParked && p.forward(r)
 	case followed, id == "" && guard.HasRead(queue, q.from):
 		q.followed = reset.ID
 		guard.NoteRead(queue, reset.ID, q.from)
-	case guard.HasRead(queue, q.from): // it has taken the queue over
+	case guard.HasRead(queue, q.from), !strict && p.maySeek(q): // it has taken the queue over
 		return p.deliverReset(r, q, wasParked, q.from, &follow)
 	case id != "":
 		return p.deliverReset(r, q, wasParked, current, &follow)
@@ -56,7 +61,16 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	return false
 }
 
+// maySeek reports whether the application may have chosen the offset of a pull. That of a push consumer cannot.
+func (p *puller) maySeek(q *pull) bool {
+	rec, _ := p.State.Subscription(q.group.Name, q.topic.Name)
+	return rec.Polls || len(rec.Filters) == 0
+}
+
 func (q *pull) groupQueue() state.GroupQueue {
+	if q.light != nil {
+		return state.GroupQueue{Group: q.group.Name, Topic: q.lightName}
+	}
 	return state.GroupQueue{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue}
 }
 

@@ -30,7 +30,7 @@ type contest struct {
 // contestOf returns the contest of a checked pull, or nil if it cannot skip anything.
 func contestOf(s *state.State, q *pull) *contest {
 	in, h := &q.instance, &q.header
-	if q.light != nil || in.Broadcasting || len(in.Variants) == 0 {
+	if in.Broadcasting || len(in.Variants) == 0 || q.light != nil && s.Group(q.group.Name) == nil {
 		return nil
 	}
 	var own instances.Filter
@@ -60,8 +60,29 @@ func contestOf(s *state.State, q *pull) *contest {
 
 // findSkips returns the messages that q skips if it continues at end, or nil if there are none.
 func (c *contest) findSkips(s *state.State, q *pull, end offset.Queue) (*instances.CountSkips, error) {
-	skips := &instances.CountSkips{Generation: q.generation, Retained: s.Range(q.key).Min}
-	wanted := make([]bool, len(c.rivals))
+	skips := &instances.CountSkips{Generation: q.generation, Retained: q.held(s).Min}
+	wanted, each := make([]bool, len(c.rivals)), c.eachCandidate
+	if q.light != nil {
+		each = eachLightMessage
+	}
+	err := each(s, q, end, func(at offset.Queue, stored []byte) {
+		if c.isSkipped(message.StoredProperties(stored), wanted) {
+			skips.Offsets = append(skips.Offsets, at)
+		}
+	})
+	if err != nil || len(skips.Offsets) == 0 {
+		return nil, err
+	}
+	for i, v := range c.rivals {
+		if wanted[i] {
+			skips.For = instances.JoinNames(skips.For, v.Clients)
+		}
+	}
+	return skips, nil
+}
+
+// eachCandidate visits the messages from q.from up to end whose tags a rival may want.
+func (c *contest) eachCandidate(s *state.State, q *pull, end offset.Queue, visit func(offset.Queue, []byte)) error {
 	for at := q.from; at < end; {
 		units, err := s.Units(nil, q.key, at, int(min(end-at, UnitsPerRead)))
 		if len(units) == 0 && err == nil {
@@ -70,9 +91,7 @@ func (c *contest) findSkips(s *state.State, q *pull, end offset.Queue) (*instanc
 		for i := range units {
 			if slices.ContainsFunc(c.rivals, func(v clients.Variant) bool { return v.Filter.MayMatch(units[i].TagsCode) }) {
 				_, _, _, unreadable := s.AppendWanted(nil, q.key, at, units[i:i+1], 0, func(stored []byte) bool {
-					if c.isSkipped(message.StoredProperties(stored), wanted) {
-						skips.Offsets = append(skips.Offsets, at)
-					}
+					visit(at, stored)
 					return false
 				})
 				if unreadable != nil {
@@ -85,18 +104,36 @@ func (c *contest) findSkips(s *state.State, q *pull, end offset.Queue) (*instanc
 		if errors.Is(err, consumequeue.ErrOutOfRange) || errors.Is(err, commitlog.ErrNotFound) {
 			at = max(at+1, s.NextReadable(q.key, at, err))
 		} else if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if len(skips.Offsets) == 0 {
-		return nil, nil
+	return nil
+}
+
+// eachLightMessage visits the messages of a light queue from q.from up to end.
+func eachLightMessage(s *state.State, q *pull, end offset.Queue, visit func(offset.Queue, []byte)) error {
+	for at := q.from; at < end; {
+		batch, err := s.NonBlocking().ReadLight(state.LightRead{Queue: q.lightName, Count: int(end - at), BytesMax: BytesMax}, at)
+		if batch.Next <= at {
+			return err
+		}
+		for _, m := range batch.Messages {
+			if m.Offset < end {
+				visit(m.Offset, m.Stored)
+			}
+		}
+		at = batch.Next
 	}
-	for i, v := range c.rivals {
-		if wanted[i] {
-			skips.For = instances.JoinNames(skips.For, v.Clients)
+	return nil
+}
+
+// addSkips adds to the result of a read what it skips.
+func (p *puller) addSkips(q *pull, res *pullResult) {
+	if c := contestOf(p.State, q); c != nil && res.err == nil {
+		if res.skips, res.err = c.findSkips(p.State, q, res.next); res.err != nil {
+			*res = pullResult{next: q.from, held: res.held, err: res.err}
 		}
 	}
-	return skips, nil
 }
 
 // isSkipped reports whether only rivals want a message, and marks those in wanted.

@@ -2,6 +2,7 @@ package registrar
 
 import (
 	"fmt"
+	"hash/fnv"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -45,6 +46,7 @@ const fanOutsMax = 1024
 // FanOut is the set of copies of one request that a tool sent to the broker names of this broker group.
 type FanOut struct {
 	ID       int64 // random and positive
+	Hash     int64 // of the request and its sender, and equal on all members; 0 if the request has no copies
 	began    time.Time
 	single   bool // the request has no copies
 	arrivals []arrival
@@ -103,6 +105,9 @@ func (f *FanOuts) join(r *rpc.Request, header any, repeatWindow func(*FanOut) ti
 		return fresh, true
 	}
 	key := requestKey{r.Code, r.Client.Addr().Unmap(), fmt.Sprintf("%+v", header)}
+	hash := fnv.New64a()
+	fmt.Fprint(hash, key.code, key.client, key.header)
+	fresh.Hash = int64(hash.Sum64())
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fanOut = f.recent[key]

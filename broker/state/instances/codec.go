@@ -68,6 +68,8 @@ func (r *Row) visit(c *codec) {
 	list(c, &r.Reset.Awaited, text)
 	list(c, &r.Reset.Followed, text)
 	number(c, &r.Reset.GuardedUntil)
+	r.Reset.Source.visit(c)
+	number(c, &r.Reset.Began)
 	number(c, &r.Skips.Count)
 	number(c, &r.Skips.First)
 	number(c, &r.Skips.Last)
@@ -87,7 +89,16 @@ func (b *BeginReset) visit(c *codec) {
 	number(c, &b.To)
 	number(c, &b.Retained)
 	list(c, &b.Awaited, text)
+	b.Source.visit(c)
 }
+
+func (s *Source) visit(c *codec) {
+	number(c, &s.End)
+	number(c, &s.Request)
+	number(c, &s.Term)
+}
+
+func (f *ForgetSkips) visit(c *codec) { number(c, &f.Count) }
 
 func (f *FollowReset) visit(c *codec) {
 	number(c, &f.ID)
@@ -108,13 +119,14 @@ func (*FollowBroadcastReset) operation() uint8 { return 3 }
 func (*CountSkips) operation() uint8           { return 4 }
 func (*AddFilter) operation() uint8            { return 5 }
 func (*RemoveFilter) operation() uint8         { return 6 }
+func (*ForgetSkips) operation() uint8          { return 7 }
 
 // AppendChange encodes a change.
 func AppendChange(dst []byte, c Change) []byte { return encode(append(dst, c.operation()), c.visit) }
 
 // DecodeChange decodes what AppendChange wrote.
 func DecodeChange(b []byte) (Change, bool) {
-	for _, c := range []Change{&BeginReset{}, &FollowReset{}, &FollowBroadcastReset{}, &CountSkips{}, &AddFilter{}, &RemoveFilter{}} {
+	for _, c := range []Change{&BeginReset{}, &FollowReset{}, &FollowBroadcastReset{}, &CountSkips{}, &AddFilter{}, &RemoveFilter{}, &ForgetSkips{}} {
 		if len(b) > 0 && b[0] == c.operation() {
 			return c, decode(b[1:], c.visit)
 		}

@@ -2,6 +2,7 @@ package instances
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -9,7 +10,7 @@ import (
 
 // These values are part of the format.
 const (
-	// GuardTime is how long offsets from before a reset are rejected, once the first consumer has followed it.
+	// GuardTime is how long the leader checks every offset of a reset queue, once the first consumer has followed it.
 	GuardTime = time.Minute
 	// FiltersMax is how many filters may be in force for one consumer group and topic.
 	FiltersMax = 32
@@ -55,6 +56,15 @@ type Reset struct {
 	Awaited      []string // the broadcasting instances that have yet to follow it
 	Followed     []string // the other instances that have followed it; "" stands for all that send no heartbeats
 	GuardedUntil int64    // group time in ms; 0 until the first of those has followed it
+	Began        int64    // Unix ms
+	Source
+}
+
+// Source is what the leader knew when it proposed a reset.
+type Source struct {
+	End     offset.Queue // of the queue; no offset from before the reset is higher
+	Request int64        // a hash that is equal in the copies of a request without an id, or else 0
+	Term    int64
 }
 
 // Skips counts the messages of a queue that one instance passed although another subscribed to them.
@@ -64,6 +74,9 @@ type Skips struct {
 	Noted       int64    // when Last was counted, in Unix ms
 	By, For     []string // the instances that passed them, and those that subscribed to them
 }
+
+// EndsIn reports whether the last skipped message is among those that a queue holds.
+func (s Skips) EndsIn(held offset.Range) bool { return held.Min <= s.Last && s.Last < held.Max }
 
 // Filter is a subscription expression.
 type Filter struct{ Type, Expression string }
@@ -89,6 +102,7 @@ type BeginReset struct {
 	To       offset.Queue
 	Retained offset.Queue // the first offset of the queue
 	Awaited  []string
+	Source
 }
 
 // Apply implements Change.
@@ -96,7 +110,7 @@ func (b *BeginReset) Apply(r *Row, env Env) bool {
 	if b.ID == r.Reset.ID {
 		return false
 	}
-	r.Reset = Reset{ID: b.ID, To: b.To, Awaited: b.Awaited}
+	r.Reset = Reset{ID: b.ID, To: b.To, Awaited: b.Awaited, Began: env.WallTime, Source: b.Source}
 	if b.To <= max(b.Retained, env.Translate(r.Skips.First)) {
 		r.Skips = Skips{}
 	}
@@ -160,6 +174,26 @@ func (c *CountSkips) Apply(r *Row, env Env) bool {
 	}
 	s.By, s.For = JoinNames(s.By, c.By), JoinNames(s.For, c.For)
 	return true
+}
+
+// ForgetSkips ends the count of a light queue, unless it has changed.
+type ForgetSkips struct{ Count int64 }
+
+// Apply implements Change.
+func (f *ForgetSkips) Apply(r *Row, _ Env) bool {
+	if r.Skips.Count == f.Count {
+		r.Skips = Skips{}
+	}
+	return true
+}
+
+// ConcernsLightQueue reports whether a change needs no topic. The row of a light queue has only skips.
+func ConcernsLightQueue(k Key, c Change) bool {
+	switch c.(type) {
+	case *CountSkips, *ForgetSkips:
+		return strings.HasPrefix(k.Topic, "%LMQ%")
+	}
+	return false
 }
 
 // JoinNames returns the first NamesMax names of the sorted union of a and b.

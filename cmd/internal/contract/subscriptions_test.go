@@ -203,7 +203,8 @@ func TestObsoleteOffsetsAreNoLag(t *testing.T) {
 		}
 		moved, all := c.newConsumer("moved", "prices", "*").join(c.Groups...), c.newConsumer("broadcasting", "orders", "*")
 		all.MessageModel = "BROADCASTING"
-		all.join(c.Groups...).leave()
+		all.stay(11*time.Minute, moved)
+		all.leave()
 		c.fill("orders", "a a", c.Groups...)
 		c.Pass(10 * time.Second)
 		moved.leave()

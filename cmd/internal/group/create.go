@@ -43,7 +43,7 @@ given change.
 
 --start says where the consumer group starts in a topic in which it has no offsets, whatever its consumers ask
 for: at the first message, after the last one at the moment when it subscribes, or at a time. To move offsets
-that it has, use raftmq group reset.
+that it has, or broadcasting consumers, which choose their own start, use raftmq group reset.
 
 With --route-by-filter, a message goes to a gRPC or pop consumer whose filter matches, and is skipped only if no
 filter does. A filter stays in force for --filter-grace after its last consumer has left.

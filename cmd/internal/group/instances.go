@@ -12,7 +12,8 @@ import (
 // printInstances shows where the instances of a consumer group are not treated alike.
 func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 	for _, s := range in.Skips {
-		fmt.Fprintf(out, "\n%d messages of topic %s were skipped by %s, although %s subscribed to them.\n", s.Count, s.Topic, nameList(s.By), nameList(s.For))
+		fmt.Fprintf(out, "\nUp to %d messages of topic %s were skipped by %s, although %s subscribed to them.\n",
+			s.Count, s.Topic, nameList(s.By), nameList(s.For))
 		fmt.Fprintf(out, "Once all clients subscribe to them, replay them with: raftmq group reset %s --topic %s --to skipped\n", group, s.Topic)
 	}
 	if len(in.Filters) > 0 {

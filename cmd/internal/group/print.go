@@ -81,6 +81,12 @@ func (d *description) printRecords(out io.Writer) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+	for _, s := range d.Subscriptions {
+		if d.Start != "" && s.Record != nil && s.Record.Model == "BROADCASTING" {
+			fmt.Fprintf(out, "The starting point does not apply to the broadcasting consumers of %s. To move them while they run, use raftmq group reset.\n",
+				command.Plain(s.Topic))
+		}
+	}
 	for _, topic := range obsolete {
 		fmt.Fprintf(out, "The offsets in %s are no longer used. To delete them: raftmq group unsubscribe %s --topic %[1]s\n", command.Plain(topic), d.Group)
 	}

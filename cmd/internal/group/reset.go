@@ -58,19 +58,25 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 
 // replay is reset to the first skipped message of each queue that has one.
 func (c *cluster) replay(ctx context.Context, group string, scope admin.Scope, dry bool) (moves []admin.Move, err error) {
+	var light []admin.Move
 	err = admin.Insist(ctx, c.client, func() (err error) {
 		if _, err = c.admin.Group(ctx, group); err == nil {
 			moves, err = admin.PlanReplay(ctx, c.admin, group, scope)
 		}
+		if err == nil {
+			light, err = lightadmin.PlanReplay(ctx, c.client, c.admin, group, scope)
+		}
 		return err
 	})
 	switch {
-	case err != nil || dry && len(moves) > 0:
-		return moves, err
-	case len(moves) == 0:
+	case err != nil:
+		return nil, err
+	case len(moves)+len(light) == 0:
 		return nil, fmt.Errorf("%s has no skipped messages to replay; raftmq group describe %[1]s lists them", group)
+	case !dry:
+		err = errors.Join(admin.ApplyReset(ctx, c.admin, group, scope, moves, admin.Target{Skipped: true}), c.applyLight(ctx, group, light))
 	}
-	return moves, admin.ApplyReset(ctx, c.admin, group, scope, moves, admin.Target{Skipped: true})
+	return append(moves, light...), err
 }
 
 // resetLight is reset for one lite topic or light queue.
@@ -88,15 +94,23 @@ func (c *cluster) resetLight(ctx context.Context, group string, scope admin.Scop
 	if errors.Is(err, lightadmin.ErrNotFound) {
 		return nil, fmt.Errorf("there is no lite topic or light queue %s; raftmq light list shows the existing ones", lightadmin.FormatName(scope.Topic))
 	}
-	for i := 0; i < len(moves) && err == nil && !dry; i++ {
+	if err != nil || dry {
+		return moves, err
+	}
+	return moves, c.applyLight(ctx, group, moves)
+}
+
+// applyLight executes a plan for lite topics or light queues.
+func (c *cluster) applyLight(ctx context.Context, group string, moves []admin.Move) (err error) {
+	for i := 0; i < len(moves) && err == nil; i++ {
 		leader, at := admin.RegisteredLeader(c.client, "", moves[i].Queue.Broker), admin.Target{ByOffset: true, Offset: moves[i].After}
-		h := admin.ResetHeader(group, scope.Topic, 0, at)
+		h := admin.ResetHeader(group, moves[i].Queue.Topic, 0, at)
 		err = client.Insist(ctx, func() error {
 			_, err := client.SendReset(ctx, h, leader.Invoke)
 			return err
 		})
 	}
-	return moves, err
+	return err
 }
 
 // planNew plans the first offsets of a consumer group that does not exist yet.

@@ -42,6 +42,7 @@ var actions = map[string]action{
 	"revoke-user":      {do: (*history).revokeUser, after: authentication},
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
 	"resubscribe":      {do: (*history).changeSubscriptions},
+	canary:             {do: (*history).runCanary},
 	"pause-consumer":   {do: (*history).pauseConsumer},
 	"trim":             {do: (*history).trim, after: trimmedTopics},
 	"apply":            {do: (*history).apply},

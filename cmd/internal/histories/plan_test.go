@@ -24,6 +24,10 @@ var settings = []string{oneGroup, tier, authentication, adminVisitor}
 const (
 	topicsPerPlan  = 3
 	actionsPerPlan = 4
+
+	// The action canary is not drawn. It ends every tenth plan, so that it runs on whatever the others have left.
+	canary      = "canary"
+	canaryEvery = 10
 )
 
 func (p plan) String() string { return strings.Join(p, " ") }
@@ -69,12 +73,16 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 			}
 		}
 	}
+	drawn := slices.DeleteFunc(names(actions), func(name string) bool { return name == canary })
 	for n := 0; n < actionsPerPlan; {
-		if name := oneOf(rng, names(actions)); p.has(actions[name].after) && add(name) {
+		if name := oneOf(rng, drawn); p.has(actions[name].after) && add(name) {
 			if n++; rng.IntN(3) > 0 && !actions[name].disaster {
 				add(oneOf(rng, names(faults)))
 			}
 		}
+	}
+	if seed%canaryEvery == 0 {
+		add(canary, oneOf(rng, names(faults)))
 	}
 	return p
 }

@@ -110,12 +110,16 @@ func (h *history) changeSubscriptions() {
 		s.send(topic)
 	}
 	h.must("group create %s --start last", s.group)
+	// No version runs for long enough to abandon a topic for good, so both count while the application is stopped.
+	awaitLag := func() {
+		h.awaitBacklog(s.group, offset.Backlog{Ready: int64(s.behind[topics[0]] + s.behind[topics[1]])})
+	}
 	release := func(topic string) {
 		s.deploy(topic, oneOf(h.Rand, []string{"even", "odd", "even || odd"}))
 		for _, other := range topics {
 			s.send(other)
 		}
-		h.awaitBacklog(s.group, offset.Backlog{Ready: int64(s.behind[topic])})
+		awaitLag()
 	}
 	release(topics[0])
 	release(topics[1])
@@ -134,7 +138,8 @@ func (h *history) changeSubscriptions() {
 	}
 	h.repair()
 	delete(s.unread, last)
-	h.awaitBacklog(s.group, offset.Backlog{})
+	delete(s.behind, last)
+	awaitLag()
 	release(last)
 
 	for _, topic := range topics {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -46,6 +47,28 @@ func PlanReset(ctx context.Context, c *client.Client, group string, scope admin.
 	}
 	if len(moves) == 0 {
 		return nil, admin.Definite(fmt.Errorf("%s has no such queue or offset; raftmq light describe shows its offsets", FormatName(scope.Topic)))
+	}
+	return moves, nil
+}
+
+// PlanReplay is admin.PlanReplay for light queues.
+func PlanReplay(ctx context.Context, c *client.Client, a *client.Admin, group string, scope admin.Scope) (moves []admin.Move, err error) {
+	instances, err := a.Instances(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	for _, skips := range instances.Skips {
+		for _, q := range skips.Queues {
+			if !skips.Light || scope.Topic != "" && scope.Topic != skips.Topic || scope.Broker != "" && scope.Broker != q.Broker || scope.QueueID > 0 {
+				continue
+			}
+			one, err := PlanReset(ctx, c, group, admin.Scope{Topic: skips.Topic, Broker: q.Broker}, admin.Target{ByOffset: true, Offset: offset.Queue(q.Offset)})
+			if err != nil {
+				return nil, err
+			}
+			one[0].After = min(one[0].After, one[0].Before)
+			moves = append(moves, one[0])
+		}
 	}
 	return moves, nil
 }
