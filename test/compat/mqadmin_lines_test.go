@@ -204,5 +204,4 @@ var differences = []struct{ commands, pattern string }{
 	{"getUser listUser", ` (null|-) `},
 	{"getAcl listAcl", `[\[\]]`},
 	{"listUser", `^get user from .*`},
-	{"updateAcl", `^(create|update)`},
 }

@@ -69,13 +69,17 @@ func printUsers(c *call, list protocol.UserList) {
 	}
 }
 
+func createACL(ctx context.Context, c *call) error { return putACL(ctx, c, "create") }
+
+func updateACL(ctx context.Context, c *call) error { return putACL(ctx, c, "update") }
+
 // putACL is createAcl and updateAcl: a rule takes the place of the old one for its resource.
-func putACL(ctx context.Context, c *call) error {
+func putACL(ctx context.Context, c *call, verb string) error {
 	list := func(letter byte) []string {
 		return strings.FieldsFunc(c.text(letter, ""), func(r rune) bool { return r == ',' || r == ' ' })
 	}
 	rule := protocol.PolicyEntryInfo{Actions: list('a'), Decision: c.text('d', ""), SourceIPs: list('i')}
-	return c.change(ctx, admin.PutRules(c.text('s', ""), rule, list('r')...), "create acl to ", " success.")
+	return c.change(ctx, admin.PutRules(c.text('s', ""), rule, list('r')...), verb+" acl to ", " success.")
 }
 
 func deleteACL(ctx context.Context, c *call) error {
