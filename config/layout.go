@@ -165,6 +165,10 @@ func (c *Config) DialAdmin(node string) string {
 	return c.told(node, c.AdminAddress(node))
 }
 
+// AdminNeedsTLS reports whether the admin ports refuse plain HTTP, as those of config init --secure do. Enforced TLS
+// alone does not make them, because older commands and nodes have no TLS for that port.
+func (c *Config) AdminNeedsTLS() bool { return c.TLS.Mode == "enforcing" && c.Admin.RequireLogin }
+
 // AdminFrom is where a process on the machine of node from reaches the admin port of node: DialAdmin, or "" if that port is on the loopback
 // interface of another machine.
 func (c *Config) AdminFrom(from, node string) string {

@@ -36,10 +36,11 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return e.Failure.Error }
 
-// IsDenied reports whether an admin port refused a request because credentials or a permission are missing.
+// IsDenied reports whether an admin port refused a request because credentials or a permission are missing, or
+// whether one side rejected the other's certificate. In both cases the process runs.
 func IsDenied(err error) bool {
 	var refused *RefusedError
-	return errors.As(err, &refused) && refused.Status == http.StatusForbidden
+	return errors.As(err, &refused) && refused.Status == http.StatusForbidden || isHandshakeFailure(err)
 }
 
 // lacksToken reports whether the port refused a request by its address, or without saying why in a form that programs can read.
@@ -190,12 +191,10 @@ func sendRequest(ctx context.Context, c Client, method, path string, body any) (
 		req.Header.Set(headerFor, c.For)
 	}
 	c.Credentials.attach(req, sent)
-	if c.Token != "" && c.Credentials != nil && c.Credentials.signsOnly {
-		req.Header.Set(headerSignature, sign(signedWithToken, []byte(c.Token), signedText(req, sent))+","+req.Header.Get(headerSignature))
-	} else if c.Token != "" && !hasBearer(req) {
+	if c.Token != "" && !hasBearer(req) {
 		req.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	resp, err := transport().RoundTrip(req)
+	resp, err := transport(c.Credentials).RoundTrip(req)
 	if err != nil {
 		return nil, fmt.Errorf("admin port %s: %w", c.Address, err)
 	}
@@ -203,8 +202,14 @@ func sendRequest(ctx context.Context, c Client, method, path string, body any) (
 }
 
 // transport is one connection for one request: commands make few, to many processes. Proxies of the environment are not asked.
-func transport() *http.Transport {
-	dial := func(ctx context.Context, _, address string) (net.Conn, error) { return machine.Dial(ctx, address) }
+func transport(as *Credentials) *http.Transport {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		if as == nil || as.Dial == nil {
+			return machine.Dial(ctx, address)
+		}
+		conn, err := as.Dial(ctx, address)
+		return conn, dialError(err)
+	}
 	return &http.Transport{DisableKeepAlives: true, DialContext: dial}
 }
 

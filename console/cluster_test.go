@@ -224,7 +224,7 @@ func (c *testCluster) open(n *testNode, who identity, method, path, body string)
 	r.Header.Set("Origin", "http://"+n.address())
 	r.Header.Set(headerAnyNode, "1")
 	who(r, []byte(body))
-	resp, err := transport().RoundTrip(r)
+	resp, err := transport(nil).RoundTrip(r)
 	if err != nil {
 		c.t.Fatalf("%s %s: %v", method, path, err)
 	}

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -19,13 +21,14 @@ type Credentials struct {
 	// verify signatures.
 	Trusted        []string
 	User, Password string
+	// Dial connects to admin ports, including any TLS handshake. Nil means plain TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// The remaining fields are set when a node acts on behalf of its client.
 	key         *access.Key // of User, instead of Password
 	clientHost  string      // the client's host
 	delegated   bool        // the client does not have the token
 	peerSecrets [][]byte
-	signsOnly   bool // Client.Token is proven by a signature instead of being sent
 }
 
 // Client returns a client of one admin port that uses these credentials.

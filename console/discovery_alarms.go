@@ -35,9 +35,17 @@ func (c *Nodes) findings() []health.Finding {
 		found = append(found, health.CheckAddress(a.Address, a.Owner, a.Holders)...)
 	}
 	for _, denied := range c.Denied {
-		found = append(found, health.AdminDenied.Find("address", denied.Address))
+		found = append(found, deniedFinding(denied.Address, denied.Err))
 	}
 	return found
+}
+
+func deniedFinding(address string, err error) health.Finding {
+	f := health.AdminDenied.Find("address", address)
+	if isHandshakeFailure(err) {
+		f.Detail = err.Error()
+	}
+	return f
 }
 
 // healthFindings is findings without no_leader for a broker group whose followers have a leader, and only that leader's

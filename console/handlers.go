@@ -45,7 +45,7 @@ func newHandlers(o Options) *handlers {
 	hostname, _ := os.Hostname() // without one, only addresses and localhost name this machine
 	local, secrets := localMembers(o.Brokers), peerSecrets(o)
 	topo := &topology{local: local, listener: o.Listener, adminAddress: o.AdminOf, groupNames: o.Groups, nodeNames: o.PeersOf, addresses: o.AddressesOf}
-	others := &peers{topology: topo, secrets: secrets, token: o.Token, signsOnly: o.SecretsNeedTLS}
+	others := &peers{topology: topo, secrets: secrets, token: o.Token, dial: o.DialAdmin}
 	auth := &authorizer{local: local, token: o.Token, peerSecrets: secrets, hostname: hostname, clusterUsers: o.ClusterUsers}
 	rt := &router{local: local, topology: topo, peers: others, logger: o.Logger}
 	all, histories := &leaders{local: local, topology: topo, dial: o.Dial, logger: o.Logger}, newRecorders(local)

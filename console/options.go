@@ -76,7 +76,9 @@ type Options struct {
 	Promote func(context.Context, restore.Promotion) (restore.Promoted, error)
 	// RocketMQMetrics has the metrics of /metrics/rocketmq. Optional.
 	RocketMQMetrics prometheus.Gatherer
-	// SecretsNeedTLS refuses passwords and the token over plain HTTP, and keeps the token out of requests to other nodes.
-	SecretsNeedTLS bool
-	Awaited        func() []string // returns Process.Awaited; optional
+	// RequireTLS refuses plain HTTP, except for probes and scrapes.
+	RequireTLS bool
+	// DialAdmin is Credentials.Dial for requests to other nodes. Optional.
+	DialAdmin func(ctx context.Context, address string) (net.Conn, error)
+	Awaited   func() []string // returns Process.Awaited; optional
 }

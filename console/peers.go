@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -16,7 +17,7 @@ type peers struct {
 	topology   *topology
 	secrets    [][]byte
 	token      string
-	signsOnly  bool // the token is never sent
+	dial       func(ctx context.Context, address string) (net.Conn, error) // nil for plain TCP
 	discovered discoveryCaches
 	hung       hungPorts
 }
@@ -25,7 +26,7 @@ type peers struct {
 // client's rights and no others.
 func (ps *peers) onBehalfOf(r *http.Request) *Credentials {
 	from := callerOf(r)
-	c := &Credentials{clientHost: clientOf(r), delegated: !from.admin, peerSecrets: ps.secrets, signsOnly: ps.signsOnly}
+	c := &Credentials{clientHost: clientOf(r), delegated: !from.admin, peerSecrets: ps.secrets, Dial: ps.dial}
 	if from.admin {
 		c.Token = ps.token
 	} else if from.key != nil {

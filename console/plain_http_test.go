@@ -1,7 +1,12 @@
 package console
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
+	"errors"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -9,33 +14,34 @@ import (
 	"github.com/raftmq/raftmq/console/internal/connlimit"
 )
 
-func TestSecretsNeedTLS(t *testing.T) {
-	header := func(name, value string) func(*http.Request) {
-		return func(r *http.Request) { r.Header.Set(name, value) }
+func TestRequireTLSLeavesOnlyProbesAndScrapes(t *testing.T) {
+	plain := map[string]int{"/healthz": 0, "/readyz": 0, "/startupz": 0, "/metrics": 0, "/metrics/rocketmq": 0, "/topics": http.StatusTemporaryRedirect}
+	for _, path := range []string{"/v1/cluster", "/v1/openapi.json", "/v1/groups/other/backup", usagePath, "/debug/pprof/", "/healthz/../v1/cluster"} {
+		plain[path] = http.StatusForbidden
 	}
-	older := &Credentials{Token: "secret", Trusted: []string{"localhost"}}
-	for _, strict := range []bool{false, true} {
-		s := New(Options{Brokers: []Member{&member{status: leading()}}, Token: "secret", SecretsNeedTLS: strict})
-		for name, c := range map[string]struct {
-			path    string
-			prepare func(*http.Request)
-			plain   int
-		}{
-			"password":      {"/v1/openapi.json", header(headerSecretKey, "x"), http.StatusForbidden},
-			"token":         {"/v1/openapi.json", header("Authorization", "Bearer secret"), http.StatusForbidden},
-			"older command": {"/v1/openapi.json", func(r *http.Request) { older.attach(r, nil) }, http.StatusOK},
-			"browser":       {"/topics", header("Accept", "text/html"), http.StatusTemporaryRedirect},
-			"probe":         {"/healthz", header("Accept", "text/html"), http.StatusOK},
-		} {
-			for _, scheme := range []string{"http", "https"} {
-				r, w, want := httptest.NewRequest(http.MethodGet, scheme+"://localhost"+c.path, nil), httptest.NewRecorder(), http.StatusOK
-				if c.prepare(r); strict && scheme == "http" {
-					want = c.plain
-				}
-				if s.Handler().ServeHTTP(w, r); w.Code != want {
-					t.Errorf("%s over %s, strict %t: status %d, want %d", name, scheme, strict, w.Code, want)
-				}
+	o := Options{Brokers: []Member{&member{status: leading()}}, Token: "secret"}
+	open := New(o)
+	o.RequireTLS = true
+	secure := New(o)
+	for path, refusal := range plain {
+		status := func(s *Server, method, scheme string) int {
+			r, w := httptest.NewRequest(method, scheme+"://localhost"+path, nil), httptest.NewRecorder()
+			(&Credentials{Token: "secret"}).attach(r, nil)
+			if refusal != http.StatusForbidden {
+				r.Header.Set("Accept", "text/html")
 			}
+			s.Handler().ServeHTTP(w, r)
+			return w.Code
+		}
+		usual := status(open, http.MethodGet, "http")
+		if got := status(secure, http.MethodGet, "https"); got != usual || usual == http.StatusForbidden {
+			t.Errorf("%s: status %d over TLS, and %d on an open port", path, got, usual)
+		}
+		if got := status(secure, http.MethodGet, "http"); got != cmp.Or(refusal, usual) {
+			t.Errorf("GET %s in plain text: status %d", path, got)
+		}
+		if got := status(secure, http.MethodPost, "http"); refusal != 0 && got != http.StatusForbidden {
+			t.Errorf("POST %s in plain text: status %d", path, got)
 		}
 	}
 }
@@ -58,18 +64,16 @@ func TestTheConnectionLimitDoesNotHideTLS(t *testing.T) {
 	resp.Body.Close()
 }
 
-func TestANodeProvesTheTokenWithoutSendingIt(t *testing.T) {
-	h := New(Options{Token: "secret", SecretsNeedTLS: true}).handlers
-	other := httptest.NewServer(h.auth.identified(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if c := callerOf(r); hasBearer(r) || !c.token || c.admin {
-			t.Errorf("token sent: %t, proven: %t, taken for the client's: %t", hasBearer(r), c.token, c.admin)
+// A command that takes a running node for a stopped one may restore a backup beside it.
+func TestARejectedCertificateIsNotAStoppedNode(t *testing.T) {
+	for cause, runs := range map[error]bool{
+		errors.New("certificate expired"): true, &net.OpError{Op: "remote error", Err: errors.New("bad certificate")}: true,
+		&net.OpError{Op: "dial", Err: errors.New("refused")}: false, io.EOF: false, context.DeadlineExceeded: false,
+	} {
+		ps := New(Options{DialAdmin: func(context.Context, string) (net.Conn, error) { return nil, cause }}).handlers.peers
+		_, err := ps.client(httptest.NewRequest(http.MethodGet, "/", nil), "node:1").Process(t.Context())
+		if !errors.Is(err, cause) || IsDenied(err) != runs || !runs && !notSent(err) {
+			t.Errorf("%v: %v, denied: %t, not sent: %t", cause, err, IsDenied(err), notSent(err))
 		}
-	})))
-	defer other.Close()
-	c := Client{Address: other.Listener.Addr().String(), Token: "secret", Credentials: h.peers.onBehalfOf(httptest.NewRequest(http.MethodGet, "/", nil))}
-	resp, err := sendRequest(t.Context(), c, http.MethodPost, "/v1/drain", struct{}{})
-	if err != nil {
-		t.Fatal(err)
 	}
-	resp.Body.Close()
 }

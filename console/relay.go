@@ -40,7 +40,7 @@ func (ps *peers) atLeader(next http.HandlerFunc) http.HandlerFunc {
 // redirects. If any refusal had an unknown outcome, a later failure is reported as unknown.
 func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, body []byte) {
 	leader := first.LeaderAdmin
-	if err := ping(r.Context(), leader); err != nil {
+	if err := ps.ping(r.Context(), leader); err != nil {
 		if first.Unknown {
 			reply(w, http.StatusBadGateway, outcomeUnknown(r.Host, err))
 		} else {
@@ -56,7 +56,7 @@ func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, b
 	inDoubt := first.Unknown // it may be made already
 	err := followLeader(r.Context(), ps.onBehalfOf(r).Client(leader), func(c Client) error {
 		leader, c.Token = c.Address, ps.tokenFor(c.Address)
-		ctx, done := whileReachable(r.Context(), func(ctx context.Context) error { return ping(ctx, c.Address) })
+		ctx, done := whileReachable(r.Context(), func(ctx context.Context) error { return ps.ping(ctx, c.Address) })
 		defer done()
 		err := c.call(ctx, r.Method, r.URL.EscapedPath(), sent, &answer)
 		if refused := (*RefusedError)(nil); errors.As(err, &refused) {
@@ -88,7 +88,7 @@ func leaderUnreachable(err error) Failure {
 // notSent reports whether a request failed while connecting, before anything was sent.
 func notSent(err error) bool {
 	var dial *net.OpError
-	return errors.As(err, &dial) && dial.Op == "dial"
+	return errors.As(err, &dial) && dial.Op == "dial" || errors.Is(err, errHandshake)
 }
 
 // outcomeUnknown is the failure of a forwarded change that may have been applied.
@@ -99,11 +99,11 @@ func outcomeUnknown(to string, err error) Failure {
 }
 
 // ping returns nil if an admin port responds.
-func ping(ctx context.Context, admin string) error {
+func (ps *peers) ping(ctx context.Context, admin string) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	_, err := Client{Address: admin}.Process(ctx)
-	if IsDenied(err) { // a refusal is an answer
+	_, err := (&Credentials{Dial: ps.dial}).Client(admin).Process(ctx)
+	if IsDenied(err) && !isHandshakeFailure(err) { // a refusal is an answer
 		return nil
 	}
 	return err

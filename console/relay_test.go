@@ -60,7 +60,7 @@ func TestTheLeadersAnswerComesWhole(t *testing.T) {
 	defer port.Close()
 	r, _ := http.NewRequest(http.MethodPost, port.URL+"/v1/groups/RaftNode00/raft/transfer", nil)
 	r.Header.Set("Origin", port.URL)
-	resp, err := transport().RoundTrip(r)
+	resp, err := transport(nil).RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestStrangersGetNoToken(t *testing.T) {
 	r.Header.Set("Origin", "http://"+here)
 	r.Header.Set("Authorization", "Bearer "+token)
 	r.Header.Set(headerAnyNode, "1")
-	resp, err := transport().RoundTrip(r)
+	resp, err := transport(nil).RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -118,20 +118,21 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 		reply(w, http.StatusBadRequest, failure(badBody(err)))
 		return true
 	}
-	r, done := withProxyDeadline(r, to)
+	r, done := rt.peers.withProxyDeadline(r, to)
 	defer done()
+	as := rt.peers.onBehalfOf(r)
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: to})
 			p.Out.Host, p.Out.Header = to, http.Header{} // without headerAnyNode: it goes no further
-			rt.peers.onBehalfOf(r).attach(p.Out, body)
+			as.attach(p.Out, body)
 			for _, name := range proxiedHeaders {
-				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || rt.topology.trusts(to) && !rt.peers.signsOnly) {
+				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || rt.topology.trusts(to)) {
 					p.Out.Header.Set(name, value)
 				}
 			}
 		},
-		Transport:     transport(),
+		Transport:     transport(as),
 		FlushInterval: -1, // a backup is long
 		ErrorLog:      errorLog(rt.logger),
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
@@ -155,7 +156,7 @@ func (ps *peers) adminOfGroup(r *http.Request, group string) string {
 		return at
 	}
 	for _, node := range ps.topology.nodeNames(group) {
-		if at := ps.topology.adminOf(group, node); at != "" && ping(r.Context(), at) == nil {
+		if at := ps.topology.adminOf(group, node); at != "" && ps.ping(r.Context(), at) == nil {
 			return at
 		}
 	}
@@ -175,9 +176,9 @@ func (ps *peers) getFromGroup(ctx context.Context, r *http.Request, group, path 
 
 // withProxyDeadline limits a proxied request. A read gets a timeout, so that a page soon turns from a hanging node to
 // its successor. A download has no limit, and a change lasts while the other node answers pings.
-func withProxyDeadline(r *http.Request, to string) (*http.Request, context.CancelFunc) {
+func (ps *peers) withProxyDeadline(r *http.Request, to string) (*http.Request, context.CancelFunc) {
 	if r.Method != http.MethodGet {
-		ctx, done := whileReachable(r.Context(), func(ctx context.Context) error { return ping(ctx, to) })
+		ctx, done := whileReachable(r.Context(), func(ctx context.Context) error { return ps.ping(ctx, to) })
 		return r.WithContext(ctx), done
 	}
 	if isDownload(r.URL.Path) {
@@ -185,7 +186,7 @@ func withProxyDeadline(r *http.Request, to string) (*http.Request, context.Cance
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	check := time.AfterFunc(enrichTimeout, func() {
-		if ping(ctx, to) != nil { // the node hangs, rather than being slow with this request
+		if ps.ping(ctx, to) != nil { // the node hangs, rather than being slow with this request
 			cancel()
 		}
 	})

@@ -63,7 +63,7 @@ func TestPagesAboutGroupsOnOtherNodes(t *testing.T) {
 				r.Header.Set(name, value)
 			}
 		}
-		resp, err := transport().RoundTrip(r)
+		resp, err := transport(nil).RoundTrip(r)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,7 +84,7 @@ func TestPagesAboutGroupsOnOtherNodes(t *testing.T) {
 func TestPagesWaitForOtherNodesOnlySoLong(t *testing.T) {
 	for request, want := range map[string]bool{"GET /v1/groups/a/clients": true, "GET /v1/groups/a/backup": false, "POST /v1/groups/a/members": false} {
 		method, path, _ := strings.Cut(request, " ")
-		r, done := withProxyDeadline(httptest.NewRequest(method, path, nil), "127.0.0.1:1")
+		r, done := new(peers).withProxyDeadline(httptest.NewRequest(method, path, nil), "127.0.0.1:1")
 		if _, ends := r.Context().Deadline(); ends != want {
 			t.Errorf("%s has an end: %t", request, ends)
 		}

@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 	"net/http/pprof"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -242,13 +243,14 @@ func (h *handlers) routes(o Options) http.Handler {
 	}
 	rest := h.auth.identified(h.auth.known(mux))
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/healthz", "/readyz", "/startupz", "/metrics", "/metrics/rocketmq", usagePath:
+		isPublic := slices.Contains([]string{"/healthz", "/readyz", "/startupz", "/metrics", "/metrics/rocketmq"}, r.URL.Path)
+		switch {
+		case o.RequireTLS && r.TLS == nil && !isPublic:
+			refusePlain(w, r)
+		case isPublic || r.URL.Path == usagePath:
 			port.ServeHTTP(w, r)
 		default:
-			if !o.SecretsNeedTLS || !refusePlainSecrets(w, r) {
-				rest.ServeHTTP(w, r)
-			}
+			rest.ServeHTTP(w, r)
 		}
 	}), bodyBytesMax)
 }

@@ -266,7 +266,7 @@ func TestProxiedReadEndsWhenThePingFails(t *testing.T) {
 	port := httptest.NewServer(http.NotFoundHandler())
 	defer port.Close()
 	synctest.Test(t, func(t *testing.T) {
-		r, done := withProxyDeadline(httptest.NewRequest("GET", "/v1/groups/a/topics", nil), port.Listener.Addr().String())
+		r, done := new(peers).withProxyDeadline(httptest.NewRequest("GET", "/v1/groups/a/topics", nil), port.Listener.Addr().String())
 		defer done()
 		if <-r.Context().Done(); !errors.Is(r.Context().Err(), context.Canceled) {
 			t.Errorf("the read ended with %v", r.Context().Err())

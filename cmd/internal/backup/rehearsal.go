@@ -12,7 +12,6 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
-	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/errno"
 	"github.com/raftmq/raftmq/internal/machine"
 )
@@ -20,8 +19,7 @@ import (
 // checkIsolated returns nil if the cluster file of a rehearsal names no node and no NameServer of a running cluster. A
 // NameServer could send the running cluster's clients to the restored broker groups.
 func (o *restoreCommand) checkIsolated(cmd *cobra.Command, c *config.Config, all []*bucketRestore) error {
-	token, _ := c.Admin.LoadToken() // a node that needs it says so
-	nodes := (&console.Credentials{Token: token}).LookAt(cmd.Context(), command.AdminAddresses(c))
+	nodes := command.CredentialsFor(c, o.settings.Env.Environ).LookAt(cmd.Context(), command.AdminAddresses(c))
 	const ownNodes = "a rehearsal's cluster file must name only nodes of its own, which are not started yet. Nothing was changed"
 	if len(nodes.Denied) > 0 {
 		return command.Usagef("a node is running at %s; %s", nodes.Denied[0].Address, ownNodes)

@@ -16,7 +16,6 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/founding"
 	"github.com/raftmq/raftmq/config"
-	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
@@ -302,11 +301,11 @@ func (o *restoreCommand) pick(c *config.Config, copied string) (*config.Broker, 
 
 // vacant returns nil if nothing is known of the group: no member of it answers, and none has data on this machine.
 func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.Broker) error {
-	token, _ := c.Admin.LoadToken() // a node that needs it says so
-	f := (&console.Credentials{Token: token}).LookAt(cmd.Context(), command.AdminAddresses(c))
+	f := command.CredentialsFor(c, o.settings.Env.Environ).LookAt(cmd.Context(), command.AdminAddresses(c))
 	for _, denied := range f.Denied {
 		if slices.ContainsFunc(nodesOf(g), func(node string) bool { return c.DialAdmin(node) == denied.Address }) {
-			return command.Usagef("a node of %s runs at %s and has users; stop it, or put its admin token into the cluster file. Nothing was changed", g.Name, denied.Address)
+			return command.Usagef("a node of %s runs at %s and has users; stop it, or put its admin token into the cluster file. Nothing was changed\n%w",
+				g.Name, denied.Address, denied.Err)
 		}
 	}
 	for _, m := range f.Members {

@@ -18,7 +18,8 @@ import (
 // Most commands need neither while authentication is off. A source that was not named by its own flag is therefore
 // skipped if it cannot be read, unless the command has called NeedToken.
 func (a *Admin) Credentials() (*console.Credentials, error) {
-	c := &console.Credentials{}
+	to, _ := a.connection() // Login returns the error
+	c := &console.Credentials{Dial: to.adminDialer(a.Settings.Env.Environ)}
 	login, err := a.Login()
 	if err != nil && a.User.Given() {
 		return nil, err
@@ -32,9 +33,7 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 		a.skipped = errors.Join(a.skipped, fmt.Errorf("the admin token %s", doubt))
 	}
 	if c.Token != "" {
-		if to, _ := a.connection(); !to.signsOnly { // Login has returned the error
-			c.Trusted = a.named()
-		}
+		c.Trusted = a.named()
 	} else if _, cluster, err := a.Configuration(); err == nil && cluster != nil && a.Settings.File == "" {
 		// The token of a dev cluster only signs: --admin may name another cluster, and processes that were started without
 		// the token would refuse it.
@@ -42,6 +41,12 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 		a.skipped = errors.Join(a.skipped, err)
 	}
 	return c, nil
+}
+
+// CredentialsFor returns the token and the TLS settings of a cluster file, for a command without the flags of Admin.
+func CredentialsFor(c *config.Config, environ []string) *console.Credentials {
+	token, _ := c.Admin.LoadToken() // a node that needs it says so
+	return &console.Credentials{Token: token, Dial: fileConnection(c, "").adminDialer(environ)}
 }
 
 // connection returns that of the cluster file, the dev cluster or the context.

@@ -3,11 +3,12 @@ package command
 import (
 	"context"
 	"net"
-	"os"
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // connection says how to reach and secure a cluster. All commands get it from a context or from a cluster file, and
@@ -17,59 +18,42 @@ type connection struct {
 	from     string              // the source, for messages
 	needsTLS bool                // even without a CA, in which case the system trust store applies
 	groups   map[string][]string // the broker groups of a cluster file, by cluster name
-
-	signsOnly bool // the admin token is never sent, because requests to admin ports are not encrypted
 }
-
-// SecretsNeedTLS reports whether a cluster keeps passwords and the admin token out of plain HTTP, as one of config init
-// --secure does. Enforced TLS alone does not, because scripts for older releases send them that way.
-func SecretsNeedTLS(c *config.Config) bool { return c.TLS.Mode == "enforcing" && c.Admin.RequireLogin }
 
 func contextConnection(c Context) connection {
 	if c.Name == "" {
 		return connection{}
 	}
-	return connection{Context: c, from: "context " + c.Name, signsOnly: c.TLSCA != "" && c.AccessKey != ""}
+	return connection{Context: c, from: "context " + c.Name}
 }
 
 // fileConnection uses TLS only if the file enforces it: until then, some nodes may have no certificate.
 func fileConnection(c *config.Config, from string) connection {
 	to := connection{from: from, needsTLS: c.TLS.Mode == "enforcing", groups: map[string][]string{c.Cluster: groupNames(c)}}
-	to.Namesrv, to.signsOnly = strings.Join(c.Namesrv.Addrs, ";"), SecretsNeedTLS(c)
-	if isReadable(c.Admin.PasswordFile) {
+	to.Namesrv, to.AdminTLS = strings.Join(c.Namesrv.Addrs, ";"), c.AdminNeedsTLS()
+	if tlsport.IsReadable(c.Admin.PasswordFile) {
 		to.AccessKey, to.SecretKeyFile = c.Admin.User, c.Admin.PasswordFile
 	}
 	if !to.needsTLS {
 		return to
 	}
-	// A machine has only some of the files that {node} stands for. config init writes those of "client".
-	for _, name := range append([]string{"client", config.NameServerNode}, c.Nodes()...) {
-		t := c.TLS.Of(name)
-		if !isReadable(to.TLSCA) {
-			to.TLSCA = t.CAFile
-		}
-		if t.ClientAuth == "require" && !isReadable(to.TLSKey) {
-			to.TLSCert, to.TLSKey = t.CertFile, t.KeyFile
-		}
-	}
+	files := tlsport.ClientFiles(c)
+	to.TLSCA, to.TLSCert, to.TLSKey = files.CA, files.Certificate, files.Key
 	return to
 }
 
-func isReadable(file string) bool {
-	f, err := os.Open(file)
-	if err == nil {
-		f.Close()
-	}
-	return err == nil
-}
-
-// dialer returns nil for plain text.
-func (c connection) dialer(environ []string) (func(context.Context, string) (net.Conn, error), error) {
+// files returns the connection's TLS files, or those of the variables that override them.
+func (c connection) files(environ []string) tlsport.Files {
 	defaults := []string{authorityVariable + "=" + c.TLSCA, certificateVariable + "=" + c.TLSCert, keyVariable + "=" + c.TLSKey}
 	if EnvValue(environ, certificateVariable) != "" && c.Name == "" { // that file may contain its key
 		defaults = defaults[:1]
 	}
-	files, from := filesOf(append(defaults, environ...)), c.from
+	return filesOf(append(defaults, environ...))
+}
+
+// dialer returns nil for plain text.
+func (c connection) dialer(environ []string) (func(context.Context, string) (net.Conn, error), error) {
+	files, from := c.files(environ), c.from
 	if filesOf(environ) != (tlsport.Files{}) {
 		from = authorityVariable + ", " + certificateVariable + ", " + keyVariable
 	}
@@ -81,6 +65,28 @@ func (c connection) dialer(environ []string) (func(context.Context, string) (net
 		return nil, Usagef("%s: TLS: %w", from, err)
 	}
 	return certificates.Dial, nil
+}
+
+// adminDialer is dialer for admin ports. Unless the connection demands TLS for them, it uses TLS only where a port
+// refuses plain HTTP: the certificates of other clusters need not name the addresses of their admin ports.
+func (c connection) adminDialer(environ []string) func(context.Context, string) (net.Conn, error) {
+	files := c.files(environ)
+	if c.AdminTLS {
+		return files.Dialer()
+	}
+	if files == (tlsport.Files{}) && !c.needsTLS {
+		return nil
+	}
+	dialTLS := files.Dialer()
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		switch required, err := console.RequiresTLS(ctx, address); {
+		case err != nil:
+			return nil, err
+		case required:
+			return dialTLS(ctx, address)
+		}
+		return machine.Dial(ctx, address)
+	}
 }
 
 // login returns the user of the flags or variables, else that of the connection.

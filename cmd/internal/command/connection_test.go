@@ -3,16 +3,22 @@ package command
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
+	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/netsim"
 )
@@ -47,16 +53,54 @@ tls: {mode: enforcing, client_auth: require, cert_file: "{node}.pem", key_file: 
 	}
 }
 
-func TestTheTokenOfASecureClusterIsNotSent(t *testing.T) {
-	for login, sent := range map[string]bool{"false": true, "true": false} {
-		dir := writeFiles(t, map[string]string{"c.yaml": `
+// adminPortOver returns an admin port that accepts TLS and plain text, its CA bundle, and whether a token has reached
+// it in plain text.
+func adminPortOver(t *testing.T, requireTLS bool) (address, ca string, exposed *atomic.Bool) {
+	issuer := httptest.NewTLSServer(nil)
+	defer issuer.Close()
+	port, exposed := console.New(console.Options{RequireTLS: requireTLS, Token: "9f8a7c6e5d4b3a2f1e0d"}).Handler(), new(atomic.Bool)
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS == nil && r.Header.Get("Authorization") != "" {
+			exposed.Store(true)
+		}
+		port.ServeHTTP(w, r)
+	}))
+	s.Listener = tlsport.Listen(s.Listener, tlsport.Permissive, issuer.TLS, func(net.Addr, error) {})
+	s.Start()
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String(), string(issuer.Certificate().Raw), exposed
+}
+
+func TestAdminPortsAreReachedOverTLS(t *testing.T) {
+	for name, c := range map[string]struct {
+		securePort, secureFile bool
+		mode, ca, refusal      string
+		plain                  bool
+	}{
+		"a secure cluster":                 {securePort: true, secureFile: true, mode: "enforcing", ca: "ca.der"},
+		"a port cannot ask for plain text": {secureFile: true, mode: "enforcing", ca: "ca.der"},
+		"a port can ask for TLS":           {securePort: true, mode: "enforcing", ca: "ca.der"},
+		"a missing CA is named":            {securePort: true, secureFile: true, mode: "enforcing", ca: "gone", refusal: "CA bundle"},
+		"a file of 0.7 needs no CA":        {mode: "enforcing", ca: "gone", plain: true},
+		"a command without TLS is told so": {securePort: true, mode: "permissive", ca: "ca.der", plain: true, refusal: "accepts only TLS"},
+	} {
+		address, ca, exposed := adminPortOver(t, c.securePort)
+		dir := writeFiles(t, map[string]string{"ca.der": ca, "c.yaml": fmt.Sprintf(`
 nodes: [{id: n0, raft: "a:1", client: "a:5"}]
 broker: [{name: g, raft: {insecure: true}}]
-tls: {mode: enforcing, cert_file: n.pem, key_file: n.key, ca_file: ca.pem}
-admin: {token: 9f8a7c6e5d4b3a2f1e0d, require_login: ` + login + "}"})
-		c, err := (&Admin{Settings: Settings{File: filepath.Join(dir, "c.yaml")}}).Credentials()
-		if err != nil || c.Token == "" || (len(c.Trusted) > 0) != sent {
-			t.Errorf("require_login = %s: %+v, %v", login, c, err)
+tls: {mode: %s, cert_file: n.pem, key_file: n.key, ca_file: %s}
+admin: {token: 9f8a7c6e5d4b3a2f1e0d, require_login: %t}`, c.mode, c.ca, c.secureFile)})
+		as, err := (&Admin{Settings: Settings{File: filepath.Join(dir, "c.yaml")}, Addresses: []string{address}}).Credentials()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = as.Client(address).Process(t.Context())
+		for errors.Is(err, context.DeadlineExceeded) { // the handshake has 3 s, also on an overloaded machine
+			_, err = as.Client(address).Process(t.Context())
+		}
+		isRefused := console.IsDenied(err) && strings.Contains(err.Error(), c.refusal)
+		if c.refusal == "" && err != nil || c.refusal != "" && !isRefused || exposed.Load() != c.plain {
+			t.Errorf("%s: %v; plain text: %t", name, err, exposed.Load())
 		}
 	}
 }

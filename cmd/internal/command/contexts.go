@@ -29,6 +29,7 @@ type Context struct {
 	TLSCA         string   `yaml:"tls_ca,omitempty" json:"tls_ca,omitempty"`
 	TLSCert       string   `yaml:"tls_cert,omitempty" json:"tls_cert,omitempty"`
 	TLSKey        string   `yaml:"tls_key,omitempty" json:"tls_key,omitempty"`
+	AdminTLS      bool     `yaml:"admin_tls,omitempty" json:"admin_tls,omitempty"` // admin ports are never asked in plain text
 }
 
 // Contexts is the content of the context file.

@@ -55,7 +55,8 @@ func TestSecureInitKeepsOtherContexts(t *testing.T) {
 		}
 		added := all.ByName[step.context]
 		password, err := config.ReadPassword(added.SecretKeyFile)
-		if len(password) < 32 || added.AccessKey != c.Admin.User || added.SecretKeyFile != c.Admin.PasswordFile || added.TLSCA != c.TLS.CAFile {
+		if len(password) < 32 || !added.AdminTLS ||
+			added.AccessKey != c.Admin.User || added.SecretKeyFile != c.Admin.PasswordFile || added.TLSCA != c.TLS.CAFile {
 			t.Errorf("context: %+v, %v", added, err)
 		}
 	}

@@ -38,7 +38,7 @@ context becomes the current one. Only the paths of the files are saved, not thei
 
 A command that is given addresses (-n, --admin, -c, --dir or NAMESRV_ADDR) uses nothing from the context.`,
 		Example: `  raftmq context set prod -n 10.0.0.10:9876 --admin 10.0.0.10:8082
-  raftmq context set prod --access-key admin --secret-key-file admin.secret --tls-ca ca.pem`,
+  raftmq context set prod --access-key admin --secret-key-file admin.secret --tls-ca ca.pem --admin-tls`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			if !validName.MatchString(name) {
@@ -60,6 +60,7 @@ A command that is given addresses (-n, --admin, -c, --dir or NAMESRV_ADDR) uses 
 	cmd.Flags().StringVarP(&given.Namesrv, "namesrv", "n", "", "NameServer `ADDRESSES`, separated by ;")
 	cmd.Flags().StringSliceVar(&given.Admin, "admin", nil, "`ADDRESSES` of any admin ports of the cluster")
 	cmd.Flags().StringVar(&given.AccessKey, "access-key", "", "`USER` to authenticate as")
+	cmd.Flags().BoolVar(&given.AdminTLS, "admin-tls", false, "always use TLS to admin ports, not only when they ask for it")
 	for _, f := range fileFlags {
 		cmd.Flags().StringVar(f.field(&given), f.name, "", f.help)
 	}
@@ -74,6 +75,9 @@ func merge(cmd *cobra.Command, c, given *command.Context) error {
 	}
 	if cmd.Flags().Changed("admin") {
 		c.Admin = given.Admin
+	}
+	if cmd.Flags().Changed("admin-tls") {
+		c.AdminTLS = given.AdminTLS
 	}
 	if cmd.Flags().Changed("access-key") {
 		c.AccessKey = given.AccessKey

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -18,7 +19,11 @@ import (
 // node that needs it says so.
 func (d *Cluster) Credentials() *console.Credentials {
 	token, _ := d.Config.Admin.LoadToken()
-	return &console.Credentials{Token: token}
+	c := &console.Credentials{Token: token}
+	if d.Config.AdminNeedsTLS() {
+		c.Dial = tlsport.ClientFiles(d.Config).Dialer()
+	}
+	return c
 }
 
 // findToken uses the token that dev keeps, if the cluster file has none.

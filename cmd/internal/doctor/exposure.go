@@ -101,12 +101,12 @@ func adminPorts(r *report, c *config.Config, addresses []string) {
 		r.warn(checkSecurity, of,
 			"it listens beyond loopback: "+audience(addresses)+" can read health and metrics, and the state of the cluster while authentication is off",
 			"allow only nodes, operators and monitoring through the firewall, or set admin.listen = \"127.0.0.1:8082\" (commands then see only their own machine)")
-		exposed := "the token and passwords"
-		if command.SecretsNeedTLS(c) {
-			exposed = "its answers to commands and nodes, including backups"
+		if c.AdminNeedsTLS() {
+			r.ok(checkSecurity, of, "TLS only, except for probes and metrics")
+		} else {
+			r.warn(checkSecurity, of, "it accepts plain HTTP on "+open+": anybody on the network path can read the token and passwords",
+				"keep the port on a private network, or set tls.mode = \"enforcing\" and admin.require_login, and restart the nodes")
 		}
-		r.warn(checkSecurity, of, "it accepts plain HTTP on "+open+": anybody on the network path can read "+exposed,
-			"keep the port on a private network, and reach it through an SSH tunnel or a proxy with TLS")
 	} else {
 		r.ok(checkSecurity, of, "it listens on loopback only")
 	}

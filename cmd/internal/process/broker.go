@@ -227,7 +227,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 		}
 	}
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
-	o.SecretsNeedTLS = command.SecretsNeedTLS(&p.config.Config)
+	o.DialAdmin = p.dialAdmin(node, ln)
 	o.RocketMQMetrics = p.rocketMQMetrics
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow
@@ -302,7 +302,7 @@ func (p *process) newConsole(o console.Options) *console.Server {
 		p.logger.Warn("inherited sockets are unused", "names", strings.Join(unused, " "))
 	}
 	o.Gatherer, o.Version, o.Logger = p.metrics, command.Version(), p.logger.Named("console")
-	o.NameServerReady = p.nameServerReady
+	o.NameServerReady, o.RequireTLS = p.nameServerReady, p.config.AdminNeedsTLS()
 	return console.New(o)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/preamble"
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 var clientAuth = map[string]tls.ClientAuthType{"none": tls.NoClientCert, "optional": tls.VerifyClientCertIfGiven, "require": tls.RequireAndVerifyClientCert}
@@ -69,15 +70,15 @@ func (p *process) handshakeFailed() func(net.Addr, error) {
 	}
 }
 
-// listen opens a port that speaks TLS if this node has a certificate. The admin port always speaks plain text, too: it
-// is for this machine, or has a token.
+// listen opens a port that speaks TLS if this node has a certificate. The admin and metrics ports always speak plain
+// text too, at least for probes and scrapes.
 func (p *process) listen(name, address string, protocols ...string) (net.Listener, error) {
 	ln, err := p.listenPlain(name, address)
 	if err != nil || p.certificates == nil {
 		return ln, err
 	}
 	t, mode := p.config.TLS, tlsport.Permissive
-	if t.Mode == "enforcing" && name != "admin" {
+	if t.Mode == "enforcing" && name != "admin" && name != "metrics" {
 		mode = tlsport.Enforcing
 	}
 	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
@@ -129,4 +130,18 @@ func (p *process) dial() func(ctx context.Context, address string) (net.Conn, er
 		return p.machine.Dial
 	}
 	return p.machine.Bind(p.certificates.Dial)
+}
+
+// dialAdmin returns how a node reaches admin ports, nil for plain TCP. own is its own port, whose listen address may be
+// a wildcard that no certificate names.
+func (p *process) dialAdmin(node string, own net.Listener) dialer {
+	if p.certificates == nil || !p.config.AdminNeedsTLS() {
+		return nil
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		if address == own.Addr().String() {
+			address = p.config.DialAdmin(node)
+		}
+		return p.certificates.Dial(machine.With(ctx, p.machine), address)
+	}
 }
