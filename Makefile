@@ -16,10 +16,12 @@ test checks ci campaign:
 # Archives, .deb, .rpm, image, chart and checksums in dist/, see deploy/README.md.
 # VERSION=0.8.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
 # DESKTOP= leaves out the archives for macOS and Windows.
+# ROCKETMQ_IMAGE= leaves out the image for RocketMQ's compose files. It is made if debian-archive-keyring is installed.
+ROCKETMQ_IMAGE ?= $(wildcard /usr/share/keyrings/debian-archive-keyring.gpg)
 ARCH = amd64 arm64
 DESKTOP = darwin/amd64 darwin/arm64 windows/amd64
 packages:
-	go run -C deploy/pack . -version "$(VERSION)" -arch "$(ARCH)" -desktop "$(DESKTOP)" -out "$(CURDIR)/dist"
+	go run -C deploy/pack . -version "$(VERSION)" -arch "$(ARCH)" -desktop "$(DESKTOP)" $(if $(ROCKETMQ_IMAGE),-rocketmq-image) -out "$(CURDIR)/dist"
 
 # The pages of the console, from their sources. What is made is part of the repository, so that only who changes them needs Node.
 console:

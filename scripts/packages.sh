@@ -25,6 +25,7 @@ fi
 work=$PACKAGES_WORK
 arch=$(go env GOARCH)
 desktop=${DESKTOP-} # each platform costs a cold build
+export ROCKETMQ_IMAGE= # rocketmq-image.sh checks it
 
 step() { printf '\n=== %s  [%ss]\n' "$*" "$SECONDS"; }
 fail() { echo "FAILED: $*" >&2; exit 1; }

@@ -1,5 +1,5 @@
 // Command pack makes the release files of raftmq: for each architecture an archive, a .deb, a .rpm and a list of the
-// parts; for all of them a container image, a Helm chart and checksums. macOS and Windows get an archive and a list of
+// parts; for all of them container images, a Helm chart and checksums. macOS and Windows get an archive and a list of
 // the parts (desktop.go).
 //
 //	make packages                     into dist/, with the version that the source names
@@ -18,5 +18,8 @@
 //  2. Packing is done by libraries of others (nfpm, go-containerregistry, cyclonedx-gomod). It needs Go and git, no
 //     container engine and no packaging tool.
 //
-// It is a module of its own, so that what it needs is no part of raftmq.
+// The image for RocketMQ's compose files (image_rocketmq.go) also needs apt-get, and changes when Debian updates its
+// shell.
+//
+// Pack is a module of its own, so that what it needs is no part of raftmq.
 package main

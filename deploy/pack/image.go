@@ -20,39 +20,50 @@ import (
 // containerUser is the one of the Dockerfile.
 const containerUser = 10911
 
+// plainImage makes the image that has only the program, and an empty /data of its user.
+func (r *release) plainImage(stages []stage) error {
+	return r.image("raftmq", "deploy/Dockerfile", stages, func(string) ([]entry, error) {
+		return []entry{{name: "data/", mode: 0o755, owner: containerUser}}, nil
+	})
+}
+
 // image makes an OCI archive with an image for each architecture. What it runs, and as whom, is what the Dockerfile
-// says.
-func (r *release) image(stages []stage) error {
-	dockerfile, err := os.ReadFile(filepath.Join(r.source, "deploy/Dockerfile"))
+// says. base returns its files other than the program and the licences.
+func (r *release) image(name, dockerfile string, stages []stage, base func(arch string) ([]entry, error)) error {
+	text, err := os.ReadFile(filepath.Join(r.source, dockerfile))
 	if err != nil {
 		return err
 	}
-	settings, err := imageSettings(string(dockerfile))
+	settings, err := imageSettings(string(text))
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", dockerfile, err)
 	}
 	settings.Labels = map[string]string{
-		"org.opencontainers.image.title":    "raftmq",
+		"org.opencontainers.image.title":    name,
 		"org.opencontainers.image.version":  r.version,
 		"org.opencontainers.image.revision": r.commit,
 		"org.opencontainers.image.licenses": "Apache-2.0",
 	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, s := range stages {
-		img, err := r.imageOf(s, settings)
+		entries, err := base(s.arch)
+		if err != nil {
+			return err
+		}
+		img, err := r.imageOf(s, settings, entries)
 		if err != nil {
 			return err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: s.arch}}})
 	}
-	dir := filepath.Join(r.work, "image")
+	dir := filepath.Join(r.work, name+"_image")
 	path, err := layout.Write(dir, empty.Index)
 	if err != nil {
 		return err
 	}
 	names := map[string]string{ // what podman and docker call it when they load the archive
-		"org.opencontainers.image.ref.name": "raftmq:" + r.version,
-		"io.containerd.image.name":          "docker.io/library/raftmq:" + r.version,
+		"org.opencontainers.image.ref.name": name + ":" + r.version,
+		"io.containerd.image.name":          "docker.io/library/" + name + ":" + r.version,
 	}
 	if err := path.AppendIndex(index, layout.WithAnnotations(names)); err != nil {
 		return err
@@ -65,12 +76,12 @@ func (r *release) image(stages []stage) error {
 	if err := writeTar(&all, r.time, entries); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(r.files, fmt.Sprintf("raftmq_%s_image.tar", r.version)), all.Bytes(), 0o644)
+	return os.WriteFile(filepath.Join(r.files, fmt.Sprintf("%s_%s_image.tar", name, r.version)), all.Bytes(), 0o644)
 }
 
-// imageOf has one layer: the program, the licences and an empty /data of the user.
-func (r *release) imageOf(s stage, settings v1.Config) (v1.Image, error) {
-	entries := []entry{{name: "data/", mode: 0o755, owner: containerUser}}
+// imageOf has one layer: the entries, the program and the licences.
+func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Image, error) {
+	program := len(entries)
 	for _, name := range []string{"raftmq", "LICENSE", "LICENSES-OF-PARTS"} {
 		data, err := os.ReadFile(filepath.Join(s.dir, name))
 		if err != nil {
@@ -78,7 +89,7 @@ func (r *release) imageOf(s stage, settings v1.Config) (v1.Image, error) {
 		}
 		entries = append(entries, entry{name: name, mode: 0o644, data: data})
 	}
-	entries[1].mode = 0o755
+	entries[program].mode = 0o755
 	var files bytes.Buffer
 	if err := writeTar(&files, r.time, entries); err != nil {
 		return nil, err
@@ -112,6 +123,8 @@ func imageSettings(dockerfile string) (v1.Config, error) {
 		case "", "FROM", "COPY":
 		case "USER":
 			c.User = rest
+		case "WORKDIR":
+			c.WorkingDir = rest
 		case "ENV":
 			c.Env = append(c.Env, rest)
 		case "VOLUME":
@@ -129,7 +142,7 @@ func imageSettings(dockerfile string) (v1.Config, error) {
 			err = fmt.Errorf("unknown instruction")
 		}
 		if err != nil {
-			return c, fmt.Errorf("deploy/Dockerfile: %s: %w", strings.TrimSpace(line), err)
+			return c, fmt.Errorf("%s: %w", strings.TrimSpace(line), err)
 		}
 	}
 	return c, nil

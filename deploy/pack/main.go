@@ -13,15 +13,16 @@ func main() {
 	arches := flag.String("arch", "amd64 arm64", "`ARCHITECTURES`, as Go names them")
 	desktop := flag.String("desktop", strings.Join(desktopPlatforms, " "), "macOS and Windows `PLATFORMS` that get an archive; none if empty")
 	out := flag.String("out", "../../dist", "`DIRECTORY` for the files")
+	rocketMQ := flag.Bool("rocketmq-image", false, "also make the image for RocketMQ's compose files, which needs Debian's archive")
 	flag.Parse()
-	if err := run(*version, strings.Fields(*arches), strings.Fields(*desktop), *out); err != nil {
+	if err := run(*version, strings.Fields(*arches), strings.Fields(*desktop), *rocketMQ, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "packages:", err)
 		os.Exit(1)
 	}
 }
 
 // run makes everything in a scratch directory, and moves it to out when all of it is there.
-func run(version string, arches, desktop []string, out string) error {
+func run(version string, arches, desktop []string, rocketMQ bool, out string) error {
 	if len(arches) == 0 {
 		return fmt.Errorf("no architecture: write -arch amd64, arm64 or both")
 	}
@@ -60,8 +61,13 @@ func run(version string, arches, desktop []string, out string) error {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
 	}
-	if err := r.image(stages); err != nil {
+	if err := r.plainImage(stages); err != nil {
 		return fmt.Errorf("image: %w", err)
+	}
+	if !rocketMQ {
+		fmt.Fprintln(os.Stderr, "packages: the image raftmq-rocketmq is left out; see ROCKETMQ_IMAGE in the Makefile")
+	} else if err := r.rocketMQImage(stages); err != nil {
+		return fmt.Errorf("image raftmq-rocketmq, which ROCKETMQ_IMAGE= leaves out: %w", err)
 	}
 	if err := r.chart(); err != nil {
 		return fmt.Errorf("chart: %w", err)

@@ -17,6 +17,7 @@ type entry struct {
 	mode  int64
 	owner int
 	data  []byte
+	link  string // the target, for a symbolic link
 }
 
 // writeTar writes the entries with this time and without the names of users.
@@ -26,6 +27,8 @@ func writeTar(w io.Writer, at time.Time, entries []entry) error {
 		h := &tar.Header{Typeflag: tar.TypeReg, Name: e.name, Mode: e.mode, Uid: e.owner, Gid: e.owner, Size: int64(len(e.data)), ModTime: at, Format: tar.FormatPAX}
 		if strings.HasSuffix(e.name, "/") {
 			h.Typeflag = tar.TypeDir
+		} else if e.link != "" {
+			h.Typeflag, h.Linkname = tar.TypeSymlink, e.link
 		}
 		if err := t.WriteHeader(h); err != nil {
 			return err

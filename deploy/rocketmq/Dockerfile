@@ -1,4 +1,5 @@
 # An image for compose files that were written for apache/rocketmq: it has a shell, and that image's user, directories and scripts.
+# "make packages" makes the same image without Docker.
 #
 # docker build -f deploy/rocketmq/Dockerfile -t raftmq-rocketmq .
 FROM golang:1.26 AS build
@@ -6,15 +7,15 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/raftmq ./cmd/raftmq && sh deploy/rocketmq/install.sh /out/home /usr/local/bin/raftmq
+RUN sh deploy/rocketmq/rootfs.sh /out "$(go env GOARCH)" && mv /out/home/rocketmq /rocketmq
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/raftmq ./cmd/raftmq
 
-FROM debian:stable-slim
-RUN groupadd -g 3000 rocketmq && useradd -m -u 3000 -g 3000 -s /bin/bash rocketmq && chmod 755 /home/rocketmq
-COPY --from=build /out/raftmq /usr/local/bin/raftmq
-COPY --from=build --chown=3000:3000 /out/home /home/rocketmq
-USER rocketmq
+FROM scratch
+COPY --from=build /out /
+COPY --from=build --chown=3000:3000 /rocketmq /home/rocketmq
+USER 3000:3000
 ENV ROCKETMQ_HOME=/home/rocketmq/rocketmq
-ENV PATH=/home/rocketmq/rocketmq/bin:$PATH
+ENV PATH=/home/rocketmq/rocketmq/bin:/bin
 WORKDIR /home/rocketmq/rocketmq/bin
 EXPOSE 9876 10909 10911 8080 8081
 ENTRYPOINT ["docker-entrypoint.sh"]
