@@ -2,18 +2,18 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/internal/machine"
+	"github.com/raftmq/raftmq/console/internal/outbound"
 )
 
 // answerBytesMax bounds what a Client reads of one answer.
@@ -40,7 +40,7 @@ func (e *RefusedError) Error() string { return e.Failure.Error }
 // whether one side rejected the other's certificate. In both cases the process runs.
 func IsDenied(err error) bool {
 	var refused *RefusedError
-	return errors.As(err, &refused) && refused.Status == http.StatusForbidden || isHandshakeFailure(err)
+	return errors.As(err, &refused) && refused.Status == http.StatusForbidden || outbound.IsHandshakeFailure(err)
 }
 
 // lacksToken reports whether the port refused a request by its address, or without saying why in a form that programs can read.
@@ -194,23 +194,11 @@ func sendRequest(ctx context.Context, c Client, method, path string, body any) (
 	if c.Token != "" && !hasBearer(req) {
 		req.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	resp, err := transport(c.Credentials).RoundTrip(req)
+	resp, err := outbound.Transport(cmp.Or(c.Credentials, &Credentials{}).Dial).RoundTrip(req)
 	if err != nil {
 		return nil, fmt.Errorf("admin port %s: %w", c.Address, err)
 	}
 	return resp, nil
-}
-
-// transport is one connection for one request: commands make few, to many processes. Proxies of the environment are not asked.
-func transport(as *Credentials) *http.Transport {
-	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
-		if as == nil || as.Dial == nil {
-			return machine.Dial(ctx, address)
-		}
-		conn, err := as.Dial(ctx, address)
-		return conn, dialError(err)
-	}
-	return &http.Transport{DisableKeepAlives: true, DialContext: dial}
 }
 
 func decodeResponse(c Client, resp *http.Response, out any) error {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/console/internal/outbound"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -224,7 +225,7 @@ func (c *testCluster) open(n *testNode, who identity, method, path, body string)
 	r.Header.Set("Origin", "http://"+n.address())
 	r.Header.Set(headerAnyNode, "1")
 	who(r, []byte(body))
-	resp, err := transport(nil).RoundTrip(r)
+	resp, err := outbound.Transport(nil).RoundTrip(r)
 	if err != nil {
 		c.t.Fatalf("%s %s: %v", method, path, err)
 	}

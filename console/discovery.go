@@ -47,7 +47,10 @@ type DeniedError struct {
 	Err     error
 }
 
-func (e *DeniedError) Error() string { return fmt.Sprintf("admin port %s: %v", e.Address, e.Err) }
+func (e *DeniedError) Error() string {
+	prefix := "admin port " + e.Address + ": "
+	return prefix + strings.TrimPrefix(fmt.Sprint(e.Err), prefix)
+}
 
 func (e *DeniedError) Unwrap() error { return e.Err }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/console/internal/outbound"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -42,7 +43,7 @@ func (c *Nodes) findings() []health.Finding {
 
 func deniedFinding(address string, err error) health.Finding {
 	f := health.AdminDenied.Find("address", address)
-	if isHandshakeFailure(err) {
+	if outbound.IsHandshakeFailure(err) {
 		f.Detail = err.Error()
 	}
 	return f

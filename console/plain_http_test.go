@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/console/internal/connlimit"
+	"github.com/raftmq/raftmq/console/internal/outbound"
 )
 
 func TestRequireTLSLeavesOnlyProbesAndScrapes(t *testing.T) {
@@ -72,8 +73,8 @@ func TestARejectedCertificateIsNotAStoppedNode(t *testing.T) {
 	} {
 		ps := New(Options{DialAdmin: func(context.Context, string) (net.Conn, error) { return nil, cause }}).handlers.peers
 		_, err := ps.client(httptest.NewRequest(http.MethodGet, "/", nil), "node:1").Process(t.Context())
-		if !errors.Is(err, cause) || IsDenied(err) != runs || !runs && !notSent(err) {
-			t.Errorf("%v: %v, denied: %t, not sent: %t", cause, err, IsDenied(err), notSent(err))
+		if !errors.Is(err, cause) || IsDenied(err) != runs || !runs && !outbound.NotSent(err) {
+			t.Errorf("%v: %v, denied: %t, not sent: %t", cause, err, IsDenied(err), outbound.NotSent(err))
 		}
 	}
 }

@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"net"
 	"net/http"
 	"time"
+
+	"github.com/raftmq/raftmq/console/internal/outbound"
 )
 
 // atLeader wraps a handler that only the leader can serve. If it refuses a browser's request because another member
@@ -66,7 +67,7 @@ func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, b
 	})
 	var refused *RefusedError
 	switch {
-	case notSent(err) && !inDoubt: // the leader went down after the ping
+	case outbound.NotSent(err) && !inDoubt: // the leader went down after the ping
 		reply(w, http.StatusGatewayTimeout, leaderUnreachable(err))
 	case errors.As(err, &refused) && inDoubt:
 		reply(w, refused.Status, outcomeUnknown(leader, err))
@@ -85,12 +86,6 @@ func leaderUnreachable(err error) Failure {
 	return failure(say("leader_silent", "the leader is not responding, and nothing was changed; try again after the fail-over: {why}", "why", err.Error()))
 }
 
-// notSent reports whether a request failed while connecting, before anything was sent.
-func notSent(err error) bool {
-	var dial *net.OpError
-	return errors.As(err, &dial) && dial.Op == "dial" || errors.Is(err, errHandshake)
-}
-
 // outcomeUnknown is the failure of a forwarded change that may have been applied.
 func outcomeUnknown(to string, err error) Failure {
 	f := failure(say("outcome_unknown", "{to} did not confirm the change, so it may have been applied, or may still be. Check before you try again. {why}", "to", to, "why", err.Error()))
@@ -103,7 +98,7 @@ func (ps *peers) ping(ctx context.Context, admin string) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	_, err := (&Credentials{Dial: ps.dial}).Client(admin).Process(ctx)
-	if IsDenied(err) && !isHandshakeFailure(err) { // a refusal is an answer
+	if IsDenied(err) && !outbound.IsHandshakeFailure(err) { // a refusal is an answer
 		return nil
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/console/internal/outbound"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -60,7 +61,7 @@ func TestTheLeadersAnswerComesWhole(t *testing.T) {
 	defer port.Close()
 	r, _ := http.NewRequest(http.MethodPost, port.URL+"/v1/groups/RaftNode00/raft/transfer", nil)
 	r.Header.Set("Origin", port.URL)
-	resp, err := transport(nil).RoundTrip(r)
+	resp, err := outbound.Transport(nil).RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +194,7 @@ func TestStrangersGetNoToken(t *testing.T) {
 	r.Header.Set("Origin", "http://"+here)
 	r.Header.Set("Authorization", "Bearer "+token)
 	r.Header.Set(headerAnyNode, "1")
-	resp, err := transport(nil).RoundTrip(r)
+	resp, err := outbound.Transport(nil).RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}

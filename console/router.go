@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/console/internal/outbound"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -120,23 +121,22 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 	}
 	r, done := rt.peers.withProxyDeadline(r, to)
 	defer done()
-	as := rt.peers.onBehalfOf(r)
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: to})
 			p.Out.Host, p.Out.Header = to, http.Header{} // without headerAnyNode: it goes no further
-			as.attach(p.Out, body)
+			rt.peers.onBehalfOf(r).attach(p.Out, body)
 			for _, name := range proxiedHeaders {
 				if value := p.In.Header.Get(name); value != "" && (name != "Authorization" || rt.topology.trusts(to)) {
 					p.Out.Header.Set(name, value)
 				}
 			}
 		},
-		Transport:     transport(as),
+		Transport:     outbound.Transport(rt.peers.dial),
 		FlushInterval: -1, // a backup is long
 		ErrorLog:      errorLog(rt.logger),
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			if r.Method != http.MethodGet && !notSent(err) {
+			if r.Method != http.MethodGet && !outbound.NotSent(err) {
 				reply(w, http.StatusBadGateway, outcomeUnknown(to, err))
 				return
 			}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/raftmq/raftmq/console/internal/outbound"
 )
 
 // served runs an admin port on loopback until the test ends.
@@ -63,7 +65,7 @@ func TestPagesAboutGroupsOnOtherNodes(t *testing.T) {
 				r.Header.Set(name, value)
 			}
 		}
-		resp, err := transport(nil).RoundTrip(r)
+		resp, err := outbound.Transport(nil).RoundTrip(r)
 		if err != nil {
 			t.Fatal(err)
 		}

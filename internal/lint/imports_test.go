@@ -52,7 +52,7 @@ var arrows = map[string][]string{
 	"internal/loss":              {"internal/offset", "internal/topicattr"},
 	"cmd/internal/migrate":       {"internal/admin", "internal/admin/lightadmin", "internal/topicattr", "cmd/internal/command", "client", "remoting/protocol", "remoting/message", "internal/offset", "broker/state/compacted"},
 	"cmd/internal/mqadmin":       {"internal/admin/lightadmin", "internal/admin/placement", "internal/loss", "internal/topicattr", "cmd/internal/command", "internal/admin", "client", "config", "remoting/protocol", "remoting/message", "internal/offset"},
-	"console":                    {"internal/deadletter", "console/internal/connlimit", "console/internal/localroutes", "internal/restore", "internal/admin/msgtrace", "console/internal/eventtext", "internal/admin/placement", "internal/nodes/layout", "internal/machine", "internal/loss", "internal/admin/lightadmin", "internal/topicattr", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "broker/state/compacted"},
+	"console":                    {"console/internal/outbound", "internal/deadletter", "console/internal/connlimit", "console/internal/localroutes", "internal/restore", "internal/admin/msgtrace", "console/internal/eventtext", "internal/admin/placement", "internal/nodes/layout", "internal/machine", "internal/loss", "internal/admin/lightadmin", "internal/topicattr", "console/web", "console/internal/history", "internal/errno", "internal/health", "internal/vfs", "internal/wait", "client", "remoting/protocol", "remoting/message", "broker", "broker/access", "broker/state", "raftlog", "raftlog/commitlog", "consumequeue", "internal/admin", "internal/admin/deadletter", "internal/offset", "remoting", "broker/state/compacted"},
 	"console/web":                {},
 	"broker":                     {"internal/admin/deadletter", "internal/admin/msgtrace", "raftlog/diskspace", "broker/state/undo", "internal/loss", "internal/deadletter", "remoting/protocol/fastjson", "internal/topicattr", "internal/namesrvkv", "broker/state/light", "broker/state", "broker/filter", "broker/access", "raftlog", "raftlog/commitlog", "consumequeue", "client", "remoting", "remoting/protocol", "remoting/message", "internal/admin", "internal/offset", "internal/vfs", "internal/awake", "internal/metric", "internal/release", "internal/wait", "internal/admin/placement", "internal/objectstore", "internal/tier*", "internal/nodes/layout", "broker/state/litesub", "broker/state/instances", "broker/state/subscription", "internal/admin/lightadmin", "broker/state/compacted"},
 	"console/internal/history":   {"broker", "internal/vfs"},
@@ -134,6 +134,7 @@ var arrows = map[string][]string{
 	"test/priority": {},
 
 	"console/internal/connlimit":   {},
+	"console/internal/outbound":    {"internal/machine"},
 	"console/internal/localroutes": {"broker", "internal/topicattr", "remoting", "remoting/protocol"},
 
 	"cmd/internal/messagecmd": {"cmd/internal/command", "client", "broker", "internal/admin/deadletter", "internal/admin/msgtrace", "internal/when"},

@@ -7,7 +7,6 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/config"
-	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/machine"
 )
 
@@ -79,7 +78,7 @@ func (c connection) adminDialer(environ []string) func(context.Context, string) 
 	}
 	dialTLS := files.Dialer()
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		switch required, err := console.RequiresTLS(ctx, address); {
+		switch required, err := adminRequiresTLS(ctx, address); {
 		case err != nil:
 			return nil, err
 		case required:
