@@ -131,6 +131,11 @@ func TestWhatBecameOfADeadLetterSentAgain(t *testing.T) {
 		check := func(when string, m *message.Message, fate string, deliveries int) {
 			t.Helper()
 			g.pass(100 * time.Millisecond)
+			for _, f := range inspector.Fates(m) {
+				if left := time.Until(f.Due); f.Fate == FateTaken && (left <= 0 || left > time.Hour) {
+					t.Errorf("%s: the invisibility timeout ends at %v", when, f.Due)
+				}
+			}
 			if all := inspector.Fates(m); len(all) != 1 || all[0].Fate != fate || all[0].Deliveries != deliveries {
 				t.Errorf("%s: %+v, want %s, %d deliveries", when, all, fate, deliveries)
 			}

@@ -288,7 +288,7 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Reco
 	case sub.Broadcast && !excluded:
 		f.Fate = FateBroadcast
 	case standing == state.Taken:
-		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, time.UnixMilli(lease.Until)
+		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, i.leaseEnd(lease.Until)
 	case i.setRetryStatus(f, m):
 	case excluded && (passed || sub.Status != subscription.Abandoned):
 		f.Fate = FateFiltered
@@ -323,6 +323,11 @@ func (i deliveryTracer) leaseStatus(q state.GroupQueue, l state.Lease) string {
 	return FateTaken
 }
 
+// leaseEnd converts the end of a lease from group time, by the two clocks of the newest log entry.
+func (i deliveryTracer) leaseEnd(groupTime int64) time.Time {
+	return time.UnixMilli(i.state.WallTime() + groupTime - i.state.GroupTime())
+}
+
 // setRetryStatus looks for copies of m that the consumer group sent back for a retry, that became dead letters, or that
 // were resent from the dead-letter topic. If there are any, it fills in f from the newest copy and returns true.
 func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
@@ -351,7 +356,7 @@ func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
 			f.Fate = FatePassed
 			f.Deliveries++
 		case state.Taken:
-			f.Fate, f.Due = i.leaseStatus(q, lease), time.UnixMilli(lease.Until)
+			f.Fate, f.Due = i.leaseStatus(q, lease), i.leaseEnd(lease.Until)
 			f.Deliveries += lease.Deliveries
 		default:
 			f.Fate, f.Due = FateRetry, time.UnixMilli(retried.StoreTimestamp)
