@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -44,8 +45,13 @@ func (a *attached) wantPull(member int, from int64, code int32, next int64) {
 
 func (a *attached) commitOneway(member int, at int64) {
 	a.g.t.Helper()
+	a.commitOnewayTo(a.g.members[member].addr(), at)
+}
+
+func (a *attached) commitOnewayTo(address string, at int64) {
+	a.g.t.Helper()
 	ext := fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", at)
-	if err := a.conn.Oneway(a.g.t.Context(), a.g.members[member].addr(), &remoting.Command{Code: 15, Ext: ext}); err != nil {
+	if err := a.conn.Oneway(a.g.t.Context(), address, &remoting.Command{Code: 15, Ext: ext}); err != nil {
 		a.g.t.Fatal(err)
 	}
 	a.g.pass(time.Second)
@@ -199,6 +205,67 @@ func TestAClientIsRedirectedAgainButNotForever(t *testing.T) {
 		a.wantPull(leader, 8, protocol.Success, 10)
 		a.commitOneway(leader, 10)
 		g.wantOffset(leader, 10)
+	})
+}
+
+// A job that keeps its own offsets may fail on every redirect, and start again.
+func TestAClientThatReconnectsIsNotRedirectedForever(t *testing.T) {
+	if testing.Short() {
+		t.Skip("lets minutes pass")
+	}
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		for range 3 {
+			g.send(0, "T", 0, "", "m", protocol.Success)
+		}
+		g.call(0, 34, nil, consumerHeartbeat("c", "g", "T"))
+		g.reset(0, "map[{RaftNode00 0 T}:1]", "queueId", 0, "offset", 1)
+		for range 10 {
+			instance(g, "job").wantPull(0, 2, protocol.PullOffsetMoved, 1)
+			g.pass(time.Second)
+		}
+		g.pass(11 * time.Minute)
+		attachFrom(g, "10.1.0.2", "other").wantPull(0, 2, protocol.PullOffsetMoved, 1)
+		instance(g, "job").wantPull(0, 2, protocol.Success, 3)
+	})
+}
+
+// vipListener gives a simulated listener the kind of address that a real one has.
+type vipListener struct{ net.Listener }
+
+func (vipListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 10909} }
+
+func (l vipListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return vipConn{c}, err
+}
+
+type vipConn struct{ net.Conn }
+
+func (vipConn) LocalAddr() net.Addr { return vipListener{}.Addr() }
+
+// Clients up to 4.4 commit on the VIP port, where they send no heartbeats.
+func TestCommitsOnTheVIPPortCountWhileAFollowerServesAReplay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("lets a minute pass")
+	}
+	resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
+		g.change = func(o *Options) {
+			ln, _ := g.net.Host(o.Node).Listen(":10909")
+			o.VIPListener = vipListener{ln}
+		}
+		for g.members[leader].broker.options.VIPListener == nil {
+			leader = g.replaceLeader(leader)
+		}
+		owner := instance(g, "owner").declare("CLUSTERING", "*", 1, leader)
+		g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3)
+		owner.wantPull(leader, 3, protocol.Success, 5)
+		g.pass(90 * time.Second)
+		owner.declare("CLUSTERING", "*", 1, 0, 1, 2).commitOneway(leader, 5)
+		owner.wantPull((leader+1)%3, 5, protocol.Success, 7)
+		vip := g.members[leader].name + ":10909"
+		owner.commitOnewayTo(vip, 7)
+		attachFrom(g, "10.1.0.2", "slow").declare("CLUSTERING", "*", 1, leader).commitOnewayTo(vip, 10)
+		g.wantOffset(leader, 7)
 	})
 }
 

@@ -15,7 +15,7 @@ var served = map[int32]CodeInfo{
 	26:     {Class: 4, Broker: 1, NameServer: 0, Note: ""},
 	28:     {Class: 4, Broker: 1, NameServer: 0, Note: ""},
 	29:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},
-	30:     {Class: 3, Broker: 1, NameServer: 0, Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset"},
+	30:     {Class: 3, Broker: 1, NameServer: 0, Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset. After that query found nothing in a broker group that missed the beginning of the subscription, returns the end of the queue at that time, once, until five minutes after the first heartbeat there"},
 	31:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},
 	32:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},
 	33:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -251,6 +252,15 @@ func OriginOf(r *rpc.Request) Origin {
 		return Origin{Client: r.Client}
 	}
 	return Origin{r.Conn.ID(), r.Client}
+}
+
+// CameThrough reports whether r arrived on the port of a listener, which may be nil.
+func CameThrough(ln net.Listener, r *rpc.Request) bool {
+	if ln == nil {
+		return false
+	}
+	a, ok := ln.Addr().(*net.TCPAddr)
+	return ok && a.Port == int(r.Conn.LocalAddr().Port())
 }
 
 func (g *consumerGroup) at(from Origin) *Client {

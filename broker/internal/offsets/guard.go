@@ -2,6 +2,8 @@ package offsets
 
 import (
 	"maps"
+	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +30,7 @@ type ResetGuard struct {
 	state     *state.State
 	consumers clients.Consumers
 	groupTime func() int64
+	vip       net.Listener // may be nil
 
 	mu     sync.Mutex
 	queues map[state.GroupQueue]*guardedQueue
@@ -42,7 +45,7 @@ type guardedQueue struct {
 	redirected map[clients.Origin]redirects
 }
 
-// redirects counts how often a connection was sent to the new offset.
+// redirects counts how often a connection, or a host (port 0), was sent to the new offset.
 type redirects struct {
 	count   int
 	arrived time.Time // when the last has certainly arrived, unless it was lost
@@ -58,8 +61,8 @@ const (
 )
 
 // NewResetGuard returns a guard. groupTime is in ms.
-func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
-	return &ResetGuard{state: s, consumers: consumers, groupTime: groupTime, queues: map[state.GroupQueue]*guardedQueue{}}
+func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func() int64, vip net.Listener) *ResetGuard {
+	return &ResetGuard{state: s, consumers: consumers, groupTime: groupTime, vip: vip, queues: map[state.GroupQueue]*guardedQueue{}}
 }
 
 // Guards reports whether a reset is in its second phase.
@@ -79,7 +82,9 @@ func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
 	committed, generation, _ := g.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
 	if now.Sub(g.swept) > instances.GuardTime {
 		g.swept = now
-		maps.DeleteFunc(g.queues, func(_ state.GroupQueue, one *guardedQueue) bool { return now.Sub(one.used) > 10*instances.GuardTime })
+		maps.DeleteFunc(g.queues, func(k state.GroupQueue, one *guardedQueue) bool {
+			return now.Sub(one.used) > 10*instances.GuardTime && !g.isInFirstPhase(k)
+		})
 	}
 	one, reset := g.queues[q], [2]int64{int64(generation+1) / 2, latest.ID}
 	if one == nil || one.reset != reset {
@@ -92,14 +97,36 @@ func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
 
 // Redirect reports whether the pull r should be sent to the new offset. It should not if its connection has committed
 // that offset or was sent there redirectsMax times: then the client has chosen another offset in full knowledge.
-func (g *ResetGuard) Redirect(q state.GroupQueue, r *rpc.Request) (redirect bool) {
+//
+// In the first phase the redirects are also counted by host, because a client may reconnect after each. That does not
+// suit broadcasting instances, of which one host may have many that pull the same queue.
+func (g *ResetGuard) Redirect(q state.GroupQueue, r *rpc.Request, broadcasting bool) (redirect bool) {
+	host := clients.Origin{Client: netip.AddrPortFrom(r.Client.Addr(), 0)}
 	g.with(q, func(one *guardedQueue) {
-		sent := one.redirected[clients.OriginOf(r)]
-		if redirect = r.Received.Before(sent.arrived); !redirect && sent.count < redirectsMax {
-			one.redirected[clients.OriginOf(r)], redirect = redirects{sent.count + 1, time.Now().Add(redirectTransit)}, true
+		redirect = one.takeRedirect(clients.OriginOf(r), r.Received)
+		if redirect && !broadcasting && g.isInFirstPhase(q) {
+			redirect = one.takeRedirect(host, r.Received)
 		}
 	})
 	return redirect
+}
+
+// takeRedirect counts a redirect, unless the last is still under way. It reports false if none is left.
+func (one *guardedQueue) takeRedirect(to clients.Origin, received time.Time) bool {
+	sent := one.redirected[to]
+	if received.Before(sent.arrived) {
+		return true
+	}
+	if sent.count >= redirectsMax {
+		return false
+	}
+	one.redirected[to] = redirects{sent.count + 1, time.Now().Add(redirectTransit)}
+	return true
+}
+
+func (g *ResetGuard) isInFirstPhase(q state.GroupQueue) bool {
+	_, generation, _ := g.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
+	return state.ResetUntold(generation)
 }
 
 // HasRead reports whether consumers have reached an offset since the reset.
@@ -139,7 +166,16 @@ func (g *ResetGuard) predatesReset(c state.OffsetCommit, r *rpc.Request, awaited
 	}
 	id := g.consumers.ClientID(c.Group, from)
 	if id == "" {
-		return !awaited
+		return !awaited && (strict || !g.isVIPChannelOf(c.Group, reset.Followed, r))
 	}
 	return !slices.Contains(reset.Followed, id) || !awaited && (strict || r.Forwarded)
+}
+
+// isVIPChannelOf reports whether r came straight to the VIP port from the host of one of the instances. Clients send
+// their commits there, but no heartbeats.
+func (g *ResetGuard) isVIPChannelOf(group string, ids []string, r *rpc.Request) bool {
+	return !r.Forwarded && clients.CameThrough(g.vip, r) && slices.ContainsFunc(ids, func(id string) bool {
+		instance, ok := g.consumers.Find(group, id)
+		return ok && instance.Conn.RemoteAddr().Addr() == r.Client.Addr()
+	})
 }

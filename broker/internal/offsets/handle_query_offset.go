@@ -28,7 +28,7 @@ func (h *queueQueries) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeSearchOffsetByTimestamp, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReadsDisk: true, ReturnsMaxOffset: true, Handle: h.search},
 		{Code: protocol.CodeGetMaxOffset, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, ReturnsMaxOffset: true, Handle: h.maxOffset,
-			Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset. After that query found nothing in a broker group that missed the beginning of the subscription, returns the end of the queue at that time, once"},
+			Note: "Returns 14 for one second after QUERY_CONSUMER_OFFSET failed on the same connection, because C++, Node and old Java consumers would otherwise start at the max offset. After that query found nothing in a broker group that missed the beginning of the subscription, returns the end of the queue at that time, once, until five minutes after the first heartbeat there"},
 		{Code: protocol.CodeGetMinOffset, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerServes, Handle: h.minOffset},
 		{Code: protocol.CodeGetEarliestMsgStoreTime, Class: protocol.Consume, Needs: rpc.OnTopic(access.Sub | access.Get), Follower: rpc.FollowerServes, ReadsDisk: true, Handle: h.earliest},
 	}

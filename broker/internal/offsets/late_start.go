@@ -21,6 +21,9 @@ const (
 	heartbeatSpread = 1000
 	// choiceTime is how long after finding no offset a client may ask for the end.
 	choiceTime = 10 * time.Second
+	// startTime is how long after its first heartbeat here a consumer group is still choosing where to start. Without
+	// this limit, one that never commits would go back to the beginning of its subscription at every restart.
+	startTime = 5 * time.Minute
 )
 
 // lateStarts has the ends that such consumers are about to ask for. It is safe for concurrent use.
@@ -45,7 +48,8 @@ func (in *Initial) expectChoice(r *rpc.Request, group, topic string, queue int32
 	began, ok := catalogserver.Beginning(in.State.CatalogCopy(), topic, group)
 	here, _ := in.State.Subscription(group, topic)
 	t := in.State.Topic(topic)
-	if !ok || t == nil || here.Since != 0 && here.Since <= began.Since+heartbeatSpread {
+	startsLate := here.Since == 0 || here.Since > began.Since+heartbeatSpread && in.now().Sub(time.UnixMilli(here.Since)) < startTime
+	if !ok || t == nil || !startsLate {
 		return nil
 	}
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}

@@ -97,7 +97,7 @@ func (p *puller) deliverReset(r *rpc.Request, q *pull, wasParked bool, to offset
 			r.Fail(err)
 		}
 		return true
-	case q.from != to && p.offsets.Guard.Redirect(queue, r):
+	case q.from != to && p.offsets.Guard.Redirect(queue, r, q.instance.Broadcasting):
 		p.answer(r, q, p.resetResult(q, to))
 		return true
 	}

@@ -70,6 +70,9 @@ func TestPullConsumersSkipNothingInABrokerGroupThatWasDown(t *testing.T) {
 			one.startsAt(up, "")
 			endsAt(one, up, "5")
 		}
+		early.stay(6 * time.Minute) // it never commits, and wants only new messages at every start
+		early.startsAt(down, "")
+		endsAt(early, down, "5")
 	})
 }
 
