@@ -29,6 +29,11 @@ func (c Placements) Holders(topic string) (groups []string) {
 	return groups
 }
 
+// IsSubscribed reports whether a consumer group reads a topic in any broker group, as far as the copy knows.
+func (c Placements) IsSubscribed(group, topic string) bool {
+	return c.deps.State.CatalogCopy().Get(catalogserver.SubscriptionKey(topic, group)) != nil
+}
+
 // AdmitFirstUse refuses to let a message create t if that is confined to other broker groups. Otherwise it marks t
 // as a topic that the catalog has yet to place.
 func (c Placements) AdmitFirstUse(t *state.Topic) error {

@@ -71,12 +71,13 @@ func (a *assignments) setMode(r *rpc.Request) error {
 	if err := q.Decode(r.Body); err != nil {
 		return rpc.Refuse(rpc.ErrSystem, "request does not decode: %s", err)
 	}
+	cluster := catalog.Placements{Catalog: a.catalog} // a mode holds in all broker groups, and tools send it to each
 	switch {
 	case message.IsRetryTopic(q.Topic):
 		return rpc.Refuse(rpc.ErrNoPermission, "retry topic is not allowed to set mode")
-	case a.State.Topic(q.Topic) == nil && msginfo.CheckLightName(q.Topic) != nil:
+	case a.State.Topic(q.Topic) == nil && msginfo.CheckLightName(q.Topic) != nil && len(cluster.Holders(q.Topic)) == 0:
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", q.Topic)
-	case a.State.Group(q.ConsumerGroup) == nil:
+	case a.State.Group(q.ConsumerGroup) == nil && !cluster.IsSubscribed(q.ConsumerGroup, q.Topic):
 		return rpc.Refuse(rpc.ErrNoGroup, "subscription group does not exist")
 	case q.Mode != protocol.ModePull && q.Mode != protocol.ModePop:
 		return rpc.Refuse(rpc.ErrBadParameter, "the mode %q is neither %s nor %s", rpc.Truncate(q.Mode), protocol.ModePull, protocol.ModePop)
