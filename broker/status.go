@@ -69,6 +69,9 @@ func (b *Broker) Status() Status {
 	s.Recovered, s.Serving = true, m.isServing()
 	s.Leaving = m.node.Declines() || b.dispatcher.Draining.Load()
 	s.Catalog = CatalogStatus(m.catalog.Status())
+	if s.Catalog.Problem != "" && m.auth.CheckCurrent(nil, false) != nil {
+		s.Catalog.Problem += "; clients are now refused, unless you raise admin.stale_users_max and reload"
+	}
 	s.Tier = TierStatus(m.archiver.Status())
 	s.BrokerID = replica.BrokerID(s.Raft.Members, b.roles.Load().Leader, s.Raft.Self)
 	s.NameServers, s.Withdrawn = m.registrar.NameServers(), m.registrar.IsWithdrawn()

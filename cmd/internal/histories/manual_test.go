@@ -64,14 +64,7 @@ func TestManual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds")
 	}
-	repository, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := simcluster.Options{Seed: 1, RealFiles: true, NameServers: -1, Layout: func(c *simcluster.Cluster) { c.NameServers = nameServersOf(production) }}
-	simcluster.Run(t, o, func(c *simcluster.Cluster) {
-		m := &manual{fleet: newFleet(c, repository), blocks: readBlocks(t), used: map[string]bool{}}
-		defer m.journal.printIfFailed(t)
+	withManual(t, func(m *manual) {
 		for _, p := range procedures {
 			if !p.always && !*wholeManual {
 				continue
@@ -84,6 +77,19 @@ func TestManual(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func withManual(t *testing.T, test func(*manual)) {
+	repository, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := simcluster.Options{Seed: 1, RealFiles: true, NameServers: -1, Layout: func(c *simcluster.Cluster) { c.NameServers = nameServersOf(production) }}
+	simcluster.Run(t, o, func(c *simcluster.Cluster) {
+		m := &manual{fleet: newFleet(c, repository), blocks: readBlocks(t), used: map[string]bool{}}
+		defer m.journal.printIfFailed(t)
+		test(m)
 	})
 }
 
@@ -278,9 +284,9 @@ func (m *manual) restoreBucket() {
 	m.start(0, 1, 2)
 }
 
-func (m *manual) wipeGroup() {
+func (m *manual) wipeGroup(name string) {
 	for _, n := range m.nodes {
-		n.run("systemctl stop raftmq-broker", "rm -r /var/lib/raftmq/*/RaftNode02")
+		n.run("systemctl stop raftmq-broker", "rm -r /var/lib/raftmq/*/"+name)
 	}
 	m.start(0, 1, 2)
 	m.nodes[0].awaitRefusal("cluster promote", "cluster status -c cluster.hcl")
@@ -288,13 +294,13 @@ func (m *manual) wipeGroup() {
 
 func (m *manual) loseGroup() {
 	m.Pass(logUpload)
-	m.wipeGroup()
+	m.wipeGroup("RaftNode02")
 	m.nodes[0].run(m.block("A broker group 1")...)
 }
 
 func (m *manual) giveUpGroup() {
 	m.orders -= strings.Count(m.workstation.run("raftmq topic consume orders --from first --until-end --broker RaftNode02"), "hello")
-	m.wipeGroup()
+	m.wipeGroup("RaftNode02")
 	m.Pass(30 * time.Second)
 	m.nodes[0].run(m.block("A broker group 2", "--force", "--force --yes")...)
 }
