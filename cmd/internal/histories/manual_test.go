@@ -244,11 +244,12 @@ func (m *manual) loseMachine() {
 	m.nodes[1].destroy()
 	m.workstation.run(m.block("A machine 1")...)
 	m.prepare(1, 13)
-	m.start(1)
+	m.nodes[1].run(m.block("Three machines 3", "n0", "n1", " raftmq-namesrv", "")...)
 	for _, node := range []int{0, 2} {
 		m.awaitHealth()
 		m.workstation.run(m.block("A machine 2", "10.0.0.10", m.nodes[node].host)...)
 	}
+	m.nodes[1].run("systemctl enable --now raftmq-namesrv")
 	m.UntilEvery(time.Second, func() string {
 		status := m.workstation.run("raftmq cluster status")
 		return simcluster.Unless(strings.Count(status, " 3/3 ") == 9, "not every member is registered at every NameServer:\n%s", status)
