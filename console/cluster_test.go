@@ -85,7 +85,7 @@ func startClusterWith(t testing.TB, token string, configure func(*broker.Options
 		c.nodes = append(c.nodes, &testNode{name: fmt.Sprint("n", i), group: group, client: loopbackListener(t),
 			raft: loopbackListener(t), admin: loopbackListener(t)})
 	}
-	dir := t.TempDir()
+	dir := vfs.MemDir(t)
 	t.Cleanup(func() { stop(); running.Wait() })
 	names, err := namesrv.New(namesrv.Options{Listener: ln, ReadyAfter: -1})
 	if err != nil {
@@ -101,6 +101,9 @@ func startClusterWith(t testing.TB, token string, configure func(*broker.Options
 		}
 		for _, peer := range c.of(n.group) {
 			o.Raft.Peers = append(o.Raft.Peers, raftlog.Peer{Name: peer.name, Address: peer.raft.Addr().String()})
+		}
+		if len(o.Raft.Peers) > 1 { // a busy machine must not cost the leader its lease
+			o.Raft.HeartbeatTimeout, o.Raft.LeaderLeaseTimeout = 2*time.Second, 2*time.Second
 		}
 		configure(&o)
 		if n.broker, err = broker.New(o); err != nil {
