@@ -96,7 +96,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	for {
-		conn, wait, err := h.tryDial(addr, to)
+		conn, wait, err := h.tryDial(ctx, addr, to)
 		if conn != nil || err != nil {
 			return conn, err
 		}
@@ -131,8 +131,16 @@ func (w pause) until(ctx context.Context) error {
 	}
 }
 
+// awaitAnswer waits for a round trip, or the end of ctx.
+func (p path) awaitAnswer(ctx context.Context) error {
+	if travel := p.roundTrip(); travel > 0 {
+		return pause{travel: travel}.until(ctx)
+	}
+	return nil
+}
+
 // tryDial makes one attempt. Without a connection and an error the caller waits and tries again.
-func (h *Host) tryDial(addr, to string) (net.Conn, pause, error) {
+func (h *Host) tryDial(ctx context.Context, addr, to string) (net.Conn, pause, error) {
 	n := h.net
 	n.mu.Lock()
 	if h.dead {
@@ -148,7 +156,9 @@ func (h *Host) tryDial(addr, to string) (net.Conn, pause, error) {
 	refused := l == nil || p.out.refuse.Load()
 	if refused {
 		n.mu.Unlock()
-		time.Sleep(p.roundTrip())
+		if err := p.awaitAnswer(ctx); err != nil {
+			return nil, pause{}, opError("dial", addr, err)
+		}
 		return nil, pause{}, opError("dial", addr, syscall.ECONNREFUSED)
 	}
 	local := Addr(net.JoinHostPort(h.name, n.freePortLocked()))
@@ -157,7 +167,10 @@ func (h *Host) tryDial(addr, to string) (net.Conn, pause, error) {
 	case l.accept <- far:
 		n.pairs[near.pair] = struct{}{}
 		n.mu.Unlock()
-		time.Sleep(p.roundTrip())
+		if err := p.awaitAnswer(ctx); err != nil {
+			_ = near.Close()
+			return nil, pause{}, opError("dial", addr, err)
+		}
 		return near, pause{}, nil
 	default: // a full backlog drops the request; the dialler sends it again
 		n.mu.Unlock()
