@@ -33,10 +33,13 @@ func init() {
 
 func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 	r.Conn.SetValue(aTool{})
-	found, absent, retired := findClusterInfo(s, askerOf(r))
+	found, absent, retired, unrouted := findClusterInfo(s, askerOf(r))
 	resp := &remoting.Command{Body: s.cache.encode(found)}
 	if absent != "" {
 		resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
+	}
+	if unrouted != "" {
+		resp.Ext = resp.Ext.Set(UnroutedField, unrouted)
 	}
 	if retired != "" {
 		resp.Ext = resp.Ext.Set(topicattr.RetiredField, retired)
@@ -45,7 +48,7 @@ func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 }
 
 // findClusterInfo is the part of request 106 that needs s.mu.
-func findClusterInfo(s *Server, asker netip.Addr) (found response, absent, retired string) {
+func findClusterInfo(s *Server, asker netip.Addr) (found response, absent, retired, unrouted string) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	t := s.mu.table
@@ -59,7 +62,7 @@ func findClusterInfo(s *Server, asker netip.Addr) (found response, absent, retir
 		}
 		found.data = info
 	}
-	return found, s.opts.absent(t), t.retiredList()
+	return found, s.opts.absent(t), t.retiredList(), t.unrouted()
 }
 
 // absent lists the expected broker groups that are not among those that live: tools that change something everywhere cannot reach them. Expected are the
