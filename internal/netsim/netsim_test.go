@@ -323,3 +323,22 @@ func TestOnlyWhatArrivedIsAcknowledged(t *testing.T) {
 		want("healed", 7, false)
 	})
 }
+
+func TestADialEndsWithItsContextWhileTheAnswerTravels(t *testing.T) {
+	bubble(t, func(t *testing.T, n *netsim.Network) {
+		n.SetDefaultLatency(time.Second)
+		ln, err := n.Host("b").Listen("b:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer ln.Close()
+		for _, address := range []string{"b:1", "b:2"} { // accepted, refused
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			began := time.Now()
+			if _, err := n.Host("a").Dial(ctx, address); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != time.Millisecond {
+				t.Errorf("%s: %v after %v", address, err, time.Since(began))
+			}
+			cancel()
+		}
+	})
+}
