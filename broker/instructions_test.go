@@ -128,7 +128,15 @@ func TestWhereUnsupportedPropertiesAreData(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		for producer, mark := range map[string]string{"raftmq_migrate": "MIGRATED_FROM\x01T@a@0@0\x02", "raftmq-dlq": "DEAD_LETTER\x01G/a/0/0\x02"} {
 			g.send(0, "T", 0, all+mark, "x", protocol.MessageIllegal)
-			if resp := g.call(0, protocol.CodeSendMessageV2, sendFields("T", 0, all+mark, "a", producer), []byte("x")); resp.Code != protocol.Success {
+			fields := sendFields("T", 0, all+mark, "a", producer)
+			resp := g.call(0, protocol.CodeSendMessageV2, fields, []byte("x"))
+			if producer == "raftmq_migrate" {
+				if resp.Code != protocol.NoPermission {
+					t.Errorf("an ordinary client that poses as a migration is answered %d %q", resp.Code, resp.Remark)
+				}
+				resp = g.administer(0, protocol.CodeSendMessageV2, fields, 'x')
+			}
+			if resp.Code != protocol.Success {
 				t.Errorf("a copy by %s is answered %d %q", producer, resp.Code, resp.Remark)
 			}
 		}
