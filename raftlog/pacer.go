@@ -7,10 +7,13 @@ import (
 
 const (
 	// Below holdProposalsMin concurrent proposals, a hold costs more time than it saves.
-	holdProposalsMin = 8
+	holdProposalsMin = 3
 	// A batch with holdProposalsMax proposals or holdBytesMax bytes is not held: its fixed cost no longer matters.
 	holdProposalsMax = 64
 	holdBytesMax     = 128 << 10
+	// holdFactor is the longest hold, as a multiple of the excess commit time. The senders that a batch waits for are
+	// queuing too, at the client and at other broker groups. A factor near 1 gains nothing.
+	holdFactor = 4
 	// holdTimeMax bounds a hold after a stall has inflated the commit time.
 	holdTimeMax = 10 * time.Millisecond
 
@@ -49,11 +52,11 @@ func (p *pacer) observe(took time.Duration, unanswered int) hold {
 	expected := min(int(p.concurrency), slices.Max(p.latest[:])) // do not wait for senders that have left
 	p.commitTime += (took - p.commitTime) / recentEntries
 	p.baseline = min(took, p.baseline+(took-p.baseline)/baselineEntries)
-	queuing := p.commitTime - p.baseline
-	if unanswered == 1 || expected < holdProposalsMin || queuing <= p.baseline {
+	excess := p.commitTime - 2*p.baseline
+	if unanswered == 1 || expected < holdProposalsMin || excess <= 0 {
 		return hold{}
 	}
-	return hold{proposals: min(expected, holdProposalsMax), limit: min(queuing, holdTimeMax)}
+	return hold{proposals: min(expected, holdProposalsMax), limit: min(holdFactor*excess, holdTimeMax)}
 }
 
 // keeps reports whether b has to wait for more proposals.

@@ -14,20 +14,21 @@ func TestWhenAHoldPays(t *testing.T) {
 		took       time.Duration
 		unanswered int
 	}
-	idle, congested := phase{1, ms, 1}, phase{50, 5 * ms, 30}
+	idle, congested := phase{1, ms, 1}, phase{50, 3 * ms, 30}
 	for _, tt := range []struct {
 		name   string
 		phases []phase
 		want   hold
 	}{
-		{"congested", []phase{idle, congested}, hold{29, 4 * ms}},
+		{"congested", []phase{idle, congested}, hold{29, 3 * ms}},
+		{"barely congested", []phase{idle, {50, 2400 * time.Microsecond, 30}}, hold{29, ms}},
 		{"many senders and a stall", []phase{idle, {1, time.Second, 1000}}, hold{holdProposalsMax, holdTimeMax}},
-		{"most senders have left", []phase{idle, {50, 5 * ms, 1000}, {4, 5 * ms, 16}}, hold{16, 4 * ms}},
-		{"few senders", []phase{idle, {50, 5 * ms, holdProposalsMin - 1}}, hold{}},
-		{"a lone sender right after congestion", []phase{idle, congested, {1, 5 * ms, 1}}, hold{}},
+		{"most senders have left", []phase{idle, {50, 3 * ms, 1000}, {4, 3 * ms, 16}}, hold{16, 3 * ms}},
+		{"few senders", []phase{idle, {50, 3 * ms, holdProposalsMin - 1}}, hold{}},
+		{"a lone sender right after congestion", []phase{idle, congested, {1, 3 * ms, 1}}, hold{}},
 		{"the congestion has ended", []phase{idle, congested, {20, ms, 30}}, hold{}},
 		{"a slow network", []phase{congested}, hold{}},
-		{"a network that has become slow", []phase{idle, {baselineEntries, 5 * ms, 30}}, hold{}},
+		{"a network that has become slow", []phase{idle, {baselineEntries, 3 * ms, 30}}, hold{}},
 	} {
 		var p pacer
 		var got hold
