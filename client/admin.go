@@ -84,14 +84,27 @@ func (a *Admin) Everywhere(ctx context.Context, cluster string, do func() error)
 
 // Absent are the broker groups of a cluster, of all for "", that NameServers or Options.ExpectedGroups expect and that are neither registered nor retired.
 func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err error) {
+	return a.missing(ctx, cluster, protocol.AbsentGroupsField)
+}
+
+// Unrouted returns the broker groups whose queues may be missing from routes: those that are [Admin.Absent], and those
+// of which only followers have registered. Only leaders register topics.
+func (a *Admin) Unrouted(ctx context.Context, cluster string) (names []string, err error) {
+	return a.missing(ctx, cluster, protocol.AbsentGroupsField, protocol.UnroutedGroupsField)
+}
+
+// missing returns the broker groups that the NameServer lists in fields, and the unregistered Options.ExpectedGroups.
+func (a *Admin) missing(ctx context.Context, cluster string, fields ...string) (names []string, err error) {
 	resp, err := a.client.InvokeNameServer(ctx, protocol.CodeGetBrokerClusterInfo, nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	text, _ := resp.Ext.Get(protocol.AbsentGroupsField)
-	for absent := range strings.SplitSeq(text, ";") {
-		if of, name, ok := strings.Cut(absent, "/"); ok && a.means(cluster, of, name) {
-			names = append(names, name)
+	for _, field := range fields {
+		text, _ := resp.Ext.Get(field)
+		for listed := range strings.SplitSeq(text, ";") {
+			if of, name, ok := strings.Cut(listed, "/"); ok && a.means(cluster, of, name) {
+				names = append(names, name)
+			}
 		}
 	}
 	if len(a.client.opts.ExpectedGroups) == 0 {
@@ -101,7 +114,7 @@ func (a *Admin) Absent(ctx context.Context, cluster string) (names []string, err
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	text, _ = resp.Ext.Get(topicattr.RetiredField)
+	text, _ := resp.Ext.Get(topicattr.RetiredField)
 	retired := strings.Split(text, ",")
 	for of, expected := range a.client.opts.ExpectedGroups {
 		for _, name := range expected {

@@ -244,7 +244,7 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 		return nil, explainOrderly(err)
 	}
 	done := &Resent{Letters: []deadletter.Letter{}}
-	if done.Missing, err = o.client.Admin().Absent(ctx, ""); err != nil {
+	if done.Missing, err = o.client.Admin().Unrouted(ctx, ""); err != nil {
 		return nil, err
 	}
 	done.Missing = slices.DeleteFunc(done.Missing, func(name string) bool { _, selected := in[name]; return in != nil && !selected })

@@ -39,7 +39,7 @@ func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 		resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
 	}
 	if unrouted != "" {
-		resp.Ext = resp.Ext.Set(UnroutedField, unrouted)
+		resp.Ext = resp.Ext.Set(protocol.UnroutedGroupsField, unrouted)
 	}
 	if retired != "" {
 		resp.Ext = resp.Ext.Set(topicattr.RetiredField, retired)
@@ -90,6 +90,17 @@ func (o *Options) absent(t *table) string {
 		}
 	}
 	return strings.Join(slices.DeleteFunc(absent, func(name string) bool { return t.retired[name] }), ";")
+}
+
+// unrouted returns the value of protocol.UnroutedGroupsField.
+func (t *table) unrouted() string {
+	var names []string
+	for _, g := range t.live("") {
+		if name := g.cluster + "/" + g.name; g.tableTerm < 0 && g.byID(0) == nil && !t.retired[name] {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ";")
 }
 
 // memberGroup answers 0 with no addresses for an unknown broker, as upstream does.

@@ -100,13 +100,13 @@ type definite struct{ error }
 func (e definite) Unwrap() error { return e.error }
 
 // Insist is [client.Insist], but does not retry an unknown name or a Definite error while all broker groups
-// are registered: waiting cannot change these.
+// are in the routes: waiting cannot change these.
 func Insist(ctx context.Context, c *client.Client, do func() error) error {
 	var final error
 	retried := client.Insist(ctx, func() error {
 		err := do()
 		if errors.As(err, new(*client.NotFoundError)) || errors.As(err, new(definite)) {
-			if absent, failed := c.Admin().Absent(ctx, ""); failed == nil && len(absent) == 0 {
+			if missing, failed := c.Admin().Unrouted(ctx, ""); failed == nil && len(missing) == 0 {
 				final, err = err, nil
 			}
 		}

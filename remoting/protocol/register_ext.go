@@ -33,6 +33,10 @@ const (
 // by ";".
 const AbsentGroupsField = "raftmqAbsent"
 
+// UnroutedGroupsField lists, in the same form, the broker groups whose topics the NameServer does not know because only
+// their followers have registered.
+const UnroutedGroupsField = "raftmqUnrouted"
+
 // SubscribersField, in request 300, restricts the answer to the consumer groups whose subscription the broker has recorded. In request 17, it says that the
 // body is a GroupList of consumer groups that subscribe to the topic in other broker groups.
 const SubscribersField = "raftmqSubscribers"

@@ -177,8 +177,8 @@ func (f *Client) With(cmd *cobra.Command, do func(ctx context.Context, c *client
 
 // NoteAbsent names the broker groups whose part of an answer is missing.
 func NoteAbsent(ctx context.Context, cmd *cobra.Command, c *client.Client) {
-	if absent, err := c.Admin().Absent(ctx, ""); err == nil && len(absent) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "without %s: no member is registered at the NameServer\n", strings.Join(absent, ", "))
+	if absent, err := c.Admin().Unrouted(ctx, ""); err == nil && len(absent) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "without %s: no leader is registered at the NameServer\n", strings.Join(absent, ", "))
 	}
 }
 

@@ -16,8 +16,6 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/namesrv"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 type topicTrimCommand struct {
@@ -121,31 +119,13 @@ func (o *topicTrimCommand) plan(ctx context.Context, c *client.Client, to admin.
 	return nil
 }
 
-// requireAllBrokers returns an error if routes may lack the queues of a broker group. Only leaders register topics.
+// requireAllBrokers returns an error if routes may lack the queues of a broker group.
 func requireAllBrokers(ctx context.Context, c *client.Client) error {
-	missing, err := c.Admin().Absent(ctx, "")
-	if err != nil {
-		return err
-	}
-	resp, err := c.InvokeNameServer(ctx, protocol.CodeGetBrokerClusterInfo, nil, nil)
-	if err != nil {
-		return err
-	}
-	if unrouted, found := resp.Ext.Get(namesrv.UnroutedField); found {
-		registered, err := c.Admin().Cluster(ctx, "") // those that --broker leaves
-		if err != nil {
-			return err
-		}
-		for _, group := range registered {
-			if slices.Contains(strings.Split(unrouted, ","), group.Name) {
-				missing = append(missing, group.Name)
-			}
-		}
-	}
-	if len(missing) > 0 {
+	missing, err := c.Admin().Unrouted(ctx, "")
+	if err == nil && len(missing) > 0 {
 		return fmt.Errorf("the topic may have queues in %s, of which no leader is registered; --broker selects one broker group", strings.Join(missing, ", "))
 	}
-	return nil
+	return err
 }
 
 // ends returns the new first offsets by broker group and queue id.

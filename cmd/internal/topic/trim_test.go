@@ -7,7 +7,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -42,6 +46,24 @@ func TestRoutesAreCompleteOnlyOnceEveryLeaderHasRegistered(t *testing.T) {
 		}
 		if err := requireAllBrokers(t.Context(), c); !strings.Contains(fmt.Sprint(err), step.want) {
 			t.Errorf("after member %d of %s: %v, want %s", step.id, step.group, err, step.want)
+		}
+
+		isPartial := step.id != 0
+		var note strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetErr(&note)
+		if command.NoteAbsent(t.Context(), cmd, c); strings.Contains(note.String(), "without b") != isPartial {
+			t.Errorf("after member %d of %s, commands note %q", step.id, step.group, &note)
+		}
+		attempts := 0
+		err := admin.Insist(t.Context(), c, func() error {
+			if attempts++; attempts > 1 {
+				return nil
+			}
+			return admin.NoTopic("orders")
+		})
+		if retried := attempts > 1; retried != isPartial {
+			t.Errorf("after member %d of %s, an unknown topic gives %v after %d attempts", step.id, step.group, err, attempts)
 		}
 	}
 }
