@@ -202,6 +202,14 @@ groups:
         annotations:
           description: Disk space is running out. Have the messages consumed, or give them up. raftmq doctor explains the cause.
           summary: 'The oldest log of {{ $labels.broker_group }} is held by: {{ $labels.kind }} {{ $labels.consumer_group }} {{ $labels.topic }}'
+      - alert: RaftmqCertificateExpiry
+        expr: raftmq_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: Issue a new one with raftmq config certificate, and overwrite the node's files. No restart is needed. Check the clients' certificates too.
+          summary: The TLS certificate of {{ $labels.instance }} has less than 30 days left
       - alert: RaftmqBackupOld
         expr: time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > 26 * 3600
         for: 5m

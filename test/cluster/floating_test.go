@@ -51,6 +51,7 @@ func TestFloatingAddress(t *testing.T) {
 	}
 	l.awaitHolder("n0")
 	l.send()
+	l.awaitMetric(`raftmq_certificate_expiry_timestamp_seconds \d.*e\+09`)
 	l.awaitOutput(nil, "n0 belongs on 10.78.0.10", "broker", "--node", "n0")
 	l.awaitOutput(nil, "belongs to node n2", "node", "add", "n5", "--host", "10.78.0.12", "--raft-host", "10.78.0.15")
 	for _, fault := range []struct {

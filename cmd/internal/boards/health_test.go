@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/internal/health"
 )
 
-// alertsOnly are the alerts without a health rule. They need metrics over time that the console does not keep.
-var alertsOnly = []string{"RaftmqMemberBehind", "RaftmqElections", "RaftmqSlowFsync"}
+// alertsOnly are the alerts without a health rule. They need metrics that the console does not keep.
+var alertsOnly = []string{"RaftmqMemberBehind", "RaftmqElections", "RaftmqSlowFsync", "RaftmqCertificateExpiry"}
 
 func TestEachHealthRuleHasItsAlert(t *testing.T) {
 	named := slices.Clone(alertsOnly)

@@ -139,5 +139,7 @@ var board = []row{
 		lines("Registered members", "raftmq_namesrv_brokers"),
 		lines("Topics in the routes", "raftmq_namesrv_topics"),
 		lines("Version", "raftmq_build_info"),
+		{title: "Time until the certificate expires", metric: "raftmq_certificate_expiry_timestamp_seconds",
+			query: &query{`raftmq_certificate_expiry_timestamp_seconds - time()`, "{{instance}}"}},
 	}},
 }

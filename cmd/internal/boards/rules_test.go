@@ -44,6 +44,7 @@ const (
 var healthy = map[string]string{
 	`raftmq_consumer_skipped_messages{` + ofSkips + `}`: "0+0x180",
 
+	`raftmq_certificate_expiry_timestamp_seconds{instance="n0"}`:  "2700000+0x180",
 	`up{instance="n0:8082",job="raftmq"}`:                         "1+0x180",
 	`raftmq_raft_state{` + ofMember + `,state="leader"}`:          "1+0x180",
 	`raftmq_raft_state{` + ofMember + `,state="follower"}`:        "0+0x180",
@@ -113,6 +114,7 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqLagGrowing":        {`rocketmq_consumer_lag_messages{` + ofReader + `,topic="orders"}`, "50+0x160 50+60x20", ofReader + `,topic="orders"`},
 	"RaftmqBackupOld":         {`raftmq_last_backup_timestamp_seconds{` + ofMember + `}`, "-90000+0x180", ofGroup}, // the test's clock starts at 0
 	"RaftmqFileBackupOld":     {`raftmq_last_file_backup_timestamp_seconds{` + ofMember + `}`, "-90000+0x180", ofGroup},
+	"RaftmqCertificateExpiry": {`raftmq_certificate_expiry_timestamp_seconds{instance="n0"}`, "2600000+0x180", `instance="n0"`},
 	"RaftmqTierLarge":         {`raftmq_tier_intervals{` + ofMember + `}`, "79900+1x180", ofGroup},
 	"RaftmqConsumerBehind":    {`raftmq_consumer_lag_seconds{` + ofReader + `,topic="orders"}`, "0+60x180", ofReader + `,topic="orders"`},
 	"RaftmqMessagesSkipped":   {`raftmq_consumer_skipped_messages{` + ofSkips + `}`, "_x170 5+0x10", ofSkips},

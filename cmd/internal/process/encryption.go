@@ -36,7 +36,7 @@ func (p *process) loadCertificates(node string) error {
 		logger.Error("clients that verify certificates will refuse to connect", "error", err)
 	}
 	p.certificates = c
-	return nil
+	return p.metrics.Register(expiryGauge(c))
 }
 
 // hostsOf are those at which a node is reached.

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftmq/raftmq/cmd/internal/floating"
+	"github.com/raftmq/raftmq/cmd/internal/tlsport"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/internal/release"
 	"github.com/raftmq/raftmq/proxy"
@@ -27,9 +28,14 @@ var metricStandIn = metric.Info{
 	Help: "1 if this node holds the floating address of another node.",
 }
 
+var metricCertificateExpiry = metric.Info{
+	Name: "raftmq_certificate_expiry_timestamp_seconds", Kind: metric.Gauge,
+	Help: "Unix time at which the TLS certificate of this process expires. Absent without tls.cert_file.",
+}
+
 // Metrics are those of a serving process, besides the ones that Prometheus' library has for all Go programs.
 func Metrics() []metric.Info {
-	return append(proxy.Metrics(), metricBuild, metricMemberFailed, metricHolders, metricStandIn, metricRestorable)
+	return append(proxy.Metrics(), metricBuild, metricMemberFailed, metricHolders, metricStandIn, metricRestorable, metricCertificateExpiry)
 }
 
 func buildInfo() prometheus.Collector {
@@ -44,6 +50,12 @@ func failureGauge(m *member) prometheus.Collector {
 			return 1
 		}
 		return 0
+	})
+}
+
+func expiryGauge(c *tlsport.Certificates) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: metricCertificateExpiry.Name, Help: metricCertificateExpiry.Help}, func() float64 {
+		return float64(c.Expiry().Unix())
 	})
 }
 

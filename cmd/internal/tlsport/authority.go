@@ -47,8 +47,12 @@ func LoadAuthority(certificates, key string) (*Authority, error) {
 	return &Authority{&Identity{certificate: pair.Leaf, key: pair.PrivateKey.(crypto.Signer), authority: pair.Leaf}}, nil
 }
 
-// Issue makes an identity for who is reached at hosts, or reaches others.
+// Issue makes an identity for who is reached at hosts, or reaches others. It expires with the CA at the latest, so
+// that a warning of its expiry also covers that of the CA.
 func (a *Authority) Issue(name string, hosts []string, until time.Time) (*Identity, error) {
+	if until.After(a.certificate.NotAfter) {
+		until = a.certificate.NotAfter
+	}
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: until, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	for _, host := range hosts {

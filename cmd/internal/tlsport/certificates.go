@@ -85,6 +85,14 @@ func (c *Certificates) Fault() error {
 	return c.fault(c.held, c.hosts)
 }
 
+// Expiry returns when the certificate in use expires, or the zero time if there is none.
+func (c *Certificates) Expiry() time.Time {
+	if own := c.now().certificate; own != nil {
+		return own.Leaf.NotAfter
+	}
+	return time.Time{}
+}
+
 func (c *Certificates) fault(h held, hosts []string) error {
 	if h.certificate == nil {
 		return nil

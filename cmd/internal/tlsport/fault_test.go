@@ -114,3 +114,17 @@ func TestOldCertificatesReplaceNoGoodOne(t *testing.T) {
 		t.Error("a file that is gone is not named")
 	}
 }
+
+func TestExpiryFollowsTheFiles(t *testing.T) {
+	a, dir := newIssuer(t), t.TempDir()
+	soon, endOfCA := time.Now().Add(10*time.Minute).Truncate(time.Second), a.authority.certificate.NotAfter
+	c := load(t, a.issue(dir, "node", soon), func(error) {})
+	if got := c.Expiry(); !got.Equal(soon) {
+		t.Errorf("the first certificate expires at %v, want %v", got, soon)
+	}
+	a.issue(dir, "node", endOfCA.Add(time.Hour))
+	c.looked, c.stamps = time.Time{}, [3]stamp{}
+	if got := c.Expiry(); !got.Equal(endOfCA) {
+		t.Errorf("its replacement expires at %v, want that of the CA, %v", got, endOfCA)
+	}
+}
