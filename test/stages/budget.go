@@ -32,13 +32,11 @@ func campaignBudget() (time.Duration, error) {
 	return time.Duration(minutes)*time.Minute - stopTime, nil
 }
 
-// runWithin is runPhases for a context that may end with errTimeIsUp. In each phase, the stages that ended longest ago
-// go first, so successive campaigns reach all of them. It returns the names of those for which no time was left. A
-// stage fails if it was the first and still did not end; it then goes last, like any other that had its turn.
+// runWithin is runPhases for a context that may end with errTimeIsUp. It returns the names of the stages for which no
+// time was left. A stage fails if it was the first and still did not end; it then goes last, like any other that had
+// its turn.
 func (r runner) runWithin(ctx context.Context, phases []phase) (results []result, postponed []string) {
-	for _, p := range phases {
-		slices.SortStableFunc(p.stages, func(a, b stage) int { return r.journal.endedAt(a).Compare(r.journal.endedAt(b)) })
-	}
+	r.journal.sortOldestFirst(phases)
 	progressed := false
 	for _, res := range r.runPhases(ctx, phases) {
 		if progressed && errors.Is(res.err, errTimeIsUp) {
@@ -54,6 +52,18 @@ func (r runner) runWithin(ctx context.Context, phases []phase) (results []result
 		progressed = progressed || !res.recalled && res.stage.name != build.name
 	}
 	return results, postponed
+}
+
+// sortOldestFirst puts the stages that ended longest ago first, and their phases too, so that successive campaigns
+// reach all stages. The build stays first, because it is never recorded.
+func (j *journal) sortOldestFirst(phases []phase) {
+	byEnd := func(a, b stage) int { return j.endedAt(a).Compare(j.endedAt(b)) }
+	for _, p := range phases {
+		slices.SortStableFunc(p.stages, byEnd)
+		slices.SortStableFunc(p.background, byEnd)
+	}
+	oldest := func(p phase) stage { return slices.MinFunc(slices.Concat(p.stages, p.background), byEnd) }
+	slices.SortStableFunc(phases, func(a, b phase) int { return byEnd(oldest(a), oldest(b)) })
 }
 
 // endFile holds the time at which a stage last ended, with any source.

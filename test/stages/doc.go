@@ -8,8 +8,8 @@
 //
 // # Flow
 //
-// plan.go lists the stages of each target, in phases. schedule.go runs one phase after the other, and the stages of a
-// phase in lanes. stage.go starts a stage and keeps its log, gotest.go reads the events of "go test -json", and
+// plan.go and campaign.go list the stages of each target, in phases. schedule.go runs one phase after the other, and
+// its stages in lanes. stage.go starts a stage and keeps its log, gotest.go reads the events of "go test -json", and
 // report.go prints the table of stages, the slowest tests, and for each failure the command that repeats it.
 // failures.go ends the report with the names and messages of failed tests and subtests. journal.go lets an interrupted
 // campaign resume, and budget.go limits its time.

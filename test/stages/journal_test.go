@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -65,6 +66,11 @@ func TestTheCampaignSamplesUnlessItIsFull(t *testing.T) {
 }
 
 func TestCampaignsThatRunOutOfTimeTakeTurns(t *testing.T) {
+	t.Run("in one phase", func(t *testing.T) { takeTurns(t, 3) })
+	t.Run("in three phases", func(t *testing.T) { takeTurns(t, 1) })
+}
+
+func takeTurns(t *testing.T, stagesPerPhase int) {
 	dir := t.TempDir()
 	for _, step := range []struct {
 		source, timeIsUpAt, postponed string
@@ -77,13 +83,14 @@ func TestCampaignsThatRunOutOfTimeTakeTurns(t *testing.T) {
 		{"c", "never", "", false},               // its failure counts for that source
 		{"c", "never", "", true},
 	} {
-		p := phase{lanes: 1}
-		for _, name := range []string{"one", "two", "three"} {
-			p.stages = append(p.stages, stage{name: name, script: "true"})
+		var phases []phase
+		all := []stage{{name: "one", script: "true"}, {name: "two", script: "true"}, {name: "three", script: "true"}}
+		for stages := range slices.Chunk(all, stagesPerPhase) {
+			phases = append(phases, phase{lanes: 1, stages: stages})
 		}
 		ctx, cancel := context.WithCancelCause(t.Context())
 		r := runner{out: interrupter{step.timeIsUpAt, func() { cancel(errTimeIsUp) }}, logs: dir, journal: &journal{dir, step.source}}
-		results, postponed := r.runWithin(ctx, []phase{p})
+		results, postponed := r.runWithin(ctx, phases)
 		cancel(nil)
 		if got, passed := strings.Join(postponed, " "), report(io.Discard, results, 0); got != step.postponed || passed != step.passed {
 			t.Errorf("%+v: postponed %q, passed %t", step, got, passed)

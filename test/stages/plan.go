@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -19,9 +18,11 @@ func plan(target string, names []string) ([]phase, error) {
 	case "ci":
 		phases = slices.Concat(quick(), checks(false))
 	case "campaign":
-		if phases = search(isFull()); isFull() || len(names) > 0 {
-			phases = slices.Concat(quick(), checks(true), phases)
+		phases = []phase{{lanes: 1, stages: []stage{clients}}}
+		if isFull() || len(names) > 0 {
+			phases = slices.Concat(quick(), checks(true))
 		}
+		phases = append(phases, search(isFull())...)
 	default:
 		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci or campaign", target)
 	}
@@ -55,6 +56,9 @@ func only(phases []phase, names []string) ([]phase, error) {
 // build makes the program that all stages with real processes run.
 var build = stage{name: "build", script: `go build -o "${TEST_BINARY:-raftmq}" ./cmd/raftmq`}
 
+// clients builds the stock clients, so that no compiler runs beside the suites that use them.
+var clients = stage{name: "clients", script: "scripts/clients.sh"}
+
 // lessGC trades memory for CPU time. The real-time suites do without it, so that their nodes run as users' do.
 const lessGC = "GOGC=400 GOMEMLIMIT=4GiB "
 
@@ -84,7 +88,7 @@ func checks(campaign bool) []phase {
 		{name: "race-broker", tests: &goTest{env: raceEnv, flags: pick("-short ", "") + "-race -timeout 60m", packages: "./broker"}},
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/process"}},
-		{name: "clients", script: "scripts/clients.sh"},
+		clients,
 		{name: "features", tests: &goTest{env: lessGC, flags: "-timeout 20m", packages: "./broker ./proxy ./test/light ./test/priority ./config/..."}},
 		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip 'Histories|" + hoursOfRetention + "'",
 			packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/agent"}},
@@ -116,73 +120,4 @@ func checks(campaign bool) []phase {
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
 	return []phase{busy, realTime}
-}
-
-// search is the rest of the campaign. It measures latency while nothing else runs, runs the stock clients in further
-// set-ups, looks for rare faults with fresh seeds, and shows that the tests find the known ones.
-// Unless full is set, it takes a sample of the seeds and the mutants.
-func search(full bool) []phase {
-	divisor, hours, round, mutants := 5, "0", "SCALE=0.2 PARTS='cluster sim sweeps' ", " -sample 40"
-	if full {
-		divisor, hours, round, mutants = 1, "1", "", ""
-	}
-	seeds := func(all int) string { return fmt.Sprint(max(all/divisor, 1)) }
-	return []phase{{lanes: 1, stages: []stage{
-		{name: "rounds", script: round + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
-		{name: "mutants", script: "scripts/mutants.sh" + mutants},
-		{name: "latency", script: "scripts/availability.sh 5"},
-		{name: "failover-table", script: "scripts/failover.sh count=1 table"},
-		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
-		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
-		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'",
-			packages: ".", args: "-groups 2 -lite"}},
-		{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
-			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
-		{name: "mqadmin", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestMQAdminBesideOurs", packages: ".", args: "-mqadmin-all"}},
-		{name: "rocketmq-image", script: "scripts/rocketmq-image.sh"},
-		{name: "tutorial", script: "scripts/tutorial.sh"},
-		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
-		{name: "resize-grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestOrderSurvivesAResize",
-			packages: ".", args: "-groups 2 -resize go"}},
-		{name: "long-retention", tests: &goTest{flags: "-timeout 20m -run '" + hoursOfRetention + "'", packages: "./test/tier"}},
-		{name: "alerts", tests: &goTest{flags: "-timeout 20m -run TestEachRuleFires", packages: "./cmd/internal/boards", args: "-all-rules"}},
-		{name: "apply-many", tests: &goTest{flags: "-timeout 20m -run TestApplySurvives", packages: "./cmd/internal/contract", args: "-declared-topics 10000"}},
-		{name: "catalog-losses", tests: &goTest{flags: "-timeout 20m -run TestRepeatedLosses", packages: "./test/catalog", args: "-losses " + seeds(50)}},
-		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},
-		{name: "priorities", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestPriorities|TestBehindRocketMQsProxy//priorities'",
-			packages: ".", args: "-groups 2 -priorities"}},
-		{name: "priority-histories", tests: &goTest{flags: "-timeout 20m -run TestHistories", packages: "./test/priority", args: "-histories " + seeds(100)}},
-		{name: "full-disks-java", tests: &goTest{flags: "-timeout 20m -run TestFullDisksRefuseSends", packages: "./test/cluster", args: "-java 5.5.0"}},
-		{name: "wiped-disk-java", tests: &goTest{flags: "-timeout 20m -run TestAWipedNodeRepairsItself", packages: "./test/cluster", args: "-java 5.5.0"}},
-		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'",
-			packages: ".", args: "-static"}},
-		{name: "static-histories", tests: &goTest{flags: "-timeout 20m -run 'TestRacingTools|TestKVUnderFaults'", packages: "./test/catalog",
-			args: "-static-seeds " + seeds(50) + " -kv-seeds " + seeds(50)}},
-		{name: "deployment", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestSkipsOfADeployment", packages: ".", args: "-deployment 4.9.8"}},
-		{name: "canary", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run TestDeploymentsSkipNothing", packages: ".", args: "-canary -groups 3"}},
-		{name: "light-queues", tests: &goTest{dir: "test/compat", flags: "-timeout 30m -run TestJavaOnLightQueues", packages: ".", args: "-light 5.5.0"}},
-		{name: "light-histories", tests: &goTest{flags: "-timeout 20m -run TestLightQueueHistories", packages: "./test/light",
-			args: "-queue-histories " + seeds(100)}},
-		{name: "lite", tests: &goTest{flags: "-timeout 40m -run 'TestLiteHistories|TestLiteScale|TestLeasesBecome'", packages: "./test/light",
-			args: "-lite-histories " + seeds(150) + " -lite-topics 1000000 -lite-clients 10000 -lite-sends 20000 -long-holds"}},
-		{name: "compaction", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestCompactedTopic", packages: ".", args: "-compaction"}},
-		{name: "compaction-histories", tests: &goTest{flags: "-timeout 30m -run 'TestCompactionHistories|TestManyCompactedKeys'", packages: "./test/tier",
-			args: "-histories " + seeds(20) + " -compacted-keys 1000000"}},
-		{name: "standby", tests: &goTest{flags: "-timeout 20m -run TestJavaClientsFollowAPromotion", packages: "./test/s3", args: "-standby 16"}},
-		{name: "bucket-restore", tests: &goTest{flags: "-timeout 20m -run TestStockClientsThroughARestore", packages: "./test/s3", args: "-restore"}},
-		{name: "bucket-replay", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 20m -run TestStockClientsReplay", packages: "./test/s3"}},
-		{name: "many-subscriptions", tests: &goTest{flags: "-timeout 20m -run TestUnchangedHeartbeats", packages: "./cmd/internal/contract",
-			args: "-consumer-groups 2000"}},
-		{name: "manual", tests: &goTest{flags: "-timeout 20m -run TestManual", packages: "./cmd/internal/histories", args: "-whole-manual"}},
-		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories",
-			args: "-histories " + seeds(100)}},
-		{name: "large-cluster", tests: &goTest{flags: "-timeout 30m -run TestADeadNodeOfALargeCluster",
-			packages: "./cmd/internal/agent", args: "-groups 100 -nodes 30"}},
-		{name: "moves", tests: &goTest{flags: "-timeout 30m", packages: "./cmd/internal/agent", args: "-every-step -histories " + seeds(50)}},
-		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
-		{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
-		{name: "light-state", tests: &goTest{flags: "-timeout 20m -run TestTableAgainstModel", packages: "./broker/state/light", args: "-seeds " + seeds(200)}},
-		{name: "fuzz", script: "scripts/fuzz.sh " + seeds(20)},
-		{name: "bucket-size", tests: &goTest{flags: "-timeout 20m -run TestBucketHoldsLittleMore", packages: "./test/tier", args: "-time-scale 60"}},
-	}}}
 }
