@@ -156,8 +156,3 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 		}
 	}))
 }
-
-// ChangeErrorFields is the ErrorFields of the rules for Change.
-func ChangeErrorFields(*rpc.Request) protocol.Fields {
-	return (&protocol.ChangeInvisibleTimeResponseHeader{}).AppendFields(nil)
-}

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -99,6 +100,29 @@ func CheckGroup(g *state.Group) error {
 		return rpc.Refuse(rpc.ErrNoPermission, "%s", topics.RemarkLiteGroup(g))
 	}
 	return nil
+}
+
+// ResponseHeader begins the response to a POP_MESSAGE. In RocketMQ its reviveQid names the queue that tracks the pop
+// for redelivery. This broker has no such queues, but clients recognize an ordered pop by the value.
+func ResponseHeader(invisibleMillis int64, ordered bool) protocol.PopMessageResponseHeader {
+	header := protocol.PopMessageResponseHeader{InvisibleTime: invisibleMillis}
+	if ordered {
+		header.ReviveQueue = protocol.OrderedReviveQueue
+	}
+	return header
+}
+
+// The ErrorFields of the rules for pops, notifications and changes of the invisibility timeout.
+var (
+	PopErrorFields     = emptyFields(&protocol.PopMessageResponseHeader{})
+	LitePopErrorFields = emptyFields(&protocol.PopLiteMessageResponseHeader{})
+	NotifyErrorFields  = emptyFields(&protocol.NotificationResponseHeader{})
+	ChangeErrorFields  = emptyFields(&protocol.ChangeInvisibleTimeResponseHeader{})
+)
+
+func emptyFields(header protocol.Header) func(*rpc.Request) protocol.Fields {
+	fields := header.AppendFields(nil) // it writes to header, so concurrent requests must not call it
+	return func(*rpc.Request) protocol.Fields { return slices.Clone(fields) }
 }
 
 // SetProperty sets a property of a message that is being delivered, if it fits.

@@ -49,8 +49,7 @@ func (h *popHandler) Rules() []rpc.Rule {
 	needs := rpc.OnTopicAndGroup(access.Sub)
 	rules := []rpc.Rule{{
 		Code: protocol.CodePopMessage, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.pop,
-		RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime,
-		ErrorFields: func(*rpc.Request) protocol.Fields { return (&protocol.PopMessageResponseHeader{}).AppendFields(nil) },
+		RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: lease.PopErrorFields,
 	}}
 	for _, code := range []int32{protocol.CodePeekMessage, protocol.CodeNotification, protocol.CodePollingInfo} {
 		rules = append(rules, rpc.Rule{Code: code, Claims: h.claims, Class: protocol.Consume, Needs: needs,
@@ -342,7 +341,7 @@ func (h *popHandler) deliver(p *pop, take *light.Take, batch *state.LightBatch, 
 // respond gives each message its receipt as a property, because the Java client cannot make that of a redelivered
 // message itself.
 func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, leases []light.Lease) (err error) {
-	header := p.responseHeader()
+	header := lease.ResponseHeader(p.header.InvisibleTime, p.ordered)
 	header.PopTime, header.Rest = fence, int64(max(batch.Queue.Next-batch.Next, 0))
 	receipt := protocol.Receipt{
 		StartOffset: int64(leases[0].Offset), PopTime: fence, InvisibleTime: header.InvisibleTime, ReviveQueue: header.ReviveQueue,
@@ -370,15 +369,7 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 	return nil
 }
 
-func (p *pop) responseHeader() protocol.PopMessageResponseHeader {
-	header := protocol.PopMessageResponseHeader{InvisibleTime: p.header.InvisibleTime}
-	if p.ordered {
-		header.ReviveQueue = protocol.OrderedReviveQueue
-	}
-	return header
-}
-
 func (p *pop) respondEmpty(code int32, remark string) {
-	header := p.responseHeader()
+	header := lease.ResponseHeader(p.header.InvisibleTime, p.ordered)
 	p.r.Respond(code, remark, header.AppendFields(nil), nil)
 }

@@ -30,7 +30,7 @@ func (h *handler) Rules() []rpc.Rule {
 	onParent := rpc.OnTopic(access.Get, "parentTopic")
 	return []rpc.Rule{
 		{Code: protocol.CodePopLiteMessage, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.pop,
-			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.PopLiteMessageResponseHeader{}),
+			RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: lease.LitePopErrorFields,
 			Note: "Leases and delivery counts are replicated. The response field unsubscribed takes the place of request 200073"},
 		{Code: protocol.CodeLiteSubscriptionCtl, Class: protocol.Consume, Needs: subscriptionPermissions,
 			Follower: rpc.FollowerForwards, ConfirmLeader: true, MayPropose: true, SearchesArchive: true, Handle: h.subscribe,
@@ -38,11 +38,10 @@ func (h *handler) Rules() []rpc.Rule {
 
 		{Code: protocol.CodeNotification, Claims: isLiteNotification, Class: protocol.Consume, Needs: consume,
 			Follower: rpc.FollowerForwards, ReadsDisk: true, Handle: h.notify,
-			PollTime: lease.PollTime, ErrorFields: emptyFields(&protocol.NotificationResponseHeader{})},
+			PollTime: lease.PollTime, ErrorFields: lease.NotifyErrorFields},
 		{Code: protocol.CodeAckMessage, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume, Follower: rpc.FollowerForwards, Handle: h.ack},
 		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: namesLiteTopic, Class: protocol.Consume, Needs: consume,
-			Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime,
-			ErrorFields: emptyFields(&protocol.ChangeInvisibleTimeResponseHeader{})},
+			Follower: rpc.FollowerForwards, Handle: h.changeInvisibleTime, ErrorFields: lease.ChangeErrorFields},
 
 		{Code: protocol.CodeGetBrokerLiteInfo, Class: protocol.Admin, Needs: rpc.OnCluster(access.Get), Follower: rpc.FollowerForwards,
 			ConfirmLeader: true, Handle: info.broker,
@@ -60,10 +59,6 @@ func (h *handler) Rules() []rpc.Rule {
 			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: info.dispatch,
 			Note: "Never needed, because what can be delivered is derived from the replicated state. Applies to all clients of the consumer group"},
 	}
-}
-
-func emptyFields(header protocol.Header) func(*rpc.Request) protocol.Fields {
-	return func(*rpc.Request) protocol.Fields { return header.AppendFields(nil) }
 }
 
 func namesLiteTopic(ext protocol.Fields) bool {

@@ -86,7 +86,8 @@ var errOffsetsReset = rpc.Refuse(rpc.ErrSystem, "the offsets of the consumer gro
 
 // respond sends the messages of the parts whose leases were granted.
 func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
-	header := protocol.PopMessageResponseHeader{PopTime: fence, InvisibleTime: b.header.InvisibleTime, ReviveQueue: b.reviveQueue(), Rest: b.backlog}
+	header := lease.ResponseHeader(b.header.InvisibleTime, b.ordered)
+	header.PopTime, header.Rest = fence, b.backlog
 	var body []byte
 	count := 0
 	for i, part := range taken {
