@@ -49,11 +49,11 @@ func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, del
 	if queueID < 0 || queueID >= t.ReadQueues {
 		return target, rpc.Refuse(rpc.ErrIllegalMessage, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d]", queueID, topic, t.ReadQueues)
 	}
-	bounds := a.State.Range(a.queueTable.getOrCreate(group, t, queueID, mark).key)
+	target = ackTarget{queue: a.queueTable.getOrCreate(group, t, queueID, mark), deliveries: deliveries}
+	bounds := a.State.Range(target.queue.key)
 	if slices.ContainsFunc(deliveries, func(d state.Delivery) bool { return d.Message < 0 || d.Message >= bounds.Max }) {
 		return target, rpc.Refuse(rpc.ErrNoMessage, "offset is illegal, key:%s@%d, store:[%d~%d]", topic, queueID, bounds.Min, bounds.Max)
 	}
-	target = ackTarget{queue: a.queueTable.getOrCreate(group, t, queueID, mark), deliveries: deliveries}
 	target.queue.mu.Lock()
 	defer target.queue.mu.Unlock()
 	if target.queue.lanes != nil {

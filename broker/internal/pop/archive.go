@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // A scan never waits for the object store. It passes over a queue whose next message is not in the cache, leases
@@ -98,9 +99,6 @@ func (f *archiveFetch) run(term context.Context, s *state.State, failure error, 
 		return nil
 	})
 	if err != nil && !tier.IsDamage(err) {
-		select {
-		case <-time.After(tier.RetryPause):
-		case <-term.Done():
-		}
+		wait.Sleep(term, tier.RetryPause)
 	}
 }

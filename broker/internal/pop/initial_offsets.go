@@ -102,6 +102,6 @@ func (h *handler) initialOffset(req *request, q *queue, bounds offset.Range) (of
 	if req.header.InitMode == protocol.InitFromFirst {
 		wish = topicattr.StartFirst
 	}
-	start, err := h.initialOffsets.Choose(q.Group, req.topic, q.Queue, wish)
+	start, err := h.InitialOffsets.Choose(q.Group, req.topic, q.Queue, wish)
 	return max(start, bounds.Min), err
 }

@@ -65,7 +65,7 @@ func (h *handler) peek(r *rpc.Request) error {
 		return topics.RefuseMissingGroup(err)
 	}
 	b := &batch{request: req, messages: r.Messages(h.State), peek: true, remaining: int(in.MaxMsgNums)}
-	header := protocol.PopMessageResponseHeader{PopTime: h.now().UnixMilli()}
+	header := protocol.PopMessageResponseHeader{PopTime: h.Now().UnixMilli()}
 	queues := h.queuesToScan(req)
 	if req.followsPriorities() {
 		queues = h.orderByPriority(b, slices.DeleteFunc(queues, (*queue).isRetry))
@@ -117,7 +117,7 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
-	t, err := h.readableTopic(header.Topic, header.QueueID, protocol.AnyQueue)
+	t, err := h.readableTopic(header.Topic, header.QueueID)
 	if err != nil {
 		return err
 	}

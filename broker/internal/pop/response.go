@@ -19,14 +19,14 @@ import (
 // delivery of these messages.
 func (h *handler) proposeLeases(b *batch) error {
 	var commands []byte
-	fence := h.now().UnixMilli()
+	fence := h.Now().UnixMilli()
 	for _, part := range b.parts {
 		for _, cand := range part.candidates {
 			fence = max(fence, cand.fence+1)
 		}
 	}
 	for _, part := range b.parts {
-		h.leases.NoteConsumer(b.rpc, b.group, part.queue.key.Topic)
+		h.Leases.NoteConsumer(b.rpc, b.group, part.queue.key.Topic)
 		part.Fence = fence
 		part.Lease = lease.Duration(b.header.InvisibleTime)
 		commands = state.AppendTakeMessages(commands, &part.Take)
@@ -73,7 +73,7 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		b.rpc.Discard()
 		return
 	}
-	if err := h.auth.Reauthorize(b.rpc); err != nil { // check again: the messages may be newer than the last authorization
+	if err := h.Auth.Reauthorize(b.rpc); err != nil { // check again: the messages may be newer than the last authorization
 		h.cancelLeases(b.rpc, taken)
 		b.rpc.Fail(err)
 		return
@@ -112,7 +112,7 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 			part.addOrderCounts(&header)
 		}
 	}
-	h.metrics.RecordDelivery(stats.GroupTopic{Group: b.group.Name, Topic: b.topic.ID}, count, len(body), time.Since(b.rpc.Received))
+	h.Metrics.RecordDelivery(stats.GroupTopic{Group: b.group.Name, Topic: b.topic.ID}, count, len(body), time.Since(b.rpc.Received))
 	b.rpc.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
 }
 
@@ -158,7 +158,7 @@ func (part *batchPart) addOrderCounts(header *protocol.PopMessageResponseHeader)
 func (h *handler) restoreTopic(b *batch, part *batchPart, stored []byte, header *protocol.PopMessageResponseHeader) (all []byte) {
 	receipt := protocol.Receipt{
 		StartOffset: int64(part.Messages[0].Message), PopTime: header.PopTime, InvisibleTime: header.InvisibleTime, ReviveQueue: header.ReviveQueue,
-		Mark: part.queue.receiptMark, BrokerName: h.brokerName, QueueID: part.Queue,
+		Mark: part.queue.receiptMark, BrokerName: h.Config.Name, QueueID: part.Queue,
 	}
 	eachStored(stored, func(_ int, one []byte) {
 		m, _, err := message.DecodeStored(one)
@@ -196,7 +196,7 @@ func (h *handler) cancelLeases(r *rpc.Request, taken []*batchPart) {
 func (h *handler) proposeSkips(payer rpc.Payer, b *batch, then func()) error {
 	var commands []byte
 	for _, part := range b.parts {
-		part.Fence = h.now().UnixMilli()
+		part.Fence = h.Now().UnixMilli()
 		for _, cand := range part.candidates {
 			part.Fence = max(part.Fence, cand.fence+1)
 		}

@@ -119,7 +119,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		req.waitQueue.undoRotation()
 		return true, nil
 	}
-	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.groupTime(), retryLane: nameHash(req.topic.Name),
+	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.GroupClock.Now(), retryLane: nameHash(req.topic.Name),
 		grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
 	filter := req.filter
 	if req.notify {
