@@ -54,7 +54,7 @@ func (m *member) inspector() *Inspector {
 		state: m.State, backlog: m.backlog, clients: m.clients,
 		groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
 		lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
-		LightQueues: m.lightQueues.Inspector(),
+		LightQueues: m.lightQueues,
 	}
 }
 

@@ -21,5 +21,4 @@ type Deps struct {
 
 // Feature lists the handlers of this package. It must follow the features that have the main rules for their request
 // codes.
-var Feature = rpc.Feature[Deps]{rpc.Factory(newOffsetHandler), rpc.Factory(newPopHandler), rpc.Factory(newAckHandler),
-	rpc.Factory(newAdminHandler), rpc.Factory(newExpirer)}
+var Feature = rpc.Feature[Deps]{rpc.Factory(newOffsetHandler), rpc.Factory(newPopHandler), rpc.Factory(newAdminHandler), rpc.Factory(newExpirer)}

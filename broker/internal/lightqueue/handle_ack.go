@@ -14,28 +14,12 @@ import (
 //
 // Source: AckMessageProcessor, ChangeInvisibleTimeProcessor. The differences are those of package pop.
 
-type ackHandler struct{ *Deps }
+func (h *popHandler) ack(r *rpc.Request) error { return h.Leases.Ack(r, h.resolve) }
 
-func newAckHandler(d *Deps) *ackHandler { return &ackHandler{d} }
-
-func (h *ackHandler) Rules() []rpc.Rule {
-	if h == nil {
-		h = &ackHandler{&Deps{}}
-	}
-	needs := rpc.OnTopicAndGroup(access.Sub)
-	return []rpc.Rule{
-		{Code: protocol.CodeAckMessage, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.ack},
-		{Code: protocol.CodeChangeMessageInvisibleTime, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.change,
-			ErrorFields: lease.ChangeErrorFields},
-	}
-}
-
-func (h *ackHandler) ack(r *rpc.Request) error { return h.Leases.Ack(r, h.resolve) }
-
-func (h *ackHandler) change(r *rpc.Request) error { return h.Leases.Change(r, h.resolve) }
+func (h *popHandler) change(r *rpc.Request) error { return h.Leases.Change(r, h.resolve) }
 
 // resolve is the lease.Resolver for light queues.
-func (h *ackHandler) resolve(r *rpc.Request, req lease.Request) (lease.Target, error) {
+func (h *popHandler) resolve(r *rpc.Request, req lease.Request) (lease.Target, error) {
 	q, err := h.Open(r, req.Topic, req.QueueID, access.Sub)
 	switch {
 	case err != nil:

@@ -8,7 +8,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -66,7 +65,7 @@ func (h *adminHandler) list(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	page, found := h.Inspector().List(req)
+	page, found := h.List(req)
 	if !found {
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", rpc.Truncate(req.Topic))
 	}
@@ -82,7 +81,7 @@ func (h *adminHandler) describe(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	details, found := h.Inspector().Describe(req, func(group string) bool {
+	details, found := h.Describe(req, func(group string) bool {
 		return !h.auth.AuthorizationEnabled() || !h.auth.Check(r.Account, r.Client.Addr(), rpc.GroupResource(group), access.Get|access.Sub).Denied()
 	})
 	if !found {
@@ -111,11 +110,5 @@ func (h *adminHandler) remove(r *rpc.Request) error {
 	if req.Group != "" {
 		command = light.AppendCommits(nil, light.Commit{Queue: q.Name, Group: req.Group, Mode: light.Forget})
 	}
-	return h.proposeFor(r, h.ChargedTo(r), command, func(result raftlog.Result) error {
-		if err := rpc.ResultError(result); err != nil {
-			return err
-		}
-		r.Succeed(nil, nil)
-		return nil
-	})
+	return h.proposeFor(r, h.ChargedTo(r), command)
 }

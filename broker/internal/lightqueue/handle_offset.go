@@ -7,7 +7,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -82,13 +81,7 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.proposeFor(r, h.commitPayer(r, &q, header.ConsumerGroup, offset.Queue(header.CommitOffset)), command, func(result raftlog.Result) error {
-		if err := h.resultError(result); err != nil {
-			return err
-		}
-		r.Succeed(nil, nil)
-		return nil
-	})
+	return h.proposeFor(r, h.commitPayer(r, &q, header.ConsumerGroup, offset.Queue(header.CommitOffset)), command)
 }
 
 func (h *offsetHandler) search(r *rpc.Request) error {

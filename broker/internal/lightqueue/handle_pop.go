@@ -50,6 +50,11 @@ func (h *popHandler) Rules() []rpc.Rule {
 	rules := []rpc.Rule{{
 		Code: protocol.CodePopMessage, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.pop,
 		RewriteHosts: rpc.HostMap.RewriteStoreHosts, PollTime: lease.PollTime, ErrorFields: lease.PopErrorFields,
+	}, {
+		Code: protocol.CodeAckMessage, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards, Handle: h.ack,
+	}, {
+		Code: protocol.CodeChangeMessageInvisibleTime, Claims: h.claims, Class: protocol.Consume, Needs: needs, Follower: rpc.FollowerForwards,
+		Handle: h.change, ErrorFields: lease.ChangeErrorFields,
 	}}
 	for _, code := range []int32{protocol.CodePeekMessage, protocol.CodeNotification, protocol.CodePollingInfo} {
 		rules = append(rules, rpc.Rule{Code: code, Claims: h.claims, Class: protocol.Consume, Needs: needs,

@@ -13,19 +13,14 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
-// Inspector answers the queries of package lightadmin from the applied state. It checks no permissions. The limit of a
-// request must be positive.
-type Inspector struct{ queues *Queues }
-
-// Inspector returns the queries of the light queues.
-func (s *Queues) Inspector() Inspector { return Inspector{s} }
+// These queries of package lightadmin read the applied state, and check no permissions.
 
 // List implements lightadmin.Inspector.
-func (i Inspector) List(req lightadmin.Request) (page lightadmin.Page, found bool) {
-	view, filter := i.queues.State.Light(), light.Filter{Prefix: msginfo.LightPrefix + req.Prefix, After: req.After}
+func (s *Queues) List(req lightadmin.Request) (page lightadmin.Page, found bool) {
+	view, filter := s.State.Light(), light.Filter{Prefix: msginfo.LightPrefix + req.Prefix, After: req.After}
 	page = lightadmin.Page{Queues: []lightadmin.Queue{}, Total: view.Usage().Queues}
 	if req.Topic != "" {
-		parent := i.queues.State.Topic(req.Topic)
+		parent := s.State.Topic(req.Topic)
 		if parent == nil {
 			return page, false
 		}
@@ -43,31 +38,31 @@ func (i Inspector) List(req lightadmin.Request) (page lightadmin.Page, found boo
 		if page.More = len(page.Queues) == req.Limit; page.More {
 			break
 		}
-		page.Queues = append(page.Queues, i.summary(q))
+		page.Queues = append(page.Queues, s.summary(q))
 	}
 	return page, true
 }
 
-func (i Inspector) summary(q light.Queue) lightadmin.Queue {
-	held, now := i.queues.State.LightRange(q.Name), i.queues.groupTime()
+func (s *Queues) summary(q light.Queue) lightadmin.Queue {
+	held, now := s.State.LightRange(q.Name), s.groupTime()
 	summary := lightadmin.Queue{
 		Name: q.Name, MinOffset: int64(held.Min), MaxOffset: int64(held.Max), SinceWriteMillis: max(now-q.LastWrite, 0), SinceUseMillis: max(now-q.LastUse, 0),
 	}
 	_, summary.LiteTopic, _ = topicattr.SplitLiteQueue(q.Name)
-	if parent := i.queues.State.TopicByID(q.Parent); parent != nil {
+	if parent := s.State.TopicByID(q.Parent); parent != nil {
 		summary.Parent = parent.Name
 	}
 	return summary
 }
 
 // Describe implements lightadmin.Inspector.
-func (i Inspector) Describe(req lightadmin.Request, visible func(group string) bool) (d lightadmin.Details, found bool) {
-	view := i.queues.State.Light()
+func (s *Queues) Describe(req lightadmin.Request, visible func(group string) bool) (d lightadmin.Details, found bool) {
+	view := s.State.Light()
 	q, found := view.Queue(req.Topic)
 	if !found {
 		return d, false
 	}
-	d = lightadmin.Details{Queue: i.summary(q), Consumers: []lightadmin.Consumer{}, Subscribers: []lightadmin.Subscriber{}}
+	d = lightadmin.Details{Queue: s.summary(q), Consumers: []lightadmin.Consumer{}, Subscribers: []lightadmin.Subscriber{}}
 	for after := req.After; len(d.Consumers) <= req.Limit; {
 		batch := view.Consumers(q.Name, after, req.Limit+1)
 		if len(batch) == 0 {
@@ -80,7 +75,7 @@ func (i Inspector) Describe(req lightadmin.Request, visible func(group string) b
 		}
 	}
 	if d.LiteTopic != "" && d.Parent != "" {
-		i.addLiteGroups(&d, req.After, visible)
+		s.addLiteGroups(&d, req.After, visible)
 	}
 	// A lite group that has an offset was added twice.
 	slices.SortStableFunc(d.Consumers, func(a, b lightadmin.Consumer) int { return cmp.Compare(a.Group, b.Group) })
@@ -93,20 +88,19 @@ func (i Inspector) Describe(req lightadmin.Request, visible func(group string) b
 
 // addLiteGroups adds the consumer groups that are bound to the parent of a lite topic, and their subscribers. Such a
 // group has lag even without an offset.
-func (i Inspector) addLiteGroups(d *lightadmin.Details, after string, visible func(group string) bool) {
-	s := i.queues.State
-	for _, g := range topics.LiteGroups(s)[d.Parent] {
+func (s *Queues) addLiteGroups(d *lightadmin.Details, after string, visible func(group string) bool) {
+	for _, g := range topics.LiteGroups(s.State)[d.Parent] {
 		if !visible(g.Name) {
 			continue
 		}
 		if g.Name > after {
-			_, c, _ := s.Light().Consumer(d.Name, g.Name)
+			_, c, _ := s.State.Light().Consumer(d.Name, g.Name)
 			c.Group = g.Name
 			d.Consumers = append(d.Consumers, progress(&d.Queue, c))
 		}
 		clients := []string{"*"}
 		if !topicattr.LiteGroupOf(g.Attributes).Wildcard {
-			s.ReadLiteSubscriptions(func(t *litesub.Table) { clients = t.Subscribers(g.Name, d.LiteTopic) })
+			s.State.ReadLiteSubscriptions(func(t *litesub.Table) { clients = t.Subscribers(g.Name, d.LiteTopic) })
 		}
 		for _, id := range clients[:min(len(clients), lightadmin.LimitMax-len(d.Subscribers))] {
 			d.Subscribers = append(d.Subscribers, lightadmin.Subscriber{Group: g.Name, Client: id})

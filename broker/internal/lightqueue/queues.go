@@ -155,18 +155,16 @@ func (s *Queues) resultError(result raftlog.Result) error {
 	return rpc.ResultError(result)
 }
 
-// proposeFor proposes one command, and calls answer with its result. It retries or fails r if the proposal fails or
-// answer returns an error.
-func (s *Queues) proposeFor(r *rpc.Request, payer rpc.Payer, command []byte, answer func(raftlog.Result) error) error {
-	if err := s.requireEnabled(); err != nil {
-		return err
-	}
+// proposeFor proposes one command for a queue that r has opened, and answers r with the outcome.
+func (s *Queues) proposeFor(r *rpc.Request, payer rpc.Payer, command []byte) error {
 	return payer.ProposeReserved(command, 1, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		if o.Err != nil {
 			s.Gate.RetryOrFail(r, o.Err)
-		} else if err := answer(o.Results[0]); err != nil {
+		} else if err := s.resultError(o.Results[0]); err != nil {
 			r.Fail(err)
+		} else {
+			r.Succeed(nil, nil)
 		}
 	}))
 }
