@@ -122,15 +122,11 @@ func PlanAdoption(ctx context.Context, leaders []Leader, prefer string) (*Adopti
 func inventoryOf(ctx context.Context, leader Leader) (*Inventory, error) {
 	var items []InventoryItem
 	for {
-		body, _ := json.Marshal(AdoptRequest{Skip: len(items)}) // a plain struct always encodes
-		resp, err := leader.Invoke(ctx, CodeCatalogInventory, nil, body)
+		var page Inventory
+		err := leader.InvokeJSON(ctx, CodeCatalogInventory, nil, AdoptRequest{Skip: len(items)}, &page)
 		if client.IsCode(err, protocol.RequestCodeNotSupported) {
 			return nil, errors.New("its leader runs a release without the cluster catalog; upgrade all nodes first")
 		} else if err != nil {
-			return nil, err
-		}
-		var page Inventory
-		if err := json.Unmarshal(resp.Body, &page); err != nil {
 			return nil, err
 		}
 		if items = append(items, page.Items...); !page.More {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/json"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -47,10 +46,5 @@ type CheckResult struct {
 
 // CheckChanges sends a ChangeCheck, and adds the answer to result.
 func CheckChanges(ctx context.Context, leader Leader, check ChangeCheck, result *CheckResult) error {
-	body, _ := json.Marshal(check) // plain structs always encode
-	resp, err := leader.Invoke(ctx, CodeCheckChanges, nil, body)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(resp.Body, result)
+	return leader.InvokeJSON(ctx, CodeCheckChanges, nil, check, result)
 }

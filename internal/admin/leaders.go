@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -137,6 +138,19 @@ func (l Leader) Query(ctx context.Context, code int32, header protocol.Header, i
 		return err
 	}
 	return into.Decode(resp.Body)
+}
+
+// InvokeJSON sends request as a JSON body, unless it is nil, and decodes the JSON of the answer into result.
+func (l Leader) InvokeJSON(ctx context.Context, code int32, header protocol.Header, request, result any) error {
+	var body []byte
+	if request != nil {
+		body, _ = json.Marshal(request) // plain structs always encode
+	}
+	resp, err := l.Invoke(ctx, code, header, body)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(resp.Body, result)
 }
 
 // FieldAction is the extField by which the audit log recognizes the requests of one command or click.

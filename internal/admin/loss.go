@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
 	"github.com/raftmq/raftmq/client"
@@ -16,13 +15,9 @@ var ErrNoLossCheck = errors.New("the leader does not run raftmq 0.8 or later")
 // CheckLoss asks what a change would destroy in the leader's broker group. It changes nothing. A query for a topic
 // needs the permission to update that topic, and any other the permission to update the cluster.
 func CheckLoss(ctx context.Context, leader Leader, q loss.Query) (report loss.Report, err error) {
-	body, _ := json.Marshal(q) // plain structs always encode
-	resp, err := leader.Invoke(ctx, q.Code(), &protocol.TopicHeader{Topic: q.Topic}, body)
+	err = leader.InvokeJSON(ctx, q.Code(), &protocol.TopicHeader{Topic: q.Topic}, q, &report)
 	if client.IsCode(err, protocol.RequestCodeNotSupported) {
 		return report, ErrNoLossCheck
-	}
-	if err == nil {
-		err = json.Unmarshal(resp.Body, &report)
 	}
 	return report, err
 }

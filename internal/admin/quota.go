@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -148,10 +147,6 @@ type Quota struct {
 // ListQuotas returns the quotas of the leader's broker group. If subject is not empty, it returns one Quota for that
 // subject, even if it has no limits.
 func ListQuotas(ctx context.Context, leader Leader, subject string) (quotas []Quota, err error) {
-	resp, err := leader.Invoke(ctx, CodeListQuotas, &QuotaHeader{Subject: subject}, nil)
-	if err != nil {
-		return nil, err
-	}
-	err = json.Unmarshal(resp.Body, &quotas)
+	err = leader.InvokeJSON(ctx, CodeListQuotas, &QuotaHeader{Subject: subject}, nil, &quotas)
 	return quotas, err
 }

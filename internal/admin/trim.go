@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -15,10 +14,6 @@ const CodeTrimTopic int32 = 32_198
 // TrimTopic removes the messages below an offset from each queue, by queue id. Like retention, it stops at a message
 // that a pop consumer has not acknowledged. It returns where the queues begin afterwards.
 func TrimTopic(ctx context.Context, leader Leader, topic string, below []offset.Queue) (firsts []offset.Queue, err error) {
-	body, _ := json.Marshal(below) // numbers always encode
-	resp, err := leader.Invoke(ctx, CodeTrimTopic, &protocol.TopicHeader{Topic: topic}, body)
-	if err == nil {
-		err = json.Unmarshal(resp.Body, &firsts)
-	}
+	err = leader.InvokeJSON(ctx, CodeTrimTopic, &protocol.TopicHeader{Topic: topic}, below, &firsts)
 	return firsts, err
 }

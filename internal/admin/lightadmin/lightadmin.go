@@ -3,7 +3,6 @@ package lightadmin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"strconv"
 	"strings"
 
@@ -137,13 +136,15 @@ func FormatName(queue string) string {
 }
 
 // List returns a page of the light queues in the leader's broker group.
-func List(ctx context.Context, leader admin.Leader, r Request) (Page, error) {
-	return query[Page](ctx, leader, CodeList, r)
+func List(ctx context.Context, leader admin.Leader, r Request) (page Page, err error) {
+	err = leader.InvokeJSON(ctx, CodeList, &r, nil, &page)
+	return page, err
 }
 
 // Describe returns a light queue in the leader's broker group.
-func Describe(ctx context.Context, leader admin.Leader, r Request) (Details, error) {
-	return query[Details](ctx, leader, CodeDescribe, r)
+func Describe(ctx context.Context, leader admin.Leader, r Request) (details Details, err error) {
+	err = leader.InvokeJSON(ctx, CodeDescribe, &r, nil, &details)
+	return details, err
 }
 
 // Delete removes a light queue with its consumer offsets from the leader's broker group. Its messages stay in the
@@ -151,12 +152,4 @@ func Describe(ctx context.Context, leader admin.Leader, r Request) (Details, err
 func Delete(ctx context.Context, leader admin.Leader, r Request) error {
 	_, err := leader.Invoke(ctx, CodeDelete, &r, nil)
 	return err
-}
-
-func query[T any](ctx context.Context, leader admin.Leader, code int32, r Request) (result T, err error) {
-	resp, err := leader.Invoke(ctx, code, &r, nil)
-	if err == nil {
-		err = json.Unmarshal(resp.Body, &result)
-	}
-	return result, err
 }

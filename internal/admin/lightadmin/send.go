@@ -29,20 +29,12 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 		}
 		if attempt++; len(route.Brokers) > 0 {
 			leader := admin.RegisteredLeader(c, "", route.Brokers[attempt%len(route.Brokers)].Name)
-			if _, err := leader.Invoke(ctx, placement.CodeFixLayout, fixLayoutHeader{parent, len(route.Brokers)}, nil); err != nil {
+			header := admin.WithField{Header: &protocol.TopicHeader{Topic: parent}, Key: placement.FieldBrokerGroups, Value: strconv.Itoa(len(route.Brokers))}
+			if _, err := leader.Invoke(ctx, placement.CodeFixLayout, header, nil); err != nil {
 				return err
 			}
 		}
 		return fmt.Errorf("topic %s has no fixed layout yet, which lite topics need; it may be being resized", parent)
 	})
 	return home, err
-}
-
-type fixLayoutHeader struct {
-	topic        string
-	brokerGroups int
-}
-
-func (h fixLayoutHeader) AppendFields(dst protocol.Fields) protocol.Fields {
-	return append(dst, protocol.Field{Key: "topic", Value: h.topic}, protocol.Field{Key: placement.FieldBrokerGroups, Value: strconv.Itoa(h.brokerGroups)})
 }

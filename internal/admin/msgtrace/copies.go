@@ -2,7 +2,6 @@ package msgtrace
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -104,13 +103,9 @@ func retry(ctx context.Context, leader admin.Leader, timeout time.Duration, op a
 }
 
 func (found *Copies) ask(ctx context.Context, leader admin.Leader, q Query) error {
-	body, _ := json.Marshal(q) // a Query is always encodable
-	resp, err := leader.Invoke(ctx, CodeFindCopies, nil, body)
-	switch {
-	case client.IsCode(err, protocol.RequestCodeNotSupported):
+	err := leader.InvokeJSON(ctx, CodeFindCopies, nil, q, found)
+	if client.IsCode(err, protocol.RequestCodeNotSupported) {
 		return fmt.Errorf("%w: %w", ErrOldRelease, err)
-	case err != nil:
-		return err
 	}
-	return json.Unmarshal(resp.Body, found)
+	return err
 }
