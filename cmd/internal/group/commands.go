@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
 
@@ -35,7 +36,7 @@ func (f *flags) add(cmd *cobra.Command, env command.Environment) {
 }
 
 // ask calls question until it is answered, and prints the answer.
-func ask[T any](f *flags, cmd *cobra.Command, question func(context.Context, *cluster) (T, error), table func(T) [][]string) error {
+func ask[T any](f *flags, cmd *cobra.Command, question func(context.Context, *cluster) (T, error), show func(T, io.Writer)) error {
 	if err := f.Output.Check(); err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func ask[T any](f *flags, cmd *cobra.Command, question func(context.Context, *cl
 		if err != nil {
 			return err
 		}
-		return f.Print(cmd, answer, func() { command.Table(cmd.OutOrStdout(), table(answer)) })
+		return f.Print(cmd, answer, func() { show(answer, cmd.OutOrStdout()) })
 	})
 }
 
@@ -58,12 +59,12 @@ func newList(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List consumer groups and their lag", Example: "  raftmq group list\n  raftmq group list -o json", Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]summary, error) { return c.list(ctx, all) }, func(groups []summary) [][]string {
+			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]summary, error) { return c.list(ctx, all) }, func(groups []summary, out io.Writer) {
 				rows := [][]string{{"GROUP", "CLIENTS", "TOPICS", "LAG", "RETRIES", "DEAD LETTERS"}}
 				for _, g := range groups {
 					rows = append(rows, []string{g.Group, strconv.Itoa(g.Clients), strconv.Itoa(g.Topics), number(g.Lag), number(g.Backlog.Retrying), number(g.Dead)})
 				}
-				return rows
+				command.Table(out, rows)
 			})
 		},
 	}
@@ -78,20 +79,7 @@ func newDescribe(env command.Environment) *cobra.Command {
 		Use: "describe GROUP", Short: "Show the clients and subscriptions of a consumer group", Example: "  raftmq group describe billing",
 		Args: command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.Output.Check(); err != nil {
-				return err
-			}
-			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
-				var d *description
-				err := admin.Insist(ctx, c, func() (err error) {
-					d, err = newCluster(c).describe(ctx, args[0])
-					return err
-				})
-				if err != nil {
-					return err
-				}
-				return f.Print(cmd, d, func() { d.print(cmd.OutOrStdout()) })
-			})
+			return ask(&f, cmd, func(ctx context.Context, c *cluster) (*description, error) { return c.describe(ctx, args[0]) }, (*description).print)
 		},
 	}
 	f.add(cmd, env)
@@ -108,7 +96,7 @@ func newLag(env command.Environment) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]queueLag, error) {
 				return c.lagWithClients(ctx, args[0], topic)
-			}, lagTable)
+			}, printLag)
 		},
 	}
 	f.add(cmd, env)
@@ -118,7 +106,7 @@ func newLag(env command.Environment) *cobra.Command {
 	return cmd
 }
 
-func lagTable(queues []queueLag) [][]string {
+func printLag(queues []queueLag, out io.Writer) {
 	rows := [][]string{{"TOPIC", "BROKER", "QUEUE", "OFFSET", "MAX OFFSET", "LAG", "WAITS FOR", "CLIENT"}}
 	for _, q := range queues {
 		lag := number(q.Lag)
@@ -130,7 +118,7 @@ func lagTable(queues []queueLag) [][]string {
 		}
 		rows = append(rows, []string{q.Topic, q.Broker, number(int64(q.Queue)), number(q.Offset), number(q.Max), lag, waits(q.Seconds), command.OrDash(q.Client)})
 	}
-	return rows
+	command.Table(out, rows)
 }
 
 func parts(b offset.Backlog) string {
