@@ -59,6 +59,17 @@ func (v *View) LightProgress(group, topic string) iter.Seq[light.Progress] {
 	}
 }
 
+// WithoutRemoved returns the progress of c in q as if it had consumed the messages before the first retained one. The
+// table lists those until the next sweep, but they are no lag.
+func WithoutRemoved(s *state.State, q light.Queue, c light.Consumer) light.Consumer {
+	first := min(s.LightRange(q.Name).Min, q.Next)
+	for len(c.Leases) > 0 && c.Leases[0].Offset < first {
+		c.Leases = c.Leases[1:]
+	}
+	c.Next = min(max(c.Next, first), q.Next) // c may be newer than q
+	return c
+}
+
 func liteTopicsOf(parent *state.Topic) light.Filter {
 	return light.Filter{Parent: parent.ID, Prefix: topicattr.LiteQueue(parent.Name, "")}
 }

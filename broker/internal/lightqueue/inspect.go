@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state/light"
@@ -70,7 +71,7 @@ func (s *Queues) Describe(req lightadmin.Request, visible func(group string) boo
 		}
 		for _, c := range batch {
 			if after = c.Group; visible(c.Group) {
-				d.Consumers = append(d.Consumers, progress(&d.Queue, c))
+				d.Consumers = append(d.Consumers, s.progress(q, c))
 			}
 		}
 	}
@@ -94,9 +95,9 @@ func (s *Queues) addLiteGroups(d *lightadmin.Details, after string, visible func
 			continue
 		}
 		if g.Name > after {
-			_, c, _ := s.State.Light().Consumer(d.Name, g.Name)
+			q, c, _ := s.State.Light().Consumer(d.Name, g.Name)
 			c.Group = g.Name
-			d.Consumers = append(d.Consumers, progress(&d.Queue, c))
+			d.Consumers = append(d.Consumers, s.progress(q, c))
 		}
 		clients := []string{"*"}
 		if !topicattr.LiteGroupOf(g.Attributes).Wildcard {
@@ -108,13 +109,7 @@ func (s *Queues) addLiteGroups(d *lightadmin.Details, after string, visible func
 	}
 }
 
-func progress(q *lightadmin.Queue, c light.Consumer) lightadmin.Consumer {
-	inFlight := 0
-	for _, l := range c.Leases {
-		if int64(l.Offset) >= q.MinOffset {
-			inFlight++
-		}
-	}
-	lag := max(q.MaxOffset-max(int64(c.Next), q.MinOffset), 0) + int64(inFlight)
-	return lightadmin.Consumer{Group: c.Group, Offset: int64(c.Offset()), Lag: lag, InFlight: inFlight}
+func (s *Queues) progress(q light.Queue, c light.Consumer) lightadmin.Consumer {
+	left := backlog.WithoutRemoved(s.State, q, c)
+	return lightadmin.Consumer{Group: c.Group, Offset: int64(c.Offset()), Lag: left.Lag(q), InFlight: len(left.Leases)}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
@@ -224,6 +225,7 @@ func describeOffsets(info *protocol.LiteGroupInfo, s *state.State, messages stat
 	if q.Parent != b.parent.ID {
 		return nil
 	}
+	c = backlog.WithoutRemoved(s, q, c)
 	info.Lag, info.Offsets = c.Lag(q), &protocol.OffsetWrapper{BrokerOffset: int64(q.Next), ConsumerOffset: int64(c.Offset()), PullOffset: int64(c.Next)}
 	if info.Oldest, err = storeTime(messages, q.Name, c.Offset(), -1); err == nil && c.Offset() > q.First {
 		info.Offsets.LastTimestamp, err = storeTime(messages, q.Name, c.Offset()-1, 0)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -39,6 +40,7 @@ func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.Me
 	prefix := b.queue("")
 	var first []light.Reference
 	for p := range s.Light().Progress(light.Filter{Parent: b.parent.ID, Prefix: prefix}, b.group.Name, true) {
+		p.Consumer = backlog.WithoutRemoved(s, p.Queue, p.Consumer)
 		if first, _ = s.Light().References(first[:0], p.Queue.Name, p.Consumer.Offset(), 1); len(first) == 0 {
 			continue
 		}
