@@ -120,7 +120,7 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	if err := h.Decode(r.Ext); err != nil {
 		return err
 	}
-	if err := checkInvisibleTime(h.InvisibleTime, 0); err != nil {
+	if err := CheckInvisibleTime(h.InvisibleTime, 0); err != nil {
 		return err
 	}
 	target, err := resolve(r, Request{h.ConsumerGroup, h.Topic, h.LiteTopic, h.QueueID, h.Offset, h.Receipt})

@@ -69,20 +69,8 @@ func PollTime(ext protocol.Fields) time.Duration {
 	return min(max(time.Duration(ms)*time.Millisecond, 0), PollTimeMax)
 }
 
-// CheckPop refuses a pop whose number of messages, invisibility timeout or initMode is out of range.
-func CheckPop(messages int32, invisibleMillis int64, initMode int32) error {
-	switch {
-	case messages < 1 || messages > MessagesMax:
-		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", messages, MessagesMax)
-	case initMode != protocol.InitFromFirst && initMode != protocol.InitFromLast:
-		return rpc.Refuse(rpc.ErrBadParameter, "initMode is %d, it has to be %d (from the first message) or %d (from the last)",
-			initMode, protocol.InitFromFirst, protocol.InitFromLast)
-	}
-	return checkInvisibleTime(invisibleMillis, 1)
-}
-
-// checkInvisibleTime refuses an invisibility timeout below least or above InvisibleMillisMax.
-func checkInvisibleTime(millis, least int64) error {
+// CheckInvisibleTime refuses an invisibility timeout below least or above InvisibleMillisMax.
+func CheckInvisibleTime(millis, least int64) error {
 	if millis < least || millis > InvisibleMillisMax {
 		return rpc.Refuse(rpc.ErrBadParameter, "invisibleTime is %d ms, %d to %d are possible", millis, least, InvisibleMillisMax)
 	}

@@ -114,11 +114,14 @@ func (h *popHandler) pop(r *rpc.Request) (err error) {
 }
 
 func checkPopHeader(h *protocol.PopMessageHeader) error {
-	if strings.HasPrefix(h.Topic, topicattr.LiteQueuePrefix) {
+	switch {
+	case strings.HasPrefix(h.Topic, topicattr.LiteQueuePrefix):
 		return rpc.Refuse(rpc.ErrBadParameter, "a lite topic is popped by lite consumers, through its parent topic")
-	}
-	if err := lease.CheckPop(h.MaxMsgNums, h.InvisibleTime, h.InitMode); err != nil {
-		return err
+	case h.MaxMsgNums < 1 || h.MaxMsgNums > lease.MessagesMax:
+		return rpc.Refuse(rpc.ErrBadParameter, "pop message's num is %d, 1 to %d are possible", h.MaxMsgNums, lease.MessagesMax)
+	case h.InitMode != protocol.InitFromFirst && h.InitMode != protocol.InitFromLast:
+		return rpc.Refuse(rpc.ErrBadParameter, "initMode is %d, it has to be %d (from the first message) or %d (from the last)",
+			h.InitMode, protocol.InitFromFirst, protocol.InitFromLast)
 	}
 	if h.QueueID == protocol.AnyQueue {
 		h.QueueID = 0
@@ -126,7 +129,7 @@ func checkPopHeader(h *protocol.PopMessageHeader) error {
 	if h.OnePerMessageGroup && h.Order {
 		h.MaxMsgNums = 1
 	}
-	return nil
+	return lease.CheckInvisibleTime(h.InvisibleTime, 1)
 }
 
 // validate makes the checks whose outcome may change while a pop waits.

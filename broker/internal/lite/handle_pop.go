@@ -23,7 +23,10 @@ func (h *handler) pop(r *rpc.Request) error {
 	if err := p.header.Decode(r.Ext); err != nil {
 		return err
 	}
-	if err := lease.CheckPop(p.header.MaxMsgNum, p.header.InvisibleTime, protocol.InitFromFirst); err != nil {
+	if n := p.header.MaxMsgNum; n < 1 || n > lease.MessagesMax {
+		return rpc.Refuse(rpc.ErrBadParameter, "maxMsgNum is %d, 1 to %d are possible", n, lease.MessagesMax)
+	}
+	if err := lease.CheckInvisibleTime(p.header.InvisibleTime, 1); err != nil {
 		return err
 	}
 	return h.admit(p)

@@ -23,7 +23,7 @@ func (h *handler) notify(r *rpc.Request) error {
 	}
 	return h.serve(&request{rpc: r, notify: true, header: protocol.PopMessageHeader{
 		ConsumerGroup: header.ConsumerGroup, Topic: header.Topic, QueueID: header.QueueID, MaxMsgNums: 1, Order: header.Order, AttemptID: header.AttemptID,
-		ExpressionType: header.ExpressionType, Expression: header.Expression, InitMode: initMode, InvisibleTime: 1,
+		ExpressionType: header.ExpressionType, Expression: header.Expression, InitMode: initMode,
 	}})
 }
 
