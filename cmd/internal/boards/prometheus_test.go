@@ -42,7 +42,9 @@ func TestQueriesAreAnswered(t *testing.T) {
 	port := func(port int) string { return strconv.Itoa(base + port) }
 	server := exec.Command(commandtest.Program(t), "server", "--data", filepath.Join(dir, "data"), "--namesrv-port", port(0),
 		"--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(8))
-	server.Env = append(os.Environ(), "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier")
+	commandtest.MustRun(t, "config", "init", filepath.Join(dir, "cluster.hcl"), "--hosts", "127.0.0.1", "--tls")
+	server.Env = append(os.Environ(), "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier",
+		"RAFTMQ_TLS_CERT_FILE="+filepath.Join(dir, "tls", "n0.pem"), "RAFTMQ_TLS_KEY_FILE="+filepath.Join(dir, "tls", "n0.key"))
 	if err := os.Mkdir(filepath.Join(dir, "tier"), 0o700); err != nil {
 		t.Fatal(err)
 	}
