@@ -29,6 +29,7 @@ func search(full bool) []phase {
 			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/availability.sh 5"},
 			{name: "failover-table", script: "scripts/failover.sh count=1 table" +
 				sampled(" setups=$(shuf -n1 -e floating haproxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
+			{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 			{name: "rocketmq-image", script: "scripts/rocketmq-image.sh"},
 			{name: "fuzz", script: lessGC + "scripts/fuzz.sh " + seeds(20)},
 		}},
@@ -51,7 +52,6 @@ func withOwnPorts(stages []stage) []stage {
 // realTimeStages run real processes, and mostly wait.
 func realTimeStages() []stage {
 	return []stage{
-		{name: "migration", script: "scripts/migration-check.sh port=30000 version=5.5.0 && scripts/migration-check.sh port=30000 version=4.9.7"},
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
 		{name: "bucket", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0'`, flags: "-timeout 30m -run 'TestStockClientsThroughARestore|TestStockClientsReplay'",
 			packages: "./test/s3", args: "-restore"}},
