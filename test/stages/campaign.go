@@ -22,7 +22,7 @@ func search(full bool) []phase {
 		return text
 	}
 	return []phase{
-		{lanes: 3, stages: withOwnPorts(realTimeStages()), background: virtualTimeStages(seeds)},
+		{lanes: 2, stages: withOwnPorts(realTimeStages()), background: virtualTimeStages(seeds)},
 		{lanes: 1, stages: []stage{
 			{name: "rounds", script: sampled("SCALE=0.2 PARTS='cluster sim sweeps' ") + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
 			{name: "mutants", script: "scripts/mutants.sh" + sampled(" -sample 40")},
@@ -49,7 +49,7 @@ func withOwnPorts(stages []stage) []stage {
 	return stages
 }
 
-// realTimeStages run real processes, and mostly wait.
+// realTimeStages run real processes, and wait for much of their time.
 func realTimeStages() []stage {
 	return []stage{
 		{name: "nodes", tests: &goTest{flags: "-timeout 40m", packages: "./cmd/internal/nodes", args: "-processes"}},
