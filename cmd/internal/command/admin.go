@@ -149,13 +149,6 @@ func AdminAddresses(c *config.Config) []string {
 	return all
 }
 
-// WithoutRetired returns a cluster file without the broker groups that the nodes call retired.
-func WithoutRetired(c *config.Config, found *console.Nodes) *config.Config {
-	rest := *c
-	rest.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b config.Broker) bool { return slices.Contains(found.Retired, b.Name) })
-	return &rest
-}
-
 // Look asks every admin port that is known or that a member names, each once.
 func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 	start, err := a.known()
@@ -182,7 +175,7 @@ func (a *Admin) Look(cmd *cobra.Command) (*console.Nodes, error) {
 	}
 	if len(f.Retired) > 0 && len(f.Silent) > 0 && len(a.Addresses) == 0 { // the file may list nodes that only retired broker groups had
 		if c != nil {
-			f = credentials.LookAt(cmd.Context(), AdminAddresses(WithoutRetired(&c.Config, f)))
+			f = credentials.LookAt(cmd.Context(), AdminAddresses(WithoutRetired(c, f)))
 		}
 	}
 	if c != nil && (a.Settings.File != "" || a.Dir != "") { // the file may have broker groups that the nodes do not know yet

@@ -124,3 +124,19 @@ func (a *Admin) Current(ctx context.Context) (file string, c *config.Loaded, err
 	}
 	return file, a.current, nil
 }
+
+// WithoutRetired returns a cluster file without the broker groups that the nodes call retired, and without the nodes
+// that had only such broker groups. The operator is told to stop those.
+func WithoutRetired(c *config.Loaded, found *console.Nodes) *config.Config {
+	if l := c.Layout(); l != nil {
+		needed := *l
+		needed.Nodes = slices.DeleteFunc(slices.Clone(l.Nodes), func(n layout.Node) bool {
+			hadRetired := slices.ContainsFunc(l.Groups, func(g layout.Group) bool { return slices.Contains(found.Retired, g.Name) && g.Member(n.Name) != nil })
+			return hadRetired && !slices.ContainsFunc(c.Groups(n.Name), func(b *config.Broker) bool { return !slices.Contains(found.Retired, b.Name) })
+		})
+		c = c.WithRegistered(&needed, c.Node)
+	}
+	rest := c.Config
+	rest.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b config.Broker) bool { return slices.Contains(found.Retired, b.Name) })
+	return &rest
+}

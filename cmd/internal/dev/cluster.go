@@ -86,7 +86,7 @@ func (d *Cluster) load() error {
 		return err
 	}
 	if l := c.Layout(); l != nil && l.Seeded { // a node that raft remove-peer has taken out still has a process
-		c = c.WithLayout(nil)
+		c = c.WithLayout(l.OnlyRetired())
 	}
 	c.UseListedNamesrvPort(config.IsLoopback)
 	d.Config = &c.Config

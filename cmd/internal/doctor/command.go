@@ -101,7 +101,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	}
 	found := credentials.LookAt(cmd.Context(), command.AdminAddresses(&c.Config))
 	if len(found.Retired) > 0 && len(found.Members) > 0 { // check the cluster as if the file did not list them any more
-		c.Config = *command.WithoutRetired(&c.Config, found)
+		c.Config = *command.WithoutRetired(c, found)
 		nodes = slices.DeleteFunc(nodes, func(n string) bool { return len(c.Groups(n)) == 0 })
 		found = credentials.LookAt(cmd.Context(), command.AdminAddresses(&c.Config))
 	}

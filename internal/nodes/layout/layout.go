@@ -262,3 +262,13 @@ func (l *Layout) Merge(file *Layout) (grown []string) {
 	}
 	return slices.Compact(grown)
 }
+
+// OnlyRetired returns l without the broker groups that are in service, or nil if none is retired.
+func (l *Layout) OnlyRetired() *Layout {
+	retired := *l
+	retired.Groups = slices.DeleteFunc(slices.Clone(l.Groups), func(g Group) bool { return !g.Retired })
+	if len(retired.Groups) == 0 {
+		return nil
+	}
+	return &retired
+}
