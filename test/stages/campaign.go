@@ -29,6 +29,9 @@ func search(full bool) []phase {
 			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/availability.sh 5"},
 			{name: "failover-table", script: "scripts/failover.sh count=1 table" +
 				sampled(" setups=$(shuf -n1 -e floating haproxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
+			// These two start many JVMs at once, which time out beside other suites.
+			{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
+				flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 			{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 			{name: "rocketmq-image", script: "scripts/rocketmq-image.sh"},
 			{name: "fuzz", script: lessGC + "scripts/fuzz.sh " + seeds(20)},
@@ -60,8 +63,6 @@ func realTimeStages() []stage {
 		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'",
 			packages: ".", args: "-static"}},
 		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
-		{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
-			flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
 		{name: "mqadmin", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestMQAdminBesideOurs", packages: ".", args: "-mqadmin-all"}},
 		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'",
