@@ -9,7 +9,7 @@ dev: build
 	./raftmq dev up --nodes 3
 
 # See docs/testing.md. "ci" is "test" and then "checks". STAGES="lint sim" runs only those stages.
-# "campaign" samples mutants and seeds for at most 90 minutes, unless FULL=1, and resumes where it stopped.
+# "campaign" samples mutants, seeds and fail-overs for at most 90 minutes, unless FULL=1, and resumes where it stopped.
 test checks ci campaign:
 	@CGO_ENABLED=0 go run -trimpath -buildvcs=false ./test/stages $@ $(STAGES)
 

@@ -20,7 +20,7 @@ const usage = `usage: go run ./test/stages [-list] [-logs DIR] TARGET [STAGE ...
 
 TARGET is test, checks, ci (test, then checks) or campaign. With names of stages, only those run. Start it in the project's root.
 A campaign takes at most MINUTES (default 90), and resumes when it is started again.
-FULL=1 lifts the limit, and adds all mutants, all seeds and the stages of ci with more repetitions.
+FULL=1 lifts the limit, and adds all mutants, seeds and fail-overs, and the stages of ci with more repetitions.
 
 `
 
