@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const KindPutAccess Kind = 23
@@ -17,8 +18,9 @@ const LevelAccess = 5
 func init() {
 	registerCommands(
 		commandSpec{kind: KindPutAccess, name: "putAccess", level: LevelAccess, apply: (*machine).applyPutAccess,
-			payload: "u64 version, strings name and text, an empty text removes",
-			onlyIf:  "the version is the present one, and there are at most 100,000 texts then", otherwise: "3; 4"},
+			priority: diskspace.Administrative,
+			payload:  "u64 version, strings name and text, an empty text removes",
+			onlyIf:   "the version is the present one, and there are at most 100,000 texts then", otherwise: "3; 4"},
 	)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // The archive is the broker group's second tier. The log decides what it contains, never a listing of the object store:
@@ -47,26 +48,34 @@ func init() {
 	const classes = "for each class u64 snapshot point of its interval, u8 class"
 	registerCommands(
 		commandSpec{kind: kindPutTier, name: "putTier", level: LevelArchive, apply: (*machine).applyPutTier,
+			priority:  diskspace.Essential,
 			payload:   "tier, u64 first snapshot point",
 			onlyIf:    "there is no archive, and the log begins at that snapshot point; or the archive has this name, and the owner is higher, or the same and read-only, or 0, which removes the archive",
 			otherwise: "3"},
 		commandSpec{kind: kindArchiveInterval, name: "archiveInterval", level: LevelArchive, apply: (*machine).applyArchiveInterval,
-			payload: "u64 term, archived interval", onlyIf: "the interval reaches from the end of the archive to a known snapshot point; the term is 0, or that of the entry and the interval is the owner's", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u64 term, archived interval", onlyIf: "the interval reaches from the end of the archive to a known snapshot point; the term is 0, or that of the entry and the interval is the owner's", otherwise: "3"},
 		commandSpec{kind: kindDropObjects, name: "dropObjects", level: LevelArchive, apply: (*machine).applyDropObjects,
-			payload: classes, onlyIf: "each: the class is live", otherwise: "0, that class skipped"},
+			priority: diskspace.Administrative,
+			payload:  classes, onlyIf: "each: the class is live", otherwise: "0, that class skipped"},
 		commandSpec{kind: kindForgetObjects, name: "forgetObjects", level: LevelArchive, apply: (*machine).applyForgetObjects,
-			payload: classes, onlyIf: "each: the class was dropped", otherwise: "0, that class skipped"},
+			priority: diskspace.Administrative,
+			payload:  classes, onlyIf: "each: the class was dropped", otherwise: "0, that class skipped"},
 		commandSpec{kind: kindSkipObject, name: "skipObject", level: LevelArchive, apply: (*machine).applySkipObject,
-			payload: "u64 snapshot point of the interval, u8 class, u32 number",
-			onlyIf:  "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u64 snapshot point of the interval, u8 class, u32 number",
+			onlyIf:   "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
 		commandSpec{kind: kindPutArchiveStarts, name: "putArchiveStarts", level: LevelArchive, apply: (*machine).applyPutArchiveStarts,
-			payload: "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal",
-			onlyIf:  "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal",
+			onlyIf:   "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
 		commandSpec{kind: kindMarkDamaged, name: "markDamaged", level: LevelSafeguards, apply: (*machine).applyMarkDamaged,
-			payload: "u32 owner, u64 term and u64 snapshot point of an interval",
-			onlyIf:  "that interval has a live class, and is still in the log", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u32 owner, u64 term and u64 snapshot point of an interval",
+			onlyIf:   "that interval has a live class, and is still in the log", otherwise: "3"},
 		commandSpec{kind: kindReplaceInterval, name: "replaceInterval", level: LevelSafeguards, apply: (*machine).applyReplaceInterval,
-			payload: "archived interval", otherwise: "3",
+			priority: diskspace.Essential,
+			payload:  "archived interval", otherwise: "3",
 			onlyIf: "the interval with these bounds has a live class, and is still in the log; the new one is the owner's, from the term of the entry"},
 	)
 }

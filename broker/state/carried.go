@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // Unread messages that are carried forward, so that their part of the log can be removed. They are copied and read as
@@ -29,8 +30,9 @@ const (
 
 func init() {
 	registerCommands(commandSpec{kind: kindCarryMessage, name: "carryMessage", level: LevelHardening, apply: (*machine).applyCarryMessage,
-		payload: "as copySurvivor: i64 ordinal, i64 0 for a first copy or -1, i64 position and i64 group time of the original, u32 low bits of that position, message",
-		onlyIf:  "the ordinal is below the queue's end; with -1, it has a copy", otherwise: "3"})
+		priority: diskspace.Essential,
+		payload:  "as copySurvivor: i64 ordinal, i64 0 for a first copy or -1, i64 position and i64 group time of the original, u32 low bits of that position, message",
+		onlyIf:   "the ordinal is below the queue's end; with -1, it has a copy", otherwise: "3"})
 }
 
 var carriedOf = registerTable(

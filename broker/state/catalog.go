@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // The cluster catalog is a table of opaque records in the state of one broker group. Every broker group that follows
@@ -30,11 +31,14 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: kindPutCatalog, name: "putCatalog", level: LevelCatalog, apply: (*machine).applyPutCatalog,
-			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
+			priority: diskspace.Administrative,
+			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
 		commandSpec{kind: kindSyncCatalog, name: "syncCatalog", level: LevelCatalog, apply: (*machine).applySyncCatalog,
-			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the copy's", otherwise: "3"},
+			priority: diskspace.Administrative,
+			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the copy's", otherwise: "3"},
 		commandSpec{kind: kindSeedCatalog, name: "seedCatalog", level: LevelSafeguards, apply: (*machine).applySeedCatalog,
-			payload: "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
+			priority: diskspace.Administrative,
+			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
 	)
 }
 

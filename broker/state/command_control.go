@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -18,15 +19,20 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: KindLeaderStart, name: "leaderStart", apply: (*machine).applyLeaderStart,
-			payload: "u64 term, string member", onlyIf: "the entry has this term", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u64 term, string member", onlyIf: "the entry has this term", otherwise: "3"},
 		commandSpec{kind: KindAdvanceDelay, name: "advanceDelay", apply: (*machine).applyAdvanceDelay,
-			payload: "i32 level, i64 from, i64 to", onlyIf: "the cursor of the level stands at from", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "i32 level, i64 from, i64 to", onlyIf: "the cursor of the level stands at from", otherwise: "3"},
 		commandSpec{kind: KindBoundary, name: "boundary", apply: (*machine).applyBoundary,
-			payload: "nothing", onlyIf: "always"},
+			priority: diskspace.Essential,
+			payload:  "nothing", onlyIf: "always"},
 		commandSpec{kind: KindRetain, name: "retain", apply: (*machine).applyRetain,
-			payload: "u64 index", onlyIf: "index is a known boundary above the present start and below this entry, not beyond the end of an archive, and no compacted queue needs the log before it", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u64 index", onlyIf: "index is a known boundary above the present start and below this entry, not beyond the end of an archive, and no compacted queue needs the log before it", otherwise: "3"},
 		commandSpec{kind: KindFeatureLevel, name: "featureLevel", apply: (*machine).applyFeatureLevel,
-			payload: "u32 level", onlyIf: "level is above the present one", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u32 level", onlyIf: "level is above the present one", otherwise: "3"},
 	)
 }
 

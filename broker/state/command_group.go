@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -16,9 +17,11 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: KindPutGroup, name: "putGroup", apply: (*machine).applyPutGroup,
-			payload: "u8 only if absent, group", onlyIf: "as for topics", otherwise: "0, nothing changed"},
+			priority: diskspace.Administrative,
+			payload:  "u8 only if absent, group", onlyIf: "as for topics", otherwise: "0, nothing changed"},
 		commandSpec{kind: KindDeleteGroup, name: "deleteGroup", apply: (*machine).applyDeleteGroup,
-			payload: "u8 offsets too, string name", onlyIf: "there is such a group; its offsets go either way", otherwise: "2"},
+			priority: diskspace.Administrative,
+			payload:  "u8 offsets too, string name", onlyIf: "there is such a group; its offsets go either way", otherwise: "2"},
 	)
 }
 
@@ -150,6 +153,7 @@ const KindNoteGroup Kind = 24
 func init() {
 	registerCommands(
 		commandSpec{kind: KindNoteGroup, name: "noteGroup", level: LevelAccess, apply: (*machine).applyNoteGroup,
+			priority: diskspace.Consuming, serves: inGroup,
 			payload: "string group, strings attributes, an empty value removes", onlyIf: "there is such a group", otherwise: "2"},
 	)
 }

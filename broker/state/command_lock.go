@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -15,8 +16,10 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: KindLockQueues, name: "lockQueues", apply: (*machine).applyLockQueues,
+			priority: diskspace.Consuming, serves: inGroup,
 			payload: "string group, string client id, u32 lease in ms, list of queues", onlyIf: "each: the queue exists, and it is free, the client's own, or its lease is over", otherwise: "0, that queue not given"},
 		commandSpec{kind: KindUnlockQueues, name: "unlockQueues", apply: (*machine).applyUnlockQueues,
+			priority: diskspace.Consuming, serves: inGroup,
 			payload: "string group, string client id, list of queues, none meaning all", onlyIf: "each: the client has it", otherwise: "0"},
 	)
 }

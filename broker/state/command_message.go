@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -15,7 +16,9 @@ const KindMessage Kind = 1
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindMessage, name: "message", payload: "see below", onlyIf: "the topic id exists; the queue id is below its queues to read or to write", otherwise: "1; 4"},
+		commandSpec{kind: KindMessage, name: "message",
+			priority: diskspace.Essential,
+			payload:  "see below", onlyIf: "the topic id exists; the queue id is below its queues to read or to write", otherwise: "1; 4"},
 	)
 }
 

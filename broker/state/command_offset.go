@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -20,12 +21,16 @@ const LevelStarts = 2
 func init() {
 	registerCommands(
 		commandSpec{kind: KindCommitOffsets, name: "commitOffsets", apply: (*machine).applyCommitOffsets,
+			priority: diskspace.Consuming, serves: inOffsets,
 			payload: "u32 count, consumer offsets", onlyIf: "each: the topic exists and the generation is the present one, and even", otherwise: "0, that offset skipped"},
 		commandSpec{kind: KindStartOffsets, name: "startOffsets", level: LevelStarts, apply: (*machine).applyStartOffsets,
+			priority: diskspace.Consuming, serves: inOffsets,
 			payload: "u32 count, consumer offsets, their generations ignored", onlyIf: "each: the group has no offset for the queue", otherwise: "0, that offset skipped"},
 		commandSpec{kind: KindResetOffset, name: "resetOffset", apply: (*machine).applyResetOffset,
-			payload: "consumer offset, its generation ignored", onlyIf: "there is such a topic", otherwise: "1"},
+			priority: diskspace.Administrative,
+			payload:  "consumer offset, its generation ignored", onlyIf: "there is such a topic", otherwise: "1"},
 		commandSpec{kind: KindResetTold, name: "resetTold", apply: (*machine).applyResetTold,
+			priority: diskspace.Consuming, serves: inGroupAndTopic,
 			payload: "consumer offset, its offset ignored", onlyIf: "the present generation is this one, and odd", otherwise: "3"},
 	)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const KindPutSettings Kind = 16
@@ -13,7 +14,8 @@ const KindPutSettings Kind = 16
 func init() {
 	registerCommands(
 		commandSpec{kind: KindPutSettings, name: "putSettings", apply: (*machine).applyPutSettings,
-			payload: "strings name and value, an empty value removes", onlyIf: "the settings are at most 1,000 then", otherwise: "4"},
+			priority: diskspace.Administrative,
+			payload:  "strings name and value, an empty value removes", onlyIf: "the settings are at most 1,000 then", otherwise: "4"},
 	)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const (
@@ -16,9 +17,11 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: KindPutTopic, name: "putTopic", apply: (*machine).applyPutTopic,
-			payload: "u8 only if absent, topic", onlyIf: "the topic is absent, or the first byte is 0", otherwise: "0, nothing changed"},
+			priority: diskspace.Administrative,
+			payload:  "u8 only if absent, topic", onlyIf: "the topic is absent, or the first byte is 0", otherwise: "0, nothing changed"},
 		commandSpec{kind: KindDeleteTopic, name: "deleteTopic", apply: (*machine).applyDeleteTopic,
-			payload: "string name", onlyIf: "there is such a topic", otherwise: "1"},
+			priority: diskspace.Administrative,
+			payload:  "string name", onlyIf: "there is such a topic", otherwise: "1"},
 	)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // Compacted topics. Package broker/state/compacted has the terms and the table. A queue has two parts:
@@ -34,11 +35,13 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: kindCopySurvivor, name: "copySurvivor", level: LevelTopicKinds, apply: (*machine).applyCopySurvivor,
-			payload: "i64 ordinal, i64 horizon or -1, i64 ordinal of the survivor that it replaces or -1, i64 group time since which a tombstone ages or 0, u32 hash of the key, message",
-			onlyIf:  "the horizon is the present one, and the ordinal is between it and the queue's end; or, with -1, the ordinal is that of a survivor", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "i64 ordinal, i64 horizon or -1, i64 ordinal of the survivor that it replaces or -1, i64 group time since which a tombstone ages or 0, u32 hash of the key, message",
+			onlyIf:   "the horizon is the present one, and the ordinal is between it and the queue's end; or, with -1, the ordinal is that of a survivor", otherwise: "3"},
 		commandSpec{kind: kindDropMessages, name: "dropMessages", level: LevelTopicKinds, apply: (*machine).applyDropMessages,
-			payload: "u32 topic id, i32 queue id, i64 first ordinal, i64 next ordinal",
-			onlyIf:  "the ordinals begin at the horizon and are in the queue, or are that of one survivor", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "u32 topic id, i32 queue id, i64 first ordinal, i64 next ordinal",
+			onlyIf:   "the ordinals begin at the horizon and are in the queue, or are that of one survivor", otherwise: "3"},
 	)
 }
 

@@ -38,3 +38,14 @@ func TestOnlyTheHoldersOwnCommandsGetItsPriority(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandWithoutADiskPriorityIsNotRegistered(t *testing.T) {
+	const unused Kind = 251
+	defer func() {
+		if recover() == nil || commandSpecs[unused] != nil {
+			commandSpecs[unused] = nil
+			t.Error("the command was registered")
+		}
+	}()
+	registerCommands(commandSpec{kind: unused, name: "forgetful"})
+}

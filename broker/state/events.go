@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 const KindNoteEvent Kind = 25
@@ -17,7 +18,8 @@ const LevelEvents = 6
 func init() {
 	registerCommands(
 		commandSpec{kind: KindNoteEvent, name: "noteEvent", level: LevelEvents, apply: (*machine).applyNoteEvent,
-			payload: "event", onlyIf: "no event that is kept has its id", otherwise: "3"},
+			priority: diskspace.Consuming,
+			payload:  "event", onlyIf: "no event that is kept has its id", otherwise: "3"},
 	)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -32,6 +33,7 @@ const LevelExpire = 11
 
 func init() {
 	registerCommands(commandSpec{kind: KindExpireQueues, name: "expireQueues", level: LevelExpire, apply: (*machine).applyExpireQueues,
+		priority:  diskspace.Essential,
 		payload:   "i64 counter of the topics' version; for each queue u32 topic id, i32 queue id, i64 first ordinal",
 		onlyIf:    "the counter is the present one; each: the ordinal is above the present first ordinal and not beyond the queue's end. It stops at a leased or pending message, in a compacted queue at the horizon",
 		otherwise: "3; 0, that queue skipped"})
@@ -289,12 +291,14 @@ const (
 func init() {
 	registerCommands(
 		commandSpec{kind: KindHideQueues, name: "hideQueues", level: LevelSafeguards, apply: (*machine).applyHideQueues,
+			priority:  diskspace.Essential,
 			payload:   "as expireQueues; an ordinal that is not above the first ordinal reveals the queue",
 			onlyIf:    "the counter is the present one; each: the ordinal is not beyond the queue's end. It stops at a leased or pending message",
 			otherwise: "3; 0, that queue skipped"},
 		commandSpec{kind: KindNoteRetention, name: "noteRetention", level: LevelSafeguards, apply: (*machine).applyNoteRetention,
-			payload: "i64 retention of the broker group, the largest value for unlimited; i64 undo period; both in ns",
-			onlyIf:  "the retention is positive and the period is not negative", otherwise: "4"})
+			priority: diskspace.Essential,
+			payload:  "i64 retention of the broker group, the largest value for unlimited; i64 undo period; both in ns",
+			onlyIf:   "the retention is positive and the period is not negative", otherwise: "4"})
 }
 
 var hiddenOf = registerTable(

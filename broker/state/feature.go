@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // What a feature replicates is declared in files of its own, which nothing else names: its commands with
@@ -17,6 +18,13 @@ type commandSpec struct {
 	name  string
 	level uint32 // of the group, from which on it may be proposed; 0 is any
 	apply func(m *machine, e entry, payload []byte, r *raftlog.Result)
+
+	// priority says how much of the disk reserve the command may use. It must be at least Consuming. Commands that copy a
+	// message are Essential, because they release the log that the original holds; the leader checks the room for each.
+	priority diskspace.Priority
+	// serves reports whether the command is for the consumers that hold the oldest log, which raises its priority to
+	// Unblocking. It is nil if the command names no consumer group.
+	serves func(payload []byte, h logHolder) bool
 
 	payload   string // of what it consists
 	onlyIf    string // its precondition
@@ -33,6 +41,9 @@ func registerCommands(all ...commandSpec) {
 	for _, e := range all {
 		if commandSpecs[e.kind] != nil {
 			panic(fmt.Sprintf("BUG: kind %d is that of %s and of %s", e.kind, commandSpecs[e.kind].name, e.name))
+		}
+		if e.priority < diskspace.Consuming {
+			panic(fmt.Sprintf("BUG: command %s has no disk priority", e.name))
 		}
 		commandSpecs[e.kind] = &e
 		highestLevel = max(highestLevel, e.level)

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // What concerns single instances of a consumer group. The rules and the encoding are in package instances.
@@ -20,6 +21,7 @@ const (
 func init() {
 	registerCommands(commandSpec{
 		kind: kindChangeInstances, name: "changeInstances", level: LevelSafeguards, apply: (*machine).applyChangeInstances,
+		priority: diskspace.Consuming, serves: inGroupAndTopic,
 		payload:   "queue of a group, u8 operation, fields encoded as in table 42. 1 begin a reset: id, offset, first retained offset, awaited instances, end of the queue, request hash, term. 2 follow it, 3 follow it by broadcast: id, instance. 4 count skips: generation, first retained offset, offsets, skipping and subscribing instances. 5 add, 6 remove a filter: type, expression. 7 forget skips: count. From level 14 on, 8 bind: bindings; 9 release: client ids",
 		onlyIf:    "1: the id is not that of the latest reset; 2, 3: it is; 4: the generation is the present one; 5: there are at most 32 filters then",
 		otherwise: "3; 1",

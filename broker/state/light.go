@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -24,6 +25,8 @@ const tableLight uint8 = 23
 func init() {
 	command := func(kind uint8, name, payload, onlyIf, otherwise string) commandSpec {
 		return commandSpec{kind: Kind(kind), name: name, level: LevelTopicKinds, payload: payload, onlyIf: onlyIf, otherwise: otherwise,
+			priority: diskspace.Consuming,
+			serves:   func(payload []byte, h logHolder) bool { return h.group != "" && light.HasGroup(kind, payload, h.group) },
 			apply: func(m *machine, e entry, payload []byte, r *raftlog.Result) {
 				r.Code, r.Detail = lightOf(m).Apply(m.lightEntry(&e), kind, payload)
 			}}

@@ -4,6 +4,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state/litesub"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // The subscriptions to lite topics. Their rules and encoding are in package litesub.
@@ -16,6 +17,7 @@ const (
 func init() {
 	registerCommands(commandSpec{
 		kind: kindChangeLiteSubscriptions, name: "changeLiteSubscriptions", level: LevelTopicKinds, apply: (*machine).applyChangeLiteSubscriptions,
+		priority: diskspace.Consuming, serves: inGroup,
 		payload:   "string group, string client id, u8 flags (1 remove all, 2 exclusive, 4 take over), u32 quota, names to add, names to remove; each list is a u32 count and strings in order",
 		onlyIf:    "it does not take the client above its quota, nor the table above 4,000,000 names",
 		otherwise: "3",

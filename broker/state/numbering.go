@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -210,7 +211,8 @@ const LevelRenumber = 9
 
 func init() {
 	registerCommands(commandSpec{kind: KindRenumberQueues, name: "renumberQueues", level: LevelRenumber, apply: (*machine).applyRenumberQueues,
-		payload: "i64 wall time (µs)", onlyIf: "always"})
+		priority: diskspace.Consuming,
+		payload:  "i64 wall time (µs)", onlyIf: "always"})
 }
 
 // wrongClockMargin is added to the highest offset when the clock is behind that offset and so cannot be the base.

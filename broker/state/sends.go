@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // Releases at feature level 8 guessed which sends were retries, and kept their guesses in the log. Those entries still
@@ -20,7 +21,8 @@ const LevelSends = 8
 func init() {
 	registerCommands(
 		commandSpec{kind: KindNoteSends, name: "noteSends", level: LevelSends, apply: (*machine).applyNoteSends,
-			payload: "sends", onlyIf: "always"},
+			priority: diskspace.Consuming,
+			payload:  "sends", onlyIf: "always"},
 	)
 }
 

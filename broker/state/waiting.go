@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
 
 // Pending messages, which the exported names call waiting messages or waits. They are stored in a staging topic, and
@@ -207,10 +208,12 @@ const WaitsEndedMax = 1 << 16
 func init() {
 	registerCommands(
 		commandSpec{kind: KindEndWaits, name: "endWaits", level: LevelWaiting, apply: (*machine).applyEndWaits,
-			payload: "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id",
-			onlyIf:  "the message at from waits; the topic id is 0, or exists and has the queue", otherwise: "3; 1 or 4"},
+			priority: diskspace.Essential,
+			payload:  "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id",
+			onlyIf:   "the message at from waits; the topic id is 0, or exists and has the queue", otherwise: "3; 1 or 4"},
 		commandSpec{kind: KindCheckTransaction, name: "checkTransaction", level: LevelWaiting, apply: (*machine).applyCheckTransaction,
-			payload: "i64 half message, u8 count of checks", onlyIf: "the half message is open and was checked once less", otherwise: "3"},
+			priority: diskspace.Essential,
+			payload:  "i64 half message, u8 count of checks", onlyIf: "the half message is open and was checked once less", otherwise: "3"},
 	)
 }
 
