@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -17,9 +18,9 @@ import (
 // their body.
 const (
 	// CodeCatalogInventory returns an Inventory.
-	CodeCatalogInventory int32 = 32_020
+	CodeCatalogInventory int32 = reqcode.CatalogInventory
 	// CodeCatalogAdopt makes a broker group follow the catalog. The catalog group must get it first.
-	CodeCatalogAdopt int32 = 32_021
+	CodeCatalogAdopt int32 = reqcode.CatalogAdopt
 )
 
 // FieldCatalogGroups is the extField in which the response to a change of users or rules lists the broker groups that

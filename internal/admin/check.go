@@ -5,12 +5,13 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // CodeCheckChanges takes a ChangeCheck and returns a CheckResult, as JSON. It changes nothing. Releases before 0.8 do
 // not support it.
-const CodeCheckChanges int32 = 32_199
+const CodeCheckChanges int32 = reqcode.CheckChanges
 
 // ChangeCheck asks a leader whether it would accept changes from this user.
 type ChangeCheck struct {

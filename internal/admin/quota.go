@@ -8,15 +8,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // The request codes for quotas, which RocketMQ does not have. Their header is QuotaHeader.
 const (
-	CodeSetQuota    int32 = 32_101 // changes the limits that the header has, and keeps the others
-	CodeDeleteQuota int32 = 32_102 // a missing quota is no error
-	CodeListQuotas  int32 = 32_103 // returns a JSON list of Quota; if the header has a subject, exactly one, which may have no limits
+	CodeSetQuota    int32 = reqcode.SetQuota    // changes the limits that the header has, and keeps the others
+	CodeDeleteQuota int32 = reqcode.DeleteQuota // a missing quota is no error
+	CodeListQuotas  int32 = reqcode.ListQuotas  // returns a JSON list of Quota; if the header has a subject, exactly one, which may have no limits
 )
 
 // The kinds of quota subjects, spelled as in ACL rules.

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // raftmq's own requests for the subscriptions of a consumer group.
 const (
-	CodeSubscriptions int32 = 32180 // has a protocol.GroupHeader, and returns Subscriptions
-	CodeUnsubscribe   int32 = 32181 // has a protocol.GroupTopicHeader
+	CodeSubscriptions int32 = reqcode.Subscriptions // has a protocol.GroupHeader, and returns Subscriptions
+	CodeUnsubscribe   int32 = reqcode.Unsubscribe   // has a protocol.GroupTopicHeader
 )
 
 // Subscription is the record of a consumer group's subscription to a topic.

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // The body of both requests is a Query, and that of the response a Report. Releases before 0.8 do not support them.
 const (
-	CodeOfTopic       int32 = 32_125 // for the topic in the header
-	CodeOfBrokerGroup int32 = 32_126
+	CodeOfTopic       int32 = reqcode.LossOfTopic // for the topic in the header
+	CodeOfBrokerGroup int32 = reqcode.LossOfBrokerGroup
 )
 
 // Scope says which stored messages a change removes.

@@ -7,15 +7,17 @@ import (
 	"math"
 	"net/url"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/reqcode"
 )
 
 // The request codes. Both bodies are an encoded Table.
 const (
 	// CodeTable replaces a NameServer's copy of the entries. The request has the fields of request 104, and VersionField.
-	CodeTable int32 = 32_145
+	CodeTable int32 = reqcode.KVTable
 	// CodeWrite makes the leader store one entry, or delete it if the request has DeleteField. The response has the
 	// VersionField of a table with the change.
-	CodeWrite int32 = 32_146
+	CodeWrite int32 = reqcode.KVWrite
 )
 
 // The extFields.

@@ -3,10 +3,12 @@ package protocol
 import (
 	"slices"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/reqcode"
 )
 
 // CodeGetGroupInstances asks a raftmq broker for the GroupInstances of the consumer group in a ConsumerGroupHeader.
-const CodeGetGroupInstances int32 = 32_185
+const CodeGetGroupInstances int32 = reqcode.GetGroupInstances
 
 // GroupInstances says where the instances of a consumer group are not treated alike.
 type GroupInstances struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/users"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -19,16 +20,16 @@ const ForwardedKey = "raftmq.client"
 const (
 	// CodeClientReport reports the groups of one client connection (clients.Registry.Report). Without a connection id it
 	// is a ping.
-	CodeClientReport int32 = 32_001
+	CodeClientReport int32 = reqcode.ClientReport
 	// Code 32_002 is retired. Up to feature level 8 it reported unanswered sends to the leader. It is one-way, and is
 	// dropped like any unknown code.
 
 	// CodeRecordEvents passes the events that another member recorded to the leader (package events).
-	CodeRecordEvents int32 = 32_003
+	CodeRecordEvents int32 = reqcode.RecordEvents
 	// CodeConfirmStop asks the leader whether the member whose id is in the body can stop safely (Broker.ConfirmStop).
-	CodeConfirmStop int32 = 32_004
+	CodeConfirmStop int32 = reqcode.ConfirmStop
 	// CodeCheckStore asks a member whether it can use the object store (package archive).
-	CodeCheckStore int32 = 32_194
+	CodeCheckStore int32 = reqcode.CheckStore
 )
 
 // TimeLeftKey is the extField in which a forwarding member says how many more milliseconds it will wait, if that is

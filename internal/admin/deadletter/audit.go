@@ -7,12 +7,13 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // CodeAuditResend is the request that writes a Summary, its JSON body, to the audit log. The extField "group" names
 // the consumer group.
-const CodeAuditResend int32 = 32204
+const CodeAuditResend int32 = reqcode.AuditResend
 
 // Summary describes a resend, or a redelivery if it has an ID. Brokers see only the single sends.
 type Summary struct {

@@ -7,15 +7,16 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // The request codes. Their header is a [Request].
 const (
-	CodeList     int32 = 32_130 // returns a Page as JSON
-	CodeDescribe int32 = 32_131 // returns Details as JSON, or response code 17
-	CodeDelete   int32 = 32_132 // a missing queue or offset is no error
+	CodeList     int32 = reqcode.LightList     // returns a Page as JSON
+	CodeDescribe int32 = reqcode.LightDescribe // returns Details as JSON, or response code 17
+	CodeDelete   int32 = reqcode.LightDelete   // a missing queue or offset is no error
 )
 
 // The default and the maximum of Request.Limit.

@@ -8,11 +8,12 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // CodeFindCopies is the request whose body is a Query, and whose response has Copies, both as JSON.
-const CodeFindCopies int32 = 32203
+const CodeFindCopies int32 = reqcode.FindCopies
 
 // MessagesMax is how many messages with the same key are traced.
 const MessagesMax = 20

@@ -5,29 +5,30 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 // These requests are raftmq's own. Their bodies are JSON, and those about a topic name it in the extField "topic".
 const (
 	// CodeStatus takes a StatusRequest and returns a Status.
-	CodeStatus int32 = 32_120
+	CodeStatus int32 = reqcode.PlacementStatus
 	// CodeChange takes a Change. It must go to a broker group that has the topic.
-	CodeChange int32 = 32_121
+	CodeChange int32 = reqcode.PlacementChange
 	// CodeHoldings returns the Holdings of the broker group.
-	CodeHoldings int32 = 32_122
+	CodeHoldings int32 = reqcode.Holdings
 	// CodeSetState takes a StateChange. It may go to any broker group that follows the catalog.
-	CodeSetState int32 = 32_123
+	CodeSetState int32 = reqcode.SetBrokerGroupState
 	// CodeFixLayout makes the write queues of a LITE topic its fixed layout, unless it has one. It has no body, and must
 	// go to a broker group that has the topic. The gRPC proxy sends it before the first message.
-	CodeFixLayout int32 = 32_124
+	CodeFixLayout int32 = reqcode.FixLayout
 
 	// CodeResize and CodeRetire record the wish of an Operation. They must go to the catalog group.
-	CodeResize int32 = 32_155
-	CodeRetire int32 = 32_156
+	CodeResize int32 = reqcode.Resize
+	CodeRetire int32 = reqcode.Retire
 	// CodeResizeProgress and CodeRetireProgress take a Subject and return its Progress, also from the catalog group.
-	CodeResizeProgress int32 = 32_157
-	CodeRetireProgress int32 = 32_158
+	CodeResizeProgress int32 = reqcode.ResizeProgress
+	CodeRetireProgress int32 = reqcode.RetireProgress
 )
 
 // FieldBrokerGroups in a request with CodeFixLayout is the number of broker groups in the sender's route. Without a

@@ -7,14 +7,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/reqcode"
 )
 
 // The requests of the raftmq commands. Both have a Command as their body, and return a Status.
 const (
 	// CodeShow returns the status, as it would be after the command. It changes nothing.
-	CodeShow int32 = 32_110
+	CodeShow int32 = reqcode.LayoutShow
 	// CodeChange carries out the command.
-	CodeChange int32 = 32_111
+	CodeChange int32 = reqcode.LayoutChange
 )
 
 // Command is a change of the layout. At most one of its changes is set. Repeating a command has no further effect.
