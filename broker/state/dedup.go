@@ -8,11 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
 // LevelDedup is the feature level from which on a message may have a SendKey.
-const LevelDedup = 9
+const LevelDedup = featurelevel.Dedup
 
 // SendKey identifies an idempotent send. It is stored with the message, so every member can find that message by it
 // until the window has passed. The zero SendKey is that of a send that is not idempotent.

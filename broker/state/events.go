@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
@@ -13,7 +14,7 @@ import (
 const KindNoteEvent Kind = 25
 
 // LevelEvents is the feature level from which on a group keeps events.
-const LevelEvents = 6
+const LevelEvents = featurelevel.Events
 
 func init() {
 	registerCommands(

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/units"
 )
 
@@ -14,7 +15,7 @@ import (
 // SubscriptionGroupAttributes.
 var OfGroups = Attributes{
 	{
-		Name: AttributeStart, Check: CheckStart, Neutral: []string{"", string(StartDefault)}, Level: levelSafeguards,
+		Name: AttributeStart, Check: CheckStart, Neutral: []string{"", string(StartDefault)}, Level: featurelevel.Safeguards,
 		Key: "start", Default: string(StartDefault),
 		Help: "`WHERE` to start in a new topic: first, last or a time; default: where its consumers ask to",
 		parse: func(text string) (string, error) {
@@ -29,24 +30,24 @@ var OfGroups = Attributes{
 		},
 	},
 	{
-		Name: AttributeFilterGrace, Check: parsedBy(ParseFilterGrace), Neutral: []string{"", "0", "0s"}, Level: levelSafeguards,
+		Name: AttributeFilterGrace, Check: parsedBy(ParseFilterGrace), Neutral: []string{"", "0", "0s"}, Level: featurelevel.Safeguards,
 		Key: "filter_grace", Help: "`DURATION` for which messages wait for a filter whose consumers have left",
 		parse:  converted(units.ParseSignedDuration, time.Duration.String),
 		format: reprinted(ParseFilterGrace, FormatRetention),
 	},
 	{
-		Name: AttributePriorityFactor, Check: parsedBy(ParsePriorityFactor), Neutral: []string{"100"}, Level: levelTopicKinds,
+		Name: AttributePriorityFactor, Check: parsedBy(ParsePriorityFactor), Neutral: []string{"100"}, Level: featurelevel.TopicKinds,
 		Key: "priority_factor", Input: Number, Default: strconv.Itoa(DefaultPriorityFactor),
 		Help:   "`PERCENT` of the pops from priority topics that get the most urgent messages first",
 		format: reprinted(ParsePriorityFactor, strconv.Itoa),
 	},
 	{
-		Name: AttributeLiteParent, Check: CheckLiteParent, Neutral: []string{""}, Level: levelTopicKinds,
+		Name: AttributeLiteParent, Check: CheckLiteParent, Neutral: []string{""}, Level: featurelevel.TopicKinds,
 		Key: "lite_parent", Help: "read the lite topics of this `TOPIC`; empty: make it an ordinary consumer group",
 		carries: []string{AttributeLiteModel, AttributeLiteWildcard},
 	},
 	{
-		Name: AttributeLiteModel, Check: oneOf(LiteShared, LiteExclusive), Neutral: []string{LiteShared}, Level: levelTopicKinds,
+		Name: AttributeLiteModel, Check: oneOf(LiteShared, LiteExclusive), Neutral: []string{LiteShared}, Level: featurelevel.TopicKinds,
 		Key: "lite_mode", Choices: LiteModes, Default: ModeShared, LiteOnly: true,
 		Help:    "`MODE` of a lite group: shared, exclusive or wildcard",
 		carries: []string{AttributeLiteWildcard}, write: writeLiteMode,
@@ -55,18 +56,18 @@ var OfGroups = Attributes{
 			return textIf(mode != ModeShared, mode)
 		},
 	},
-	{Name: AttributeLiteWildcard, Check: func(string) error { return nil }, Neutral: []string{"false"}, Level: levelTopicKinds},
+	{Name: AttributeLiteWildcard, Check: func(string) error { return nil }, Neutral: []string{"false"}, Level: featurelevel.TopicKinds},
 	{
-		Name: AttributeLiteQuota, Check: checkLiteQuota, Neutral: []string{"2000", "-1"}, Level: levelTopicKinds,
+		Name: AttributeLiteQuota, Check: checkLiteQuota, Neutral: []string{"2000", "-1"}, Level: featurelevel.TopicKinds,
 		Input: Number, Default: strconv.Itoa(LiteQuotaDefault), LiteOnly: true, Help: "how many lite topics a client may subscribe to",
 	},
-	{Name: AttributeLiteEvents, Check: checkLiteEvents, Neutral: []string{"400"}, Level: levelTopicKinds},
+	{Name: AttributeLiteEvents, Check: checkLiteEvents, Neutral: []string{"400"}, Level: featurelevel.TopicKinds},
 	{
-		Name: AttributeResetOnTakeover, Check: oneOf("true", "false"), Neutral: []string{"false"}, Level: levelTopicKinds,
+		Name: AttributeResetOnTakeover, Check: oneOf("true", "false"), Neutral: []string{"false"}, Level: featurelevel.TopicKinds,
 		Input: Switch, Default: "false", LiteOnly: true, Help: "a client that takes over a lite topic starts at its first message",
 	},
 	{
-		Name: AttributeResetOnUnsubscribe, Check: oneOf("true", "false"), Neutral: []string{"false"}, Level: levelTopicKinds,
+		Name: AttributeResetOnUnsubscribe, Check: oneOf("true", "false"), Neutral: []string{"false"}, Level: featurelevel.TopicKinds,
 		Input: Switch, Default: "false", LiteOnly: true, Help: "unsubscribing from a lite topic moves the offset back to its first message",
 	},
 }

@@ -8,14 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/units"
-)
-
-// The feature levels that brought attributes. Package state defines them.
-const (
-	levelDedup      = 9
-	levelTopicKinds = 12
-	levelSafeguards = 13
 )
 
 // The attributes of topics that have no file of their own.
@@ -54,7 +48,7 @@ var OfTopics = Attributes{
 	},
 	{Name: reserveTime, Check: parsedBy(ParseReserveTime)},
 	{
-		Name: AttributeDedupWindow, Check: parsedBy(ParseDedupWindow), Level: levelDedup,
+		Name: AttributeDedupWindow, Check: parsedBy(ParseDedupWindow), Level: featurelevel.Dedup,
 		Key: "dedup_window", Default: "default", Unset: "topic.dedup_window",
 		Help: "store sends with equal message id and content only once within `DURATION`, such as 2m; 0: always store them; " +
 			"default: follow topic.dedup_window",
@@ -62,7 +56,7 @@ var OfTopics = Attributes{
 		format: reprinted(ParseDedupWindow, func(d time.Duration) string { return cmp.Or(textIf(d == 0, "0s"), FormatRetention(d)) }),
 	},
 	{
-		Name: AttributeAliases, Check: oneOf("on", "off"), Level: levelDedup,
+		Name: AttributeAliases, Check: oneOf("on", "off"), Level: featurelevel.Dedup,
 		Key: "follower_aliases", Input: Switch, Choices: []string{"on", "off"}, Default: "on",
 		Help: "`MODE` on or off; off: routes list each queue once, but stock producers cannot retry past a dead leader",
 	},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/identity"
 )
 
@@ -21,7 +22,7 @@ func SetAsidePath(nodeDir, group string, now time.Time) string {
 }
 
 // Level is the feature level that a broker group needs before its members can be moved.
-const Level = 11
+const Level = featurelevel.Placement
 
 // Layout is the nodes of a cluster and the members on them.
 type Layout struct {

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/identity"
 )
 
 // ReconcileLevel is the feature level from which the catalog group stores a layout by itself, and from which the
 // members of a broker group are compared with it.
-const ReconcileLevel = 13
+const ReconcileLevel = featurelevel.Safeguards
 
 // Reconcile is Advance for a catalog group at ReconcileLevel. It also compares the wanted members with the actual ones.
 func Reconcile(l *Layout, o *Observed) *Layout {

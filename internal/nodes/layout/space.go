@@ -7,13 +7,15 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/featurelevel"
 )
 
 // NoSpace begins the text of a refusal that Command.IgnoreSpace overrides.
 const NoSpace = "not enough disk space"
 
 // LimitsLevel is the feature level that a broker group needs before the rate of its moves can be limited.
-const LimitsLevel = 13
+const LimitsLevel = featurelevel.Safeguards
 
 // space is what the planner knows about disks, in bytes. With the zero value everything fits.
 //

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftmq/raftmq/internal/featurelevel"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
@@ -18,7 +19,7 @@ import (
 //	← room answer   i64 spare, i64 held
 
 // roomLevel is the feature level from which on programs answer that question.
-const roomLevel = 13
+const roomLevel = featurelevel.Safeguards
 
 // Room is what a member's disk can take of a copy, in bytes.
 type Room struct {

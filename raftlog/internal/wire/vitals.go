@@ -3,13 +3,15 @@ package wire
 import (
 	"encoding/binary"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/featurelevel"
 )
 
 // vitalsLevel is the feature level from which on programs put their Vitals into heartbeats and successful answers.
 //
 //	i64 system clock, i64 wall clock, i64 agreed clock, i64 fsync time
 const (
-	vitalsLevel = 14
+	vitalsLevel = featurelevel.Hardening
 	vitalsBytes = 32
 )
 
