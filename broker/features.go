@@ -8,9 +8,9 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/events"
+	"github.com/raftmq/raftmq/broker/internal/legacy"
 	"github.com/raftmq/raftmq/broker/internal/lightqueue"
 	"github.com/raftmq/raftmq/broker/internal/lite"
-	"github.com/raftmq/raftmq/broker/internal/migration"
 	"github.com/raftmq/raftmq/broker/internal/nodes"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/internal/placement"
@@ -123,8 +123,8 @@ var features = []feature{
 			Quotas: m.quotas,
 		}
 	}),
-	newFeature(migration.Feature, func(m *member) migration.Deps {
-		return migration.Deps{Replicated: m.Replicated, Group: m.config.Name, InTerm: m.catalog.InTerm}
+	newFeature(legacy.Feature, func(m *member) legacy.Deps {
+		return legacy.Deps{Replicated: m.Replicated, Group: m.config.Name, InTerm: m.catalog.InTerm}
 	}),
 	newFeature(catalog.Feature, func(m *member) *catalog.Catalog { return m.catalog }),
 }

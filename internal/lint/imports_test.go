@@ -51,7 +51,7 @@ var brokerLayers = [][]string{
 	{"rpc"},
 	{"settings", "selector"},
 	{"stats", "topics", "catalogserver"},
-	{"migration"},
+	{"legacy"},
 	{"quota", "catalog"},
 	{"auth", "ingest", "registrar"},
 	{"clients", "dispatch"},

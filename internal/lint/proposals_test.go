@@ -32,7 +32,7 @@ var uncharged = map[string]string{
 	"catalog":             "Catalog.Submit has charged it",
 	"admin":               "Catalog.Submit has charged it",
 	"offsets.DeleteGroup": "Catalog.Submit has charged it",
-	"migration":           "Catalog.Submit has charged it",
+	"legacy":              "Catalog.Submit has charged it",
 	"offsets.flushLocked": "Committer.flush has charged it",
 	"produce.serve":       "Limiter.AdmitSend has charged it",
 	"produce.store":       "Limiter.AdmitSend has charged it",

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
-	"github.com/raftmq/raftmq/broker/internal/migration"
+	"github.com/raftmq/raftmq/broker/internal/legacy"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
@@ -67,12 +67,12 @@ type failure struct {
 // session is the state of one leader term.
 type session struct {
 	*Catalog
-	ctx       context.Context       // ends with the term
-	server    *catalogserver.Server // nil unless this broker group holds the catalog
-	migration *migration.Term
-	call      func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
-	tasks     sync.WaitGroup
-	reports   sync.Map // by topic id, since when a Report has been under way
+	ctx     context.Context       // ends with the term
+	server  *catalogserver.Server // nil unless this broker group holds the catalog
+	legacy  *legacy.Term
+	call    func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
+	tasks   sync.WaitGroup
+	reports sync.Map // by topic id, since when a Report has been under way
 
 	turn    chan struct{} // holds a token during a sync, an adoption or a standalone change
 	begun   atomic.Uint64 // counts the syncs that have begun
@@ -106,10 +106,10 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	s = &session{Catalog: c, ctx: ctx, turn: make(chan struct{}, 1)}
 	c.SubscriptionsChanged()
-	s.migration = s.newMigration()
+	s.legacy = s.newLegacyTerm()
 	if c.holdsCatalog() {
-		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.migration)
-		s.call, s.migration.Server = s.server.Call, s.server
+		s.server = catalogserver.New(ctx, d.Group, d.State, d.Node, s.legacy)
+		s.call, s.legacy.Server = s.server.Call, s.server
 	} else {
 		client := catalogserver.NewClient(d.Group, d.Addresses, func(ctx context.Context, addr string) (net.Conn, error) {
 			return d.Node.DialGuest(ctx, addr, d.Group, d.Secrets.Own())
@@ -130,7 +130,7 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 func (c *Catalog) Lead(ctx context.Context) {
 	s, end := c.newSession(ctx)
 	defer end()
-	s.migration.AwaitCatalog(&s.tasks)
+	s.legacy.AwaitCatalog(&s.tasks)
 	s.tasks.Go(func() { resumeReports(s) })
 	s.tasks.Go(s.finishDeletions)
 	s.follow()

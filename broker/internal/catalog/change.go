@@ -234,7 +234,7 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 // broker group still has.
 func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Response, error) {
 	sync := s.sync
-	if change.Cleanup != nil || s.migration.IsStandalone() {
+	if change.Cleanup != nil || s.legacy.IsStandalone() {
 		if err := s.takeTurn(ctx); err != nil {
 			return nil, &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: err.Error()}
 		}
@@ -246,7 +246,7 @@ func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Res
 		return nil, err
 	}
 	if req.Epoch == "" {
-		if err = s.migration.WriteAlone(req); err == nil && change.Cleanup != nil {
+		if err = s.legacy.WriteAlone(req); err == nil && change.Cleanup != nil {
 			err = s.cleanUp(change)
 		}
 		return &catalogserver.Response{}, err

@@ -3,7 +3,7 @@
 //
 // A new broker group creates its system topics only after its first sync, and until they exist no member registers or
 // serves. From then on it follows the catalog. One from before feature level 13 may have no copy yet: it is standalone,
-// and package migration makes its changes.
+// and package legacy makes its changes.
 //
 // # What it is not
 //
@@ -23,7 +23,7 @@
 //	deleted_group.go  the same for a consumer group
 //	change.go     an admin request: sync, run the handler, write to the catalog, sync, answer
 //	placement.go  the same for the placement of a topic and the state of a broker group
-//	migration.go  what package migration needs of a session
+//	legacy.go     what package legacy needs of a session
 //	first_use.go  reports what a topic's first messages decide: that it exists, and how its keys map to queues
 //	holder.go     what package nodes needs of the catalog on its leader
 //	records.go    the values of records, and the records that describe a broker group

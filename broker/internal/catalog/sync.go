@@ -112,7 +112,7 @@ func (s *session) endTurn() { <-s.turn }
 // sync returns once the broker group has applied every change that the catalog had acknowledged before the call.
 // Concurrent calls share one fetch.
 func (s *session) sync(ctx context.Context) error {
-	if err := s.migration.Probe(ctx); err != nil {
+	if err := s.legacy.Probe(ctx); err != nil {
 		return err
 	}
 	before := s.begun.Load()

@@ -32,7 +32,7 @@ func (s *Server) check(req *Request) error {
 	p := s.state.Catalog().Position()
 	switch {
 	case !s.hasIdentity() || req.Lineage == "":
-		return s.migration.Check(s.Epoch(), req)
+		return s.legacy.Check(s.Epoch(), req)
 	case s.Epoch() == "":
 		return s.collection.add(req)
 	case req.Op == OpAdopt: // it needs a permit
@@ -137,7 +137,7 @@ func (s *Server) checkStranger(req *Request) error {
 	if req.Cluster != "" && !slices.ContainsFunc(req.Records, isUser) { // it followed a catalog that has given way
 		return nil
 	}
-	return s.migration.CheckConflicts(req)
+	return s.legacy.CheckConflicts(req)
 }
 
 // admit writes what a broker group adds to the catalog. The caller must hold s.writing.
@@ -197,5 +197,5 @@ func (s *Server) invalidate() error {
 	if s.store(p, []*state.CatalogRecord{membership(s.group)}) != nil {
 		return errNotLeader // the request has had no effect, and may be sent again
 	}
-	return s.migration.Check("", nil)
+	return s.legacy.Check("", nil)
 }

@@ -21,8 +21,8 @@ type Node interface {
 	Supersede(lineage, toldBy string) bool
 }
 
-// Migration decides about broker groups and catalogs from before feature level 13. Package migration implements it.
-type Migration interface {
+// Legacy decides about broker groups and catalogs from before feature level 13. Package legacy implements it.
+type Legacy interface {
 	Prepare(ctx context.Context, req *Request) error
 	Check(epoch string, req *Request) error
 	CheckConflicts(req *Request) error
@@ -39,7 +39,7 @@ type Server struct {
 	began    time.Time
 	upgraded sync.Map // whether a broker group had feature level 13 at its last request
 
-	migration  Migration
+	legacy     Legacy
 	collection collection
 
 	writing chan struct{} // holds a token while a change is planned and proposed
@@ -51,8 +51,8 @@ type Server struct {
 }
 
 // New returns a server that works until term ends.
-func New(term context.Context, group string, s *state.State, node Node, m Migration) *Server {
-	return &Server{began: time.Now(), term: term, group: group, state: s, node: node, migration: m, writing: make(chan struct{}, 1), changed: make(chan struct{})}
+func New(term context.Context, group string, s *state.State, node Node, l Legacy) *Server {
+	return &Server{began: time.Now(), term: term, group: group, state: s, node: node, legacy: l, writing: make(chan struct{}, 1), changed: make(chan struct{})}
 }
 
 // ServeConn passes the requests on a connection to answer, one at a time, until the connection ends.
@@ -85,7 +85,7 @@ var errNotLeader = &Error{NotLeader, "the leader of the catalog group has change
 
 // Call answers a request. ctx must end no later than the term. It limits waiting, but does not interrupt a write.
 func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
-	if err := s.migration.Prepare(ctx, req); err != nil {
+	if err := s.legacy.Prepare(ctx, req); err != nil {
 		return nil, err
 	}
 	if successor, err := s.checkLineages(req); err != nil || successor != "" {
@@ -120,7 +120,7 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 	case OpOffer:
 		return s.serveOffer(ctx, req)
 	case OpAdopt:
-		return s.write(ctx, req, s.migration.PlanAdoption)
+		return s.write(ctx, req, s.legacy.PlanAdoption)
 	}
 	return nil, &Error{Invalid, fmt.Sprintf("the catalog in broker group %s does not know the request %q; upgrade its nodes", s.group, req.Op)}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/events"
-	"github.com/raftmq/raftmq/broker/internal/migration"
+	"github.com/raftmq/raftmq/broker/internal/legacy"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -234,7 +234,7 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	if _, l, err = c.stored(); isAhead() {
 		return &layout.Answer{}, nil
 	} else if err == nil {
-		err = migration.CheckNotBehind(l, r)
+		err = legacy.CheckNotBehind(l, r)
 	}
 	if lacks(r, l) {
 		return &layout.Answer{Stored: true, Layout: l}, err

@@ -14,7 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/events"
-	"github.com/raftmq/raftmq/broker/internal/migration"
+	"github.com/raftmq/raftmq/broker/internal/legacy"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
@@ -213,9 +213,9 @@ func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, obse
 	return status, err
 }
 
-func (c *coordinator) onDemand(o *layout.Observed) (migration.OnDemand, error) {
+func (c *coordinator) onDemand(o *layout.Observed) (legacy.OnDemand, error) {
 	epoch, stored, err := c.stored()
-	return migration.OnDemand{
+	return legacy.OnDemand{
 		Epoch: epoch, Stored: stored, Own: o.Reports[c.Config.Node], Observed: o, HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
 		Found: func() (string, error) { return c.Catalog.Found(c.term) }, Store: c.store,
 	}, err

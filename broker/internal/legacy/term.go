@@ -1,4 +1,4 @@
-package migration
+package legacy
 
 import (
 	"context"
@@ -28,7 +28,7 @@ type Follower struct {
 	CatchUp   func(context.Context) error // needs the turn
 }
 
-// Term is the migration during one term of a broker group's leader. It implements catalogserver.Migration.
+// Term does this package's work during one term of a broker group's leader. It implements catalogserver.Legacy.
 type Term struct {
 	rpc.Replicated
 	Follower

@@ -4,16 +4,16 @@ import (
 	"context"
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
-	"github.com/raftmq/raftmq/broker/internal/migration"
+	"github.com/raftmq/raftmq/broker/internal/legacy"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 )
 
-func (s *session) newMigration() *migration.Term {
+func (s *session) newLegacyTerm() *legacy.Term {
 	d := &s.deps
-	return &migration.Term{
+	return &legacy.Term{
 		Replicated: d.Replicated, Ctx: s.ctx, Group: d.Config.Name, CatalogGroup: d.Group, Secret: d.Secrets.Own(),
-		Follower: migration.Follower{
+		Follower: legacy.Follower{
 			Joining: s.Joining, Effect: s.effect, Request: s.request, Sync: s.sync, Retry: s.retry,
 			TakeTurn: s.takeTurn, EndTurn: s.endTurn, StartCopy: s.startCopy, CatchUp: s.catchUp,
 			IsForeign: func() bool { return s.isRenamed() || s.isDetached() },
@@ -22,11 +22,11 @@ func (s *session) newMigration() *migration.Term {
 	}
 }
 
-// InTerm is migration.Deps.InTerm.
-func (c *Catalog) InTerm(r *rpc.Request, serve func(context.Context, *migration.Term)) {
+// InTerm is legacy.Deps.InTerm.
+func (c *Catalog) InTerm(r *rpc.Request, serve func(context.Context, *legacy.Term)) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	c.goLocked(r, func(ctx context.Context, s *session) { serve(ctx, s.migration) })
+	c.goLocked(r, func(ctx context.Context, s *session) { serve(ctx, s.legacy) })
 }
 
 // Found creates the catalog of a single broker group that has never had one, and returns its epoch. Only a leader task
@@ -34,7 +34,7 @@ func (c *Catalog) InTerm(r *rpc.Request, serve func(context.Context, *migration.
 func (c *Catalog) Found(term context.Context) (string, error) {
 	s, err := c.serving(term)
 	if err == nil {
-		err = s.migration.FoundFirst()
+		err = s.legacy.FoundFirst()
 	}
 	if err != nil {
 		return "", &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: err.Error()}

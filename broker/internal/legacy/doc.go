@@ -1,10 +1,10 @@
-// Package migration has the code for clusters below feature level 13, and for bringing their broker groups into the
+// Package legacy has the code for clusters below feature level 13, and for bringing their broker groups into the
 // catalog. Such a cluster may have no catalog, one that some broker groups do not follow, or one that only raftmq
 // cluster adopt repairs.
 //
 // # What it is not
 //
-// It has nothing to do with raftmq migrate, which moves messages between clusters.
+// It does not read the files of earlier releases. The packages that own those formats do.
 //
 // # Flow
 //
@@ -24,4 +24,4 @@
 // # Concurrency
 //
 // The methods of Term may be called from any goroutine. Adoptions and standalone changes take turns with the syncs.
-package migration
+package legacy
