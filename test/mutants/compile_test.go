@@ -47,7 +47,7 @@ func listPackages(t *testing.T, dirs []string) map[string]listedPackage {
 // which builds each mutant.
 func TestEveryMutantCompiles(t *testing.T) {
 	if testing.Short() || race.Enabled {
-		t.Skip("it type-checks a package for each mutant; scripts/form.sh runs it")
+		t.Skip("it type-checks a package for each mutant; scripts/lint.sh runs it")
 	}
 	root, err := filepath.Abs("../..")
 	if err != nil {

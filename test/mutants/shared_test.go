@@ -48,7 +48,7 @@ func TestBroken(t *testing.T) { t.Fail() }
 
 func TestVerdicts(t *testing.T) {
 	if testing.Short() || race.Enabled {
-		t.Skip("it compiles a module several times; scripts/form.sh runs it")
+		t.Skip("it compiles a module several times; scripts/lint.sh runs it")
 	}
 	t.Chdir(t.TempDir())
 	for name, content := range map[string]string{"go.mod": "module sample\n\ngo 1.26\n", "sample.go": sampleSource, "sample_test.go": sampleTests} {

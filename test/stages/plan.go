@@ -113,7 +113,7 @@ func checks(campaign bool) []phase {
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
-		{name: "lint", script: lessGC + "scripts/form.sh" + pick("", " -all-releases")},
+		{name: "lint", script: lessGC + "scripts/lint.sh" + pick("", " -all-releases")},
 		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh"},

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the form of the code: gofmt; go vet; that the mutants compile; staticcheck with its default checks, in files that are new since dbf6e5a; and that Go programs which
+# Lints the code: gofmt; go vet; that the mutants compile; staticcheck with its default checks, in files that are new since dbf6e5a; and that Go programs which
 # import packages of a release still compile (apidiff). Prints what it finds, and ends with 1 then.
 #
 # The API is compared with the last release, which was compared with the one before it. With -all-releases it is compared with each.
