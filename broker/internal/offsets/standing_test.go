@@ -1,10 +1,9 @@
 package offsets
 
 import (
-	"fmt"
-	"os"
-	"strings"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/formatpage"
 )
 
 // standings is the decision table of resetFacts.standing. Each fact is yes, no or any.
@@ -23,7 +22,7 @@ var standings = []struct {
 }
 
 func TestEveryCombinationOfFactsHasOneStanding(t *testing.T) {
-	fits := func(cell string, fact bool) bool { return cell == "any" || (cell == "yes") == fact }
+	fits := formatpage.Fits
 	for bits := range 1 << 5 {
 		f := resetFacts{told: bits&1 != 0, bound: bits&2 != 0, identified: bits&4 != 0, followed: bits&8 != 0, fresh: bits&16 != 0}
 		var want []Standing
@@ -39,17 +38,11 @@ func TestEveryCombinationOfFactsHasOneStanding(t *testing.T) {
 	}
 }
 
-func TestTheDesignPageHasTheTableOfStandings(t *testing.T) {
-	table := "| Told | Bound | Heartbeat | Followed | Fresh | Standing | Pull from an unread offset | Commit of an unread offset |\n"
-	table += strings.Repeat("|---", 8) + "|\n"
+func TestDesignPageHasTheTable(t *testing.T) {
+	var rows [][]string
 	for _, r := range standings {
-		table += fmt.Sprintf("| %s |\n", strings.Join([]string{r.told, r.bound, r.identified, r.followed, r.fresh, r.name, r.pulls, r.commits}, " | "))
+		rows = append(rows, []string{r.told, r.bound, r.identified, r.followed, r.fresh, r.name, r.pulls, r.commits})
 	}
-	page, err := os.ReadFile("../../../docs/design.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(page), table) {
-		t.Errorf("docs/design.md lacks this table:\n%s", table)
-	}
+	header := []string{"Told", "Bound", "Heartbeat", "Followed", "Fresh", "Standing", "Pull from an unread offset", "Commit of an unread offset"}
+	formatpage.Generate(t, "../../../docs/design.md", header, rows)
 }
