@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/internal/adminaccess"
 	"github.com/raftmq/raftmq/internal/keyring"
 )
 
@@ -88,15 +89,26 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 			return refusal
 		}
 	}
-	byAddress := a.addressRefusal(r, c)
-	if n.protected && !enforced && byAddress != nil {
-		return byAddress
+	untrusted := a.addressRefusal(r, c)
+	usersUnknown := recovering || (len(all) == 0 && a.local.mayHaveClientData())
+	request := adminaccess.Request{
+		Mode:        adminaccess.ByAddress,
+		ForAdmins:   n.protected,
+		Trusted:     untrusted == nil,
+		AwaitsUsers: usersUnknown && !n.diagnostic,
 	}
-	if (recovering || len(all) == 0 && a.local.mayHaveClientData()) && !n.diagnostic { // its users are not known yet
+	if enforced {
+		request.Mode = adminaccess.ByRules
+	}
+	switch adminaccess.Decide(request) {
+	case adminaccess.Served:
+		c.privileged = adminaccess.IsAdministrator(request)
+		return nil
+	case adminaccess.NeedsTrust:
+		return untrusted
+	default:
 		return errRecovering
 	}
-	c.privileged = enforced || byAddress == nil
-	return nil
 }
 
 // authorities returns the users of the local members or, if none of those knows them, of another node. locked reports

@@ -92,7 +92,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "code-without-class", what: "an admin request is served to anybody",
-		file: "broker/internal/dispatch/admin_access.go", is: "case mode == byAddress && !c.adminAddress:", becomes: "case false:",
+		file: "internal/adminaccess/adminaccess.go", is: "case r.ForAdmins && r.Mode == ByAddress && !r.Trusted:", becomes: "case false:",
 		pkg: "broker", test: "TestUnknownAndAdminRequests",
 	},
 	{

@@ -3,32 +3,16 @@ package dispatch
 import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/adminaccess"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// adminMode says what makes a client an administrator.
-type adminMode uint8
-
-const (
-	byAddress adminMode = iota // it runs on a broker's machine or in admin.allow
-	byLogin                    // admin.require_login is set: it has authenticated as a super user
-	byRules                    // authorization is on: package auth checks each permission
-)
-
-// caller is what admin access depends on.
-type caller struct{ adminAddress, superUser bool }
-
-// adminRefusal returns why c is no administrator, as the end of a sentence about its request. It returns "" if c is
-// one.
-func adminRefusal(mode adminMode, c caller) string {
-	switch {
-	case mode == byLogin && !c.superUser:
-		return "needs the credentials of a super user, because admin.require_login is set; raftmq user create NAME --super creates one"
-	case mode == byAddress && !c.adminAddress:
-		return "is served to clients on the broker's machine; admin.allow of the broker opens it to a network: " +
-			"add the client's address there, and run systemctl reload raftmq-broker"
-	}
-	return ""
+// adminRefusals has the end of the sentence that refuses a request. No request awaits the users here: serve keeps it in
+// the gate until they are known.
+var adminRefusals = map[adminaccess.Verdict]string{
+	adminaccess.NeedsSuperUser: "needs the credentials of a super user, because admin.require_login is set; raftmq user create NAME --super creates one",
+	adminaccess.NeedsTrust: "is served to clients on the broker's machine; admin.allow of the broker opens it to a network: " +
+		"add the client's address there, and run systemctl reload raftmq-broker",
 }
 
 // admit returns an error if r, which has been authenticated, is for administrators and its client is none. A forwarded
@@ -38,14 +22,15 @@ func (d *Dispatcher) admit(authorizer *auth.Authorizer, r *rpc.Request) error {
 	if restricted := r.Rule.Class == protocol.Admin || ofAdminCommand; !restricted || r.Forwarded {
 		return nil
 	}
-	mode := d.modeWithoutRules()
+	request := d.adminRequest(r)
 	if r.AuthorizedAt.Authorization && authorizer.AuthorizationEnabled() { // both, or the rules may not have been enforced for r
-		mode = byRules
+		request.Mode = adminaccess.ByRules
 	}
-	why := adminRefusal(mode, d.callerOf(r))
-	if why == "" {
+	verdict := adminaccess.Decide(request)
+	if verdict == adminaccess.Served {
 		return nil
 	}
+	why := adminRefusals[verdict]
 	d.logger.Warn("admin request refused", "code", r.Code, "client", r.Client.String())
 	if ofAdminCommand {
 		return rpc.Refuse(rpc.ErrNoPermission, "this request belongs to an admin command, so it %s", why)
@@ -56,19 +41,19 @@ func (d *Dispatcher) admit(authorizer *auth.Authorizer, r *rpc.Request) error {
 // IsAdministrator reports whether the client of an authenticated request may send admin requests to this member while
 // authorization is off.
 func (d *Dispatcher) IsAdministrator(r *rpc.Request) bool {
-	return adminRefusal(d.modeWithoutRules(), d.callerOf(r)) == ""
+	return adminaccess.IsAdministrator(d.adminRequest(r))
 }
 
-func (d *Dispatcher) modeWithoutRules() adminMode {
+// adminRequest describes r as a request for administrators, in the mode that holds while authorization is off.
+func (d *Dispatcher) adminRequest(r *rpc.Request) adminaccess.Request {
+	request := adminaccess.Request{
+		Mode:      adminaccess.ByAddress,
+		ForAdmins: true,
+		Trusted:   sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client),
+		SuperUser: r.Account != nil && r.Account.Super,
+	}
 	if d.AdminLogin.Load() {
-		return byLogin
+		request.Mode = adminaccess.ByLogin
 	}
-	return byAddress
-}
-
-func (d *Dispatcher) callerOf(r *rpc.Request) caller {
-	return caller{
-		adminAddress: sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client),
-		superUser:    r.Account != nil && r.Account.Super,
-	}
+	return request
 }

@@ -11,7 +11,7 @@
 // role, it then runs the handler, parks the request in the gate or passes it to the [Forwarder] (forward.go). The
 // forwarder multiplexes the requests of all clients on one stream to the leader and relays the responses. networks.go
 // resolves the member addresses that message ids must contain for clients on particular networks. admin_access.go
-// decides who may administer while no ACL rules do.
+// asks package adminaccess who may administer while no ACL rules decide that.
 //
 // # Invariants
 //
