@@ -44,6 +44,9 @@ func TestWhenABrokerGroupIsBootstrapped(t *testing.T) {
 		"g0-restored": has("g0", identity.Restored),
 		"g1-restored": has("g1", identity.Restored),
 		"g1-founded":  has("g1", identity.Founded),
+		"old-release": func(s *survey, _ *question) { s.oldRelease = true },
+		"backup":      func(_ *survey, q *question) { q.backup = ErrStandby },
+		"g0-listed":   func(s *survey, _ *question) { s.registered = map[string]string{"g0": "ns"} },
 	}
 	const fresh, emptied = "existed: false", "existed: true"
 	for _, tt := range []struct{ group, facts, want string }{
@@ -84,6 +87,20 @@ func TestWhenABrokerGroupIsBootstrapped(t *testing.T) {
 		{"g1", "layout g0-restored confirmed", emptied},
 		{"g2", "layout g0-restored forbidden", fresh},
 		{"g2", "layout removed", "was removed"},
+		{"g0", "backup", ErrStandby.Error()},
+		{"g0", "backup reserved forbidden", ErrStandby.Error()},
+		{"g0", "backup registered", "NameServer ns"},
+		{"g0", "reserved old-release", fresh},
+		{"g0", "id old-release", "have been in a cluster"},
+		{"g0", "node-login g1-founded held forbidden", "feature_level_max"},
+		{"g0", "layout ran forbidden", "set bootstrap = true"},
+		{"g1", "reserved g0-listed", fresh},
+		{"g1", "id old-release", fresh},
+		{"g1", "layout login", "no running node has its users"},
+		{"g1", "layout login old-release", fresh},
+		{"g1", "layout ran login held confirmed g0-founded", emptied},
+		{"g1", "forbidden g0-silent", "no cluster was found"},
+		{"g1", "g0-restored g0-silent confirmed", "waits for the cluster catalog"},
 	} {
 		s := &survey{nodes: []description{{Node: "n0"}, {Node: "n1", Lineages: map[string]string{}}}}
 		q := question{group: tt.group, catalog: "g0", members: []string{"n0", "n1"}, bootstrap: true}
