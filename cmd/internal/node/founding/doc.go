@@ -10,6 +10,7 @@
 //	duplicate.go finds out whether another process runs under the node's name
 //	survey.go  asks the other nodes and the NameServers what they know
 //	permit.go  decides from the answers whether a broker group may be bootstrapped, and with which lineage
+//	verdict.go is the decision table that permit.go applies
 //	standby.go makes empty members wait if the bucket has a backup
 //	promote.go restores that backup on the running node
 //	fenced.go  finds the broker groups that another copy has replaced, and sets their data aside

@@ -1,6 +1,7 @@
 package founding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +16,6 @@ import (
 
 // refusalTime is for how long a refusal stands without a new survey.
 const refusalTime = time.Second
-
-const startAfresh = "restore a backup or, to begin a new cluster, stop all nodes, delete their directories in data_dir, and restart the NameServers"
 
 // founder is the raftlog.Founder of one member.
 type founder struct {
@@ -68,7 +67,7 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	c := n.options.Config()
 	_, givenUp := n.standby.givenUp.Load(f.group)
 	q := question{group: f.group, catalog: c.Brokers[0].Name, bootstrap: c.Bootstrap || givenUp}
-	q.levelHeld = s.oldRelease || c.FeatureLevelMax != 0 && c.FeatureLevelMax < layout.ReconcileLevel
+	q.levelHeld = s.oldRelease || (c.FeatureLevelMax != 0 && c.FeatureLevelMax < layout.ReconcileLevel)
 	for _, p := range peers {
 		q.members = append(q.members, p.Name)
 	}
@@ -110,7 +109,10 @@ func (s *survey) anyNode(is func(description) bool) bool { return slices.Contain
 
 // requiresLogin reports whether the nodes know that their cluster has authentication on.
 func (s *survey) requiresLogin() bool {
-	return s.layout != nil && s.layout.AccessControl || !hasID(s.layout) && s.anyNode(func(d description) bool { return d.AccessControl })
+	if s.layout != nil && s.layout.AccessControl {
+		return true
+	}
+	return !hasID(s.layout) && s.anyNode(func(d description) bool { return d.AccessControl })
 }
 
 // catalogOrigin returns how the newest known history of the catalog group began.
@@ -140,13 +142,21 @@ func (s *survey) hasExisted(q question) bool {
 	case g == nil:
 		return restored && s.layout == nil
 	default: // a layout that was lost together with the catalog has forgotten the lineages
-		return g.Lineage != "" || g.Creation == nil && s.catalogOrigin(q) != identity.Founded
+		return g.Lineage != "" || (g.Creation == nil && s.catalogOrigin(q) != identity.Founded)
 	}
 }
 
 // obstacle returns why the broker group must not be bootstrapped now, or nil.
 func (s *survey) obstacle(q question) error {
-	own, g := s.nodes[0], groupIn(s.layout, q.group)
+	if err := cmp.Or(s.conflict(q), q.backup); err != nil {
+		return err
+	}
+	return s.facts(q).verdict().refusal(q.catalog, s.reserved[q.catalog])
+}
+
+// conflict returns an error if the broker group exists elsewhere, or if one of its members must not take part.
+func (s *survey) conflict(q question) error {
+	own := s.nodes[0]
 	for _, d := range s.nodes {
 		if _, has := d.Lineages[q.group]; has {
 			return fmt.Errorf("node %s has data of the broker group; this member waits to be added", d.Node)
@@ -163,34 +173,34 @@ func (s *survey) obstacle(q question) error {
 			return fmt.Errorf("node %s was removed from the cluster; see raftmq node add", name)
 		}
 	}
-	existed, isCatalog := s.hasExisted(q), q.group == q.catalog
-	// The first rules bind every broker group, because one that started empty would look like a holder of the users.
-	hadCluster := s.hasExisted(question{group: q.catalog, catalog: q.catalog})
-	allLost := hadCluster && (isCatalog || !s.oldRelease) && !s.anyNode(func(d description) bool { return len(d.Lineages) > 0 })
-	switch {
-	case g != nil && g.Lineage != "" && !g.RunsOn(own.Node):
+	if g := groupIn(s.layout, q.group); g != nil && g.Lineage != "" && !g.RunsOn(own.Node) {
 		return errElsewhere
-	case s.registered[q.group] != "":
-		return fmt.Errorf("NameServer %s lists a running broker group of this name; this member waits to be added", s.registered[q.group])
-	case q.backup != nil:
-		return q.backup
-	case !hadCluster && !s.oldRelease && s.reserved[q.catalog] != "" && s.registered[q.catalog] == "":
-		return fmt.Errorf("NameServer %s remembers a cluster that requires a login; start its other nodes, %s", s.reserved[q.catalog], startAfresh)
-	case allLost && s.layout == nil:
-		return errors.New("these nodes have been in a cluster, and cannot reach it; start its other nodes, " + startAfresh)
-	case allLost && s.requiresLogin():
-		return errors.New("the cluster requires a login, and no running node has its users; start its other nodes, " + startAfresh)
-	case isCatalog && q.levelHeld && s.requiresLogin():
-		return errors.New("the cluster requires a login, and an empty catalog group gets the users only from feature level 13 on; " +
-			"restore a backup, or upgrade all nodes and remove feature_level_max")
-	case !q.bootstrap && existed:
-		return errors.New("all members have lost their data; restore a backup, or set bootstrap = true and reload to start the broker group empty")
-	case !q.bootstrap && s.layout == nil:
-		return errors.New("no cluster was found, and bootstrap = false forbids a new one")
-	case !isCatalog && s.layout == nil && q.catalogSilent: // the broker group may have moved, and would exist twice
-		return fmt.Errorf("the broker group waits for the cluster catalog; start the nodes of broker group %s, and give this node its Raft secret", q.catalog)
-	case existed && !isCatalog && !q.confirmed && s.catalogOrigin(q) != identity.Emptied: // an emptied catalog waits for the others
-		return fmt.Errorf("all members have lost their data, and the catalog in broker group %s has yet to confirm that they have not moved", q.catalog)
+	}
+	if nameServer := s.registered[q.group]; nameServer != "" {
+		return fmt.Errorf("NameServer %s lists a running broker group of this name; this member waits to be added", nameServer)
 	}
 	return nil
+}
+
+// facts classifies the survey for one question.
+func (s *survey) facts(q question) facts {
+	hadCluster := s.hasExisted(question{group: q.catalog, catalog: q.catalog})
+	hasData := s.anyNode(func(d description) bool { return len(d.Lineages) > 0 })
+	f := facts{
+		remembered:    !hadCluster && s.reserved[q.catalog] != "" && s.registered[q.catalog] == "",
+		allLost:       hadCluster && !hasData,
+		existed:       s.hasExisted(q),
+		isCatalog:     q.group == q.catalog,
+		hasLayout:     s.layout != nil,
+		requiresLogin: s.requiresLogin(),
+		bootstrap:     q.bootstrap,
+		levelHeld:     q.levelHeld,
+		catalogSilent: q.catalogSilent,
+		confirmed:     q.confirmed || s.catalogOrigin(q) == identity.Emptied, // an emptied catalog waits for the others
+	}
+	if s.oldRelease { // a member of release 0.7 runs, and has data that the survey cannot see
+		f.remembered = false
+		f.allLost = f.allLost && f.isCatalog
+	}
+	return f
 }
