@@ -32,7 +32,7 @@
 //     at all; one that was refused must not be there.
 //  4. Counts are printed and have floors: a run that did nothing fails.
 //  5. A slow machine fails no test. Loads run until a count is reached, and deadlines only detect that something never happens.
-//     Durations are printed; their limits apply with -latency or -events, which scripts/availability.sh sets.
+//     Durations are printed; their limits apply with -latency or -events, which scripts/measure/availability.sh sets.
 //
 // # Concurrency
 //

@@ -4,7 +4,7 @@
 //
 // # What it is not
 //
-// It does not disturb the shared cluster: scripts/failover.sh kills leaders under the programs of cmd/pair. Only what needs
+// It does not disturb the shared cluster: scripts/measure/failover.sh kills leaders under the programs of cmd/pair. Only what needs
 // other settings or dead nodes starts a raftmq cluster of its own (own_test.go; left out with -short). It knows nothing of
 // the broker's own packages; it is a module of its own because the clients bring old dependencies.
 //

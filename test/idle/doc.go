@@ -1,4 +1,4 @@
-// Command idle keeps clients connected that have nothing to do. It loads a member for scripts/idle.sh.
+// Command idle keeps clients connected that have nothing to do. It loads a member for scripts/measure/idle.sh.
 //
 //	idle silent ADDRESS TOPIC COUNT [tls]       they connect, and say nothing
 //	idle heartbeat ADDRESS TOPIC COUNT [tls]    they say every 30 s who they are, as RocketMQ's push consumers do

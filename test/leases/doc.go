@@ -1,4 +1,4 @@
-// Command leases takes messages one by one, each for a time. It loads a cluster for scripts/leases.sh.
+// Command leases takes messages one by one, each for a time. It loads a cluster for scripts/measure/leases.sh.
 //
 //	leases hold GROUP TOPIC COUNT                   takes COUNT messages for an hour, and leaves them
 //	leases pop GROUP TOPIC IN-FLIGHT SECONDS        so many consumers receive a message and acknowledge it, again and again

@@ -1,4 +1,4 @@
-// Command litereaders is the subscribers of scripts/lite.sh. It uses only requests that RocketMQ 5.5 has too.
+// Command litereaders is the subscribers of scripts/measure/lite.sh. It uses only requests that RocketMQ 5.5 has too.
 //
 //	litereaders create TOPIC GROUP               creates a LITE topic and a consumer group that is bound to it
 //	litereaders read TOPIC GROUP COUNT SECONDS   so many clients subscribe to one lite topic each, and poll and acknowledge for that long

@@ -1,4 +1,5 @@
-// Command pages fills a cluster, and asks admin ports for what the pages of the console show, for scripts/console.sh.
+// Command pages fills a cluster, and asks admin ports for what the pages of the console show, for
+// scripts/measure/console.sh.
 //
 //	pages fill TOPICS GROUPS            makes topics with messages, and consumer groups that have read a part of them
 //	pages clients COUNT                 so many consumers are connected until it is interrupted; it prints a line when they are

@@ -26,8 +26,8 @@ func search(full bool) []phase {
 		{lanes: 1, stages: []stage{
 			{name: "rounds", script: sampled("SCALE=0.2 PARTS='cluster sim sweeps' ") + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
 			{name: "mutants", script: "scripts/mutants.sh" + sampled(" -sample 40")},
-			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/availability.sh 5"},
-			{name: "failover-table", script: "scripts/failover.sh count=1 table" +
+			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/measure/availability.sh 5"},
+			{name: "failover-table", script: "scripts/measure/failover.sh count=1 table" +
 				sampled(" setups=$(shuf -n1 -e floating haproxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
 			{name: "overload", script: "scripts/overload.sh" + sampled(" 2")},
 			// These start many JVMs or clients at once, which time out beside other suites.

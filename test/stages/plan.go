@@ -107,7 +107,7 @@ func checks(campaign bool) []phase {
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
 			args: "-scripted " + pick("-histories 5 -length 20s -rot 6 -rate 160", "-histories 10 -length 30s -rot 12")}},
 		{name: "upgrade", tests: &goTest{flags: "-parallel 4 -timeout 30m", packages: "./test/upgrade", args: pick("", "-all-releases")}},
-		{name: "failover", script: "scripts/failover.sh " + pick("count=2 pause=1 last=5 rate=50", "count=5 pause=3 last=20 rate=100") +
+		{name: "failover", script: "scripts/measure/failover.sh " + pick("count=2 pause=1 last=5 rate=50", "count=5 pause=3 last=20 rate=100") +
 			" down=2 window=2m port=27000 clients=go,java-4.9.8,java-5.5.0,cpp,node out=/dev/null kill dead-leader"},
 		{name: "grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: "."}},
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},

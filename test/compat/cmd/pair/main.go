@@ -51,7 +51,7 @@ func main() {
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to send")
 	flag.DurationVar(&o.drain, "drain", 90*time.Second, "how long to wait afterwards for what was acknowledged")
 	flag.Int64Var(&o.epoch, "epoch", 0, "seconds since 1970; delays the start so that route polls are in step with this time")
-	table := flag.String("table", "", "directory with the journals of scripts/failover.sh table, to print as a table instead of running")
+	table := flag.String("table", "", "directory with the journals of scripts/measure/failover.sh table, to print as a table instead of running")
 	goals := flag.Bool("goals", false, "with -table, fail if a time is above its goal")
 	flag.IntVar(&o.rate, "rate", 200, "messages a second, over all lanes")
 	flag.IntVar(&o.lanes, "lanes", 16, "goroutines that send, each waiting for its answer")

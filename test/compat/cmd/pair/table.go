@@ -10,7 +10,7 @@ import (
 	"github.com/raftmq/raftmq/test/compat/internal/pair"
 )
 
-// The set-ups and the faults of scripts/failover-table.sh.
+// The set-ups and the faults of scripts/measure/failover-table.sh.
 var (
 	setups     = []string{"floating", "haproxy", "neither"}
 	faultKinds = []string{"kill", "freeze", "power", "rolling", "partition", "return"}

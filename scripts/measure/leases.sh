@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
 # Measures messages that are taken one by one, on a three-node group of this machine.
 #
-#   scripts/leases.sh [COUNT [SECONDS]]   default: 1000000 messages that are taken at once, and 5 s for each rate
+#   scripts/measure/leases.sh [COUNT [SECONDS]]   default: 1000000 messages that are taken at once, and 5 s for each rate
 #
 # First COUNT messages are taken for an hour: memory of the members, restarts, and the time of an acknowledgement then. Then consumers take and acknowledge
 # messages, beside others that pull. Let nothing else run meanwhile. scripts/performance.sh measures what clients of RocketMQ 5 do.
 #
 # TMPDIR is where the data lies, 4 GB at most. PORT (25500) to PORT+99 are used.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 taken=${1:-1000000} lasts=${2:-5} port=${PORT:-25500}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 # fill TOPIC COUNT
 fill() { bench produce --topic "$1" --size 100 --concurrency 1024 --messages "$2" >/dev/null; }

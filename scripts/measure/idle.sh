@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Measures what clients cost that have nothing to do, on a three-node group of this machine. docs/performance.md quotes its table.
 #
-#   scripts/idle.sh [COUNT [SECONDS]]   default: 9900 clients, and 60 s until their memory is read
+#   scripts/measure/idle.sh [COUNT [SECONDS]]   default: 9900 clients, and 60 s until their memory is read
 #
 # All clients are connected to the leader, which tells the followers of them. TMPDIR is where the data lies, 1 GB at most. PORT (25800) to PORT+99 are used.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 count=${1:-9900} settles=${2:-60} port=${PORT:-25800}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 # encrypt: the group speaks TLS, too.
 encrypt() {

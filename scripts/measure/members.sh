@@ -86,7 +86,7 @@ rate() {
 ratios() {
   local plain=$1 kind
   for kind in "${@:2}"; do
-    awk -F '\t' -v plain="$plain" -v kind="$kind" "$(<scripts/median.awk)"'
+    awk -F '\t' -v plain="$plain" -v kind="$kind" "$(<scripts/measure/median.awk)"'
       $2 == plain { of[$1] = $3 }
       $2 == kind { round[++n] = $1; rate[n] = $3 + 0 }
       END {

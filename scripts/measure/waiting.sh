@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
 # Measures what waits, and what costs more than plain messages, on three-node groups of this machine. docs/performance.md quotes its tables.
 #
-#   scripts/waiting.sh [ROUNDS [COUNT]]   default: 5 rounds, and 1000000 messages that wait
+#   scripts/measure/waiting.sh [ROUNDS [COUNT]]   default: 5 rounds, and 1000000 messages that wait
 #
 # First timed messages, then open transactions wait: memory of the members, restarts, and how late many come that are due at once. Then sends and reads run in
 # turns, and each is compared with plain ones of its round. Let nothing else run meanwhile: it takes 5 to 10 minutes.
 #
 # TMPDIR is where the data lies, 10 GB at most. PORT (25300) to PORT+199 are used.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 rounds=${1:-5} waiting=${2:-1000000} port=${PORT:-25300}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 # several BENCH-ARGUMENTS…: how many messages wait, and what they cost.
 several() {
@@ -61,7 +61,7 @@ cat <<END
 | timed messages | $timed |
 | open transactions | $transactions |
 
-Of 50,000 more that were due at once, the last was delivered after $(awk "$(<scripts/median.awk)"'{ late[NR] = $1 / 1e6 } END { middle = median(late, NR); printf "%.2f s (%.2f–%.2f)", middle, late[1], late[NR] }' "$work/late").
+Of 50,000 more that were due at once, the last was delivered after $(awk "$(<scripts/measure/median.awk)"'{ late[NR] = $1 / 1e6 } END { middle = median(late, NR); printf "%.2f s (%.2f–%.2f)", middle, late[1], late[NR] }' "$work/late").
 
 | | Times plain messages (lowest–highest) | msg/s |
 |---|---|---|

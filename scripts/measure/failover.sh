@@ -59,7 +59,7 @@ if [[ " ${modes[*]} " == *" dead-node "* ]]; then
   [ "$groups" -gt 1 ] || groups=3
 fi
 
-root=$(cd "$(dirname "$0")/.." && pwd)
+root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 dir=${dir:-$work/cluster} journals=${journals:-$work/journals}
 mkdir -p "$journals"
@@ -351,8 +351,8 @@ disturb() {
 }
 
 if [ "${modes[0]}" = table ]; then
-  # shellcheck source=scripts/failover-table.sh
-  . "$root/scripts/failover-table.sh"
+  # shellcheck source=scripts/measure/failover-table.sh
+  . "$root/scripts/measure/failover-table.sh"
   table "$@"
   exit $failed
 fi

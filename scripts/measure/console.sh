@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the console on a three-node group of this machine that has many topics, consumer groups and clients.
 #
-#   scripts/console.sh [ROUNDS [SECONDS]]   default: 5 rounds, with sends of 5 s each
+#   scripts/measure/console.sh [ROUNDS [SECONDS]]   default: 5 rounds, with sends of 5 s each
 #
 # The first table has the time until the data of a page's content is there, and until that of its charts and health is too, which the content does not wait for.
 # It leaves out the browser's own time. The second has sends at full speed while pages are open, and between them without one: medians of all rounds. Let nothing else run meanwhile.
@@ -11,12 +11,12 @@
 #
 # TMPDIR is where the data lies, 4 GB at most. PORT (25500) to PORT+99 are used; TOPICS (1000), CONSUMER_GROUPS (2000), CLIENTS (200) and PAGES (20) are counts.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 rounds=${1:-5} lasts=${2:-5} port=${PORT:-25500}
 topics=${TOPICS:-1000} groups=${CONSUMER_GROUPS:-2000} clients=${CLIENTS:-200} pages=${PAGES:-20}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 # admin: the admin port of the leader.
 admin() { "$raftmq" dev status --dir "$dir" | awk '$3 == "leader" { print $8 }'; }
@@ -34,7 +34,7 @@ send() {
 medians() {
   local i
   for i in 1 2 3; do
-    printf ' %s |' "$(cut -d' ' -f"$i" "$1" | awk "$(<scripts/median.awk)"'{ all[NR] = $1 + 0 } END { print median(all, NR) }')"
+    printf ' %s |' "$(cut -d' ' -f"$i" "$1" | awk "$(<scripts/measure/median.awk)"'{ all[NR] = $1 + 0 } END { print median(all, NR) }')"
   done
 }
 

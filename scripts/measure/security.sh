@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Measures what users and TLS cost the senders of a three-node group of this machine. docs/performance.md quotes its table.
 #
-#   scripts/security.sh [ROUNDS]   default: 5
+#   scripts/measure/security.sh [ROUNDS]   default: 5
 #
 # Runs take turns, and each is compared with the plain one of its round. Let nothing else run meanwhile: a round takes half a minute.
 # TMPDIR is where the data lies. PORT (25600) to PORT+99 are used.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 rounds=${1:-5} port=${PORT:-25600}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 # rate KIND: the messages a second of a run, with 1 and with 128 in flight.
 rate() {
@@ -51,7 +51,7 @@ echo '|---|---|---|'
 for kind in users TLS both; do
   printf '| %s |' "$kind"
   for flight in 1 128; do
-    awk -F '\t' -v plain="plain, $flight" -v kind="$kind, $flight" "$(<scripts/median.awk)"'
+    awk -F '\t' -v plain="plain, $flight" -v kind="$kind, $flight" "$(<scripts/measure/median.awk)"'
       $2 == plain { of[$1] = $3 }
       $2 == kind { r[++n] = $3 / of[$1] }
       END { middle = median(r, n); printf " %.2f (%.2f–%.2f) |", middle, r[1], r[n] }' "$work/rows"

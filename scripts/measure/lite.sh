@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Measures many lite topics on a three-node group of this machine: sends beside those to a plain topic, memory while subscribers read, and restarts.
 #
-#   scripts/lite.sh [LITE_TOPICS [SUBSCRIBERS [ROUNDS]]]   default: 1000000, 10000 and 5
+#   scripts/measure/lite.sh [LITE_TOPICS [SUBSCRIBERS [ROUNDS]]]   default: 1000000, 10000 and 5
 #
 # OTHER=HOST:PORT sends and reads on a cluster that runs already instead, such as RocketMQ 5.5 with light queues enabled; measure its memory yourself.
 # Let nothing else run meanwhile. TMPDIR is where the data lies, 6 GB at most. PORT (25600) to PORT+99 are used.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 topics=${1:-1000000} subscribers=${2:-10000} rounds=${3:-5} port=${PORT:-25600}
-# shellcheck source=scripts/members.sh
-. scripts/members.sh
+# shellcheck source=scripts/measure/members.sh
+. scripts/measure/members.sh
 
 build "$raftmq"
 go build -trimpath -o "$work/readers" ./test/litereaders
