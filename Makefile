@@ -29,4 +29,4 @@ docs:
 
 # The pages of the console, from their sources. What is made is part of the repository, so that only who changes them needs Node.
 console:
-	cd console/web && npm ci --no-audit --no-fund && npm run build
+	cd console/web && npm ci --no-audit --no-fund && npm run types && npm run build

@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/health"
+	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
 var update = flag.Bool("update", false, "write openapi.json")
@@ -53,7 +56,27 @@ func describe(rows []route) object {
 		}
 		paths[r.path].(object)[strings.ToLower(r.method)] = d.operation(r)
 	}
+	d.refine()
 	return object{"openapi": "3.1.0", "info": object{"title": "raftmq admin port", "version": "1"}, "paths": paths, "components": object{"schemas": d.schemas}}
+}
+
+// refine adds what the Go types do not show: the values of some texts, and what is null when it is not known.
+// It uses the keyword nullable, because clients of earlier releases expect each type to be one name.
+func (d *describer) refine() {
+	property := func(schema, name string) object { return d.schemas[schema].(object)["properties"].(object)[name].(object) }
+	property("health.Report", "status")["enum"] = []health.Severity{health.OK, health.Warning, health.Critical}
+	property("health.Finding", "severity")["enum"] = []health.Severity{health.Warning, health.Critical}
+	property("admin.Subscription", "status")["enum"] = []string{"active", "idle", "abandoned"}
+	property("console.GroupResult", "status")["enum"] = []string{"done", "failed", "unknown"}
+	property("console.Message", "encoding")["enum"] = []string{"text", "base64"}
+	property("console.ConsumerGroup", "lite_mode")["enum"] = topicattr.LiteModes
+	property("broker.Consumer", "lite_mode")["enum"] = topicattr.LiteModes
+
+	property("console.Nodes", "members")["nullable"] = true
+	property("console.Nodes", "silent")["nullable"] = true
+	property("console.NodeConfiguration", "settings")["nullable"] = true
+	property("console.NodeConfiguration", "overrides")["nullable"] = true
+	property("console.Series", "values")["additionalProperties"].(object)["items"].(object)["nullable"] = true
 }
 
 func (d *describer) operation(r route) object {

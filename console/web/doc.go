@@ -3,8 +3,8 @@
 // # What it is
 //
 // The sources in src are TypeScript with Preact, and uPlot for charts. esbuild bundles them into dist, which is
-// embedded in the binary. make console builds the bundle, and a test checks that it is up to date. npm run check runs
-// the type checker and the linter, Biome.
+// embedded in the binary. make console generates src/types.ts from the API's openapi.json and builds the bundle, and a
+// test checks that both are up to date. npm run check runs the type checker and the linter, Biome.
 //
 // # What it is not
 //

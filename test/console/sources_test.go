@@ -11,20 +11,24 @@ import (
 	"testing"
 )
 
-// The sources pass the type checker and the linter, and the committed bundle is what they build. The test works on a
-// copy.
+// The types are those of the API's description, the sources pass the type checker and the linter, and the committed
+// bundle is what they build. The test works on a copy.
 func TestBundleMatchesSources(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("npm"); err != nil {
 		missing(t, err)
 	}
-	sources, copied := filepath.Join("..", "..", "console", "web"), t.TempDir()
-	for _, name := range []string{".npmrc", "package.json", "package-lock.json", "tsconfig.json", "biome.jsonc", "src"} {
-		if out, err := exec.Command("cp", "-r", filepath.Join(sources, name), copied).CombinedOutput(); err != nil {
+	sources, copied := filepath.Join("..", "..", "console", "web"), filepath.Join(t.TempDir(), "web")
+	if err := os.Mkdir(copied, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{".npmrc", "package.json", "package-lock.json", "tsconfig.json", "biome.jsonc", "src",
+		"generate-types.mjs", "../openapi.json"} {
+		if out, err := exec.Command("cp", "-r", filepath.Join(sources, name), filepath.Join(copied, name)).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	steps := [][]string{{"ci", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=5"}, {"run", "check"}, {"run", "build"}}
+	steps := [][]string{{"ci", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=5"}, {"run", "types"}, {"run", "check"}, {"run", "build"}}
 	if modules, ok := installedModules(sources); ok {
 		if err := os.Symlink(modules, filepath.Join(copied, "node_modules")); err != nil {
 			t.Fatal(err)
@@ -37,6 +41,9 @@ func TestBundleMatchesSources(t *testing.T) {
 		if out, err := c.CombinedOutput(); err != nil {
 			t.Fatalf("npm %q: %v: %s", args, err, out)
 		}
+	}
+	if !maps.Equal(contents(t, filepath.Join(sources, "src")), contents(t, filepath.Join(copied, "src"))) {
+		t.Error("console/web/src/types.ts differs from console/openapi.json: run make console and commit the result")
 	}
 	assets := filepath.Join("dist", "assets") // console/web/dist/index.html is not generated
 	if !maps.Equal(contents(t, filepath.Join(sources, assets)), contents(t, filepath.Join(copied, assets))) {

@@ -1,6 +1,6 @@
 // The client of the HTTP API under /v1: requests, credentials and live updates.
 import { useEffect, useState } from "preact/hooks";
-import type { Sentence } from "./words/server";
+import type { Sentence, Session } from "./types";
 
 /** Failure is the error of a request. status is 0 without a response. sentence is the message in a form that can be translated. */
 export class Failure extends Error {
@@ -145,15 +145,6 @@ export async function download(paths: string[], name: string) {
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
-}
-
-/** Session is what a node says about the credentials of a request. */
-export interface Session {
-  required: boolean;
-  token: boolean;
-  user?: string;
-  cluster: string;
-  groups: string[];
 }
 
 /** verify asks the node whether it accepts the credentials. */

@@ -1,7 +1,7 @@
 // The charts of the metrics history, with their time range.
 import { isMissing, type State } from "./api";
 import { merged, type Parts, useShown } from "./group";
-import { mergeHistories } from "./merge";
+import { type MergedHistory, mergeHistories } from "./merge";
 import { go, useAddress, withParameter } from "./route";
 import { type TextKey, useFormat, useText } from "./text";
 import type { History } from "./types";
@@ -17,7 +17,7 @@ export function useRange(): string {
 }
 
 /** sumHistories leaves out the last response of a broker group that has failed while others answer, because its rates would count as current. */
-export function sumHistories(state: State<Parts<History>>): State<History> {
+export function sumHistories(state: State<Parts<History>>): State<MergedHistory> {
   return merged(state, (all) => {
     const current = all.filter((p) => !state.failed?.some((f) => f.group === p.group));
     return mergeHistories(current.length > 0 ? current : all);
@@ -48,14 +48,14 @@ const samplesMin = 12;
  * HistoryCharts shows the named charts. One without any series in the response is left out: a tenant gets only some series. The page itself
  * names a broker group that does not answer.
  */
-export function HistoryCharts(props: { of: State<History>; charts: (keyof typeof charts)[] }) {
+export function HistoryCharts(props: { of: State<MergedHistory>; charts: (keyof typeof charts)[] }) {
   const t = useText();
   const f = useFormat();
   const address = useAddress();
   const range = useRange();
   if (props.of.failure?.status === 403 && !props.of.value) return null;
   if (isMissing(props.of.failure)) return <Notice tone="info">{t("chartsNeedUpgrade")}</Notice>;
-  const draw = (history: History) => {
+  const draw = (history: MergedHistory) => {
     const { times, values } = history;
     const marks = history.elections.map((e) => ({ x: Date.parse(e.time) / 1000, label: t(e.brokerGroup ? "electionMarkOf" : "electionMark", { node: e.node, group: e.brokerGroup ?? "" }) }));
     // A history that is shorter than the range fills the chart, instead of being a sliver at its right edge.
@@ -96,7 +96,7 @@ export function RateTile(props: { label: string; rate?: number; note?: string })
   return <Tile label={props.label} value={props.rate === undefined ? "–" : f.number(props.rate)} unit={t("perSecond")} note={props.note} />;
 }
 
-export function LatencyTile(props: { of?: History }) {
+export function LatencyTile(props: { of?: MergedHistory }) {
   const several = useShown().length > 1;
   const t = useText();
   const f = useFormat();

@@ -1,6 +1,20 @@
 // Joins the responses of several broker groups into the view of the whole cluster.
 import type { Parts } from "./group";
-import type { Backlog, Client, Consumer, ConsumerGroup, History, RecordedSubscription, Topic, TopicDetail } from "./types";
+import type { Backlog, Client, Consumer, ConsumerGroup, Election, History, RecordedSubscription, Topic, TopicDetail } from "./types";
+
+/** Merged is a consumer group of the whole cluster. It is partly paused if only some broker groups have paused it. */
+export type Merged<Group> = Group & { partlyPaused?: boolean };
+
+/** MergedTopic is a topic of the whole cluster. Nodes of earlier releases send neither its size nor its retention. */
+export type MergedTopic = Omit<TopicDetail, Sizes> & Partial<Pick<TopicDetail, Sizes>>;
+type Sizes = "bytes" | "retention_seconds" | "retention_bytes";
+
+/** MergedHistory is the history of one or more broker groups. A series may be missing. */
+export interface MergedHistory extends Pick<History, "step" | "times" | "untracked"> {
+  values: Record<string, (number | null)[] | undefined>;
+  latest: Record<string, number | undefined>;
+  elections: (Election & { brokerGroup?: string })[];
+}
 
 /** InGroup is a row that belongs to one broker group. */
 export type InGroup<T> = T & { brokerGroup: string };
@@ -37,7 +51,7 @@ export function mergeTopics(parts: Parts<Topic[]>): Topic[] {
 }
 
 /** mergeTopic has the shortest retention of the broker groups. */
-export function mergeTopic(parts: Parts<TopicDetail>): TopicDetail {
+export function mergeTopic(parts: Parts<MergedTopic>): MergedTopic {
   const shorter = (a?: number, b?: number) => (a && b ? Math.min(a, b) : a || b || a);
   return fold(parts, (a, b) => ({
     ...a, perm: a.perm | b.perm, read_queues: a.read_queues + b.read_queues, write_queues: a.write_queues + b.write_queues, queues: [...a.queues, ...b.queues],
@@ -64,7 +78,7 @@ function joinSubscriptions(a: RecordedSubscription, b: RecordedSubscription): Re
 }
 
 /** joinGroups takes the larger number of clients and of topics, because the same ones appear in several broker groups. */
-function joinGroups(a: ConsumerGroup, b: ConsumerGroup): ConsumerGroup {
+function joinGroups(a: Merged<ConsumerGroup>, b: ConsumerGroup): Merged<ConsumerGroup> {
   return {
     name: a.name, system: a.system, enabled: a.enabled && b.enabled, partlyPaused: a.partlyPaused || a.enabled !== b.enabled,
     broadcasts: a.broadcasts || b.broadcasts, contradicts: a.contradicts || b.contradicts, lite_parent: a.lite_parent ?? b.lite_parent, lite_mode: a.lite_mode ?? b.lite_mode,
@@ -74,7 +88,7 @@ function joinGroups(a: ConsumerGroup, b: ConsumerGroup): ConsumerGroup {
   };
 }
 
-export function mergeGroups(parts: Parts<ConsumerGroup[]>): ConsumerGroup[] {
+export function mergeGroups(parts: Parts<ConsumerGroup[]>): Merged<ConsumerGroup>[] {
   return joined(parts.flatMap((p) => p.value), (g) => g.name, joinGroups);
 }
 
@@ -88,7 +102,7 @@ function joinInstances(a: Consumer["instances"], b: Consumer["instances"]): Cons
   };
 }
 
-export function mergeConsumer(parts: Parts<Consumer>): Consumer {
+export function mergeConsumer(parts: Parts<Consumer>): Merged<Consumer> {
   return fold(parts, (a, b) => {
     const members = mergeClients([...a.members, ...b.members]);
     return {
@@ -107,7 +121,7 @@ export function mergeClients(clients: Client[]): Client[] {
 /** worst are the series of which the cluster has the highest value of its broker groups. The disk is that of the fullest one, and all others are sums. */
 const worst = ["lag_seconds", "send_p50", "send_p99"];
 
-export function mergeHistories(parts: Parts<History>): History {
+export function mergeHistories(parts: Parts<History>): MergedHistory {
   const all = parts.map((p) => p.value);
   if (all.length === 1) return all[0];
   // The broker groups take their samples at slightly different times. The chart ends before a point that only some of them have yet.

@@ -2,6 +2,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import { now } from "./api";
+import type { Sentence } from "./types";
 import { admin } from "./words/admin";
 import { bench } from "./words/bench";
 import { common } from "./words/common";
@@ -11,7 +12,7 @@ import { limits } from "./words/limits";
 import { messages } from "./words/messages";
 import { nodes } from "./words/nodes";
 import { overview } from "./words/overview";
-import { type Sentence, serverTextInChinese } from "./words/server";
+import { serverTextInChinese } from "./words/server";
 import { settings } from "./words/settings";
 import { tier } from "./words/tier";
 import { topics } from "./words/topics";

@@ -1,99 +1,1089 @@
-// The response bodies of the API, as openapi.json describes them.
-import type { Sentence } from "./words/server";
+// Generated from openapi.json by make console. Do not edit.
 
-export interface Member {
-  cluster: string; group: string; node: string; id: string; address: string; broker_id: number; role: string; term: number; leader: string; serving: boolean;
-  last_index: number; commit_index: number; applied_index: number; log_bytes: number; namesrv: Record<string, string>; topics: number; consumer_groups: number;
-  connections: number; build: string; disk?: string; admin: string; started?: string; drained?: boolean;
-  disk_total_bytes?: number; disk_free_bytes?: number; flush: string; feature_level?: number; tier?: Tier;
-  log_holder?: { kind: string; consumer_group?: string; topic?: string };
+export interface AdminFilter {
+  expression: string;
+  type: string;
 }
-export interface Tier { state: string; bytes: number; oldest?: string; lag_ms: number; lag_bytes: number; problem?: string; damaged_objects?: number; first_damaged_object?: string }
-export interface TierSizes { archived: boolean; complete: boolean; topics: Record<string, number> }
-export interface Peer { id: string; node: string; address: string; admin?: string; voter: boolean; leader: boolean; match_index: number; last_contact_ms: number }
-/** The members of Nodes are null if no admin port has answered in time. */
-export interface Nodes { members: Member[] | null; raft: Record<string, { members: Peer[]; term: number }>; silent: string[] | null; faults: Sentence[]; floating?: FloatingAddress[] }
-export interface FloatingAddress { address: string; owner: string; holders: string[] }
-export interface Topic {
-  name: string; read_queues: number; write_queues: number; perm: string; messages: number; stored: number; type?: string; system?: boolean; rate_in?: number; rate_out?: number;
-  static_queues?: number;
-}
-export interface TopicDetail {
-  name: string; read_queues: number; write_queues: number; perm: number; ordered?: boolean; type: string; attributes?: Record<string, string>;
-  queues: { queue: number; first: number; next: number; last?: string; holes?: number }[]; readers: { group: string; clients: number; lag: number }[];
-  light_queues?: number; settings?: Record<string, string>;
-  static_queues?: number; bytes?: number; oldest?: string; retention_seconds?: number; retention_bytes?: number;
-}
-export interface ConsumerGroup {
-  /** partlyPaused is set by the page, if only some broker groups have paused it. */
-  partlyPaused?: boolean;
-  name: string; system?: boolean; enabled: boolean; broadcasts?: boolean; contradicts?: boolean; clients: number; topics: number; lag: number; taken?: number; retries: number; dead_letters: number;
-  rate_out?: number; lag_seconds?: number; lite_parent?: string; lite_mode?: LiteMode; backlog?: Backlog; abandoned?: number;
-}
-export interface Backlog { ready: number; in_flight: number; retrying: number }
 export interface RecordedSubscription {
-  topic: string; status: "active" | "idle" | "abandoned"; model: string; filters?: { type: string; expression: string }[]; start?: string; last_used?: string; unread: number; in_use?: boolean;
+  abandoned?: number;
+  filters?: AdminFilter[];
+  in_use?: boolean;
+  last_used?: string;
+  model: string;
+  start?: string;
+  status: "active" | "idle" | "abandoned";
+  topic: string;
+  unread: number;
 }
-export interface GroupQueue { topic: string; queue: number; offset: number; next: number; lag: number; taken?: number; removed?: number; oldest?: string; client?: string; holder?: string; held?: string; retry?: boolean; backlog?: Backlog }
-export interface Client { id: string; address: string; language: string; version: string; here: boolean; producer_groups?: string[]; consumer_groups?: string[]; user?: string; tls?: boolean }
-export interface Subscription { topic: string; filter: string; type: string; wrong?: string }
-export interface Consumer extends ConsumerGroup {
-  retry_max: number; queues: GroupQueue[]; members: Client[]; subscriptions: Subscription[]; contradictions?: Contradiction[]; instances?: Instances;
-  ordered?: boolean; broadcast?: boolean; oldest?: string; oldest_retry?: string; start?: string; recorded_subscriptions?: RecordedSubscription[]; settings?: Record<string, string>;
+export interface Client {
+  address: string;
+  consumer_groups?: string[];
+  here: boolean;
+  id: string;
+  language: string;
+  producer_groups?: string[];
+  tls?: boolean;
+  user?: string;
+  version: string;
+}
+export interface Consumer {
+  abandoned?: number;
+  backlog: Backlog;
+  broadcast: boolean;
+  broadcasts?: boolean;
+  clients: number;
+  contradictions?: Contradiction[];
+  contradicts?: boolean;
+  dead_letters: number;
+  enabled: boolean;
+  instances?: Instances;
+  lag: number;
+  lite_mode?: "shared" | "exclusive" | "wildcard";
+  lite_parent?: string;
+  members: Client[];
+  name: string;
+  oldest?: string;
+  oldest_retry?: string;
+  ordered: boolean;
+  queues: GroupQueue[];
+  recorded_subscriptions?: RecordedSubscription[];
+  retries: number;
+  retry_max: number;
+  settings?: {
+    [k: string]: string;
+  };
+  start?: string;
+  subscriptions: Subscription[];
+  system?: boolean;
+  taken?: number;
+  topics: number;
+}
+export interface Backlog {
+  in_flight: number;
+  ready: number;
+  retrying: number;
+}
+export interface Contradiction {
+  topic: string;
+  wishes: ProtocolWish[];
+}
+export interface ProtocolWish {
+  clients: string[];
+  filter?: string;
+  type?: string;
 }
 export interface Instances {
-  skips?: { topic: string; count: number; by: string[]; for: string[] }[]; filters?: { topic: string; filter: string; clients?: string[] }[];
-  await_reset?: string[]; shared_ids?: string[];
+  await_reset?: string[];
+  filters?: ProtocolFilterInForce[];
+  shared_ids?: string[];
+  skips?: ProtocolSkips[];
 }
-export interface Contradiction { topic: string; wishes: { type?: string; filter?: string; clients: string[] }[] }
-export interface Message {
-  topic: string; queue: number; offset: number; position: number; id: string; unique_id?: string; keys?: string; tag?: string; sent: string; sender: string; stored: string;
-  deliveries: number; properties: Record<string, string>; size: number; encoding: "text" | "base64"; body: string; cut?: boolean;
+export interface ProtocolFilterInForce {
+  clients?: string[];
+  filter: string;
+  topic: string;
 }
-export interface Fate { group: string; fate: string; clients: number; before?: number; client?: string; filter?: string; deliveries?: number; due?: string }
-export interface Moved { moves: { topic: string; queue: number; before: number; after: number }[]; again: number; left_out: number }
-export interface Event { number: number; time: string; node: string; kind: string; text: string; fields?: Record<string, string>; action?: string; minor?: boolean }
-export interface Rule { resource: string; actions: string[]; deny?: boolean; from?: string[]; default?: boolean }
-export interface User { name: string; super?: boolean; disabled?: boolean; rules: Rule[] }
-export interface Access { on: boolean; users: User[] }
-export interface GroupAccess extends Access { group: string; error?: string }
-export interface TopicUser { name: string; super?: boolean; disabled?: boolean; read: Rule[]; write: Rule[] }
-export interface TopicAccess { on: boolean; users: TopicUser[] }
+export interface ProtocolSkips {
+  by: string[];
+  count: number;
+  for: string[];
+  last: string;
+  light?: boolean;
+  queues: ProtocolFirstSkip[];
+  topic: string;
+}
+export interface ProtocolFirstSkip {
+  broker: string;
+  offset: number;
+  queue: number;
+}
+export interface GroupQueue {
+  backlog: Backlog;
+  client?: string;
+  held?: string;
+  holder?: string;
+  lag: number;
+  next: number;
+  offset: number;
+  oldest?: string;
+  queue: number;
+  removed?: number;
+  retry?: boolean;
+  taken?: number;
+  topic: string;
+}
+export interface Subscription {
+  filter: string;
+  topic: string;
+  type: string;
+  wrong?: string;
+}
+export interface BrokerEnded {
+  kind: string;
+  position?: number;
+  topic?: string;
+}
+export interface BrokerFate {
+  before?: number;
+  client?: string;
+  clients: number;
+  deliveries?: number;
+  due?: string;
+  fate: string;
+  filter?: string;
+  group: string;
+}
+export interface BrokerLagPoint {
+  at: string;
+  lag: number;
+  seconds: number;
+}
+export interface BrokerLogHolder {
+  consumer_group?: string;
+  kind: string;
+  topic?: string;
+}
+export interface BrokerMove {
+  after: number;
+  before: number;
+  queue: number;
+  topic: string;
+}
+export interface BrokerOperation {
+  group?: string;
+  state: string;
+  topic?: string;
+}
+export interface BrokerRefusal {
+  client: string;
+  code: number;
+  count: number;
+  first: string;
+  last: string;
+  user: string;
+  why: string;
+}
+export interface BrokerRefusals {
+  may: boolean;
+  requests: BrokerRefusal[];
+  total: number;
+  users: number;
+  who: boolean;
+}
+export interface Rule {
+  actions: string[];
+  default?: boolean;
+  deny?: boolean;
+  from?: string[];
+  resource: string;
+}
+export interface BrokerTierCheck {
+  cursor?: string;
+  quick?: boolean;
+  since?: string;
+  until?: string;
+}
+export interface BrokerTierLoss {
+  cause: string;
+  from: string;
+  in_log: boolean;
+  messages: number;
+  ranges: BrokerTierLostRange[];
+  to: string;
+  whole_interval: boolean;
+}
+export interface BrokerTierLostRange {
+  first: number;
+  last: number;
+  queue: number;
+  topic: string;
+}
+export interface BrokerTierReport {
+  bytes: number;
+  cursor?: string;
+  damaged: {
+    [k: string]: string;
+  };
+  intervals: number;
+  messages: number;
+  reached?: string;
+  remaining_bytes: number;
+  repairing?: number;
+}
+export interface TopicDetail {
+  attributes?: {
+    [k: string]: string;
+  };
+  bytes: number;
+  light_queues?: number;
+  name: string;
+  oldest?: string;
+  ordered?: boolean;
+  perm: number;
+  queues: BrokerTopicQueue[];
+  read_queues: number;
+  readers: BrokerTopicReader[];
+  retention_bytes: number;
+  retention_seconds: number;
+  settings?: {
+    [k: string]: string;
+  };
+  static_queues?: number;
+  type: string;
+  write_queues: number;
+}
+export interface BrokerTopicQueue {
+  first: number;
+  holes?: number;
+  last?: string;
+  next: number;
+  queue: number;
+}
+export interface BrokerTopicReader {
+  clients: number;
+  group: string;
+  lag: number;
+}
+export interface TopicUser {
+  disabled?: boolean;
+  name: string;
+  read: Rule[];
+  super?: boolean;
+  write: Rule[];
+}
+export interface User {
+  disabled?: boolean;
+  name: string;
+  rules: Rule[];
+  super?: boolean;
+}
+export interface Held {
+  checks?: number;
+  due?: string;
+  keys?: string;
+  kind: string;
+  position: number;
+  producer?: string;
+  stored: string;
+  topic: string;
+}
+export interface Waiting {
+  counts: {
+    [k: string]: number;
+  };
+  first: Held[];
+}
+export interface Access {
+  on: boolean;
+  users: User[];
+}
+export interface Boundary {
+  index: number;
+}
+export interface Certificate {
+  expires: string;
+  name: string;
+  role: string;
+}
+export interface Outcomes {
+  results: GroupResult[];
+}
+export interface GroupResult {
+  failure?: Failure;
+  group: string;
+  status: "done" | "failed" | "unknown";
+}
+export interface Failure {
+  error: string;
+  leader?: string;
+  leader_admin?: string;
+  sentence?: Sentence;
+  unknown?: boolean;
+}
+export interface Sentence {
+  kind: string;
+  parts?: {
+    [k: string]: string;
+  };
+  text?: string;
+}
 export interface Checking {
-  on: boolean; users: number; silent?: string[]; requests: { count: number; last: string; user: string; client: string; request: string; why: string }[];
+  on: boolean;
+  requests: Refused[];
+  silent?: string[];
+  users: number;
 }
-export interface Route { leader?: string; followers?: string[]; queues?: number; differs?: string }
-export interface NameServers { servers: { address: string; error?: string; registered: Record<string, string> }[]; groups: { group: string; shown: Route[] }[] }
-export interface Setting { key: string; value: string; origin: string; waits?: string }
+export interface Refused {
+  client: string;
+  count: number;
+  last: string;
+  request: string;
+  user: string;
+  why: string;
+}
+export interface Configuration {
+  node: string;
+  overrides: Override[];
+  settings: Setting[];
+}
+export interface Override {
+  group: string;
+  key: string;
+  name: string;
+  value: string;
+}
+export interface Setting {
+  key: string;
+  origin: string;
+  value: string;
+  waits?: string;
+}
+export interface ConsumerChange {
+  broadcast?: boolean;
+  enabled?: boolean;
+  lite_mode?: string;
+  lite_parent?: string;
+  ordered?: boolean;
+  retry_max?: number;
+  settings?: {
+    [k: string]: string;
+  };
+  start?: string;
+}
+export interface ConsumerGroup {
+  abandoned?: number;
+  backlog: Backlog;
+  broadcasts?: boolean;
+  clients: number;
+  contradicts?: boolean;
+  dead_letters: number;
+  enabled: boolean;
+  lag: number;
+  lag_seconds?: number;
+  lite_mode?: "shared" | "exclusive" | "wildcard";
+  lite_parent?: string;
+  name: string;
+  rate_out?: number;
+  retries: number;
+  system?: boolean;
+  taken?: number;
+  topics: number;
+}
+export interface StoredDeadLetter {
+  attempts: number;
+  body: string;
+  broker: string;
+  cut?: boolean;
+  died: string;
+  encoding: string;
+  flag?: number;
+  id?: string;
+  keys?: string;
+  offset: number;
+  position: number;
+  properties: {
+    [k: string]: string;
+  };
+  queue: number;
+  sent: string;
+  size: number;
+  tag?: string;
+  topic?: string;
+}
+export interface DeadLetters {
+  letters: StoredDeadLetter[];
+  next?: number;
+  total: number;
+}
+export interface Dialed {
+  address?: string;
+  error?: string;
+  refused?: boolean;
+}
+export interface Drain {
+  safe: boolean;
+  since?: string;
+  waits_for: string[];
+}
+export interface Election {
+  cause: string;
+  former?: string;
+  leaderless_ms?: number;
+  node: string;
+  time: string;
+}
+export interface Event {
+  action?: string;
+  fields?: {
+    [k: string]: string;
+  };
+  kind: string;
+  minor?: boolean;
+  node: string;
+  number: number;
+  text: string;
+  time: string;
+}
+export interface FloatingAddress {
+  address: string;
+  holders: string[];
+  owner: string;
+}
+export interface GroupAccess {
+  error?: string;
+  group: string;
+  on: boolean;
+  users: User[];
+}
+export interface Matches {
+  consumers: string[];
+  topics: string[];
+}
+export interface MemberView {
+  address: string;
+  applied_index: number;
+  broker_id: number;
+  build: string;
+  catalog?: string;
+  catalog_failing_ms?: number;
+  catalog_problem?: string;
+  catalog_revision?: number;
+  cluster: string;
+  cluster_id?: string;
+  commit_index: number;
+  connections: number;
+  consumer_groups: number;
+  contradicting?: string[];
+  damage?: string;
+  disk?: string;
+  disk_free_bytes?: number;
+  disk_reserve_bytes?: number;
+  disk_total_bytes?: number;
+  drained?: boolean;
+  failure?: string;
+  feature_level?: number;
+  first_index: number;
+  flush: string;
+  group: string;
+  id: string;
+  last_index: number;
+  leader: string;
+  log_bytes: number;
+  log_holder?: BrokerLogHolder;
+  machine?: string;
+  namesrv: {
+    [k: string]: string;
+  };
+  node: string;
+  operations?: BrokerOperation[];
+  parked_pulls: number;
+  peers?: string[];
+  recovered: boolean;
+  resizing_topics?: string[];
+  retired_groups?: string[];
+  retirement?: string;
+  role: string;
+  scrub: Scrub;
+  serving: boolean;
+  stalled_ms?: number;
+  term: number;
+  tier?: Tier;
+  topics: number;
+  waiting?: string;
+  zone?: string;
+}
+export interface Scrub {
+  bytes: number;
+  bytes_per_second: number;
+  last_pass?: string;
+  passes: number;
+}
+export interface Tier {
+  archive?: string;
+  bytes: number;
+  damaged_objects?: number;
+  failing_ms?: number;
+  first_damaged_object?: string;
+  intervals: number;
+  lag_bytes: number;
+  lag_ms: number;
+  oldest?: string;
+  owner?: number;
+  problem?: string;
+  state: string;
+}
+export interface Message {
+  body: string;
+  cut?: boolean;
+  deliveries: number;
+  encoding: "text" | "base64";
+  flag?: number;
+  id: string;
+  keys?: string;
+  offset: number;
+  position: number;
+  properties: {
+    [k: string]: string;
+  };
+  queue: number;
+  sender: string;
+  sent: string;
+  size: number;
+  stored: string;
+  tag?: string;
+  topic: string;
+  unique_id?: string;
+}
+export interface Moved {
+  again: number;
+  left_out: number;
+  moves: BrokerMove[];
+}
+export interface NameServer {
+  address: string;
+  error?: string;
+  registered: {
+    [k: string]: string;
+  };
+}
+export interface NameServers {
+  groups: Routes[];
+  servers: NameServer[];
+}
+export interface Routes {
+  group: string;
+  shown: Route[];
+}
+export interface Route {
+  differs?: string;
+  followers?: string[];
+  leader?: string;
+  queues?: number;
+}
+export interface NewMember {
+  address: string;
+  ignore_space?: boolean;
+  node: string;
+  rate?: number;
+  voter: boolean;
+}
+export interface NewMessage {
+  body: string;
+  encoding?: string;
+  keys?: string;
+  priority?: number;
+  tag?: string;
+}
+export interface NewRule {
+  actions: string[];
+  deny?: boolean;
+  from?: string[];
+  resource: string;
+}
 export interface NodeConfiguration {
-  admin: string; error?: string; node: string; settings: Setting[] | null; overrides: { group: string; name: string; value: string; key: string }[] | null;
+  admin: string;
+  error?: string;
+  node: string;
+  overrides: Override[] | null;
+  settings: Setting[] | null;
 }
-export interface DeadLetter { broker: string; topic?: string; keys?: string; tag?: string; died: string; attempts: number; queue: number; offset: number; encoding: string; body: string }
-export interface DeadLetters { total: number; letters: (DeadLetter & { position: number; size: number })[]; next?: number }
-export interface Resent { sent: number; before: number; letters: DeadLetter[]; missing?: string[] }
-export interface Step { kind: string; time?: string; group?: string; attempts?: number; due?: string; producer?: string; checks?: number; offset_id?: string; broker?: string; queue: number; offset: number }
-export interface Trace { id: string; topic: string; sender: string; steps: Step[]; groups: Fate[] }
-export interface Traces { messages: Trace[]; incomplete?: string[] }
-export interface Held { kind: string; topic: string; position: number; keys?: string; stored: string; due?: string; producer?: string; checks?: number }
-export interface Waiting { counts: Record<string, number>; first: Held[] }
+export interface Member {
+  address: string;
+  admin: string;
+  applied_index: number;
+  broker_id: number;
+  build: string;
+  catalog?: string;
+  catalog_failing_ms?: number;
+  catalog_problem?: string;
+  catalog_revision?: number;
+  cluster: string;
+  cluster_id?: string;
+  commit_index: number;
+  connections: number;
+  consumer_groups: number;
+  contradicting?: string[];
+  damage?: string;
+  disk?: string;
+  disk_free_bytes?: number;
+  disk_reserve_bytes?: number;
+  disk_total_bytes?: number;
+  drained?: boolean;
+  failure?: string;
+  feature_level?: number;
+  first_index: number;
+  flush: string;
+  group: string;
+  id: string;
+  last_index: number;
+  leader: string;
+  log_bytes: number;
+  log_holder?: BrokerLogHolder;
+  machine?: string;
+  namesrv: {
+    [k: string]: string;
+  };
+  node: string;
+  operations?: BrokerOperation[];
+  parked_pulls: number;
+  peers?: string[];
+  pid: number;
+  recovered: boolean;
+  resizing_topics?: string[];
+  retired_groups?: string[];
+  retirement?: string;
+  role: string;
+  scrub: Scrub;
+  serving: boolean;
+  stalled_ms?: number;
+  started?: string;
+  term: number;
+  tier?: Tier;
+  topics: number;
+  version: string;
+  waiting?: string;
+  zone?: string;
+}
+export interface Nodes {
+  alarms: string[];
+  expiring_certificates?: Certificate[];
+  faults: Sentence[];
+  floating?: FloatingAddress[];
+  members: Member[] | null;
+  raft: {
+    [k: string]: Raft;
+  };
+  silent: string[] | null;
+}
+export interface Raft {
+  group: string;
+  images: number[];
+  leader: string;
+  members: Peer[];
+  self: string;
+  term: number;
+  uuid: string;
+}
+export interface Peer {
+  address: string;
+  admin?: string;
+  id: string;
+  last_contact_ms: number;
+  leader: boolean;
+  match_index: number;
+  node: string;
+  paused?: string;
+  refused?: string;
+  stuck_ms?: number;
+  unfit?: string;
+  unfit_reason?: string;
+  voter: boolean;
+}
+export interface Process {
+  admins?: string[];
+  awaited?: string[];
+  expiring_certificates?: Certificate[];
+  floating?: FloatingAddress[];
+  groups?: string[];
+  members: MemberView[];
+  namesrv?: string;
+  now?: string;
+  pid: number;
+  started: string;
+  version: string;
+}
+export interface Reach {
+  client: Dialed;
+  node: string;
+  raft: Dialed;
+}
+export interface Reloaded {
+  changed: string[];
+  restart: string[];
+}
+export interface Resend {
+  again?: boolean;
+  dry_run?: boolean;
+  in?: {
+    [k: string]: number[];
+  };
+  key?: string;
+  offsets?: number[];
+  since?: string;
+  to: string;
+  topic?: string;
+}
+export interface Resent {
+  before: number;
+  letters: DeadLetter[];
+  missing?: string[];
+  sent: number;
+}
+export interface DeadLetter {
+  attempts: number;
+  body: string;
+  broker: string;
+  cut?: boolean;
+  died: string;
+  encoding: string;
+  flag?: number;
+  id?: string;
+  keys?: string;
+  offset: number;
+  properties: {
+    [k: string]: string;
+  };
+  queue: number;
+  sent: string;
+  tag?: string;
+  topic?: string;
+}
+export interface Reset {
+  dry_run?: boolean;
+  to: string;
+  topic?: string;
+}
+export interface Sent {
+  id: string;
+  offset: number;
+  queue: number;
+}
 export interface History {
-  step: number; times: number[]; values: Record<string, (number | null)[] | undefined>; latest: Record<string, number | undefined>; untracked?: boolean;
-  elections: { time: string; node: string; former?: string; brokerGroup?: string }[];
+  elections: Election[];
+  latest: {
+    [k: string]: number;
+  };
+  range: string;
+  step: number;
+  times: number[];
+  untracked?: boolean;
+  values: {
+    [k: string]: (number | null)[];
+  };
 }
-export interface Finding { id: string; severity: "warning" | "critical"; params?: Record<string, string>; summary: string; action: string; detail?: string }
-export interface Health { status: "ok" | "warning" | "critical"; findings: Finding[]; omitted?: Record<string, number> }
+export interface Session {
+  cluster: string;
+  groups: string[];
+  required: boolean;
+  super?: boolean;
+  token: boolean;
+  user?: string;
+}
+export interface Story {
+  ended?: BrokerEnded;
+  groups: BrokerFate[];
+  held?: Held;
+  message: Message;
+}
+export interface Switch {
+  on: boolean;
+}
+export interface TierSizes {
+  archived: boolean;
+  complete: boolean;
+  topics: {
+    [k: string]: number;
+  };
+}
+export interface Topic {
+  inactive_reserve_time?: string;
+  messages: number;
+  name: string;
+  perm: string;
+  rate_in?: number;
+  rate_out?: number;
+  read_queues: number;
+  static_queues?: number;
+  stored: number;
+  system?: boolean;
+  type?: string;
+  write_queues: number;
+}
+export interface TopicAccess {
+  on: boolean;
+  users: TopicUser[];
+}
+export interface TopicChange {
+  compacted?: boolean;
+  lite_expiration?: string;
+  perm: number;
+  queues: number;
+  retention?: string;
+  settings?: {
+    [k: string]: string;
+  };
+  type?: string;
+}
+export interface Transfer {
+  to: string;
+}
+export interface UserChange {
+  disabled?: boolean;
+  password?: string;
+  super?: boolean;
+}
+export interface ConsumerTotal {
+  backlog: Backlog;
+  clients: number;
+  contradicts?: boolean;
+  enabled: boolean;
+  lag: number;
+  name: string;
+  rate_out: number;
+  retries: number;
+  system?: boolean;
+}
+export interface ListedQuota {
+  limits: QuotaRates;
+  subject: string;
+}
+export interface QuotaRates {
+  consume_bytes?: string;
+  consume_messages?: string;
+  send_bytes?: string;
+  send_messages?: string;
+}
+export interface NewRetention {
+  retention: string;
+}
+export interface Redelivery {
+  message: string;
+  topic?: string;
+}
 export interface Summary {
-  topics: number; consumers: number; lag: number; missing?: string[];
-  busiest_topics: Pick<Topic, "name" | "messages" | "rate_in" | "rate_out">[]; largest_lag: GroupActivity[];
+  busiest_topics: TopicTotal[];
+  consumers: number;
+  lag: number;
+  largest_lag: ConsumerTotal[];
+  missing?: string[];
+  topics: number;
 }
-export type GroupActivity = Pick<ConsumerGroup, "name" | "enabled" | "partlyPaused" | "contradicts" | "clients" | "lag" | "retries" | "backlog" | "rate_out">;
-export interface Matches { topics: string[]; consumers: string[] }
-export interface Outcomes { results: { group: string; status: "done" | "failed" | "unknown"; failure?: { error: string; sentence?: Sentence } }[] }
-export type LiteMode = "shared" | "exclusive" | "wildcard";
-export interface MissingGroup { broker: string; error: string }
-export interface LightQueue { broker: string; name: string; lite_topic?: string; min_offset: number; max_offset: number; since_write_ms: number }
-export interface LightListing { queues: LightQueue[]; next?: string; missing?: MissingGroup[] }
-export interface LightDetails extends LightQueue {
-  consumers: { group: string; offset: number; lag: number; in_flight: number }[]; more: boolean; subscribers: { group: string; client: string }[];
+export interface TopicTotal {
+  messages: number;
+  name: string;
+  rate_in: number;
+  rate_out: number;
+  system?: boolean;
 }
-export interface LightDescription { brokers: LightDetails[]; missing?: MissingGroup[] }
+export interface TierArchive {
+  archive: string;
+}
+export interface TierObject {
+  object: string;
+}
+export interface TrimRequest {
+  dry_run?: boolean;
+  previewed?: TrimmedQueue[];
+  to: string;
+}
+export interface TrimmedQueue {
+  after: number;
+  before: number;
+  queue: number;
+}
+export interface Trimmed {
+  kept: number;
+  messages: number;
+  queues: TrimmedQueue[];
+  unread?: number;
+}
+export interface Finding {
+  action: string;
+  detail?: string;
+  id: string;
+  params: {
+    [k: string]: string;
+  };
+  severity: "warning" | "critical";
+  summary: string;
+  unhealthy?: boolean;
+}
+export interface Health {
+  findings: Finding[];
+  omitted?: {
+    [k: string]: number;
+  };
+  status: "ok" | "warning" | "critical";
+  unhealthy?: boolean;
+}
+export interface LightadminConsumer {
+  group: string;
+  in_flight: number;
+  lag: number;
+  offset: number;
+}
+export interface LightDetails {
+  broker: string;
+  consumers: LightadminConsumer[];
+  lite_topic?: string;
+  max_offset: number;
+  min_offset: number;
+  more: boolean;
+  name: string;
+  parent: string;
+  since_use_ms: number;
+  since_write_ms: number;
+  subscribers: LightadminSubscriber[];
+}
+export interface LightadminSubscriber {
+  client: string;
+  group: string;
+}
+export interface LightDescription {
+  brokers: LightDetails[];
+  missing?: MissingGroup[];
+}
+export interface MissingGroup {
+  broker: string;
+  error: string;
+}
+export interface LightadminDetails {
+  consumers: LightadminConsumer[];
+  lite_topic?: string;
+  max_offset: number;
+  min_offset: number;
+  more: boolean;
+  name: string;
+  parent: string;
+  since_use_ms: number;
+  since_write_ms: number;
+  subscribers: LightadminSubscriber[];
+}
+export interface LightQueue {
+  broker: string;
+  lite_topic?: string;
+  max_offset: number;
+  min_offset: number;
+  name: string;
+  parent: string;
+  since_use_ms: number;
+  since_write_ms: number;
+}
+export interface LightListing {
+  missing?: MissingGroup[];
+  next?: string;
+  queues: LightQueue[];
+  total: number;
+}
+export interface LightadminPage {
+  more: boolean;
+  queues: LightadminQueue[];
+  total: number;
+}
+export interface LightadminQueue {
+  lite_topic?: string;
+  max_offset: number;
+  min_offset: number;
+  name: string;
+  parent: string;
+  since_use_ms: number;
+  since_write_ms: number;
+}
+export interface LossItem {
+  consumer_group?: string;
+  kind: string;
+  messages: number;
+  retention_ns?: number;
+  topic: string;
+}
+export interface LossReport {
+  history: number;
+  incomplete?: boolean;
+  items?: LossItem[];
+  more?: number;
+  pending: number;
+  undo_ns?: number;
+  unread: number;
+}
+export interface Fate {
+  before?: number;
+  client?: string;
+  deliveries?: number;
+  due?: string;
+  fate: string;
+  filter?: string;
+  group: string;
+}
+export interface MsgtraceOrigin {
+  id: string;
+  keys?: string;
+  sender: string;
+  sent: string;
+  tag?: string;
+  topic: string;
+}
+export interface Traces {
+  incomplete?: string[];
+  messages: Trace[];
+  more?: boolean;
+}
+export interface Trace {
+  groups: Fate[];
+  id: string;
+  keys?: string;
+  sender: string;
+  sent: string;
+  steps: Step[];
+  tag?: string;
+  topic: string;
+}
+export interface Step {
+  attempts?: number;
+  broker?: string;
+  checks?: number;
+  due?: string;
+  group?: string;
+  kind: string;
+  offset: number;
+  offset_id?: string;
+  producer?: string;
+  queue: number;
+  time?: string;
+}
+export interface RestorePromoted {
+  alive?: string;
+  fenced?: {
+    [k: string]: string[];
+  };
+  groups: RestorePromotedGroup[];
+  needs_token?: boolean;
+  set_aside?: RestoreSetAside[];
+}
+export interface RestorePromotedGroup {
+  archive: string;
+  group: string;
+  name_servers: string[];
+  node: string;
+  restorable?: string;
+  restored?: RestoreResult;
+}
+export interface RestoreResult {
+  archive: string;
+  at?: string;
+  first_index: number;
+  keep_offsets: boolean;
+  last_appended: string;
+  last_index: number;
+  lineage: string;
+  owner: number;
+  read_only: boolean;
+  warnings?: string[];
+}
+export interface RestoreSetAside {
+  dir: string;
+  group: string;
+  node: string;
+}
+export interface RestorePromotion {
+  absent?: string[];
+  at?: string;
+  cluster?: string;
+  dry_run?: boolean;
+  running?: string[];
+  set_aside?: {
+    [k: string]: string[];
+  };
+  skip_damaged?: boolean;
+  take_over?: boolean;
+  without?: string[];
+}

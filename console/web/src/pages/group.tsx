@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { merged, type Parts, useLink } from "../group";
 import { Findings, useHealth } from "../health";
 import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
-import { backlogOf, type InGroup, mergeConsumer, rowsOf } from "../merge";
+import { type MergedHistory, backlogOf, type InGroup, mergeConsumer, rowsOf } from "../merge";
 import { withParameter } from "../route";
 import { useFormat, useText } from "../text";
 import type { Consumer, Contradiction, GroupQueue, History, Instances } from "../types";
@@ -81,7 +81,7 @@ export function GroupPage(props: { name: string }) {
   );
 }
 
-function Tiles(props: { of: Consumer; history?: History }) {
+function Tiles(props: { of: Consumer; history?: MergedHistory }) {
   const t = useText();
   const f = useFormat();
   const g = props.of;

@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
 import { merged, type Parts, useLink, useWatchShown } from "../group";
-import { backlogOf, mergeGroups } from "../merge";
+import { type Merged, backlogOf, mergeGroups } from "../merge";
 import { withParameter } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
-import type { ConsumerGroup, GroupActivity } from "../types";
+import type { ConsumerGroup } from "../types";
 import { Command } from "../ui/command";
 import { Checkbox, DialogButton } from "../ui/forms";
 import { Icon } from "../ui/icons";
@@ -62,6 +62,8 @@ export function GroupsPage() {
     </Page>
   );
 }
+
+type GroupActivity = Merged<Pick<ConsumerGroup, "enabled" | "contradicts" | "clients" | "lag" | "retries" | "backlog" | "rate_out">>;
 
 function status(g: GroupActivity): [TextKey, Tone?] {
   if (!g.enabled) return [g.partlyPaused ? "partlyPaused" : "paused", "warning"];

@@ -4,15 +4,10 @@ import { Body } from "../body";
 import { merged, useFetchFrom, useLink, useShown } from "../group";
 import { useAddress } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
-import type { Fate, Message, Traces } from "../types";
+import type { Fate, Story, Traces } from "../types";
 import { Badge, Card, Empty, ErrorNotice, Facts, Loaded, Notice, Page, Time, type Tone } from "../ui/layout";
 import { Table } from "../ui/table";
 import { Redeliver, Timeline } from "./timeline";
-
-interface Story {
-  message: Message;
-  groups: Fate[];
-}
 
 /** MessagePage shows a message, its timeline, and for each consumer group whether it was consumed, or why not. */
 export function MessagePage(props: { name: string }) {

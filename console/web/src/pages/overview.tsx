@@ -5,7 +5,7 @@ import { Findings, HealthBadge, useHealth } from "../health";
 import { DiskTile, HistoryCharts, LatencyTile, RateTile, sumHistories, useRange } from "../history";
 import { backlogOf, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
-import type { Event, GroupActivity, History, Nodes, Summary } from "../types";
+import type { ConsumerTotal, Event, History, Nodes, Summary } from "../types";
 import { Card, Empty, ErrorNotice, Loaded, Notice, Page, Tile } from "../ui/layout";
 import { Table } from "../ui/table";
 import { EventTable, newestFirst } from "./events";
@@ -85,7 +85,7 @@ export function OverviewPage() {
   );
 }
 
-function LargestLag(props: { groups: GroupActivity[] }) {
+function LargestLag(props: { groups: ConsumerTotal[] }) {
   const t = useText();
   const link = useLink();
   return (

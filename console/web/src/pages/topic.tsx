@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { merged, type Parts, useLink, useWatchShown } from "../group";
 import { HistoryCharts, RateTile, sumHistories, useRange } from "../history";
-import { mergeTopic, rowsOf } from "../merge";
+import { type MergedHistory, type MergedTopic, mergeTopic, rowsOf } from "../merge";
 import { useFormat, useText } from "../text";
 import type { History, TopicAccess, TopicDetail } from "../types";
 import { Command } from "../ui/command";
@@ -27,7 +27,7 @@ export function TopicPage(props: { name: string }) {
   const history = sumHistories(histories);
   const access = merged(accesses, (all) => all[0].value); // all broker groups have the same users
   const x = topic.value;
-  const [deleting, setDeleting] = useState<TopicDetail>(); // the dialog outlives the topic, to report broker groups that still have it
+  const [deleting, setDeleting] = useState<MergedTopic>(); // the dialog outlives the topic, to report broker groups that still have it
   const badges = x && (
     <span>
       <Badge>{x.type || t("anyType")}</Badge>
@@ -72,7 +72,7 @@ export function TopicPage(props: { name: string }) {
   );
 }
 
-function Tiles(props: { of: TopicDetail; parts: Parts<TopicDetail>; history?: History }) {
+function Tiles(props: { of: MergedTopic; parts: Parts<TopicDetail>; history?: MergedHistory }) {
   const t = useText();
   const f = useFormat();
   const x = props.of;
@@ -90,7 +90,7 @@ function Tiles(props: { of: TopicDetail; parts: Parts<TopicDetail>; history?: Hi
   );
 }
 
-function Readers(props: { of: TopicDetail }) {
+function Readers(props: { of: MergedTopic }) {
   const t = useText();
   const link = useLink();
   return (

@@ -5,7 +5,7 @@ import { topicAttributes } from "../attributes";
 import { BrokerGroups, type Parts, useChangeEach, useChangeEverywhere, useLink, useNameCheck } from "../group";
 import { go } from "../route";
 import { type TextKey, useFormat, useText } from "../text";
-import type { Topic, TopicDetail } from "../types";
+import type { LossReport, Topic, TopicDetail } from "../types";
 import { Command, csvQuote } from "../ui/command";
 import { Checkbox, DeleteDialog, DialogButton, Field, FormDialog } from "../ui/forms";
 import { Icon } from "../ui/icons";
@@ -110,12 +110,6 @@ export function TopicForm(props: { old?: Parts<TopicDetail>; failed?: GroupFailu
   );
 }
 
-interface LossReport {
-  unread: number;
-  history: number;
-  undo_ns?: number;
-}
-
 const typingPause = 300; // ms
 
 /** ExpiryNotice says which messages a new retention would expire, and for how long that can be undone. */
@@ -150,7 +144,7 @@ function ExpiryNotice(props: { groups: string[]; topic: string; retention: strin
   );
 }
 
-export function DeleteTopic(props: { topic: TopicDetail; close: () => void }) {
+export function DeleteTopic(props: { topic: Pick<TopicDetail, "name" | "readers">; close: () => void }) {
   const t = useText();
   const link = useLink();
   const changeEverywhere = useChangeEverywhere();

@@ -3,17 +3,10 @@ import { useContext, useState } from "preact/hooks";
 import { type GroupFailure, path, request } from "../api";
 import { BrokerGroups, type Parts, useChangeEach } from "../group";
 import { useFormat, useText } from "../text";
-import type { TopicDetail } from "../types";
+import type { TopicDetail, Trimmed } from "../types";
 import { Command } from "../ui/command";
 import { Field, FormDialog } from "../ui/forms";
 import { Notice } from "../ui/layout";
-
-interface Trimmed {
-  queues: { queue: number; before: number; after: number }[];
-  messages: number;
-  unread?: number;
-  kept: number;
-}
 
 /** TrimTopic deletes only what its preview has shown, even if messages arrive in between. */
 export function TrimTopic(props: { of: Parts<TopicDetail>; failed?: GroupFailure[]; close: () => void }) {

@@ -1,11 +1,6 @@
 // Chinese for the messages of the API, by kind. The API returns English, with the kind and the parts of each message.
+import type { Sentence } from "../types";
 import { brokerErrorInChinese } from "./broker_errors";
-
-export interface Sentence {
-  kind: string;
-  parts?: Record<string, string>;
-  text?: string;
-}
 
 const translations: Record<string, string> = {
   archive_unreadable: "暂时无法读取归档",
