@@ -27,6 +27,9 @@ func loadText(t *testing.T, format, text string) (*Loaded, error) {
 }
 
 func TestFilesBeyondALimitGetAShortRefusal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it parses files of many megabytes")
+	}
 	const many = 11_000 // more than the YAML library nests
 	nested := func(open, shut string) string { return strings.Repeat(open, many) + "1" + strings.Repeat(shut, many) }
 	for _, tt := range []struct{ name, format, text, want string }{

@@ -54,7 +54,7 @@ func only(phases []phase, names []string) ([]phase, error) {
 }
 
 // build makes the program that all stages with real processes run.
-var build = stage{name: "build", script: `go build -o "${TEST_BINARY:-raftmq}" ./cmd/raftmq`}
+var build = stage{name: "build", script: lessGC + `go build -o "${TEST_BINARY:-raftmq}" ./cmd/raftmq`}
 
 // clients builds the stock clients, so that no compiler runs beside the suites that use them.
 var clients = stage{name: "clients", script: "scripts/clients.sh"}
@@ -65,11 +65,14 @@ const lessGC = "GOGC=400 GOMEMLIMIT=4GiB "
 // hoursOfRetention names the two tests that take as long as the rest of test/tier.
 const hoursOfRetention = "TestUnacknowledgedMessageDelaysExpiry|TestShortenedRetentionCanBeUndoneForAWhile"
 
-// quick is "make test". It needs nothing but Go. The packages that it leaves out have stages of their own.
+// quick is "make test". It needs nothing but Go. Other stages run the packages that it leaves out: the suites and tools
+// in test/, and the families of commands, each of which links the whole product. The simulations stand first, so that
+// the run does not end with a long package on one core.
 func quick() []phase {
 	return []phase{{lanes: 1, stages: []stage{
 		{name: "test", tests: &goTest{env: lessGC, flags: "-short -p 3",
-			packages: "$(go list ./... | grep -v -E '/test/(catalog|tier|fulldisk|light|priority)|/cmd/internal/(node/agent|histories|contract)')"}},
+			packages: "./test/sim ./test/simcluster ./test/mutants ./cmd/internal/cli " +
+				"$(go list ./... | grep -v -e /test/ -e /cmd/) $(go list ./cmd/internal/node/... | grep -v /agent)"}},
 	}}}
 }
 

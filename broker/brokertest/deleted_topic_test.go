@@ -1,4 +1,4 @@
-package client_test
+package brokertest_test
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ import (
 )
 
 // A producer keeps its route for a while after somebody else has deleted the topic. A broker would create the topic
-// again for such a send.
+// again for such a send. In package client, this test would make go test compile the whole broker a second time.
 func TestNoAutoCreateDoesNotBringBackADeletedTopic(t *testing.T) {
 	t.Setenv("GOTMPDIR", vfs.LargeMemDir(t)) // the cluster keeps its data in t.TempDir(), and a slow fsync would fail a send
 	mq := brokertest.Start(t, brokertest.Options{Topics: []string{"single", "batch", "control"}})
