@@ -4,7 +4,7 @@
 #   scripts/measure/leases.sh [COUNT [SECONDS]]   default: 1000000 messages that are taken at once, and 5 s for each rate
 #
 # First COUNT messages are taken for an hour: memory of the members, restarts, and the time of an acknowledgement then. Then consumers take and acknowledge
-# messages, beside others that pull. Let nothing else run meanwhile. scripts/performance.sh measures what clients of RocketMQ 5 do.
+# messages, beside others that pull. Let nothing else run meanwhile. scripts/measure/performance.sh measures what clients of RocketMQ 5 do.
 #
 # TMPDIR is where the data lies, 4 GB at most. PORT (25500) to PORT+99 are used.
 set -euo pipefail

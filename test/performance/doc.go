@@ -1,5 +1,5 @@
 // Command performance measures raftmq beside its peers, and writes the tables and the chart of docs/performance.md.
-// scripts/performance.sh prepares its tools and runs it. Measuring needs Linux.
+// scripts/measure/performance.sh prepares its tools and runs it. Measuring needs Linux.
 //
 // # Flow
 //

@@ -19,7 +19,7 @@ func (o *options) resultsFile() string { return filepath.Join(o.docs, "performan
 
 func main() {
 	var o options
-	flag.StringVar(&o.tools, "tools", "", "`directory` that scripts/performance.sh has prepared")
+	flag.StringVar(&o.tools, "tools", "", "`directory` that scripts/measure/performance.sh has prepared")
 	flag.StringVar(&o.raftmq, "raftmq", "", "`program` to measure")
 	flag.StringVar(&o.baseline, "baseline", "", "another raftmq `program`; the comparison is printed, and stays out of the page")
 	flag.StringVar(&o.peers, "peers", "", "`versions` of the peers, for the page")
