@@ -38,15 +38,20 @@ func (p *Proxy) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.
 
 // acknowledge acknowledges one message. With dead, the message also goes to the dead-letter queue.
 func (k *leaseKeeper) acknowledge(ctx context.Context, l lease, dead bool) error {
+	err := k.sendAck(ctx, l, dead)
+	if err == nil {
+		k.renewals.settle(l)
+	}
+	return err
+}
+
+func (k *leaseKeeper) sendAck(ctx context.Context, l lease, dead bool) error {
 	h := protocol.AckMessageHeader{
 		ConsumerGroup: l.group, Topic: l.topic, QueueID: l.receipt.QueueID, Receipt: l.receipt.String(), Offset: l.receipt.QueueOffset, DeadLetter: dead,
 		LiteTopic: l.liteTopic,
 	}
 	_, err := k.session.brokers.invokeIdempotent(ctx, l.receipt.BrokerName, command(protocol.CodeAckMessage, &h, nil))
-	if err = leaseError(err); err == nil {
-		k.renewals.settle(l)
-	}
-	return err
+	return leaseError(err)
 }
 
 // overall is the status that all entries have, or that they differ.

@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,10 +37,11 @@ func (k *leaseKeeper) acknowledgeAll(ctx context.Context, byBroker map[string]ac
 	all.Wait()
 }
 
-// acknowledgeAt sends the acknowledgements for one broker group: as a batch if it accepts that, else one by one.
+// acknowledgeAt sends the acknowledgements for one broker group, in a batch with those of concurrent calls. If the
+// broker refuses a batch, which it does for a single wrong entry, they are sent one by one.
 func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held acks) {
 	hasLite := slices.ContainsFunc(held, func(a ack) bool { return a.lease.liteTopic != "" }) // a batch cannot name lite topics
-	if len(held) > 1 && !hasLite && k.acknowledgeBatch(ctx, broker, held) {
+	if !hasLite && k.acknowledgeInBatch(ctx, broker, held) {
 		return
 	}
 	for _, a := range held {
@@ -45,26 +49,16 @@ func (k *leaseKeeper) acknowledgeAt(ctx context.Context, broker string, held ack
 	}
 }
 
-// acknowledgeBatch is one request for all. It reports false if the broker refuses it, which it does for a single wrong
-// entry.
-func (k *leaseKeeper) acknowledgeBatch(ctx context.Context, broker string, held acks) bool {
-	body := protocol.BatchAckRequest{BrokerName: broker}
-	for _, a := range held {
-		r := a.lease.receipt
-		body.Acks = append(body.Acks, protocol.BatchAck{
-			Bits: []byte{1}, ConsumerGroup: a.lease.group, Topic: a.lease.topic, QueueID: r.QueueID, StartOffset: r.QueueOffset,
-			PopTime: r.PopTime, InvisibleTime: r.InvisibleTime, Mark: r.Mark, ReviveQueue: r.ReviveQueue,
-		})
-	}
-	resp, err := k.session.brokers.invokeIdempotent(ctx, broker, command(protocol.CodeBatchAckMessage, noHeader{}, body.Encode()))
-	if effectOf(err) == refused {
+// acknowledgeInBatch reports whether it has set the status of the entries.
+func (k *leaseKeeper) acknowledgeInBatch(ctx context.Context, broker string, held acks) bool {
+	target := ackTarget{broker, held[0].lease.group, held[0].lease.topic, k.session.brokers.credentials(ctx).key()}
+	lost, isSender, err := k.acks.submit(ctx, target, held, func(leases []lease) (map[place]bool, error) {
+		return k.sendAcks(ctx, broker, leases)
+	})
+	// The sender's failure may be due to its own deadline.
+	if err != nil && ctx.Err() == nil && (!isSender || errors.Is(err, errBatchRefused)) {
 		return false
 	}
-	var h protocol.BatchAckResponseHeader
-	if err == nil {
-		err = h.Decode(resp.Ext)
-	}
-	lost := placesIn(h.Lost)
 	for _, a := range held {
 		r := a.lease.receipt
 		switch {
@@ -78,6 +72,53 @@ func (k *leaseKeeper) acknowledgeBatch(ctx context.Context, broker string, held 
 		}
 	}
 	return true
+}
+
+var errBatchRefused = errors.New("the batch of acknowledgements was refused")
+
+// sendAcks acknowledges leases in one request, and returns the messages that other consumers have taken since.
+func (k *leaseKeeper) sendAcks(ctx context.Context, broker string, leases []lease) (lost map[place]bool, err error) {
+	if len(leases) == 1 {
+		return nil, k.sendAck(ctx, leases[0], false)
+	}
+	body := protocol.BatchAckRequest{BrokerName: broker, Acks: bitSetsOf(leases)}
+	resp, err := k.session.brokers.invokeIdempotent(ctx, broker, command(protocol.CodeBatchAckMessage, noHeader{}, body.Encode()))
+	if effectOf(err) == refused {
+		return nil, fmt.Errorf("%w: %w", errBatchRefused, err)
+	}
+	var h protocol.BatchAckResponseHeader
+	if err == nil {
+		err = h.Decode(resp.Ext)
+	}
+	return placesIn(h.Lost), err
+}
+
+// bitSetBits is the most offsets that a bit set spans. The offsets come from the client, and may be far apart.
+const bitSetBits = 1024
+
+// bitSetsOf returns one entry for the messages that one pop has taken from a queue. It sorts leases.
+func bitSetsOf(leases []lease) (sets []protocol.BatchAck) {
+	slices.SortFunc(leases, func(a, b lease) int {
+		x, y := &a.receipt, &b.receipt
+		return cmp.Or(cmp.Compare(x.PopTime, y.PopTime), cmp.Compare(x.QueueID, y.QueueID), cmp.Compare(x.QueueOffset, y.QueueOffset))
+	})
+	for i := range leases {
+		l, r := &leases[i], &leases[i].receipt
+		if len(sets) == 0 || !fitsBitSet(&sets[len(sets)-1], r) {
+			sets = append(sets, protocol.BatchAck{
+				ConsumerGroup: l.group, Topic: l.topic, QueueID: r.QueueID, StartOffset: r.QueueOffset,
+				PopTime: r.PopTime, InvisibleTime: r.InvisibleTime, Mark: r.Mark, ReviveQueue: r.ReviveQueue,
+			})
+		}
+		sets[len(sets)-1].Set(r.QueueOffset)
+	}
+	return sets
+}
+
+// fitsBitSet reports whether set can take the message of r, whose offset is not below those in set.
+func fitsBitSet(set *protocol.BatchAck, r *protocol.Receipt) bool {
+	samePop := set.PopTime == r.PopTime && set.Mark == r.Mark && set.QueueID == r.QueueID
+	return samePop && uint64(r.QueueOffset-set.StartOffset) < bitSetBits
 }
 
 // place locates a message in a topic or its retry topic.

@@ -47,7 +47,7 @@ func TestAcknowledgements(t *testing.T) {
 			}
 		}
 	}
-	if len(s.acks) != 2 || len(s.batches) != 1 || len(s.batches[0].Acks) != 2 {
+	if len(s.acks) != 2 || len(s.batches) != 1 || len(s.batches[0].Acks) != 1 {
 		t.Errorf("the broker was asked %v, %v", s.acks, s.batches)
 	}
 	if _, err := s.proxy.AckMessage(s.client(t.Context()), &pb.AckMessageRequest{Group: groupG, Topic: topicT}); convert.CodeOf(err) != pb.Code_BAD_REQUEST {

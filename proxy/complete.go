@@ -17,9 +17,8 @@ import (
 const (
 	// sendAttempts is how often a producer tries to send a message.
 	sendAttempts = 3
-	// receiveBatch and pollTimeout are for push consumers.
-	receiveBatch = 32
-	pollTimeout  = 20 * time.Second
+	// pollTimeout is for push consumers.
+	pollTimeout = 20 * time.Second
 )
 
 // complete returns the settings of a client with what the server has to say. What the client said comes back as it was:
@@ -38,7 +37,10 @@ func (p *Proxy) complete(ctx context.Context, s *session, settings *pb.Settings)
 	subscription := settings.GetSubscription()
 	group := p.groups.sure(ctx, subscription.GetGroup().GetName())
 	subscription.Fifo = proto.Bool(group.ConsumeMessageOrderly)
-	subscription.ReceiveBatchSize = proto.Int32(receiveBatch)
+	subscription.ReceiveBatchSize = proto.Int32(batchMax)
+	if settings.GetClientType() == pb.ClientType_PUSH_CONSUMER && !group.ConsumeMessageOrderly {
+		subscription.ReceiveBatchSize = proto.Int32(prefetchMax)
+	}
 	subscription.LongPollingTimeout = durationpb.New(pollTimeout)
 	if isLite(settings.GetClientType()) { // most clients refuse to subscribe without both
 		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))

@@ -19,6 +19,7 @@ import (
 type leaseKeeper struct {
 	session  *session
 	renewals renewals
+	acks     ackQueues
 }
 
 // lease is a delivery of a message to a client.

@@ -107,7 +107,7 @@ func messagesOf(resp *remoting.Command) (messages []message.Message, err error) 
 			return nil, err
 		}
 		if messages == nil {
-			messages = make([]message.Message, 0, min(len(body)/size+1, batchMax))
+			messages = make([]message.Message, 0, min(len(body)/size+1, prefetchMax))
 		}
 		messages, body = append(messages, m), body[size:]
 	}

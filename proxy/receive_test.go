@@ -31,7 +31,8 @@ type script struct {
 	server *remoting.Server
 	pops   chan *remoting.Request // those that wait for their answer
 
-	clients func(*remoting.Request) // serves what is said of clients; nil: it is refused
+	clients  func(*remoting.Request) // serves what is said of clients; nil: it is refused
+	heldAcks chan *remoting.Request  // unless nil, it gets the acknowledgements, and the test answers them
 
 	mu        sync.Mutex
 	consumers []string // of the group, through other members
@@ -70,6 +71,10 @@ func newScript(t *testing.T) *script {
 func (s *script) serve(r *remoting.Request) {
 	if s.clients != nil && (r.Code == protocol.CodeHeartBeat || r.Code == protocol.CodeUnregisterClient) {
 		s.clients(r)
+		return
+	}
+	if s.heldAcks != nil && (r.Code == protocol.CodeAckMessage || r.Code == protocol.CodeBatchAckMessage) {
+		s.heldAcks <- r
 		return
 	}
 	s.mu.Lock()
@@ -238,6 +243,30 @@ func TestReceive(t *testing.T) {
 			t.Errorf("message %v", m)
 		}
 	})
+}
+
+func TestOnlyPushConsumersPrefetch(t *testing.T) {
+	for _, c := range []struct {
+		isPush bool
+		size   int32
+		want   string
+	}{{true, 32, ""}, {true, 100, "100"}, {true, 5000, "256"}, {false, 100, ""}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, req := newScript(t), receiveRequest("attempt")
+			req.AutoRenew, req.BatchSize, req.InvisibleDuration = c.isPush, c.size, durationpb.New(time.Minute)
+			done := make(chan error)
+			go func() { done <- s.proxy.ReceiveMessage(req, &answerStream{ctx: s.client(t.Context())}) }()
+			r := <-s.pops
+			most, _ := r.Ext.Get("maxMsgNums") // a broker of release 0.8 refuses more than 32
+			if got, _ := r.Ext.Get(protocol.FieldPrefetch); got != c.want || most != "32" {
+				t.Errorf("%+v: got maxMsgNums %s and prefetch %q", c, most, got)
+			}
+			s.give(r, 10)
+			if err := <-done; err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }
 
 // What a client does not get is given back, however it fails to.

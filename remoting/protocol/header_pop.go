@@ -9,6 +9,10 @@ const (
 	InitFromLast  int32 = 1
 )
 
+// FieldPrefetch in a pop is a number above its maxMsgNums. It says that the consumer keeps that many messages in a
+// cache, so a raftmq broker may return as many from a backlog. RocketMQ ignores it.
+const FieldPrefetch = "raftmq.prefetch"
+
 // PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's
 // own.
 type PopMessageHeader struct {
