@@ -24,6 +24,10 @@ import (
 // streamInFlightMax is how many forwarded requests may be in flight on one stream. The leader stops reading the stream while that many are unanswered.
 const streamInFlightMax = 65_536
 
+// listTimeMax is how much longer a follower waits for the response to a list. It stops waiting earlier if the leader is
+// replaced, because sweep then closes the stream.
+const listTimeMax = 2 * time.Minute
+
 // ErrStreamFull answers a request whose wait budget ran out while the stream to the leader was full.
 var ErrStreamFull = rpc.Refuse(rpc.ErrUnavailable, "the leader of the broker group could not take the request in time, try again")
 
@@ -300,6 +304,9 @@ func (f *Forwarder) send(l *leaderLink, stream *remoting.Conn, r *rpc.Request) {
 			f.releaseSlot(l)
 			r.Fail(rpc.ErrStopping)
 			return
+		}
+		if r.Rule.TakesList {
+			left += listTimeMax
 		}
 		sent := time.Now()
 		stream.Go(req, left, func(resp *remoting.Command, err error) {

@@ -44,6 +44,7 @@ type Rule struct {
 	MayPropose       bool                   // with ConfirmLeader: it is no mere query, so it is not repeated after an unknown outcome
 	ReadsDisk        bool                   // the handler reads the log or ConsumeQueue files, so it runs on Workers
 	SearchesArchive  bool                   // the handler may read much of the archive, so members give it ArchiveWaitMax more if there is one
+	TakesList        bool                   // the leader gives each item of the body time of its own, so a follower waits longer for its response
 	StoresMessage    bool                   // the request stores a message; a client whose connection has closed resends it elsewhere
 	ReturnsMaxOffset bool                   // the answer is where a queue ends, from which consumers without an offset begin
 	Handle           func(r *Request) error // nil while the member is starting
