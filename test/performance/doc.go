@@ -10,8 +10,8 @@
 //
 // # Invariants
 //
-//  1. One system runs at a time. raftmq and JetStream start empty for each turn. JVMs are warmed up once, and are
-//     suspended between their turns. Dirty pages are written out between turns.
+//  1. One system runs at a time. raftmq and JetStream start empty for each turn. JVMs are warmed up once
+//     (warmup_linux.go), and are suspended between their turns. Dirty pages are written out between turns.
 //  2. Each broker process and each client has a session of its own, because Linux schedules a session as one group.
 //  3. Ratios compare samples of the same round.
 //  4. A system that fails loses only its own samples, and makes the exit code 1.

@@ -51,8 +51,12 @@ func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string)
 
 // withProducer starts a Java producer, and calls use for each number of threads.
 func (r *runner) withProducer(protocol, address string, threads []int, use func(threads int) error) error {
+	topic := stockTopic
+	if protocol == "e2e" { // its consumer must find no backlog
+		topic = e2eTopic
+	}
 	err := retry(patience/2, func() error {
-		_, err := r.java.ask(0, protocol, address, stockTopic)
+		_, err := r.java.ask(0, protocol, address, topic)
 		return err
 	})
 	if err != nil {
@@ -68,25 +72,33 @@ func (r *runner) withProducer(protocol, address string, threads []int, use func(
 }
 
 // stockSends completes the template for each number of threads.
-func (r *runner) stockSends(s *system, d time.Duration, protocol, address string, template sample) error {
+func (r *runner) stockSends(s *system, d time.Duration, protocol, address string, threadCounts []int, template sample) error {
 	return r.withProducer(protocol, address, threadCounts, func(threads int) error {
 		if _, _, _, err := r.java.send(threads, d/3); err != nil {
 			return err
 		}
-		cpuBefore, compilingBefore := s.cpuMicros()
-		acknowledged, failed, seconds, err := r.java.send(threads, d)
+		x, err := r.sampleSends(s, threads, d, template)
 		if err != nil {
 			return err
 		}
-		if acknowledged == 0 {
-			return fmt.Errorf("all %.0f sends of the %s producer failed", failed, protocol)
-		}
-		x := template
-		x.Level, x.Rate, x.Failed = threads, acknowledged/seconds, failed/(acknowledged+failed)
-		cpuAfter, compilingAfter := s.cpuMicros()
-		x.CPU, x.Compiling = (cpuAfter-cpuBefore)/acknowledged, (compilingAfter-compilingBefore)/max(1, cpuAfter-cpuBefore)
 		return r.record(s, x)
 	})
+}
+
+// sampleSends measures the producer that runs.
+func (r *runner) sampleSends(s *system, threads int, d time.Duration, x sample) (sample, error) {
+	cpuBefore, compilingBefore := s.cpuMicros()
+	acknowledged, failed, seconds, err := r.java.send(threads, d)
+	if err != nil {
+		return x, err
+	}
+	if acknowledged <= 0 {
+		return x, fmt.Errorf("all %.0f sends of the Java producer failed", failed)
+	}
+	x.Level, x.Rate, x.Failed = threads, acknowledged/seconds, failed/(acknowledged+failed)
+	cpuAfter, compilingAfter := s.cpuMicros()
+	x.CPU, x.Compiling = (cpuAfter-cpuBefore)/acknowledged, (compilingAfter-compilingBefore)/max(1, cpuAfter-cpuBefore)
+	return x, nil
 }
 
 func (s *system) cpuMicros() (total, compiling float64) {
@@ -98,11 +110,16 @@ func (s *system) cpuMicros() (total, compiling float64) {
 }
 
 func (r *runner) remoting(s *system, d time.Duration) error {
-	return r.stockSends(s, d, "remoting", s.nameServer, sample{Section: remotingSection})
+	return r.stockSends(s, d, "remoting", s.nameServer, threadCounts, sample{Section: remotingSection})
 }
 
 func (r *runner) grpc(s *system, d time.Duration) error {
-	return r.stockSends(s, d, "grpc", s.grpc, sample{Section: grpcSection})
+	return r.stockSends(s, d, "grpc", s.grpc, threadCounts, sample{Section: grpcSection})
+}
+
+// grpcEndToEnd runs a producer and a push consumer.
+func (r *runner) grpcEndToEnd(s *system, d time.Duration) error {
+	return r.stockSends(s, 2*d, "e2e", s.grpc, []int{e2eThreads}, sample{Section: grpcE2ESection})
 }
 
 func (r *runner) delayed(s *system, d time.Duration) (err error) {
@@ -120,7 +137,7 @@ func (r *runner) delayed(s *system, d time.Duration) (err error) {
 	if rtt < 2*oneWayDelay {
 		return fmt.Errorf("the delay has no effect: a round trip takes %v", rtt)
 	}
-	return r.stockSends(s, d, "remoting", s.nameServer, sample{Section: delaySection, RoundTrip: rtt.Seconds() * 1000})
+	return r.stockSends(s, d, "remoting", s.nameServer, threadCounts, sample{Section: delaySection, RoundTrip: rtt.Seconds() * 1000})
 }
 
 // steady measures latency at a low rate, for longer than the other loads because a p99 needs many messages.

@@ -28,6 +28,10 @@ var (
 	pops          = figure{title: "Popped, msg/s", section: popSection, level: popsInFlight, value: rate}
 	acks          = figure{title: "Acknowledged, msg/s", section: ackSection, level: popsInFlight, value: rate}
 
+	grpcE2EFigures = []figure{
+		{title: "Messages per second", section: grpcE2ESection, level: e2eThreads, value: rate, spread: true},
+		{title: "CPU, µs", section: grpcE2ESection, level: e2eThreads, value: cpu, spread: true},
+	}
 	mixedFigures = []figure{
 		{title: "CPU, cores", section: mixedSection, value: func(x sample) float64 { return x.Cores }, spread: true},
 		{title: "Memory, MiB", section: mixedSection, value: func(x sample) float64 { return x.Memory }},
@@ -36,7 +40,7 @@ var (
 	}
 )
 
-// render writes the page and the chart, and prints the comparison of the first and the last part of the plan.
+// render writes the page and the chart, and prints the comparison with the baseline and RocketMQ.
 func render(o *options, out io.Writer) error {
 	file, err := os.Open(o.resultsFile())
 	if err != nil {
@@ -90,7 +94,7 @@ func (r *results) blocks() map[string]string {
 	serverCPU := figure{title: "CPU, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu}
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
 	return map[string]string{
-		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s.\n",
+		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s and until their rate is steady.\n",
 			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*3/2, r.WarmUpSeconds),
 		"remoting": r.table(append(threadRates(remotingSection), serverCPU), raftmq, raftmqOneGroup, rocketMQSingle, rocketMQDLedger),
 		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSingle, rocketMQDLedger) +
@@ -98,6 +102,7 @@ func (r *results) blocks() map[string]string {
 		"grpc": r.table(threadRates(grpcSection), raftmq, rocketMQProxy) +
 			fmt.Sprintf("\nWith %d in flight, `raftmq bench receive` pops %s messages per second and acknowledges %s (%s rounds).\n",
 				popsInFlight, r.cell(raftmq, pops), r.cell(raftmq, acks), r.rounds(raftmq, pops)),
+		"grpc-e2e":  r.table(grpcE2EFigures, raftmq, rocketMQProxy),
 		"generator": r.table(generator, raftmq, raftmqOneGroup, jetStreamSync, raftmqAsync, jetStream, rocketMQDLedger),
 		"mixed":     r.table(mixedFigures, raftmq, rocketMQSingle),
 		"latency": fmt.Sprintf("![p99 latency against offered load](%s)\n\nAt %s messages per second, p99 is %s ms, and %s ms for single RocketMQ (%s rounds).\n",
@@ -147,15 +152,23 @@ func (r *results) comparison() string {
 	}
 	rows := ""
 	figures := slices.Concat(rates, costs, []figure{sendLatency, steadyLatency, pops, acks})
+	for _, f := range grpcE2EFigures {
+		f.title = "gRPC end to end: " + f.title
+		figures = append(figures, f)
+	}
 	for _, f := range mixedFigures {
 		f.title = "Mixed workload: " + f.title
 		figures = append(figures, f)
 	}
 	for _, f := range figures {
 		f.spread = true
-		rows += row(f.title, r.cell(raftmq, f), r.cell(baseline, f), r.cell(rocketMQSingle, f),
-			summary(r.ratios(baseline, f), true), summary(r.ratios(rocketMQSingle, f), true),
-			r.rounds(raftmq, f)+", "+r.rounds(baseline, f)+", "+r.rounds(rocketMQSingle, f))
+		rocketMQ := rocketMQSingle
+		if f.section == grpcE2ESection {
+			rocketMQ = rocketMQProxy
+		}
+		rows += row(f.title, r.cell(raftmq, f), r.cell(baseline, f), r.cell(rocketMQ, f),
+			summary(r.ratios(baseline, f), true), summary(r.ratios(rocketMQ, f), true),
+			r.rounds(raftmq, f)+", "+r.rounds(baseline, f)+", "+r.rounds(rocketMQ, f))
 	}
 	return markdownTable([]string{"Median (range)", r.Version, cmp.Or(r.Baseline, baseline), rocketMQSingle, "Over baseline", "Over RocketMQ", "Rounds"}, rows)
 }

@@ -47,20 +47,22 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
 	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(ours, r.steady, r.remoting, r.pop)}
 	mixed = []*turn{newTurn(single, r.mixed), newTurn(ours, r.mixed)}
+	second = []*turn{newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd)}
 	if r.baseline != "" {
 		other := r.raftmqSystem(baseline, r.baseline, 3)
-		first, mixed = append(first, newTurn(other, r.steady, r.remoting, r.pop)), append(mixed, newTurn(other, r.mixed))
+		first = append(first, newTurn(other, r.steady, r.remoting, r.pop))
+		second = append(second, newTurn(other, r.grpc, r.grpcEndToEnd))
+		mixed = append(mixed, newTurn(other, r.mixed))
 	}
-	return first, []*turn{
-		newTurn(r.proxySystem(single, 22200), r.grpc),
-		newTurn(ours, r.grpc, r.delayed, r.generator, r.curve),
+	return first, append(second,
+		newTurn(ours, r.grpc, r.grpcEndToEnd, r.delayed, r.generator, r.curve),
 		newTurn(single, r.delayed, r.curve),
 		newTurn(r.rocketMQSystem(rocketMQDLedger, "run.sh", 22100, r.warmUp*4/3), r.remoting, r.delayed, r.generator, r.curve),
 		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.remoting, r.generator),
 		newTurn(jetStreamSystem(jetStreamSync, "always"), r.publish),
 		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),
 		newTurn(jetStreamSystem(jetStream, "2m"), r.publish),
-	}, mixed
+	), mixed
 }
 
 func runPlan(o *options, work string) error {

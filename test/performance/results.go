@@ -24,6 +24,7 @@ const (
 const (
 	remotingSection    = "remoting"
 	grpcSection        = "grpc"
+	grpcE2ESection     = "grpc end to end"
 	delaySection       = "delay"
 	generatorSection   = "generator"
 	sendLatencySection = "send latency"
@@ -38,6 +39,7 @@ const (
 const (
 	steadyRate        = 1000
 	popsInFlight      = 128
+	e2eThreads        = 128
 	latencyMillisMax  = 1000 // a higher p99 means overload
 	failedShareMax    = 0.01 // a higher share of failed requests means overload, and is marked in tables
 	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and is marked in tables

@@ -16,6 +16,7 @@ import (
 
 const (
 	stockTopic  = "stock"
+	e2eTopic    = "stock-e2e" // and its consumer group
 	readyWithin = 75 * time.Second
 )
 
@@ -102,11 +103,17 @@ func (s *system) launch(script string, port int, args ...string) error {
 	return cmd.Start()
 }
 
-func (r *runner) createTopic(s *system) error {
-	return retry(readyWithin, func() error {
-		_, err := output("", 0, r.raftmq, "topic", "create", stockTopic, "--queues", "8", "--type", "NORMAL", "-n", s.nameServer)
-		return err
-	})
+func (r *runner) createTopics(s *system) error {
+	for _, topic := range []string{stockTopic, e2eTopic} {
+		err := retry(readyWithin, func() error {
+			_, err := output("", 0, r.raftmq, "topic", "create", topic, "--queues", "8", "--type", "NORMAL", "-n", s.nameServer)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // raftmqSystem runs the cluster file that the program's own "config init" writes.
@@ -136,7 +143,7 @@ func (r *runner) raftmqSystem(name, program string, groups int) *system {
 				return err
 			}
 		}
-		return r.createTopic(s)
+		return r.createTopics(s)
 	}}
 }
 
@@ -165,7 +172,7 @@ func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Durat
 			if err := r.launchRocketMQ(s, script, port); err != nil {
 				return err
 			}
-			if err := r.createTopic(s); err != nil {
+			if err := r.createTopics(s); err != nil {
 				return err
 			}
 			return r.settle(s)
@@ -175,7 +182,7 @@ func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Durat
 			if _, err := r.bench(s, warmUp/4, "e2e", "--warmup", "0s", "--rate", "3000", "-w", "16"); err != nil {
 				log.Printf("%s: warming up: %v", name, err)
 			}
-			return r.warmProducer("remoting", s.nameServer, warmUp*3/4)
+			return r.warmProducer(s, "remoting", s.nameServer, warmUp*3/4)
 		},
 	}
 }
@@ -194,16 +201,8 @@ func (r *runner) proxySystem(backend *system, port int) *system {
 				return conn.Close()
 			})
 		},
-		warmUp: func(s *system) error { return r.warmProducer("grpc", s.grpc, r.warmUp) },
+		warmUp: func(s *system) error { return r.warmProducer(s, "e2e", s.grpc, r.warmUp) },
 	}
-}
-
-// warmProducer warms up both the client and the server. One thread leaves a core to their compilers.
-func (r *runner) warmProducer(protocol, address string, d time.Duration) error {
-	return r.withProducer(protocol, address, []int{16, 1, 128, 1}, func(threads int) error {
-		_, _, _, err := r.java.send(threads, d/4)
-		return err
-	})
 }
 
 const jetStreamServers = "127.0.0.1:22300,127.0.0.1:22301,127.0.0.1:22302"

@@ -1,13 +1,18 @@
+import java.util.Map;
 import java.util.Random;
 import java.util.Scanner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.FilterExpression;
+import org.apache.rocketmq.client.apis.consumer.PushConsumer;
 import org.apache.rocketmq.client.apis.producer.Producer;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendStatus;
@@ -20,12 +25,18 @@ import org.apache.rocketmq.common.message.Message;
  * <pre>
  * remoting NAMESRV TOPIC   starts a producer with its defaults
  * grpc ENDPOINT TOPIC      starts a producer with its defaults, but without TLS
+ * e2e ENDPOINT TOPIC       starts that producer, and a push consumer with its defaults in the consumer group TOPIC
  * send THREADS MILLIS      answers with the acknowledged sends, the failed sends and the seconds that they took
- * close                    stops the producer
+ * close                    stops the clients
  * </pre>
+ *
+ * With a consumer, the producer stays at most UNCONSUMED_MAX messages ahead. The time then includes the wait for the
+ * last message, and one that does not arrive counts as failed.
  */
 public class Producers {
     private static final byte[] BODY = new byte[1024];
+    private static final int UNCONSUMED_MAX = 1024;
+    private static volatile Semaphore window; // null without a consumer
     private static Callable<Boolean> sender;
     private static AutoCloseable closer;
 
@@ -45,7 +56,11 @@ public class Producers {
         switch (words[0]) {
             case "remoting" -> startRemoting(words[1], words[2]);
             case "grpc" -> startGrpc(words[1], words[2]);
-            case "close" -> closer.close();
+            case "e2e" -> startEndToEnd(words[1], words[2]);
+            case "close" -> {
+                closer.close();
+                window = null;
+            }
             case "send" -> {
                 return send(Integer.parseInt(words[1]), Long.parseLong(words[2]));
             }
@@ -64,10 +79,58 @@ public class Producers {
 
     private static void startGrpc(String endpoint, String topic) throws Exception {
         ClientServiceProvider provider = ClientServiceProvider.loadService();
-        ClientConfiguration configuration = ClientConfiguration.newBuilder().setEndpoints(endpoint).enableSsl(false).build();
-        Producer producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic).build();
+        Producer producer = provider.newProducerBuilder().setClientConfiguration(withoutTls(endpoint)).setTopics(topic).build();
         sender = () -> producer.send(provider.newMessageBuilder().setTopic(topic).setBody(BODY).build()) != null;
         closer = producer;
+    }
+
+    private static void startEndToEnd(String endpoint, String topic) throws Exception {
+        window = new Semaphore(UNCONSUMED_MAX);
+        PushConsumer consumer = ClientServiceProvider.loadService().newPushConsumerBuilder().setClientConfiguration(withoutTls(endpoint))
+            .setConsumerGroup(topic).setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
+            .setMessageListener(message -> {
+                window.release();
+                return ConsumeResult.SUCCESS;
+            }).build();
+        startGrpc(endpoint, topic);
+        AutoCloseable producer = closer;
+        closer = () -> {
+            producer.close();
+            consumer.close();
+        };
+        for (int i = 0; i < 64; i++) { // a new consumer looks for its queues after a second
+            window.acquire();
+            sender.call();
+        }
+        missing();
+    }
+
+    private static ClientConfiguration withoutTls(String endpoint) {
+        return ClientConfiguration.newBuilder().setEndpoints(endpoint).enableSsl(false).build();
+    }
+
+    /** Waits for the messages that the consumer has not got yet, and returns how many did not come. */
+    private static int missing() throws InterruptedException {
+        if (window == null) {
+            return 0;
+        }
+        int missing = window.tryAcquire(UNCONSUMED_MAX, 5, TimeUnit.SECONDS) ? 0 : UNCONSUMED_MAX - window.availablePermits();
+        window = new Semaphore(UNCONSUMED_MAX);
+        return missing;
+    }
+
+    /** Sends one message, unless the consumer is too far behind. */
+    private static void sendOne(LongAdder acknowledged, LongAdder failed) {
+        try {
+            if (window == null || window.tryAcquire(100, TimeUnit.MILLISECONDS)) {
+                (sender.call() ? acknowledged : failed).increment();
+            }
+        } catch (Exception e) {
+            failed.increment();
+            if (window != null) {
+                window.release();
+            }
+        }
     }
 
     private static String send(int threads, long millis) throws InterruptedException {
@@ -77,11 +140,7 @@ public class Producers {
         for (int i = 0; i < threads; i++) {
             pool.execute(() -> {
                 for (long end = deadline.join(); System.nanoTime() - end < 0; ) {
-                    try {
-                        (sender.call() ? acknowledged : failed).increment();
-                    } catch (Exception e) {
-                        failed.increment();
-                    }
+                    sendOne(acknowledged, failed);
                 }
             });
         }
@@ -89,6 +148,7 @@ public class Producers {
         long start = System.nanoTime();
         deadline.complete(start + TimeUnit.MILLISECONDS.toNanos(millis));
         pool.awaitTermination(1, TimeUnit.HOURS);
-        return acknowledged + " " + failed + " " + (System.nanoTime() - start) / 1e9;
+        int missing = missing();
+        return (acknowledged.sum() - missing) + " " + (failed.sum() + missing) + " " + (System.nanoTime() - start) / 1e9;
     }
 }
