@@ -12,7 +12,8 @@ finish() {
 }
 trap finish EXIT
 
-build() { CGO_ENABLED=0 go build -trimpath -o "$1" ./cmd/raftmq; }
+# build FILE: the program of this source, or the one that RAFTMQ names.
+build() { if [ -n "${RAFTMQ:-}" ]; then cp "$RAFTMQ" "$1"; else CGO_ENABLED=0 go build -trimpath -o "$1" ./cmd/raftmq; fi; }
 
 say() { echo "$(date +%T) $*, load average $(cut -d' ' -f1 /proc/loadavg)" >&2; }
 
