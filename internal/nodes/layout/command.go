@@ -74,6 +74,7 @@ func notReady(format string, args ...any) error { return &NotReadyError{fmt.Spri
 
 var (
 	validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	validZone = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 	validHost = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,253}$`)
 )
 
@@ -192,9 +193,17 @@ func (l *Layout) nodeNames() (names []string) {
 	return names
 }
 
+// CheckZone returns an error unless zone is empty or a name for a zone. Every label value of Kubernetes is one.
+func CheckZone(zone string) error {
+	if zone != "" && !validZone.MatchString(zone) {
+		return fmt.Errorf("%q is not a name for a zone: use 1 to 64 letters, digits, dots, dashes and underscores", zone)
+	}
+	return nil
+}
+
 func (l draft) addNode(n Node, floating bool) error {
-	if n.Zone != "" && !validName.MatchString(n.Zone) {
-		return fmt.Errorf("%q is not a name for a zone: use 1 to 64 letters, digits, dashes and underscores", n.Zone)
+	if err := CheckZone(n.Zone); err != nil {
+		return err
 	}
 	if err := l.checkFloating(n); floating && err != nil {
 		return err
@@ -250,7 +259,10 @@ func (n *Node) update(asked Node) error {
 	case n.State == Leaving:
 		return fmt.Errorf("node %s is being removed; to keep it, run raftmq cluster moves --cancel", n.Name)
 	}
-	n.Zone, n.State = cmp.Or(asked.Zone, n.Zone), Active
+	if asked.Zone != "" && asked.Zone != n.Zone {
+		n.Zone, n.ZoneDeclared = asked.Zone, false
+	}
+	n.State = Active
 	return nil
 }
 

@@ -73,6 +73,8 @@ type Node struct {
 	ViewPort int   `json:"viewPort,omitempty"`
 	// Machine is what the node has declared that it runs on, or "".
 	Machine string `json:"machine,omitempty"`
+	// ZoneDeclared says that Zone is the one that the node has declared, and follows its next declaration.
+	ZoneDeclared bool `json:"zoneDeclared,omitempty"`
 }
 
 // NodeState says whether a node may have members.

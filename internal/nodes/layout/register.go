@@ -1,6 +1,6 @@
 package layout
 
-import "cmp"
+import "fmt"
 
 // Hosts are the hosts of a node that no cluster file lists as a peer.
 type Hosts struct {
@@ -74,7 +74,10 @@ func (l *Layout) register(o *Observed) {
 
 func (l *Layout) registerNode(n *Node, r *Registration) {
 	was := *n
-	n.Machine, n.Zone = r.Machine, cmp.Or(r.Zone, n.Zone)
+	n.Machine = r.Machine
+	if isGivenAnother := n.Zone != "" && n.Zone != r.Zone && !n.ZoneDeclared; r.Zone != "" && !isGivenAnother {
+		n.Zone, n.ZoneDeclared = r.Zone, true
+	}
 	switch n.Registered = true; {
 	case r.Node != nil:
 		n.Host, n.RaftHost, n.Admin, n.GRPC = r.Node.Host, r.Node.RaftHost, r.Node.Admin, r.Node.GRPC
@@ -94,6 +97,18 @@ func (l *Layout) registerNode(n *Node, r *Registration) {
 			m.Rehost(&was, n.Host, n.RaftHost)
 		}
 	}
+}
+
+// zoneConflict says that a node declares another zone than the one that the operator has given it, or returns "".
+func (o *Observed) zoneConflict(n *Node) string {
+	r := o.Reports[n.Name]
+	if r == nil || r.Own == nil || r.Own.Zone == "" {
+		return ""
+	}
+	if n.Zone == "" || n.Zone == r.Own.Zone || n.ZoneDeclared {
+		return ""
+	}
+	return fmt.Sprintf("its NODE_ZONE is ignored; to use it, run raftmq node add %s --zone %s", n.Name, r.Own.Zone)
 }
 
 func (n *Node) rehost(to Hosts) {

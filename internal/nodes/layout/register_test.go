@@ -1,6 +1,9 @@
 package layout
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestBalancingKeepsMembersOnDifferentMachines(t *testing.T) {
 	for _, zone := range []string{"", "a"} {
@@ -24,11 +27,30 @@ func TestBalancingKeepsMembersOnDifferentMachines(t *testing.T) {
 	}
 }
 
-func TestANodeThatDeclaresNoZoneKeepsItsZone(t *testing.T) {
-	l := build([]string{"by-hand", "by-hand"}, []int{0, 1})
-	l.registerNode(&l.Nodes[0], &Registration{})
-	l.registerNode(&l.Nodes[1], &Registration{Zone: "eu.west"})
-	if l.Nodes[0].Zone != "by-hand" || l.Nodes[1].Zone != "eu.west" {
-		t.Errorf("the nodes are %+v", l.Nodes)
+func TestAZoneFromTheOperatorOutranksADeclaredOne(t *testing.T) {
+	l, declared := build([]string{""}, []int{0}), &Registration{}
+	n := &l.Nodes[0]
+	o := &Observed{Reports: map[string]*Report{n.Name: {Own: declared}}}
+	for _, step := range []struct {
+		given, declared, want string
+		conflicts             bool
+	}{
+		{declared: "eu.west", want: "eu.west"},
+		{declared: "b", want: "b"}, // the pod has moved
+		{want: "b"},
+		{given: "c", declared: "b", want: "c", conflicts: true},
+		{declared: "d", want: "c", conflicts: true},
+		{want: "c"},
+		{given: "d", declared: "d", want: "d"},
+		{declared: "e", want: "e"},
+	} {
+		if err := (draft{l}).addNode(Node{Name: n.Name, Zone: step.given}, false); err != nil {
+			t.Fatal(err)
+		}
+		declared.Zone = step.declared
+		l.register(o)
+		if note := Describe(l, o).Nodes[0].Problem; n.Zone != step.want || strings.Contains(note, "NODE_ZONE") != step.conflicts {
+			t.Fatalf("%+v: the zone is %q, and the note %q", step, n.Zone, note)
+		}
 	}
 }

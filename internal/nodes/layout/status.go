@@ -95,7 +95,7 @@ func Describe(l *Layout, o *Observed) *Status {
 				ns.Problem = group + ": " + m.Problem
 			}
 		}
-		ns.Problem = cmp.Or(o.problem(name), ns.Problem, o.Refused[name])
+		ns.Problem = cmp.Or(o.problem(name), ns.Problem, o.Refused[name], o.zoneConflict(n))
 		ns.Views = n.Views.Map()
 		if ns.Up {
 			ns.Room = o.Reports[name].Room

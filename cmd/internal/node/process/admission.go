@@ -75,7 +75,7 @@ func (p *process) awaitAdmission(ctx context.Context, a *agent.Agent, node strin
 	if unlisted != nil && a.Layout() == nil {
 		return unlisted
 	}
-	p.logger.Info("this node is not in the cluster yet; waiting for raftmq node add", "node", node)
+	p.logger.Info("this node is not in the cluster yet; waiting for raftmq node add or, with the Helm chart, for a higher value of nodes", "node", node)
 	p.notifier.ready()
 	searching, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup

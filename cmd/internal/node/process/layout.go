@@ -124,6 +124,10 @@ func newAgent(p *process, node string, environ []string, edited func() *config.L
 		o.Own.Cached = &layout.Hosts{Client: o.Cached.Node(node).Host, Raft: o.Cached.Node(node).RaftHost}
 	}
 	o.Own.Machine, o.Own.Zone = invocation.EnvValue(environ, "NODE_MACHINE"), invocation.EnvValue(environ, "NODE_ZONE")
+	if err := layout.CheckZone(o.Own.Zone); err != nil { // the variable may be meant for another program
+		p.logger.Warn("ignoring NODE_ZONE", "error", err)
+		o.Own.Zone = ""
+	}
 	o.Disks = &p.disks
 	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
 	p.founding = newFounding(p, node, edited)
