@@ -8,11 +8,11 @@
 # DIST names a directory that "make packages" has filled, and OLD a program of release 0.8. Both are built otherwise. WORK is where logs and ledgers stay.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cluster=$root/scripts/kubernetes/cluster.sh released=8090df31 outside_host=10.77.0.11
+cluster=$root/scripts/kubernetes/cluster.sh released=8090df31 released_tag=0.8.0 outside_host=10.77.0.11
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
-dist=${DIST:-$work/dist}
+dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
 declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
-steps=(build up install declare sync claim cut group grow shrink volumes outside uninstall upgrade)
+steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall upgrade uninstall template)
 [ $# -eq 0 ] || steps=("$@")
 [ $# -gt 0 ] || rm -rf "$work"/{release,ledger,table}
 mkdir -p "$work"/{release,ledger,bin}
@@ -132,6 +132,7 @@ step_build() {
 step_up() {
   "$cluster" up
   "$cluster" import "$dist"/raftmq_*_image.tar
+  "$cluster" image "$work/released/raftmq" $released_tag
 }
 
 step_install() {
@@ -174,13 +175,33 @@ cut_node() {
 }
 step_cut() { measured 'cut a node off' cut_node; }
 
-has_nodes() { [ "$(raftmq_in_pod node list | grep -c '^raftmq-.*RaftNode')" = "$1" ] || fail "members are not on $1 nodes"; }
+has_nodes() { [ "$(raftmq_in_pod node list -c /etc/raftmq/cluster.yaml | grep -c '^raftmq-.*RaftNode')" = "$1" ] || fail "members are not on $1 nodes"; }
 step_group() {
   measured 'add a group' without_restarts follow Scale 1
   raftmq_in_pod topic describe orders | grep RaftNode03
 }
 step_grow() { measured 'scale up' without_restarts follow Scale 2; has_nodes 4; }
 step_shrink() { measured 'scale down' without_restarts follow Scale 3; has_nodes 3; }
+
+# The fourth pod returns with the claim that it had before.
+step_rollback() {
+  measured 'scale up again' without_restarts follow Scale 2
+  has_nodes 4
+  measured 'roll back' without_restarts "$cluster" run helm rollback raftmq -n mq --timeout 10m
+  has_nodes 3
+}
+
+says() { { "${@:2}" 2>&1 || true; } | grep -- "$1"; }
+scale_by_hand() {
+  k scale statefulset raftmq --replicas 4
+  await says 'higher value of nodes' k logs raftmq-3
+  k scale statefulset raftmq --replicas 2
+  await k wait --for delete pod/raftmq-2 --timeout 1m
+  await says 'Start raftmq-2' raftmq_in_pod cluster status
+  follow Scale 4
+}
+step_by_hand() { measured 'kubectl scale' scale_by_hand; has_nodes 3; }
+
 step_volumes() { measured 'enlarge claims' without_restarts follow 'Enlarge the volumes' 1; }
 
 step_outside() {
@@ -190,19 +211,35 @@ step_outside() {
   measured 'from outside' sleep 20
 }
 
+step_per_pod() {
+  stop_clients
+  follow 'Connect from outside' 2
+  settled
+  start_clients outside "$(k get pod raftmq-namesrv-0 -o 'jsonpath={.status.hostIP}'):30876" $outside_host:30881
+  measured 'outside, scale up' without_restarts follow Scale 2
+  has_nodes 4
+}
+
+# As Flux installs: Helm waits for all pods before it runs the job.
+step_wait() {
+  k create namespace mq
+  k apply -f secrets.yaml
+  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m
+  has_nodes 4
+}
+
 step_uninstall() {
   stop_clients
-  await is_stored "$(now)"
+  [ ! -e "$work/ledger/Remoting" ] || await is_stored "$(now)"
   "$cluster" run helm uninstall raftmq -n mq
   k delete pod --all --grace-period 1
   k delete namespace mq
-  rm "$work"/ledger/*
+  rm -f "$work"/ledger/*
 }
 
 step_upgrade() {
-  local old=$work/released/deploy/chart before
-  "$cluster" image "$work/released/raftmq" "$(sed -n 's/^appVersion: "\(.*\)"/\1/p' "$old/Chart.yaml")"
-  "$cluster" run helm install raftmq "$old" -n mq --create-namespace
+  local before
+  "$cluster" run helm install raftmq "$released_chart" -n mq --create-namespace
   settled
   await raftmq_in_pod mqadmin updateTopic -b 127.0.0.1:10911 -t orders
   before=$(secrets)
@@ -210,8 +247,31 @@ step_upgrade() {
   measured 'upgrade from 0.8' follow Upgrade 1
   [ "$(raftmq_in_pod version)" = "$(raftmq version)" ] || fail "the pods run another release"
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
+}
+
+# apply_rendered CHART VALUES syncs values of release 0.8, which name no Secret and pin its image.
+apply_rendered() {
+  "$cluster" run helm template raftmq "$1" -n mq --set "image.tag=$released_tag,groups=3,config.admin.allow={10.244.0.0/16},$2" | k apply -f -
+}
+has_no_jobs() { [ -z "$(k get jobs -o name)" ]; }
+sync_old_values() { apply_rendered "$(chart)" nodes=4; await has_no_jobs; }
+step_template() {
+  local before
+  k create namespace mq
+  apply_rendered "$released_chart" nodes=3
+  k delete job --all
+  settled
+  await raftmq_in_pod topic create orders -c /etc/raftmq/cluster.yaml
+  before=$(secrets)
+  start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
+  measured 'sync 0.8 values' sync_old_values
+  [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
+  k get secret raftmq -o yaml | grep Prune=false
+  has_nodes 4
   stop_clients
   await is_stored "$(now)"
+  "$cluster" run helm template new "$(chart)" -n mq --show-only templates/secret.yaml | k apply -f -
+  await k get secret new
 }
 
 step_down() { stop_clients; "$cluster" down; }

@@ -22,7 +22,8 @@ apply: {} # e.g. {topic: [{name: orders}], user: [{name: shop, password: "${SHOP
 # The job that scales the cluster and applies the value apply. It logs in as config.admin.user; without users, config.admin.allow must admit it.
 job:
   secretName: ""  # a Secret of yours whose keys become variables, such as SHOP_PASSWORD
-  podTemplate: {} # merged like podTemplate; the containers are prepare, scale and apply
+  podTemplate: {} # merged like podTemplate
+  container: {}   # merged into each of its containers, e.g. {resources: {limits: {memory: 256Mi}}}
 scalingEnv: []    # further variables of the job, e.g. ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY of another super user
 
 image:
@@ -35,13 +36,17 @@ storage:
   size: 20Gi # to raise it, see docs/kubernetes.md
   class: "" # the default one if empty
 
-# Clients outside of Kubernetes reach the cluster through a Service of their own. This needs no more nodes than replicas.
+# Clients outside of Kubernetes reach the cluster through a Service of their own.
 outside:
   address: ""    # what all clients are told, e.g. mq.example.com:10911; empty: there are none outside
   podNetwork: "" # e.g. 10.244.0.0/16: clients from there are told the service inside
   type: LoadBalancer # or NodePort, with address: NODE:30911
-  annotations: {}
+  annotations: {} # {host} in them stands for the host that clients are told
   service: {} # merged into that Service, e.g. {spec: {loadBalancerSourceRanges: [192.0.2.0/24]}}
+  # Gives each pod a Service too, as more nodes than replicas need. Clients outside podNetwork are told POD.HOST:PORT of a load balancer, or the node
+  # port PORT + 100 for the first pod, PORT + 200 for the second and so on. Before you turn it off, upgrade once with an empty address.
+  perPod: false
+  podService: {} # merged into those Services
 
 # An S3 bucket for old messages (docs/tier.md). Further keys of the tier block go into config, e.g. {tier: {local_retention: 1h}}.
 tier:
@@ -62,8 +67,8 @@ standby: false
 config: {} # keys of the cluster file (docs/configuration.md), e.g. {log: {level: debug}}
 broker: {} # keys of every broker block, e.g. {store: {retention: 7d}, topic: {auto_create: true}}
 
-# A Secret of yours with raft.secret, namesrv.secret, admin.token and admin.password. If it is empty, helm install makes one that outlives the release,
-# and tools that cannot see the cluster (helm template, Argo CD) are refused, because each of their runs would replace it.
+# A Secret of yours with raft.secret, namesrv.secret, admin.token and admin.password. If it is empty, the chart makes one that outlives the release.
+# For tools that cannot see the cluster (helm template, Argo CD), a job with a Role of its own does that, so that no sync replaces it.
 secretName: ""
 
 tls:

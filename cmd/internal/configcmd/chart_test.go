@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,8 +48,10 @@ func helm(t *testing.T, verb, chart string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// objects are those of Kubernetes, by "KIND NAME". A job's name lacks its hash.
+// objects are those of Kubernetes, by "KIND NAME". A job's name lacks its hash, if it has one.
 type objects map[string]any
+
+var jobHash = regexp.MustCompile(`-[0-9a-f]{8}$`)
 
 func parseObjects(t *testing.T, text string) objects {
 	t.Helper()
@@ -60,11 +63,7 @@ func parseObjects(t *testing.T, text string) objects {
 			return all
 		}
 		must(t, err)
-		name := fmt.Sprint(below(o, "kind"), " ", below(o, "metadata/name"))
-		if strings.HasPrefix(name, "Job ") {
-			name = name[:strings.LastIndexByte(name, '-')]
-		}
-		all[name] = o
+		all[jobHash.ReplaceAllString(fmt.Sprint(below(o, "kind"), " ", below(o, "metadata/name")), "")] = o
 	}
 }
 
@@ -231,12 +230,14 @@ func TestValuesReachTheObjects(t *testing.T) {
 userID: 1000680000
 nodes: 4
 apply: {topic: [{name: orders}]}
-job: {secretName: passwords}
+job: {secretName: passwords, container: {resources: {limits: {memory: 256Mi}}}}
 podTemplate:
   metadata: {labels: {team: shop}}
   spec:
     priorityClassName: high
-    containers: [{name: broker, env: [{name: TZ, value: UTC}]}, {name: sidecar, image: other}]
+    containers:
+      - {name: broker, env: [{name: TZ, value: UTC}, {name: NODE_ZONE, value: a}], volumeMounts: [{name: data, mountPath: /tmp, subPath: tmp}]}
+      - {name: sidecar, image: other}
 service: {spec: {type: LoadBalancer, ports: [{name: grpc, port: 443}]}}
 podMonitor: {enabled: true, labels: {release: prometheus}}
 prometheusRule: {enabled: true}
@@ -247,24 +248,32 @@ networkPolicy: {enabled: true, admins: [{podSelector: {}}]}
 	render(t, "-f", values, "-f", more).expect(t, map[string]string{
 		"StatefulSet mq/spec/template/metadata/labels/team": "shop",
 
-		pod + "priorityClassName":                         "high",
-		pod + "securityContext/runAsUser":                 "1000680000",
-		pod + apart:                                       "kubernetes.io/hostname",
-		pod + "containers/broker/image":                   "registry.test:5000/raftmq:1.2.3",
-		pod + "containers/broker/resources/limits/memory": "2Gi",
-		pod + "containers/broker/env/TZ/value":            "UTC",
-		pod + "containers/broker/env/0/name":              "RAFTMQ_NODE",
-		pod + "containers/sidecar/image":                  "other",
-		job + "initContainers/scale/args":                 "[cluster scale 4 -c /etc/raftmq/cluster.yaml --timeout 10m]",
-		job + "containers/apply/envFrom/0/secretRef/name": "passwords",
-		job + "volumes/0/projected/sources/2/secret/name": "mq-tls",
+		pod + "priorityClassName":                            "high",
+		pod + "securityContext/runAsUser":                    "1000680000",
+		pod + apart:                                          "kubernetes.io/hostname",
+		pod + "containers/broker/image":                      "registry.test:5000/raftmq:1.2.3",
+		pod + "containers/broker/resources/limits/memory":    "2Gi",
+		pod + "containers/broker/env/TZ/value":               "UTC",
+		pod + "containers/broker/env/0/name":                 "RAFTMQ_NODE",
+		pod + "containers/broker/env/NODE_ZONE":              "map[name:NODE_ZONE value:a]",
+		pod + "containers/broker/volumeMounts/0":             "map[mountPath:/data name:data]",
+		pod + "containers/broker/volumeMounts/2/mountPath":   "/tmp",
+		job + "initContainers/scale/resources/limits/memory": "256Mi",
+		job + "containers/apply/resources/limits/memory":     "256Mi",
+		pod + "containers/sidecar/image":                     "other",
+		job + "initContainers/scale/args":                    "[cluster scale 4 -c /etc/raftmq/cluster.yaml --timeout 10m]",
+		job + "containers/apply/envFrom/0/secretRef/name":    "passwords",
+		job + "volumes/0/projected/sources/2/secret/name":    "mq-tls",
 
 		"Service mq/spec/type":                                  "LoadBalancer",
 		"Service mq/spec/ports/grpc":                            "map[name:grpc port:443 targetPort:grpc]",
 		"PodMonitor mq/metadata/labels/release":                 "prometheus",
 		"PrometheusRule mq/spec/groups/raftmq/rules/0/alert":    "RaftmqNoLeader",
 		"NetworkPolicy mq/spec/ingress/2/ports/0/port":          "8082",
+		"NetworkPolicy mq/spec/ingress/1/ports/18/port":         "10991",
 		"Job mq-prepare/spec/template/spec/containers/0/args/3": "--prepare",
+
+		"Job mq-prepare/spec/template/spec/containers/0/envFrom/0/secretRef/optional": "true", // the first sync of Argo CD has made nothing yet
 	})
 	render(t, "-f", values, "--set", "userID=auto,outside.address=mq.test:30911,outside.type=NodePort").expect(t, map[string]string{
 		pod + "securityContext/runAsUser":                   "<nil>",
@@ -275,14 +284,85 @@ networkPolicy: {enabled: true, admins: [{podSelector: {}}]}
 	})
 }
 
+func TestEachPodCanHaveAnOutsideAddress(t *testing.T) {
+	values := generated(t, "--hosts", "mq.test,*.mq.test")
+	const perPod, steps = "nodes=4,outside.perPod=true,outside.podNetwork=10.244.0.0/16,", "Job mq-sync/spec/template/spec/initContainers/"
+	balanced := render(t, "-f", values, "--set", perPod+"outside.address=mq.test:10911", "--set-json", `outside.annotations={"dns": "{host}"}`)
+	balanced.expect(t, map[string]string{
+		"Service mq-outside/metadata/annotations/dns":   "mq.test",
+		"Service mq-outside/spec/externalTrafficPolicy": "Local",
+		"Service mq-3-outside/metadata/annotations/dns": "mq-3.mq.test",
+		"Service mq-3-outside/spec/ports/vip-2":         "map[name:vip-2 port:10929 targetPort:10929]",
+		steps + "0/name":                                "join",
+		steps + "views-3/args/4":                        "10.244.0.0/16=mq-3.mq-members.shop.svc,0.0.0.0/0=mq-3.mq.test:10911",
+	})
+	if pod := "StatefulSet mq/spec/template"; !reflect.DeepEqual(balanced.at(pod), render(t, "-f", values).at(pod)) {
+		t.Error("the pods restart")
+	}
+	render(t, "-f", values, "--set", perPod+"outside.address=mq.test:30911,outside.type=NodePort").expect(t, map[string]string{
+		"Service mq-3-outside/spec/ports/client-1": "map[name:client-1 nodePort:31321 port:31321 targetPort:10921]",
+		steps + "views-3/args/4":                   "10.244.0.0/16=mq-3.mq-members.shop.svc,0.0.0.0/0=mq.test:31311",
+	})
+	render(t, "-f", values, "--set", perPod+"outside.address=").expect(t, map[string]string{
+		"Service mq-3-outside":   "<nil>",
+		steps + "views-3/args/4": "10.244.0.0/16=,0.0.0.0/0=",
+	})
+}
+
+func TestTheJobsOfToolsThatRunHooks(t *testing.T) {
+	args := []string{"-f", generated(t), "--set", "nodes=4", "--api-versions", "batch/v1/Job"}
+	installed, upgraded := render(t, args...), render(t, append(args, "--is-upgrade")...)
+	for job, want := range map[string]any{"prepare": "pre-upgrade,pre-rollback", "sync": "post-install,post-upgrade,post-rollback", "join": nil} {
+		annotations, _ := installed.at("Job mq-" + job + "/metadata/annotations").(map[string]any)
+		if name := installed.at("Job mq-" + job + "/metadata/name"); name != "mq-"+job || annotations["helm.sh/hook"] != want {
+			t.Errorf("the job %s has the name %v and the annotations %v", job, name, annotations)
+		}
+	}
+	upgraded.expect(t, map[string]string{"Job mq-join": "<nil>"})
+}
+
+func TestWithoutAClusterAJobMakesTheSecret(t *testing.T) {
+	first, err := helm(t, "template", chart)
+	must(t, err)
+	if second, _ := helm(t, "template", chart); first != second || strings.Contains(first, "kind: Secret") {
+		t.Errorf("the renderings differ, or have a Secret:\n%s\n\n%s", first, second)
+	}
+	parseObjects(t, first).expect(t, map[string]string{
+		"Job mq-secret/spec/template/spec/containers/0/args":  "[config secret mq]",
+		"Job mq-secret/spec/template/spec/serviceAccountName": "mq-secret",
+		"RoleBinding mq-secret/subjects/0/name":               "mq-secret",
+		"Role mq-secret/rules/1/resourceNames":                "[mq]",
+
+		"StatefulSet mq/spec/template/spec/automountServiceAccountToken":                   "false",
+		"StatefulSet mq/spec/template/spec/volumes/config/projected/sources/1/secret/name": "mq",
+	})
+}
+
+func TestAnEarlierImageGetsOnlyItsOwnCommands(t *testing.T) {
+	const prepare, sync = "Job mq-prepare/spec/template/spec/", "Job mq-sync/spec/template/spec/"
+	const flags = " -c /etc/raftmq/cluster.yaml --timeout 10m]"
+	old := []string{"-f", "testdata/chart-0.8/nodes.yaml", "--set"}
+	release := render(t, append(old, "image.tag=0.8.0,secretName=")...)
+	release.expect(t, map[string]string{
+		prepare + "containers/0/args":  "[node remove --all-except mq-0 mq-1 mq-2 mq-3" + flags,
+		sync + "initContainers/0/args": "[node add mq-3 --host mq-3.mq-members.shop.svc" + flags,
+		sync + "containers/0/args":     "[cluster balance" + flags,
+		sync + "containers/0/image":    "raftmq:0.8.0",
+	})
+	if image := release.at("Job mq-secret/spec/template/spec/containers/0/image"); image == "raftmq:0.8.0" {
+		t.Errorf("the image %s cannot make the Secret", image)
+	}
+	render(t, append(old, "image.tag=0.10.0")...).expect(t, map[string]string{sync + "containers/0/args": "[cluster scale 4" + flags})
+}
+
 const standbyValues = "secretName=s,standby=true,config.admin.allow={10.0.0.0/8},tier.bucket=mq1,tier.endpoint=https://s3.test,tier.region=r,tier.secretName=s,"
 
 func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 	for values, want := range map[string]string{
-		"groups=1":                   "set secretName=mq",
-		"secretName=s,nodes=3":       "config.admin.user",
-		"secretName=s,nameServers=3": "nodes must be at least replicas",
+		"secretName=s,nodes=3":                           "config.admin.user",
+		"secretName=s,nameServers=3":                     "nodes must be at least replicas",
 		"secretName=s,nodes=4,outside.address=mq.test:1": "nodes equal to replicas",
+		"secretName=s,nodes=4,outside.perPod=true":       "outside.podNetwork",
 		standbyValues + "nodes=4,tier.prefix=default/mq": "raise nodes after the promotion",
 		standbyValues + "nodes=3":                        "including tier.prefix",
 	} {

@@ -3,13 +3,14 @@
 // # What it is not
 //
 // It does not define or parse the configuration; package config does, and config/convert reads broker.conf files. It
-// contacts no server.
+// contacts no broker.
 //
 // # Flow
 //
 // config.go has validate and show. init.go writes a cluster file with its secrets, and tls.go its CA and certificates.
 // certificate.go issues one more certificate later, and convert.go translates RocketMQ's files. json.go has the results
-// of -o json.
+// of -o json. For the Helm chart, init_kubernetes.go writes values and Secrets, and secret.go creates a Secret from a
+// pod.
 //
 // # Invariants
 //

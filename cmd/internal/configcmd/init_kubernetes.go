@@ -60,7 +60,7 @@ func (o *configInitCommand) checkRelease(cmd *cobra.Command, args []string) (r r
 		return r, command.Usagef("--groups %d: use 1 to %d with --kubernetes", o.groups, chartGroupsMax)
 	}
 	for _, host := range o.hosts {
-		if err := command.CheckHost("--hosts", host); err != nil {
+		if err := command.CheckHost("--hosts", strings.TrimPrefix(host, "*.")); err != nil {
 			return r, err
 		}
 	}

@@ -56,6 +56,12 @@ type issued struct {
 	Hosts       []string `json:"hosts,omitempty"`
 }
 
+// ensured is the JSON output of config secret.
+type ensured struct {
+	Name      string `json:"name"`
+	AddedKeys int    `json:"added_keys"`
+}
+
 // validation is one element of the JSON output of config validate.
 type validation struct {
 	File         string    `json:"file"`

@@ -27,7 +27,18 @@
 
 {{- /* Not empty if clients are told the names of pods, instead of one address for all members. */}}
 {{- define "raftmq.advertisesPods" -}}
-{{ if and .Values.nodes (not .Values.outside.address) }}true{{ end }}
+{{ if and .Values.nodes (or .Values.outside.perPod (not .Values.outside.address)) }}true{{ end }}
+{{- end }}
+
+{{- /* HOST:PORT of a pod's own Service for clients outside; takes the root and the pod's number. Node ports differ in the port, and load balancers in the host. */}}
+{{- define "raftmq.podOutside" -}}
+{{- $outside := (first .).Values.outside }}
+{{- $parts := splitList ":" $outside.address }}
+{{- if eq $outside.type "NodePort" }}
+{{- printf "%s:%d" (first $parts) (add (last $parts | int) (mul 100 (add1 (last .)))) }}
+{{- else }}
+{{- printf "%s-%d.%s" (include "raftmq.name" (first .)) (last .) $outside.address }}
+{{- end }}
 {{- end }}
 
 {{- /*
@@ -122,7 +133,7 @@ No listen address may contain a pod's name, which rules out the peer key admin: 
 {{- if include "raftmq.advertisesPods" $ }}
 {{- $_ := set $peer "client" (printf "%s:%d" $host (add 10911 $shift)) }}
 {{- end }}
-{{- if and $.Values.outside.address $.Values.outside.podNetwork }}
+{{- if and $.Values.outside.address $.Values.outside.podNetwork (not $.Values.outside.perPod) }}
 {{- $_ := set $peer "client_views" (dict $.Values.outside.podNetwork $inside) }}
 {{- end }}
 {{- $peers = append $peers $peer }}
@@ -205,15 +216,16 @@ No listen address may contain a pod's name, which rules out the peer key admin: 
 
 {{- /*
 Merges the second of two maps into the first, and prints nothing. Maps are merged by key, and lists of named things, such as containers or variables, by
-name. Any other value is replaced.
+name. As in Kubernetes, volume mounts go by their path instead. A variable is replaced as a whole, and so is any other value.
 */}}
 {{- define "raftmq.merge" -}}
 {{- $into := first . }}
 {{- range $key, $new := last . }}
 {{- $old := get $into $key }}
+{{- $id := ternary "mountPath" "name" (eq $key "volumeMounts") }}
 {{- $isNamedList := false }}
 {{- if and (kindIs "slice" $old) (kindIs "slice" $new) $new }}
-{{- $isNamedList = and (kindIs "map" (first $new)) (hasKey (first $new) "name") }}
+{{- $isNamedList = and (kindIs "map" (first $new)) (hasKey (first $new) $id) }}
 {{- end }}
 {{- if and (kindIs "map" $old) (kindIs "map" $new) }}
 {{- include "raftmq.merge" (list $old $new) }}
@@ -221,7 +233,10 @@ name. Any other value is replaced.
 {{- range $item := $new }}
 {{- $isNew := true }}
 {{- range $known := $old }}
-{{- if eq $known.name $item.name }}
+{{- if eq (get $known $id) (get $item $id) }}
+{{- if eq $key "env" }}
+{{- $_ := unset (unset $known "value") "valueFrom" }}
+{{- end }}
 {{- include "raftmq.merge" (list $known $item) }}
 {{- $isNew = false }}
 {{- end }}

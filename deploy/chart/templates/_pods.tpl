@@ -39,16 +39,16 @@ projected:
   defaultMode: 288 # 0440
   sources:
     - configMap: {name: {{ include "raftmq.name" . }}, optional: {{ $optional }}}
-    - secret: {name: {{ include "raftmq.secret" . }}, optional: {{ $optional }}}
+    - secret: {name: {{ include "raftmq.secret" . | quote }}, optional: {{ $optional }}}
     {{- with (.Values.tls).secretName }}
     - secret:
-        name: {{ . }}
+        name: {{ . | quote }}
         optional: {{ $optional }}
         items: [{key: tls.crt, path: tls/tls.crt}, {key: tls.key, path: tls/tls.key}, {key: ca.crt, path: tls/ca.crt}]
     {{- end }}
     {{- if and (.Values.tier).bucket (or (not (.Values.tier).credentials) (.Values.tier).caKey) }}
     - secret:
-        name: {{ required "tier.bucket needs tier.secretName" .Values.tier.secretName }}
+        name: {{ required "tier.bucket needs tier.secretName" .Values.tier.secretName | quote }}
         optional: {{ $optional }}
         items:
           {{- if not .Values.tier.credentials }}

@@ -1,32 +1,36 @@
-{{- /* The job's pod; takes the root, and the steps as pairs of a name and arguments. They run one after the other. */}}
+{{- /* One step of a job; takes the root, the job, and the step, which is a name followed by arguments. */}}
+{{- define "raftmq.jobContainer" -}}
+{{- $root := first . -}}
+name: {{ first (last .) }}
+{{ include "raftmq.container" $root }}
+args: {{ concat (rest (last .)) (list "-c" "/etc/raftmq/cluster.yaml" "--timeout" "10m") | toJson }}
+env: {{ $root.Values.scalingEnv | default list | toJson }}
+{{- with ($root.Values.job).secretName }}
+envFrom: [{secretRef: {name: {{ . | quote }}, optional: {{ (index $ 1).isEarly }}}}]
+{{- end }}
+resources: {requests: {cpu: 50m, memory: 64Mi}}
+volumeMounts: [{{ include "raftmq.configMount" $root }}]
+{{- end }}
+
+{{- /* The pod of a job; takes the root and the job. Its steps run one after the other. An early job may start before the release's other objects exist. */}}
 {{- define "raftmq.jobPod" -}}
 {{- $root := first . }}
-{{- $steps := last . -}}
+{{- $run := last . -}}
 metadata:
-  labels: # not those of the servers, which would put the pod behind their Services
-    app.kubernetes.io/name: raftmq-job
-    app.kubernetes.io/instance: {{ $root.Release.Name }}
+  labels: {{- include "raftmq.jobLabels" $root | nindent 4 }}
 spec:
   {{- include "raftmq.pod" $root | nindent 2 }}
   restartPolicy: Never
-  {{- range $kind, $some := dict "initContainers" (initial $steps) "containers" (list (last $steps)) }}
-  {{- if $some }}
+  {{- range $kind, $steps := dict "initContainers" (initial $run.steps) "containers" (list (last $run.steps)) }}
+  {{- if $steps }}
   {{ $kind }}:
-    {{- range $some }}
-    - name: {{ first . }}
-      {{- include "raftmq.container" $root | nindent 6 }}
-      args: {{ concat (rest .) (list "-c" "/etc/raftmq/cluster.yaml" "--timeout" "10m") | toJson }}
-      env: {{ $root.Values.scalingEnv | default list | toJson }}
-      {{- with ($root.Values.job).secretName }}
-      envFrom: [{secretRef: {name: {{ . | quote }}}}]
-      {{- end }}
-      resources: {requests: {cpu: 50m, memory: 64Mi}}
-      volumeMounts: [{{ include "raftmq.configMount" $root }}]
+    {{- range $steps }}
+    - {{- include "raftmq.merged" (list "raftmq.jobContainer" (list $root $run .) ($root.Values.job).container) | nindent 6 }}
     {{- end }}
   {{- end }}
   {{- end }}
   volumes:
-    - {{- include "raftmq.configVolume" (list $root (eq (first (first $steps)) "prepare")) | nindent 6 }}
+    - {{- include "raftmq.configVolume" (list $root $run.isEarly) | nindent 6 }}
 {{- end }}
 
 {{- $name := include "raftmq.name" . }}
@@ -35,8 +39,10 @@ spec:
 {{- $hasAccess := or (dig "admin" "user" "" .Values.config) (dig "admin" "allow" "" .Values.config) .Values.scalingEnv }}
 {{- if and (or $nodes .Values.nameServers) (lt $nodes $replicas) }}
 {{- fail "nodes must be at least replicas" }}
-{{- else if and .Values.outside.address (gt $nodes $replicas) }}
-{{- fail "outside.address needs nodes equal to replicas: the Service may lead a client to any pod, so each must have all broker groups" }}
+{{- else if and .Values.outside.address (gt $nodes $replicas) (not .Values.outside.perPod) }}
+{{- fail "outside.address needs outside.perPod, or nodes equal to replicas: one Service may lead a client to any pod, so each must have all broker groups" }}
+{{- else if and .Values.outside.perPod (not (and $nodes .Values.outside.podNetwork)) }}
+{{- fail "outside.perPod needs nodes and outside.podNetwork" }}
 {{- else if and (or $nodes .Values.apply) (not $hasAccess) }}
 {{- fail "nodes and apply need config.admin.user or, without users, config.admin.allow with the pod network, from which the job sends its requests" }}
 {{- end }}
@@ -54,37 +60,74 @@ spec:
 {{- end }}
 {{- end }}
 
-{{- /* The job runs after the pods have changed. Its first step also runs before, because members must leave a pod while that exists. */}}
 {{- $scale := list "cluster" "scale" (include "raftmq.nodes" .) }}
+{{- $prepare := list (concat (list "prepare") $scale (list "--prepare" "/etc/raftmq/nodes")) }}
+{{- $join := list (concat (list "join") $scale (list "--prepare" "/dev/null")) }}
+{{- $sync := list (prepend $scale "scale") }}
+{{- if include "raftmq.hasEarlierImage" . }}
+{{- $join = list }}
+{{- $remove := list "remove" "node" "remove" "--all-except" }}
+{{- range $i := until $nodes }}
+{{- $node := printf "%s-%d" $name $i }}
+{{- $remove = append $remove $node }}
+{{- if ge $i $replicas }}
+{{- $join = append $join (list (printf "add-%d" $i) "node" "add" $node "--host" (include "raftmq.host" (list $ $i))) }}
+{{- end }}
+{{- end }}
+{{- $prepare = append $join $remove }}
+{{- $sync = append $join (list "balance" "cluster" "balance") }}
+{{- end }}
+{{- /* Each node gets its client views before it gets members. Without an address, the same steps delete them. */}}
+{{- if .Values.outside.perPod }}
+{{- $views := $join }}
+{{- range $i := until $nodes }}
+{{- $inside := "" }}
+{{- $outside := "" }}
+{{- if $.Values.outside.address }}
+{{- $inside = include "raftmq.host" (list $ $i) }}
+{{- $outside = include "raftmq.podOutside" (list $ $i) }}
+{{- end }}
+{{- $both := printf "%s=%s,0.0.0.0/0=%s" $.Values.outside.podNetwork $inside $outside }}
+{{- $views = append $views (list (printf "views-%d" $i) "node" "add" (printf "%s-%d" $name $i) "--client-view" $both) }}
+{{- end }}
+{{- $sync = append $views (last $sync) }}
+{{- end }}
+{{- if .Values.apply }}
+{{- $sync = append $sync (list "apply" "apply" "-f" "/etc/raftmq/apply.yaml") }}
+{{- end }}
+
+{{- /* The job runs after the pods have changed. Its first step also runs before, because members must leave a pod while that exists. */}}
 {{- $runs := list }}
 {{- if and $nodes (not $isFirstWithNodes) }}
-{{- $prepare := concat (list "prepare") $scale (list "--prepare" "/etc/raftmq/nodes") }}
-{{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade" "argo" "PreSync" "steps" (list $prepare)) }}
+{{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "steps" $prepare "isEarly" true) }}
 {{- end }}
 {{- if or $runs .Values.apply }}
-{{- $steps := list (prepend $scale "scale") }}
-{{- if .Values.apply }}
-{{- $steps = append $steps (list "apply" "apply" "-f" "/etc/raftmq/apply.yaml") }}
+{{- $runs = append $runs (dict "name" "sync" "helm" "post-install,post-upgrade,post-rollback" "argo" "Sync" "steps" $sync "isEarly" false) }}
 {{- end }}
-{{- $runs = append $runs (dict "name" "sync" "helm" "post-install,post-upgrade" "argo" "Sync" "steps" $steps) }}
+{{- /* helm install --wait runs its hooks when all pods are ready, and those beyond replicas are not ready until they have been added. So this job is no hook. */}}
+{{- if and .Release.IsInstall (include "raftmq.runsHooks" .) (gt $nodes $replicas) }}
+{{- $runs = append $runs (dict "name" "join" "argo" "Sync" "steps" $join "isEarly" false) }}
 {{- end }}
 
 {{- range $run := ternary list $runs (.Values.standby | default false) }}
-{{- $pod := include "raftmq.merged" (list "raftmq.jobPod" (list $ $run.steps) ($.Values.job).podTemplate) }}
+{{- $pod := include "raftmq.merged" (list "raftmq.jobPod" (list $ $run) ($.Values.job).podTemplate) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- /* kubectl apply cannot change a job, so other values give another name. */}}
-  name: {{ $name | trunc 46 | trimSuffix "-" }}-{{ $run.name }}-{{ print $pod (toJson $.Values) | sha256sum | trunc 8 }}
+  name: {{ include "raftmq.jobName" (list $ $run.name $pod) }}
   labels: {{- include "raftmq.labels" $ | nindent 4 }}
   annotations:
-    helm.sh/hook: {{ $run.helm }}
+    {{- with $run.helm }}
+    helm.sh/hook: {{ . }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- end }}
     argocd.argoproj.io/hook: {{ $run.argo }}
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
 spec:
   backoffLimit: 3
-  ttlSecondsAfterFinished: 3600
+  {{- if $run.helm }}
+  ttlSecondsAfterFinished: {{ include "raftmq.jobLifetime" $ }}
+  {{- end }}
   template: {{- $pod | nindent 4 }}
 {{- end }}

@@ -80,6 +80,6 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.class }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources: {requests: {storage: {{ .Values.storage.size }}}}

@@ -17,7 +17,7 @@ spec:
       ports:
         - {port: 9876}
         - {port: 8081}
-        {{- range $g := until (include "raftmq.groups" . | int) }}
+        {{- range $g := until 9 }}{{/* a broker group serves until it is retired, whatever the value groups says */}}
         - {port: {{ add 10911 (mul 10 $g) }}}
         - {port: {{ add 10909 (mul 10 $g) }}}
         {{- end }}

@@ -26,9 +26,12 @@ kind: Service
 metadata:
   name: {{ include "raftmq.name" . }}-outside
   labels: {{- include "raftmq.labels" . | nindent 4 }}
-  annotations: {{ toJson .Values.outside.annotations }}
+  annotations: {{ toJson .Values.outside.annotations | replace "{host}" (splitList ":" .Values.outside.address | first) }}
 spec:
   type: {{ .Values.outside.type }}
+  {{- if .Values.outside.perPod }}
+  externalTrafficPolicy: Local # the NameServers choose their answer by the client's address
+  {{- end }}
   selector: {{- include "raftmq.serverSelector" . | nindent 4 }}
   ports:
   {{- if eq .Values.outside.type "NodePort" }}
@@ -50,6 +53,35 @@ spec:
     - {name: vip-{{ $g }}, port: {{ add $port -2 (mul 10 $g) }}, targetPort: vip-{{ $g }}}
     {{- end }}
   {{- end }}
+{{- end }}
+
+{{- /* For clients outside that the NameServers send to one pod; takes the root and the pod's number. */}}
+{{- define "raftmq.podService" -}}
+{{- $root := first . }}
+{{- $pod := printf "%s-%d" (include "raftmq.name" $root) (last .) }}
+{{- $address := include "raftmq.podOutside" . | splitList ":" -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-outside
+  labels: {{- include "raftmq.labels" $root | nindent 4 }}
+  annotations: {{ toJson $root.Values.outside.annotations | replace "{host}" (first $address) }}
+spec:
+  type: {{ $root.Values.outside.type }}
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: {{ $pod }}}
+  ports:
+    {{- range $g := until (include "raftmq.groups" $root | int) }}
+    {{- range $kind, $shift := dict "client" (mul 10 $g) "vip" (add -2 (mul 10 $g)) }}
+    {{- $port := add (last $address | int) $shift }}
+    - name: {{ $kind }}{{ if $g }}-{{ $g }}{{ end }}
+      port: {{ $port }}
+      targetPort: {{ add 10911 $shift }}
+      {{- if eq $root.Values.outside.type "NodePort" }}
+      nodePort: {{ $port }}
+      {{- end }}
+    {{- end }}
+    {{- end }}
 {{- end -}}
 
 # For the members themselves, which find each other before they are ready.
@@ -76,4 +108,8 @@ spec:
 {{- if .Values.outside.address }}
 ---
 {{ include "raftmq.merged" (list "raftmq.outsideService" . .Values.outside.service) }}
+{{- range $i := until (ternary (include "raftmq.nodes" . | int) 0 (.Values.outside.perPod | default false)) }}
+---
+{{ include "raftmq.merged" (list "raftmq.podService" (list $ $i) $.Values.outside.podService) }}
+{{- end }}
 {{- end }}
