@@ -211,11 +211,12 @@ step_outside() {
   measured 'from outside' sleep 20
 }
 
+machine_of() { k get pod "$1" -o 'jsonpath={.status.hostIP}'; }
 step_per_pod() {
   stop_clients
   follow 'Connect from outside' 2
   settled
-  start_clients outside "$(k get pod raftmq-namesrv-0 -o 'jsonpath={.status.hostIP}'):30876" $outside_host:30881
+  start_clients outside "$(machine_of raftmq-namesrv-0):30876" "$(machine_of raftmq-0):30881"
   measured 'outside, scale up' without_restarts follow Scale 2
   has_nodes 4
 }
