@@ -42,6 +42,43 @@ func TestStartDeliverTimeOfONSClient(t *testing.T) {
 	})
 }
 
+// The half messages are stored under a higher delay.max, which release 0.8 did not apply to __STARTDELIVERTIME.
+func TestACommitIsNotRefusedForItsDelay(t *testing.T) {
+	limit := time.Hour
+	one(t, func(o *Options) { o.DelayMax = limit }, func(t *testing.T, g *testGroup) {
+		g.waitTransactions()
+		begin := time.Now()
+		at := func(d time.Duration) string { return fmt.Sprint(begin.Add(d).UnixMilli()) }
+		var ends []protocol.EndTransactionHeader
+		for due, properties := range map[string]string{
+			"0s":  property(message.PropertyStartDeliverTime, at(time.Hour)),
+			"20s": property(message.PropertyStartDeliverTime, at(20*time.Second)),
+			"50s": property(message.PropertyTimerDeliverMillis, at(50*time.Second)),
+		} {
+			ends = append(ends, endOf(t, g.send(0, "T", 1, halfProperties(due)+properties, due, protocol.Success), due))
+		}
+		g.stop(0)
+		limit = 30 * time.Second
+		g.start(0)
+		g.leader()
+		for _, end := range ends {
+			if resp := g.end(0, end, message.FlagCommit); resp.Code != protocol.Success {
+				t.Errorf("the commit of %s: %d %s", end.MsgID, resp.Code, resp.Remark)
+			}
+		}
+		g.pass(time.Minute)
+		late, count := g.late(0, begin)
+		if count != len(ends) || len(late) != count {
+			t.Errorf("%d messages came, want each of %d once: %v", count, len(ends), late)
+		}
+		for due, by := range late {
+			if by < -time.Millisecond || by > 10*time.Second {
+				t.Errorf("%s came %v late", due, by)
+			}
+		}
+	})
+}
+
 func TestCheckImmunityOfONSClient(t *testing.T) {
 	one(t, nil, func(t *testing.T, g *testGroup) {
 		g.waitTransactions()

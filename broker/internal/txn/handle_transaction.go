@@ -157,8 +157,7 @@ func (t *transactions) commitReplacement(half *message.Message) (ingest.Replacem
 	m := *half
 	m.Topic, m.QueueID, m.StoreHost = name, ingest.ReleaseQueue(half.Properties, topic), t.host()
 	m.SysFlag, m.PreparedTransactionOffset = half.SysFlag&^message.MaskTransaction|message.FlagCommit, int64(half.PhysicalOffset)
-	sent := ingest.ScanProperties(half.Properties)
-	staging, delay, err := t.router.Route(&m, &sent)
+	staging, delay, err := t.router.RouteCommit(&m)
 	if err != nil {
 		return ingest.Replacement{}, err
 	}
