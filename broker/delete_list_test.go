@@ -3,9 +3,11 @@ package broker
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -62,4 +64,43 @@ func TestDeletionsOfLists(t *testing.T) {
 			want("[c d]", "[d]", "[c d]")
 		}
 	})
+}
+
+// The leader is cut off when it has deleted the first of a long list.
+func TestAListThatIsDeletedInPartIsInTheAuditLog(t *testing.T) {
+	names := []string{"a"}
+	for i := range 1000 {
+		names = append(names, fmt.Sprint("b", i))
+	}
+	for code, body := range map[int32]protocol.Body{
+		protocol.CodeDeleteTopicInBrokerList:     protocol.TopicList{TopicList: names},
+		protocol.CodeDeleteSubscriptionGroupList: protocol.GroupDeletions{GroupNameList: names},
+	} {
+		three(t, func(t *testing.T, g *testGroup, leader int) {
+			root := g.withTenants(leader)
+			root.makeTopicAndGroup(leader, "a", "a")
+			g.net.SetDefaultLatency(2 * time.Millisecond) // so that each deletion takes time
+			g.pass(2 * time.Second)
+			answer := make(chan *remoting.Command, 1)
+			go func() {
+				resp, _ := root.try(leader, code, nil, body.Encode()) // nil if the connection breaks
+				answer <- resp
+			}()
+			st := g.members[leader].broker.State()
+			for st.Topic("a") != nil && st.Group("a") != nil {
+				g.pass(time.Millisecond)
+			}
+			g.isolate(leader)
+			next := g.leader(leader)
+			g.net.HealAll()
+			if resp := <-answer; resp != nil && resp.Code == protocol.Success {
+				t.Fatalf("request %d was not interrupted", code)
+			}
+			g.eventually("the audit record", func() bool {
+				return slices.ContainsFunc(g.changes(next), func(c string) bool {
+					return strings.Contains(c, "_LIST|") && strings.Contains(c, " of 1001 are deleted, those before ")
+				})
+			})
+		})
+	}
 }

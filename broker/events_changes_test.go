@@ -81,7 +81,7 @@ func TestEveryChangeIsAwaited(t *testing.T) {
 			`"topicList":["t"],"groupNameList":["g"]}`)
 		req := &rpc.Request{Request: &remoting.Request{Command: remoting.Command{Code: code, Body: body}}, Rule: r}
 		(&events.Recorder{}).Audit(req)
-		if req.OnSuccess == nil {
+		if req.OnEffect == nil {
 			t.Errorf("%s is not noted", info.Name)
 		}
 	}

@@ -1,14 +1,16 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 )
 
 // SubmitDeletions is like Submit for a list of deletions, which it makes one at a time. Each has as much time as a
 // whole request, so a long list is completed even if its client has stopped waiting. If one fails, those before it stay
-// in effect, and the client can send the list again.
+// in effect, the audit log says so, and the client can send the list again.
 func (c *Catalog) SubmitDeletions(r *rpc.Request, deletions []Change) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -21,7 +23,8 @@ func (c *Catalog) SubmitDeletions(r *rpc.Request, deletions []Change) error {
 			_, err := s.write(ctx, &deletions[i])
 			cancel()
 			if err != nil {
-				r.Fail(rpc.Refuse(rpc.ErrOutcomeUnknown, "%d of %d are deleted; send the list again: %s", i, len(deletions), err))
+				name := cmp.Or(deletions[i].DeleteTopic, deletions[i].DeleteGroup)
+				r.FailInPart(fmt.Sprintf("%d of %d are deleted, those before %s, whose deletion is not confirmed", i, len(deletions), name), err)
 				return
 			}
 		}

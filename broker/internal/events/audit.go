@@ -45,7 +45,7 @@ func (rec *Recorder) RecordChange(c Change) {
 	}
 }
 
-// Audit sets r.OnSuccess to record r in the audit log, if r is an administrative change. A request counts as one if it
+// Audit sets r.OnEffect to record r in the audit log, if r is an administrative change. A request counts as one if it
 // requires Create, Update or Delete permission. Rules with NoEffect or AuditsItself are skipped.
 func (rec *Recorder) Audit(r *rpc.Request) {
 	if r.Rule.Class != protocol.Admin || r.Rule.NoEffect || r.Rule.AuditsItself {
@@ -73,7 +73,10 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 		c.With = "topic=" + topic
 	}
 	c.By = r.Account.UserName()
-	r.OnSuccess = func() { rec.RecordChange(c) }
+	r.OnEffect = func(partial string) {
+		c.With = strings.TrimSpace(partial + " " + c.With)
+		rec.RecordChange(c)
+	}
 }
 
 // actionOf returns the id that a tool gives to all requests of one command or click, or "".

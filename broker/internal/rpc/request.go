@@ -75,7 +75,7 @@ type Request struct {
 	Hosts                 HostMap                           // member addresses for the client's network; nil: use the stored addresses
 	MustReport            bool                              // the heartbeat has information that the other members lack
 	OnLeaderResponse      func(*remoting.Command) bool      // inspects the leader's response; true keeps the request waiting here
-	OnSuccess             func()                            // called when the request succeeds on this member; may be nil
+	OnEffect              func(partial string)              // called on success with "", or with what a failed request has done; may be nil
 	CatalogSynced         bool                              // the broker group has synced with the cluster catalog since it came; good for one attempt
 	LeaderConfirmed       bool                              // a quorum has confirmed since it came that this member leads; good for one attempt
 	QuotaCharged          bool                              // the send has been charged to its quotas on this member
@@ -96,10 +96,18 @@ type Exchange struct {
 
 // Succeed replies with code 0.
 func (r *Request) Succeed(ext protocol.Fields, body []byte) {
-	if r.OnSuccess != nil {
-		r.OnSuccess()
+	if r.OnEffect != nil {
+		r.OnEffect("")
 	}
 	r.Reply(&remoting.Command{Code: protocol.Success, Ext: ext, Body: body})
+}
+
+// FailInPart replies to a request that has taken effect in part. done says how far, for the client and the audit log.
+func (r *Request) FailInPart(done string, err error) {
+	if r.OnEffect != nil {
+		r.OnEffect(done)
+	}
+	r.Fail(Refuse(ErrOutcomeUnknown, "%s; send the request again: %s", done, err))
 }
 
 // Respond replies with a code, a remark and fields.
