@@ -1,7 +1,6 @@
 package server
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -23,17 +22,16 @@ import (
 const (
 	topicsFile = "config/topics.json"
 	groupsFile = "config/subscriptionGroup.json"
-	// importedFile, in data_dir, has the digest of the two files as they were last imported. Without it every start
-	// would bring back the topics that were deleted since.
-	importedFile = "imported.sha256"
+	// importedFile, in data_dir, has a line for each topic and consumer group that has been imported. Without it every
+	// start would bring back those that were deleted since.
+	importedFile = "imported.txt"
 )
 
-// importStore returns the topics and consumer groups of the files in a RocketMQ store, unless they have been imported.
+// importStore returns the topics and consumer groups of the files in a RocketMQ store that have not been imported yet.
 // What cannot be imported is reported in log, and is tried again at the next start.
 func importStore(store string, c *config.Loaded, log io.Writer) process.Initial {
 	var topics protocol.TopicConfigSerializeWrapper
 	var groups protocol.SubscriptionGroupWrapper
-	digest := sha256.New()
 	for _, f := range []struct {
 		name   string
 		decode func([]byte) error
@@ -46,24 +44,49 @@ func importStore(store string, c *config.Loaded, log io.Writer) process.Initial 
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			fmt.Fprintf(log, "warning: %s is not imported: %v; correct the file, or use mqadmin updateTopic and updateSubGroup\n", path, err)
 		}
-		digest.Write(text)
 	}
-	marker, sum := filepath.Join(c.DataDir, importedFile), fmt.Sprintf("%x\n", digest.Sum(nil))
+	marker := filepath.Join(c.DataDir, importedFile)
+	imported, _ := os.ReadFile(marker) // there is none before the first import
+	for line := range strings.Lines(string(imported)) {
+		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
+		case "topic":
+			delete(topics.TopicConfigTable, name)
+		case "group":
+			delete(groups.SubscriptionGroupTable, name)
+		}
+	}
 	initial := process.Initial{Topics: userTopics(topics.TopicConfigTable, c), Groups: userGroups(groups.SubscriptionGroupTable)}
-	if imported, _ := os.ReadFile(marker); string(imported) == sum || len(initial.Topics)+len(initial.Groups) == 0 {
+	if len(initial.Topics)+len(initial.Groups) == 0 {
 		return process.Initial{}
 	}
-	initial.Report = func(err error) {
-		if err == nil {
-			err = os.WriteFile(marker, []byte(sum), 0o644)
-		}
+	initial.Report = func(done process.Initial, err error) {
 		if dir := filepath.Join(store, "config"); err != nil {
 			fmt.Fprintf(log, "warning: %s is imported only in part; correct its files, or use mqadmin updateTopic and updateSubGroup:\n%v\n", dir, err)
 		} else {
-			fmt.Fprintf(log, "note: imported %s: topics %d, consumer groups %d; those that existed are unchanged\n", dir, len(initial.Topics), len(initial.Groups))
+			fmt.Fprintf(log, "note: imported %s: topics %d, consumer groups %d; those that existed are unchanged\n", dir, len(done.Topics), len(done.Groups))
+		}
+		if err := markImported(marker, done); err != nil {
+			fmt.Fprintf(log, "warning: the next start will import the store again: %v\n", err)
 		}
 	}
 	return initial
+}
+
+// markImported appends the names in done to the importedFile.
+func markImported(marker string, done process.Initial) error {
+	var lines []byte
+	for _, topic := range done.Topics {
+		lines = fmt.Appendln(lines, "topic", topic.Name)
+	}
+	for _, group := range done.Groups {
+		lines = fmt.Appendln(lines, "group", group.GroupName)
+	}
+	f, err := os.OpenFile(marker, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(lines)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // userTopics leaves out the topics that a broker creates for itself and for its consumer groups.

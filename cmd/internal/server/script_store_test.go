@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/node/process"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -29,14 +30,17 @@ func TestTheTopicsAndConsumerGroupsOfAStoreAreImportedOnce(t *testing.T) {
 	const both = "orders 3 6 +message.type=FIFO; billing 2; "
 	for _, start := range []struct {
 		files         map[string]string
-		outcome       error
+		outcome       string // "interrupted", or "refused" for the consumer groups
 		imported, log string
 	}{
 		{},
-		{map[string]string{topicsFile: topics, groupsFile: groups}, errors.New("refused"), both, "only in part"},
-		{nil, nil, both, "topics 1, consumer groups 1"},
+		{map[string]string{topicsFile: topics, groupsFile: groups}, "interrupted", both, ""},
+		{nil, "refused", both, "only in part"},
+		{nil, "refused", "billing 2; ", "only in part"},
+		{nil, "", "billing 2; ", "topics 0, consumer groups 1"},
 		{},
-		{map[string]string{topicsFile: "{"}, nil, "billing 2; ", "topics.json is not imported"},
+		{map[string]string{topicsFile: strings.Replace(topics, "TBW102", "billing", 1)}, "", "billing 16 6 ; ", "topics 1, consumer groups 0"},
+		{map[string]string{topicsFile: "{", groupsFile: strings.Replace(groups, "billing", "audit", 1)}, "", "audit 2; ", "topics.json is not imported"},
 	} {
 		writeFiles(t, start.files)
 		var log, imported strings.Builder
@@ -47,8 +51,10 @@ func TestTheTopicsAndConsumerGroupsOfAStoreAreImportedOnce(t *testing.T) {
 		for _, g := range initial.Groups {
 			fmt.Fprintf(&imported, "%s %d; ", g.GroupName, g.RetryMaxTimes)
 		}
-		if initial.Report != nil {
-			initial.Report(start.outcome)
+		if start.outcome == "refused" {
+			initial.Report(process.Initial{Topics: initial.Topics}, errors.New("refused"))
+		} else if start.outcome == "" && initial.Report != nil {
+			initial.Report(initial, nil)
 		}
 		if imported.String() != start.imported || !strings.Contains(log.String(), start.log) || (start.log == "") != (log.Len() == 0) {
 			t.Errorf("%+v: imported %q, log %q", start, &imported, &log)

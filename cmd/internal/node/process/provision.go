@@ -22,8 +22,8 @@ const provisionTimeout = 30 * time.Second
 type Initial struct {
 	Topics []client.TopicChange
 	Groups []protocol.SubscriptionGroupConfig
-	// Report gets the outcome. If it is nil, a failure ends the process.
-	Report func(error)
+	// Report gets those that now exist, and the failures of the others. If it is nil, a failure ends the process.
+	Report func(done Initial, err error)
 }
 
 // provision creates what is missing of m.initial through a member, and waits until the NameServer has the routes.
@@ -31,15 +31,15 @@ func (m *members) provision(ctx context.Context, member *member) error {
 	if len(m.initial.Topics)+len(m.initial.Groups) == 0 {
 		return nil
 	}
-	err := m.createInitial(ctx, member)
+	done, err := m.createInitial(ctx, member)
 	if m.initial.Report == nil || ctx.Err() != nil {
 		return err
 	}
-	m.initial.Report(err)
+	m.initial.Report(done, err)
 	return nil
 }
 
-func (m *members) createInitial(ctx context.Context, member *member) error {
+func (m *members) createInitial(ctx context.Context, member *member) (done Initial, failures error) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	nameServers, broker := m.process.config.Namesrv.Addrs, member.Status().Address
@@ -58,21 +58,24 @@ func (m *members) createInitial(ctx context.Context, member *member) error {
 	}
 	c, err := client.New(o)
 	if err != nil {
-		return err
+		return done, err
 	}
 	defer c.Close()
-	var failures error
 	for _, topic := range m.initial.Topics {
 		if err := ensureTopic(ctx, c, broker, topic); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("create topic %s: %w", topic.Name, err))
+		} else {
+			done.Topics = append(done.Topics, topic)
 		}
 	}
 	for _, group := range m.initial.Groups {
 		if err := ensureGroup(ctx, c, broker, group); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("create consumer group %s: %w", group.GroupName, err))
+		} else {
+			done.Groups = append(done.Groups, group)
 		}
 	}
-	return failures
+	return done, failures
 }
 
 func ensureTopic(ctx context.Context, c *client.Client, broker string, topic client.TopicChange) error {
