@@ -91,10 +91,10 @@ func (h *healthHandler) readyz(w http.ResponseWriter, r *http.Request) {
 			checks = append(checks, check{name: st.Name + " waiting", ok: true})
 		default:
 			checks = append(checks, readiness(st, r.URL.Query().Get("role"))...)
-			checks = append(checks, h.started(st.Name)...)
+			checks = append(checks, startChecks(h.starting, st.Name)...)
 		}
 	}
-	checks = append(checks, h.started("")...)
+	checks = append(checks, startChecks(h.starting, "")...)
 	if group != "" && len(checks) == 0 {
 		checks = append(checks, check{"group", false, fmt.Sprintf("this node has no member of broker group %q", group)})
 	}

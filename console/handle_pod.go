@@ -19,7 +19,7 @@ const podPeerTimeout = 1500 * time.Millisecond
 // podProbe serves /readyz?pod. Kubernetes has one verdict for a pod, which both keeps it in its Services and lets a
 // rollout or an eviction take the next pod. A node is therefore ready if
 //
-//  1. one of its members serves, and
+//  1. one of its members serves, and has become ready for clients since the start (Options.Starting), and
 //  2. no broker group that works waits for its member here: each has caught up since the start, and is intact.
 //
 // A broker group that works nowhere does not count for the second rule, because it would make all pods unready. A
@@ -29,7 +29,8 @@ type podProbe struct {
 	topology *topology
 	layout   func() *layout.Layout // may be nil
 	peers    *Credentials
-	caughtUp sync.Map // the keys are the broker groups whose member has served
+	starting func(group string) error // may be nil
+	caughtUp sync.Map                 // the keys are the broker groups whose member has served
 }
 
 // or serves the probe of a pod, and leaves all other requests to next. So it does in a process without members.
@@ -48,21 +49,28 @@ func (p *podProbe) checks(ctx context.Context) (checks []check) {
 	defer cancel()
 	var asking sync.WaitGroup
 	checks = make([]check, 0, len(p.local)+1) // the goroutines write to its elements, so it must not grow
-	oneServes := false
+	serving := check{name: "serving", why: "no member of this node serves"}
 	for _, m := range p.local {
 		st := m.Status()
 		if p.isBeingAdded(st) {
 			continue
 		}
 		why := p.missing(m, st)
-		oneServes = oneServes || (why == "" && st.Serving)
+		if why == "" && st.Serving {
+			if waits := startChecks(p.starting, st.Name); len(waits) > 0 {
+				serving.why = st.Name + " has not started: " + waits[0].why
+			} else {
+				serving.ok = true
+			}
+		}
 		checks = append(checks, check{st.Name, why == "", why})
 		if c := &checks[len(checks)-1]; !c.ok {
 			asking.Go(func() { c.ok = !p.worksElsewhere(ctx, st) })
 		}
 	}
 	asking.Wait()
-	return append(checks, check{"serving", oneServes || len(checks) == 0, "no member of this node serves"})
+	serving.ok = serving.ok || len(checks) == 0
+	return append(checks, serving)
 }
 
 // missing says why a member cannot stand in for another one, or returns "".

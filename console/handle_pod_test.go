@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -25,9 +26,14 @@ func TestReadinessOfAPod(t *testing.T) {
 		name            string
 		first, second   string // the states of two members, from the start on
 		elsewhere, move bool   // the second broker group works on another node; its member is being moved here
+		starting        string // the broker groups whose start still waits
 		ready           bool
 	}{
 		{name: "all serve", first: "serving", second: "serving", ready: true},
+		{name: "no member is in the routes yet", first: "serving", second: "serving", starting: "first second"},
+		{name: "only the lost broker group has started", first: "serving", second: "serving leaderless", starting: "first"},
+		{name: "a lost broker group never starts", first: "serving", second: "leaderless", starting: "second", ready: true},
+		{name: "a broker group cannot register", first: "serving", second: "serving", starting: "second", elsewhere: true, ready: true},
 		{name: "a lost broker group", first: "serving", second: "leaderless", ready: true},
 		{name: "an unfounded broker group", first: "serving", second: "empty", ready: true},
 		{name: "a broker group without the catalog", first: "serving", second: "joining", ready: true},
@@ -56,6 +62,12 @@ func TestReadinessOfAPod(t *testing.T) {
 				Layout:  func() *layout.Layout { return l },
 				PeersOf: func(string) []string { return []string{self, "other"} },
 				AdminOf: func(string, string) string { return other.Listener.Addr().String() },
+				Starting: func(group string) error {
+					if strings.Contains(tt.starting, group) {
+						return errors.New("not registered")
+					}
+					return nil
+				},
 			})
 			var status int
 			var text string

@@ -84,7 +84,7 @@ func newHandlers(o Options) *handlers {
 		clients: &clientHandler{router: rt},
 		tier:    &tierHandler{topology: topo, router: rt},
 		promote: o.Promote,
-		pod:     &podProbe{local: local, topology: topo, layout: o.Layout, peers: &Credentials{Dial: o.DialAdmin}},
+		pod:     &podProbe{local: local, topology: topo, layout: o.Layout, peers: &Credentials{Dial: o.DialAdmin}, starting: o.Starting},
 	}
 }
 

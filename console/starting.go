@@ -11,12 +11,12 @@ import (
 // startedCheck is the name of the check that fails until a process has become ready for the first time.
 const startedCheck = "started"
 
-// started returns a failed check while the start of a member, or for "" of a process without members, waits.
-func (h *healthHandler) started(group string) []check {
-	if h.starting == nil {
+// startChecks returns a failed check while the start of a member, or for "" of a process without members, waits.
+func startChecks(starting func(group string) error, group string) []check {
+	if starting == nil {
 		return nil
 	}
-	if err := h.starting(group); err != nil {
+	if err := starting(group); err != nil {
 		return []check{{strings.TrimSpace(group + " " + startedCheck), false, strings.ReplaceAll(err.Error(), "\n", "; ")}}
 	}
 	return nil

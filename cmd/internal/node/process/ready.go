@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/config"
 	groupstate "github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
@@ -33,13 +34,14 @@ const (
 
 var (
 	errStarting = errors.New("the process is starting")
-	errNoPeers  = errors.New("it needs the other members")
+	errNoPeers  = errors.New("it needs other nodes, or a promotion")
 )
 
 // startup is what the start of a process still waits for.
 type startup struct {
 	mu      sync.Mutex
 	byGroup map[string]error // without the members that are ready; the key of a process without members is ""
+	healthy bool             // health has returned nil
 }
 
 func (s *startup) set(group string, awaited error) {
@@ -60,16 +62,21 @@ func (s *startup) awaited(group string) error {
 	return s.byGroup[group]
 }
 
-// health returns nil if every member is ready or has long been waiting for its peers. Docker Swarm keeps a container
-// out of DNS until it is healthy, so the members would never find each other.
+// health returns nil if every member is ready or has long been waiting for other nodes. Docker Swarm keeps a container
+// out of DNS until it is healthy, so the nodes would never find each other. It stays nil afterwards, also between their
+// arrival and the member's registration.
 func (s *startup) health() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.healthy {
+		return nil
+	}
 	for _, awaited := range s.byGroup {
 		if !errors.Is(awaited, errNoPeers) {
 			err = errors.Join(err, awaited)
 		}
 	}
+	s.healthy = err == nil
 	return err
 }
 
@@ -95,7 +102,7 @@ func (m *members) announce(ctx context.Context) error {
 				continue
 			}
 			if !member.failed() {
-				if !patient && len(member.currentGroup().Peers) > 1 && !member.Status().Serving {
+				if !patient && needsOthers(member.Status(), p.current()) {
 					err = fmt.Errorf("%w; %w", err, errNoPeers)
 				}
 				waiting = errors.Join(waiting, err)
@@ -127,6 +134,12 @@ func (m *members) announce(ctx context.Context) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// needsOthers reports whether a member cannot serve by its own efforts: it waits for other nodes, or it is a standby.
+func needsOthers(st broker.Status, c *config.Loaded) bool {
+	isStandby := st.Raft.State == "waiting" && !c.Bootstrap
+	return !st.Serving && (isStandby || len(c.Nodes()) > 1)
 }
 
 func probePause(since time.Time) time.Duration {
