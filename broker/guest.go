@@ -32,6 +32,8 @@ type HostOptions struct {
 	Creating func() []string
 	// Invited gets the text of Guest.Invite.
 	Invited func(invitation []byte)
+	// Planned returns the cluster's other broker groups: those of the cluster file that are not known to have served.
+	Planned func() []string
 }
 
 func (h *HostOptions) contact() string {

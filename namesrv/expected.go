@@ -1,8 +1,8 @@
 package namesrv
 
 import (
+	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -14,48 +14,51 @@ const contactTime = 1200 * time.Millisecond
 
 // expectation is what a NameServer that has just started knows about the broker groups that are still to come.
 //
-// Its options and the leaders' catalogs name the broker groups of a cluster. But independent clusters may share a
-// NameServer, as the masters of a compose file do. Their brokers remember how many broker groups the NameServer knew
-// before it restarted.
+// Its options and the members' rosters name the broker groups of a cluster. But independent clusters may share a
+// NameServer, as the masters of a compose file do. Therefore it also waits for as many broker groups as any member
+// remembers from before, which members do across their own restarts. Only if none remembers is this a first start.
 type expectation struct {
-	names   []string
-	isNamed map[string]bool
-	count   int // the highest protocol.RegisterGroupCountField
+	names     []string
+	clusterOf map[string]string // by name
+	last      roster            // most registrations repeat it
+	count     int               // the highest protocol.RegisterGroupCountField
+	uncounted bool              // a member was registered here before, and was told no number
 }
 
-func newExpectation(names []string) expectation {
-	e := expectation{isNamed: map[string]bool{}}
-	for _, name := range names {
-		e.add(name)
-	}
+func newExpectation(cluster string, names []string) expectation {
+	e := expectation{clusterOf: map[string]string{}}
+	e.add(cluster, names, len(names))
 	return e
 }
 
-func (e *expectation) add(name string) {
-	if !e.isNamed[name] {
-		e.names, e.isNamed[name] = append(e.names, name), true
+func (e *expectation) add(cluster string, names []string, groupsMax int) {
+	for _, name := range names {
+		if !e.isNamed(name) && len(e.names) < groupsMax {
+			e.names, e.clusterOf[name] = append(e.names, name), cluster
+		}
 	}
 }
 
-// learn takes in the fields of a registration, up to groupsMax broker groups.
-func (e *expectation) learn(fields protocol.Fields, groupsMax int) {
-	list, _ := fields.Get(protocol.RegisterClusterGroupsField)
-	for name := range strings.SplitSeq(list, ",") {
-		if validName(name) && len(e.names) < groupsMax {
-			e.add(strings.Clone(name))
-		}
+func (e *expectation) isNamed(group string) bool {
+	_, ok := e.clusterOf[group]
+	return ok
+}
+
+// learn takes in a registration, up to groupsMax broker groups.
+func (e *expectation) learn(reg *registration, groupsMax int) {
+	if r := reg.roster; r != e.last {
+		e.last = r
+		e.add(reg.cluster, slices.Concat(namesIn(r.serving), namesIn(r.creating), namesIn(r.planned)), groupsMax)
 	}
-	text, _ := fields.Get(protocol.RegisterGroupCountField)
-	if count, err := strconv.Atoi(text); err == nil {
-		e.count = max(e.count, min(count, groupsMax))
-	}
+	e.count = max(e.count, min(reg.groupCount, groupsMax))
+	e.uncounted = e.uncounted || reg.groupCount == protocol.GroupCountUnknown
 }
 
 // lacksGroupsLocked reports whether a broker group is known to be missing from the routes. It asks for s.mu.
 func (s *Server) lacksGroupsLocked() bool {
-	t, e := s.mu.table, &s.mu.expected
-	hadMore := len(s.opts.Groups) == 0 && t.routedGroups() < e.count
-	return hadMore || !t.registeredLeaders(s.opts.Cluster, e.names)
+	e := &s.mu.expected
+	hadMore := len(s.opts.Groups) == 0 && s.mu.routedGroups < e.count
+	return hadMore || !s.mu.table.registeredLeaders(e.names, e.clusterOf)
 }
 
 // hasAllGroupsLocked reports whether every broker group has registered its topics. It asks for s.mu.
@@ -69,32 +72,36 @@ func (s *Server) hasAllGroupsLocked(now time.Time) bool {
 	if len(s.opts.Groups) > 0 {
 		return true
 	}
-	if len(s.mu.expected.names) == 0 || now.Sub(s.mu.started) < contactTime {
+	e := &s.mu.expected
+	if len(e.names) == 0 || e.uncounted || now.Sub(s.mu.started) < contactTime {
 		return false
 	}
 	for name := range s.mu.table.groups {
-		if !s.mu.expected.isNamed[name] {
+		if !e.isNamed(name) {
 			return false
 		}
 	}
 	return true
 }
 
-// routedGroups counts the broker groups that have a member and whose leader has registered its topics.
-func (t *table) routedGroups() (n int) {
-	for _, g := range t.groups {
+// countGroupsLocked sets s.mu.routedGroups, which a NameServer with a cluster file does not need. It asks for s.mu.
+func (s *Server) countGroupsLocked() {
+	if len(s.opts.Groups) > 0 {
+		return
+	}
+	s.mu.routedGroups = 0
+	for _, g := range s.mu.table.groups {
 		if len(g.members) > 0 && g.tableTerm >= 0 {
-			n++
+			s.mu.routedGroups++
 		}
 	}
-	return n
 }
 
 // groupCountLocked returns the protocol.RegisterGroupCountField of a response. It asks for s.mu.
 func (s *Server) groupCountLocked() protocol.Field {
-	count := s.mu.table.routedGroups()
-	if !s.readyLocked(s.clock.Now()) {
-		count = max(count, s.mu.expected.count) // in case it restarts again before they have all come
+	count := 0 // during the wait, members keep the number that they have
+	if s.readyLocked(s.clock.Now()) {
+		count = s.mu.routedGroups
 	}
 	return protocol.Field{Key: protocol.RegisterGroupCountField, Value: strconv.Itoa(count)}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 func TestANameServerWaitsForTheBrokerGroupsThatItLearnsOf(t *testing.T) {
-	// A step is a leader's registration, as "NAME CLUSTER-GROUPS COUNT" with - for a missing field, or a pause. After
-	// it, the topic T of all broker groups and an unknown topic are answered with these codes.
+	// A step is a leader's registration, as "NAME SERVING COUNT [CREATING PLANNED]" with - for a missing field, or a
+	// pause. After it, the topic T of all broker groups and an unknown topic are answered with these codes.
 	type step struct {
 		event          string
 		known, unknown int32
@@ -23,7 +23,10 @@ func TestANameServerWaitsForTheBrokerGroupsThatItLearnsOf(t *testing.T) {
 		"a single broker":              {nil, []step{{"a a -", routed, notReady}, {"1200ms", routed, noTopic}}},
 		"a broker that starts later":   {nil, []step{{"3s", notReady, notReady}, {"a a -", routed, noTopic}}},
 		"the catalog names another":    {nil, []step{{"a a,b -", notReady, notReady}, {"2s", notReady, notReady}, {"b a,b -", routed, noTopic}}},
-		"which stays down":             {nil, []step{{"a a,b -", notReady, notReady}, {"5s", routed, notReady}, {"25s", routed, noTopic}}},
+		"one that is being created":    {nil, []step{{"a a - b", notReady, notReady}, {"2s", notReady, notReady}, {"b a,b -", routed, noTopic}}},
+		"a cluster's first start":      {nil, []step{{"a - - - a,b", notReady, notReady}, {"2s", notReady, notReady}, {"b - - - a,b", routed, noTopic}}},
+		"it told no number before":     {nil, []step{{"a a -1", routed, notReady}, {"29s", routed, notReady}, {"1s", routed, noTopic}}},
+		"a group stays down":           {nil, []step{{"a a,b -", notReady, notReady}, {"5s", routed, notReady}, {"25s", routed, noTopic}}},
 		"independent masters return":   {nil, []step{{"a a 2", notReady, notReady}, {"3s", notReady, notReady}, {"b b 2", routed, noTopic}}},
 		"a follower is not enough":     {nil, []step{{"a a 2", notReady, notReady}, {"follower - 2", notReady, notReady}, {"2s", notReady, notReady}}},
 		"one of them restarted too":    {nil, []step{{"a a -", routed, notReady}, {"1s", routed, notReady}, {"b b,c 3", notReady, notReady}}},
@@ -49,8 +52,8 @@ func TestANameServerWaitsForTheBrokerGroupsThatItLearnsOf(t *testing.T) {
 						if f[0] == "follower" {
 							pairs = []string{"brokerName", "b", "brokerAddr", "b:2", "clusterName", "C", "haServerAddr", "h:1", "brokerId", "1", "raftmqTopics", "full"}
 						}
-						for i, field := range []string{"raftmqClusterGroups", "raftmqGroupCount"} {
-							if f[i+1] != "-" {
+						for i, field := range []string{"raftmqAwaitedGroups", "raftmqGroupCount", "raftmqCreating", "raftmqPlanned"} {
+							if i+1 < len(f) && f[i+1] != "-" {
 								pairs = append(pairs, field, f[i+1])
 							}
 						}

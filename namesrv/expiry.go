@@ -35,6 +35,7 @@ func (s *Server) expireLoop(ctx context.Context) {
 func (s *Server) expire() {
 	s.mu.Lock()
 	gone := s.mu.table.expire(s.clock.Now())
+	s.countGroupsLocked()
 	s.kv.expect(s.mu.table.kvGroups.confirmed(s.mu.table.groups))
 	s.mu.Unlock()
 	s.departed(gone)

@@ -47,7 +47,10 @@ func (s *Server) registerBroker(r *remoting.Request) (*remoting.Command, error) 
 			doors = s.mu.table.groups[reg.broker].doors(s.opts.Doors)
 			s.kv.expect(s.mu.table.kvGroups.confirmed(s.mu.table.groups))
 			if !s.mu.ready.Load() {
-				s.mu.expected.learn(r.Ext, s.opts.Caps.Groups)
+				s.mu.expected.learn(reg, s.opts.Caps.Groups)
+			}
+			if out.changed {
+				s.countGroupsLocked()
 			}
 			groupCount = s.groupCountLocked()
 		}
@@ -118,6 +121,8 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 	reg.node, _ = r.Ext.Get(protocol.RegisterNodeField)
 	reg.retired, _ = r.Ext.Get(topicattr.RetiredField)
 	reg.roster = rosterOf(r.Ext)
+	groupCount, _ := r.Ext.Get(protocol.RegisterGroupCountField)
+	reg.groupCount, _ = strconv.Atoi(groupCount) // 0 says nothing
 	reg.kvGroup, _ = r.Ext.Get(namesrvkv.GroupField)
 	reg.own()
 	if reg.kvGroup != "" && !validName(reg.kvGroup) {

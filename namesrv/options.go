@@ -23,7 +23,7 @@ type Options struct {
 	BrokerTimeout time.Duration
 	ScanInterval  time.Duration // how often expiry is looked for [1 s]
 	// ReadyAfter is how long after an empty start unknown topics are answered "not ready" at most [30 s]; negative: not at all. That state ends
-	// early when the leaders of all broker groups have come: those of Groups, and those that the leaders name. Groups may be empty. They are of Cluster, and tools
+	// early when the leaders of all broker groups have come: those of Groups, and those that the members name. Groups may be empty. They are of Cluster, and tools
 	// are told which of them are absent.
 	ReadyAfter time.Duration
 	Cluster    string

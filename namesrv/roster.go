@@ -9,9 +9,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// roster is the catalog's list of broker groups, as a member has registered it. Members of one cluster share the texts.
+// roster is the list of a cluster's broker groups, as a member has registered it. Its members share the texts.
 type roster struct {
-	serving, creating unique.Handle[string] // names, separated by commas; zero for none
+	serving, creating, planned unique.Handle[string] // names, separated by commas; zero for none
 }
 
 // rosterMax limits the names that count in one list, and with that the work that a registration can cause.
@@ -24,7 +24,15 @@ func rosterOf(ext protocol.Fields) roster {
 		}
 		return names
 	}
-	return roster{list(topicattr.AwaitedField), list(protocol.CreatingGroupsField)}
+	return roster{list(topicattr.AwaitedField), list(protocol.CreatingGroupsField), list(protocol.PlannedGroupsField)}
+}
+
+// namesIn returns the names in one list of a roster.
+func namesIn(list unique.Handle[string]) []string {
+	if list == (unique.Handle[string]{}) {
+		return nil
+	}
+	return slices.DeleteFunc(strings.SplitN(list.Value(), ",", rosterMax), func(name string) bool { return !isGroupName(name) })
 }
 
 // groupFields returns what the answer to request 106 says about the broker groups that its body lacks or cannot
@@ -55,12 +63,12 @@ func (t *table) unregistered(list func(roster) unique.Handle[string]) (groups []
 	for _, g := range t.live("") {
 		for _, m := range g.members {
 			from := source{g.cluster, list(m.roster)}
-			if from.names == (unique.Handle[string]{}) || seen[from] {
+			if seen[from] {
 				continue
 			}
 			seen[from] = true
-			for _, name := range strings.SplitN(from.names.Value(), ",", rosterMax) {
-				if isGroupName(name) && !t.hasMembers(name) && len(groups) < rosterMax {
+			for _, name := range namesIn(from.names) {
+				if !t.hasMembers(name) && len(groups) < rosterMax {
 					groups = append(groups, g.cluster+"/"+name)
 				}
 			}

@@ -31,6 +31,9 @@ type Server struct {
 		expected expectation // until it is ready
 		started  time.Time   // of Run, by clock
 		ready    atomic.Bool // never false again: a NameServer can be new only once. Readers set it
+
+		// routedGroups is how many broker groups have a member and their leader's topics. A departure counts at the next scan.
+		routedGroups int
 	}
 }
 
@@ -47,7 +50,7 @@ func New(o Options) (*Server, error) {
 		s.auth.secrets = keyring.Of(o.Secrets, o.Secret)
 	}
 	s.auth.sequences, s.auth.sequencesMax = map[string]uint64{}, o.Caps.Groups*o.Caps.Members
-	s.mu.table, s.mu.expected = newTable(o.Caps), newExpectation(o.Groups)
+	s.mu.table, s.mu.expected = newTable(o.Caps), newExpectation(o.Cluster, o.Groups)
 	s.kv = newKVService(o.Caps, s.logger)
 	s.cache = newResponseCache(cacheBytesMax)
 	s.mu.ready.Store(o.ReadyAfter < 0)

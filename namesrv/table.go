@@ -118,6 +118,7 @@ type registration struct {
 	deleted         []string // with since
 	retired         string   // see group.retired
 	roster          roster
+	groupCount      int    // see protocol.RegisterGroupCountField
 	kvGroup         string // see group.kvGroup
 	scope           scope
 	label           string // of the table of topics after this, "" if it has none

@@ -137,11 +137,11 @@ func (t *table) wipeWrite(broker string, wiped bool) (topics int) {
 
 // registeredLeaders reports whether each named group has a leader's topic table or is retired. Route requests call it until that is so, and therefore it starts at the
 // group that was missing last time.
-func (t *table) registeredLeaders(cluster string, names []string) bool {
+func (t *table) registeredLeaders(names []string, clusterOf map[string]string) bool {
 	first := int(t.awaited.Load())
 	for i := range names {
 		at := (first + i) % len(names)
-		if g := t.groups[names[at]]; (g == nil || g.tableTerm < 0) && !t.retired[cluster+"/"+names[at]] {
+		if g := t.groups[names[at]]; (g == nil || g.tableTerm < 0) && !t.retired[clusterOf[names[at]]+"/"+names[at]] {
 			t.awaited.Store(int32(at))
 			return false
 		}

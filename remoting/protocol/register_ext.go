@@ -41,6 +41,18 @@ const UnroutedGroupsField = "raftmqUnrouted"
 // a registration it has only their names, separated by commas.
 const CreatingGroupsField = "raftmqCreating"
 
+// PlannedGroupsField, in a registration, lists the other broker groups of the member's cluster file, which are not known
+// to have served. A NameServer that has just started waits for them too, but tools are not told that they are missing.
+const PlannedGroupsField = "raftmqPlanned"
+
+// RegisterGroupCountField, in the responses to 103 and 904, is the number of broker groups that a NameServer without a
+// cluster file has in its routes; 0 says nothing. A member repeats the last number in its registrations, so that it
+// survives a restart of the NameServer.
+const RegisterGroupCountField = "raftmqGroupCount"
+
+// GroupCountUnknown is the RegisterGroupCountField of a member that was registered at a NameServer that told no number.
+const GroupCountUnknown = -1
+
 // SubscribersField, in request 300, restricts the answer to the consumer groups whose subscription the broker has recorded. In request 17, it says that the
 // body is a GroupList of consumer groups that subscribe to the topic in other broker groups.
 const SubscribersField = "raftmqSubscribers"

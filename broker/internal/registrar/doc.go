@@ -7,7 +7,8 @@
 // [Registrar.Run] registers at each NameServer, sends heartbeats in between, and unregisters at shutdown (register.go).
 // The leader registers as broker id 0. It sends a raftmq NameServer only the topics that changed, and any other
 // NameServer the whole table (register_send.go, register_table.go). [Client] adds the member's identity to each request
-// and signs it (client.go, signer.go).
+// and signs it (client.go, signer.go). A registration also tells a NameServer that has just started which broker groups
+// to wait for, and how many it had before (group_counts.go).
 //
 // [Registrar.AfterRegistered] delays a response until the NameServers have a topic change, so that the client finds the
 // new route (barrier.go).

@@ -62,11 +62,10 @@ type Registrar struct {
 	withdrawn atomic.Bool // see SetWithdrawn
 	// Joining reports whether the broker group must stay out of the routes, because it is new and waits for the cluster catalog. Set it before Run.
 	Joining func() bool
-	// Awaited and Creating return the names for topicattr.AwaitedField and protocol.CreatingGroupsField. They may be nil.
-	// Set them before Run.
-	Awaited, Creating func() []string
-	// ClusterGroups returns the names for protocol.RegisterClusterGroupsField. It may be nil. Set it before Run.
-	ClusterGroups func() []string
+	// Awaited, Creating and Planned return the names for topicattr.AwaitedField, protocol.CreatingGroupsField and
+	// protocol.PlannedGroupsField. They may be nil. Set them before Run.
+	Awaited, Creating, Planned func() []string
+	Counts                     *GroupCounts // set it before Run
 
 	mu           sync.Mutex
 	wakes        map[string]wait.Bell // by NameServer
@@ -174,7 +173,7 @@ func (g *Registrar) followRole(ctx context.Context) {
 func (g *Registrar) keep(ctx context.Context, addr string, wake wait.Bell) {
 	beat := time.NewTimer(0)
 	defer beat.Stop()
-	ns := &nameServer{addr: addr}
+	ns := &nameServer{addr: addr, groupCount: g.Counts.get(addr)}
 	pause, silent := FailedPause, 0
 	for ctx.Err() == nil {
 		changes, due := g.barrier.made(), ns.registered.IsZero()

@@ -37,8 +37,7 @@ type nameServer struct {
 	claim  identity.Claim // of the last registration
 	roster roster         // the same
 
-	hasGroups  bool   // it was told the broker groups of the cluster
-	groupCount string // its last protocol.RegisterGroupCountField
+	groupCount int // its last protocol.RegisterGroupCountField
 
 	kvGroup   string // the namesrvkv.GroupField of the last registration
 	servesKV  bool   // it wants the key-value configuration from this broker group
@@ -47,15 +46,21 @@ type nameServer struct {
 }
 
 // roster is the list of the cluster's broker groups, separated by commas.
-type roster struct{ serving, creating string }
+type roster struct {
+	serving, creating, planned string
+	size                       int // of the three together
+}
 
 func (g *Registrar) roster() (r roster) {
-	if g.Awaited != nil {
-		r.serving = strings.Join(g.Awaited(), ",")
+	join := func(list func() []string) string {
+		if list == nil {
+			return ""
+		}
+		names := list()
+		r.size += len(names)
+		return strings.Join(names, ",")
 	}
-	if g.Creating != nil {
-		r.creating = strings.Join(g.Creating(), ",")
-	}
+	r.serving, r.creating, r.planned = join(g.Awaited), join(g.Creating), join(g.Planned)
 	return r
 }
 
@@ -144,17 +149,23 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if ns.roster.creating != "" {
 		ext = ext.Set(protocol.CreatingGroupsField, ns.roster.creating)
 	}
+	if ns.roster.planned != "" {
+		ext = ext.Set(protocol.PlannedGroupsField, ns.roster.planned)
+	}
+	if ns.incremental && ns.groupCount != 0 {
+		ext = ext.Set(protocol.RegisterGroupCountField, strconv.Itoa(ns.groupCount))
+	}
 	if ns.incremental && ns.kvGroup != "" {
 		ext = ext.Set(namesrvkv.GroupField, ns.kvGroup)
 	}
 	if scope == protocol.RegisterChanged {
 		ext = ext.Set(protocol.RegisterSinceField, ns.table)
 	}
-	resp, err := g.client.call(ctx, ns.addr, protocol.CodeRegisterBroker, g.withExpected(ext, ns, id), body)
+	resp, err := g.client.call(ctx, ns.addr, protocol.CodeRegisterBroker, ext, body)
 	if err != nil {
 		return err
 	}
-	ns.noteGroupCount(resp)
+	g.noteGroupCount(ns, resp)
 	if resp.Remark != "" {
 		g.logger.Warn("the name server accepted the registration only in part", "nameServer", ns.addr, "remark", rpc.Truncate(resp.Remark))
 	}
@@ -163,7 +174,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 		ns.hasKV = false
 	}
 	if ns.registered = time.Now(); id == 0 {
-		ns.table, ns.hasGroups = label, true
+		ns.table = label
 	}
 	g.mu.Lock()
 	if _, shown := resp.Ext.Get(protocol.RegisterDoorsField); shown {
@@ -195,7 +206,7 @@ func (g *Registrar) heartbeat(ctx context.Context, ns *nameServer, id int64, _ u
 	}
 	resp, err := g.client.call(ctx, ns.addr, protocol.CodeBrokerHeartbeat, header.AppendFields(nil).Set(identity.ClaimField, ns.claim.Encode()), nil)
 	if err == nil {
-		ns.noteGroupCount(resp)
+		g.noteGroupCount(ns, resp)
 	}
 	return err
 }
@@ -235,7 +246,7 @@ func (g *Registrar) withdraw(ctx context.Context, ns *nameServer) error {
 			return err
 		}
 	}
-	*ns = nameServer{addr: ns.addr, withdrawn: true, lastContact: ns.lastContact}
+	*ns = nameServer{addr: ns.addr, withdrawn: true, lastContact: ns.lastContact, groupCount: ns.groupCount}
 	return errWithdrawn
 }
 

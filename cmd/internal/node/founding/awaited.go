@@ -42,10 +42,11 @@ func (n *Node) Awaited() (groups []string) {
 	return groups
 }
 
-// roster is the result of layout.Layout.Roster.
+// roster is the result of layout.Layout.Roster, and the broker groups of the cluster file that it lacks.
 type roster struct {
 	layout, file      *layout.Layout // from which it was made
 	serving, creating []string
+	planned           []string
 }
 
 // roster returns the broker groups of the catalog. The members ask for them at every heartbeat.
@@ -55,6 +56,13 @@ func (n *Node) roster() *roster {
 	if r == nil || r.layout != l || r.file != file {
 		if r = (&roster{layout: l, file: file}); l != nil {
 			r.serving, r.creating = l.Roster(file)
+		}
+		for _, g := range file.Groups {
+			known := groupIn(l, g.Name)
+			isRetired := known != nil && known.Retired
+			if !isRetired && !slices.Contains(r.serving, g.Name) && !slices.Contains(r.creating, g.Name) {
+				r.planned = append(r.planned, g.Name)
+			}
 		}
 		n.lastRoster.Store(r)
 	}
@@ -69,3 +77,5 @@ func (n *Node) expected() []string {
 }
 
 func (n *Node) creating() []string { return n.roster().creating }
+
+func (n *Node) planned() []string { return n.roster().planned }

@@ -221,7 +221,8 @@ func (n *Node) Attach(o *broker.Options, peers func() []raftlog.Peer) {
 		text, _ := json.Marshal(n.describe()) // plain structs always encode
 		return text
 	}
-	o.Host.AccessControl, o.Host.Awaited, o.Host.Creating, o.Host.Invited = n.hasAccessControl, n.expected, n.creating, n.acceptInvitation
+	o.Host.AccessControl, o.Host.Invited = n.hasAccessControl, n.acceptInvitation
+	o.Host.Awaited, o.Host.Creating, o.Host.Planned = n.expected, n.creating, n.planned
 	for _, p := range peers() {
 		if p.Name == o.Node {
 			own, secrets := contact{o.Node, o.Name, p.Address}, keyring.Of(o.Raft.Secrets, o.Raft.Secret)
