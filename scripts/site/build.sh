@@ -11,3 +11,4 @@ if [ ! -e "$venv/installed" ]; then
   touch "$venv/installed"
 fi
 NO_MKDOCS_2_WARNING=1 "$venv/bin/mkdocs" build --strict
+echo "To read it, run: python3 -m http.server -b 127.0.0.1 -d dist/site   (search does not work in opened files)"
