@@ -24,6 +24,7 @@ contents:
   - {src: "${STAGE}/systemd/*.service", dst: /usr/lib/systemd/system/, expand: true, file_info: {mode: 0644}}
   - {dst: /etc/raftmq, type: dir, file_info: {mode: 0755}}
   - {src: ../system/node.env, dst: /etc/raftmq/node.env, type: config|noreplace, file_info: {mode: 0644}}
+  - {src: ../system/sysctl.conf, dst: /usr/lib/sysctl.d/10-raftmq.conf, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/raftmq", dst: /usr/share/bash-completion/completions/raftmq, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/raftmq.fish", dst: /usr/share/fish/vendor_completions.d/raftmq.fish, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/_raftmq", dst: /usr/share/zsh/vendor-completions/_raftmq, packager: deb, expand: true, file_info: {mode: 0644}}

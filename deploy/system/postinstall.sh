@@ -10,4 +10,7 @@ if [ ! -d /var/lib/raftmq ]; then
 fi
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
+  # The range of 10-raftmq.conf, which applies from the next boot on. Other reservations stay. A container may refuse the write.
+  reserved=/proc/sys/net/ipv4/ip_local_reserved_ports
+  { ports=$(cat $reserved) && echo "${ports:+$ports,}40900-41099" >$reserved; } 2>/dev/null || true
 fi

@@ -105,6 +105,23 @@ func TestDeployUnitsAreValid(t *testing.T) {
 	}
 }
 
+// TestPackagesReserveTheDefaultPortsOfNodes keeps outgoing connections off the ports that lie in their range.
+func TestPackagesReserveTheDefaultPortsOfNodes(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "cluster.hcl")
+	commandtest.MustRun(t, "config", "init", file, "--groups", "19")
+	c, err := config.Load(config.Source{File: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, last, _ := config.SplitAddress(c.Brokers[18].Peers[0].Raft)
+	want := fmt.Sprintf("%d-%d", c.Floating.Port, last+8)
+	for _, name := range []string{"sysctl.conf", "postinstall.sh"} {
+		if text, err := os.ReadFile("../../../deploy/system/" + name); err != nil || !strings.Contains(string(text), want) {
+			t.Errorf("%s does not reserve %s: %v", name, want, err)
+		}
+	}
+}
+
 // ownAddress is an address of this machine that is not loopback, "" if there is none.
 func ownAddress() string {
 	addresses, _ := net.InterfaceAddrs()
