@@ -60,7 +60,7 @@ admin, data and pid. Stop the server with SIGTERM or SIGINT.`,
 	cmd.Flags().IntVar(&o.namesrvPort, "namesrv-port", 9876, "`PORT` of the NameServer")
 	cmd.Flags().IntVar(&o.clientPort, "port", 10911, "`PORT` of the broker")
 	cmd.Flags().IntVar(&o.raftPort, "raft-port", 40911, "Raft `PORT` of the broker; without this flag, a free one if the default is in use")
-	cmd.Flags().IntVar(&o.adminPort, "admin-port", 8082, "`PORT` of the admin API, always on loopback")
+	cmd.Flags().IntVar(&o.adminPort, "admin-port", 8082, "`PORT` of the console and admin API on loopback; RAFTMQ_ADMIN_LISTEN sets another address")
 	cmd.Flags().IntVar(&o.grpcPort, "grpc-port", 0, "`PORT` for RocketMQ 5 gRPC clients (default 8081, or none if that port is in use)")
 	cmd.Flags().StringVar(&o.pidFile, "pid-file", "", "write the ID of the serving process to `FILE`")
 	cmd.Flags().BoolVar(&o.freePorts, "free-ports", false, "let the system choose every port that no flag sets")
