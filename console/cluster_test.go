@@ -145,7 +145,8 @@ func (c *testCluster) options(n *testNode, token string, secret []byte, groups [
 			c.nodeChanges.Add(1)
 			return restore.Promoted{}, nil
 		},
-		Reload: func() (Reloaded, error) { c.nodeChanges.Add(1); return Reloaded{}, nil },
+		AllowFirstStart: func(context.Context) error { c.nodeChanges.Add(1); return nil },
+		Reload:          func() (Reloaded, error) { c.nodeChanges.Add(1); return Reloaded{}, nil },
 		PeersOf: func(group string) (names []string) {
 			for _, peer := range c.of(group) {
 				names = append(names, peer.name)

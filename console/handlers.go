@@ -39,6 +39,7 @@ type handlers struct {
 	clients     *clientHandler
 	tier        *tierHandler
 	promote     promoter
+	firstStart  firstStarter
 	pod         *podProbe
 }
 
@@ -85,6 +86,8 @@ func newHandlers(o Options) *handlers {
 		tier:    &tierHandler{topology: topo, router: rt},
 		promote: o.Promote,
 		pod:     &podProbe{local: local, topology: topo, layout: o.Layout, peers: &Credentials{Dial: o.DialAdmin}, starting: o.Starting},
+
+		firstStart: o.AllowFirstStart,
 	}
 }
 

@@ -89,4 +89,6 @@ type Options struct {
 	// Starting returns what the start of a broker group's member still waits for, or nil. The broker group of a process
 	// without members is "". Optional.
 	Starting func(group string) error
+	// AllowFirstStart lets empty members create a cluster. It is for the raftmq program only.
+	AllowFirstStart func(context.Context) error
 }

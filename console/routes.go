@@ -53,6 +53,8 @@ func (h *handlers) api() []route {
 		{method: remove, path: "/v1/drain", requires: update, serve: h.nodes.undrain, summary: "Undo the drain", answer: Drain{}},
 		{method: post, path: promotePath, requires: superUser(), serve: h.promote.serve,
 			summary: "Restore from the bucket the broker groups that begin on this standby node", body: restore.Promotion{}, answer: restore.Promoted{}},
+		{method: post, path: firstStartPath, requires: superUser(), serve: h.firstStart.serve,
+			summary: "Let empty nodes create a cluster although they have bootstrap = false", answer: struct{}{}},
 		{method: get, path: "/v1/goroutines", requires: superUser().diagnose(), serve: goroutines, summary: "Get a goroutine dump, as text"},
 
 		{method: get, path: usersPath, requires: view.protect(), serve: h.access.getUsers,

@@ -162,6 +162,7 @@ func probes(m messagesOfB, other *testNode) []probe {
 		group("DELETE /users/{user}/rules/{resource}", "/users/"+tenantB+"/rules/Topic:payroll", "", denied, ""),
 		group("DELETE /users/{user}", "/users/"+tenantB, "", denied, ""),
 		{"POST /v1/promote", "/v1/promote", "{}", denied, ""},
+		{"POST /v1/first-start", "/v1/first-start", "", denied, ""},
 		{"POST /v1/reload", "/v1/reload", "", denied, ""},
 		{"POST /v1/drain", "/v1/drain", "", denied, `"safe":true`},
 		{"DELETE /v1/drain", "/v1/drain", "", denied, `"safe":false`},

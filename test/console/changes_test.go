@@ -97,7 +97,8 @@ func TestEveryChangeIsRemembered(t *testing.T) {
 	for _, route := range []string{"/tier/discard/loss", "/topics/{topic}/loss"} {
 		delete(missing, "POST "+groupPath+route) // it only says what a change would destroy
 	}
-	delete(missing, "POST /v1/promote") // a standby has no log for an event; the node logs it
+	delete(missing, "POST /v1/promote")     // a standby has no log for an event; the node logs it
+	delete(missing, "POST /v1/first-start") // nor has an empty node
 	for request := range missing {
 		t.Errorf("nobody knows whether %s is remembered", request)
 	}

@@ -16,22 +16,50 @@ import (
 	"syscall"
 )
 
+// Commands that prepare a dev cluster for a page.
+const (
+	devUp       = "raftmq dev up"
+	createTopic = " && raftmq topic create orders --queues 2"
+	sixOrders   = ` && raftmq topic produce orders -m "order 1015" --count 6`
+	consumed    = " && raftmq topic consume orders --group billing --from first --count 6"
+	archived    = ` && until raftmq tier status --topics | grep -q '^orders'; do sleep 1; done`
+	backedUp    = ` && until grep -rq '"restorable"' raftmq-dev/tier; do sleep 1; done`
+	emptied     = " && raftmq dev down && rm -r raftmq-dev/n? && ! raftmq dev up --timeout 10s" // the nodes wait as a standby
+	oldCluster  = "export NAMESRV_ADDR=127.0.0.1:32500 && raftmq dev up --dir raftmq-dev-old --nodes 1 --port-base 32500"
+)
+
 // pages has every page with a transcript, and the command that starts the cluster that the page assumes.
-// A page without one starts its own.
+// A page without one starts its own, or needs none.
 var pages = map[string]string{
-	"README.md":             "raftmq dev up",
-	"docs/apply.md":         "raftmq dev up",
-	"docs/compaction.md":    "raftmq dev up",
-	"docs/java-examples.md": "raftmq dev up",
-	"docs/light-queues.md":  "raftmq dev up",
-	"docs/lite-topics.md":   "raftmq dev up",
+	"README.md":             devUp,
+	"deploy/README.md":      "",
+	"docs/apply.md":         devUp,
+	"docs/backup.md":        devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
+	"docs/cluster.md":       devUp + createTopic,
+	"docs/compaction.md":    devUp,
+	"docs/failover.md":      devUp + createTopic,
+	"docs/grpc.md":          devUp,
+	"docs/java-examples.md": devUp,
+	"docs/light-queues.md":  devUp,
+	"docs/lite-topics.md":   devUp,
 	"docs/login.md":         "",
-	"docs/priorities.md":    "raftmq dev up",
-	"docs/quotas.md":        "raftmq dev up",
-	"docs/resize.md":        "raftmq dev up --shared-nodes",
-	"docs/static-topics.md": "raftmq dev up --shared-nodes",
-	"docs/status.md":        "raftmq dev up",
+	"docs/messaging.md":     devUp + createTopic + sixOrders + consumed,
+	"docs/migration.md":     devUp + " && " + oldCluster + createTopic + sixOrders,
+	"docs/monitoring.md":    devUp,
+	"docs/mqadmin.md":       devUp,
+	"docs/nodes.md":         devUp + " --nodes 5",
+	"docs/operations.md":    devUp + createTopic + sixOrders + consumed,
+	"docs/priorities.md":    devUp,
+	"docs/quotas.md":        devUp,
+	"docs/recovery.md":      devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
+	"docs/resize.md":        devUp + " --shared-nodes",
+	"docs/security.md":      devUp,
+	"docs/standby.md":       devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
+	"docs/static-topics.md": devUp + " --shared-nodes",
+	"docs/status.md":        devUp,
+	"docs/tier.md":          devUp + " --tier" + createTopic + sixOrders + archived,
 	"docs/tutorial.md":      "",
+	"docs/upgrades.md":      devUp,
 }
 
 func main() {

@@ -79,14 +79,15 @@ func withOutputs(page string, outputs []string) (string, error) {
 	return page, nil
 }
 
-// variable matches what differs between runs: the dev cluster's directory, times, ids, and numbers with their units.
-// It also matches the bodies of the manual's messages, such as "order 1016", which shape keeps.
-var variable = regexp.MustCompile(`order \d+|\S*/raftmq-dev|\d{4}-\d\d-\d\dT\S+|[0-9A-Fa-f]{12,}|(\d[\d.,]*(ms|µs|[smh]|[KMG]?i?B)?)+`)
+// variable matches what differs between runs: the dev cluster's directory, archives, times, ids, and numbers with their
+// units. It also matches the bodies of the manual's messages, such as "order 1016", which shape keeps.
+var variable = regexp.MustCompile(`order \d+|\S*/raftmq-dev|RaftNode\d+/[a-z\d]{16}\b|` +
+	`\d{4}-\d\d-\d\dT\S+|[0-9A-Fa-f]{12,}|(\d[\d.,]*(ms|µs|[smh]|[KMG]?i?B)?)+`)
 
 // shape returns the sorted lines of an output, without padding and without what differs between runs.
 func shape(output string) (lines []string) {
 	for line := range strings.Lines(output) {
-		if strings.HasPrefix(line, "waiting: ") { // progress reports depend on timing
+		if strings.HasPrefix(line, "waiting: ") || strings.Contains(line, "; moves left: ") { // progress reports depend on timing
 			continue
 		}
 		line = variable.ReplaceAllStringFunc(line, func(text string) string {

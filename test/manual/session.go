@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -63,8 +64,12 @@ func (s *session) close() error {
 	if s.consumer != nil {
 		s.consumer.stop()
 	}
-	if _, err := os.Stat(filepath.Join(s.dir, "raftmq-dev")); s.dir != "" && err == nil {
-		if _, err := s.execute(context.Background(), command{line: "raftmq dev down"}); err != nil {
+	if s.dir == "" {
+		return nil
+	}
+	clusters, _ := fs.Glob(os.DirFS(s.dir), "raftmq-dev*") // the pattern is valid
+	for _, dir := range clusters {
+		if _, err := s.execute(context.Background(), command{line: "raftmq dev down --dir " + dir}); err != nil {
 			return err
 		}
 	}

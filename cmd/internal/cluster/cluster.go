@@ -17,7 +17,8 @@ import (
 
 // New returns the command "raftmq cluster".
 func New(env command.Environment) *cobra.Command {
-	return command.Group("cluster", "Inspect and change the whole cluster", "  raftmq cluster status -w", newClusterStatus(env), newClusterAdopt(env), newClusterRetireGroup(env))
+	return command.Group("cluster", "Inspect and change the whole cluster", "  raftmq cluster status -w",
+		newClusterInit(env), newClusterStatus(env), newClusterAdopt(env), newClusterRetireGroup(env))
 }
 
 type clusterStatusCommand struct {

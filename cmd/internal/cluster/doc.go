@@ -10,5 +10,6 @@
 //
 // status queries all admin ports, prints the members, including those that do not answer, and exits with code 3 if the
 // cluster is unhealthy. adopt finds the leaders through the NameServers, prints their conflicts, and carries out the
-// plan if they are settled. retire.go has retire-group, whose steps are those of placement.Retirer.
+// plan if they are settled. retire.go has retire-group, whose steps are those of placement.Retirer. init.go allows
+// empty nodes their first start, and waits until the cluster is healthy.
 package cluster

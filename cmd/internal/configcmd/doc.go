@@ -10,10 +10,11 @@
 // config.go has validate and show. init.go writes a cluster file with its secrets, and tls.go its CA and certificates.
 // certificate.go issues one more certificate later, and convert.go translates RocketMQ's files. json.go has the results
 // of -o json. For the Helm chart, init_kubernetes.go writes values and Secrets, and secret.go creates a Secret from a
-// pod.
+// pod. folders.go copies each machine's files into a folder.
 //
 // # Invariants
 //
-//  1. No existing file is overwritten.
+//  1. No existing file is overwritten, except the copies in a node's folder.
 //  2. Secret files and private keys are readable only by their owner.
+//  3. A node's folder has only files that the cluster file names for that node.
 package configcmd

@@ -38,7 +38,7 @@ type configInitCommand struct {
 	full   bool
 	tls    bool
 
-	secure, compact bool
+	secure, compact, folders bool
 
 	floating []string
 
@@ -58,6 +58,10 @@ With --secure, the cluster enforces TLS, authentication and authorization from i
 creates certificates, the password of the super user admin (admin.password), and a context that becomes the
 current one. The file is compact: it lists the nodes and the settings of the broker groups only once.
 
+With --folders, the command also writes nodes/n0, nodes/n1 and so on: the files for /etc/raftmq on each machine,
+with no keys of other nodes. The cluster file then has bootstrap = false, so that empty nodes never create a
+cluster by themselves. Start them, and run raftmq cluster init once.
+
 With --floating, each node advertises a floating address, which another node takes over while it is down. This
 needs Linux machines on one layer-2 network, and turns the aliases off too.
 
@@ -70,13 +74,16 @@ secrets.yaml beside it gets the Secrets. --hosts then adds names to the certific
 
 Without FILE, the cluster file is printed with the secrets inline.`,
 		Example: `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
-  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --secure
+  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --secure --folders
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --groups 1
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --floating 10.0.0.20,10.0.0.21,10.0.0.22
   raftmq config init values.yaml --kubernetes mq/raftmq --image registry.example.com/raftmq
   raftmq config init cluster.yaml --full`,
 		Args: command.Usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.folders && (len(args) == 0 || !cmd.Flags().Changed("hosts") || cmd.Flags().Changed("kubernetes")) {
+				return command.Usagef("--folders requires the FILE argument and --hosts, and is not for --kubernetes")
+			}
 			if cmd.Flags().Changed("kubernetes") {
 				return o.writeRelease(cmd, args)
 			} else if o.image != "" {
@@ -117,6 +124,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 	cmd.Flags().StringVar(&o.format, "format", "hcl", "`FORMAT` when printing to standard output: hcl or yaml")
 	cmd.Flags().BoolVar(&o.tls, "tls", false, "also create certificates for the nodes and one for clients")
 	cmd.Flags().BoolVar(&o.secure, "secure", false, "enforce TLS and access control from the first start, and create a super user and a context")
+	cmd.Flags().BoolVar(&o.folders, "folders", false, "also write a folder for each machine; the first start then needs raftmq cluster init")
 	cmd.Flags().BoolVar(&o.compact, "compact", false, "list the nodes and shared settings once, without comments (default with --secure)")
 	cmd.Flags().BoolVar(&o.full, "full", false, "include every key with its default value")
 	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", "", "write Helm values and Secrets for the release `NAMESPACE/RELEASE`")
@@ -191,7 +199,7 @@ func groupName(first string, i int) string {
 // cluster is a configuration with one node for each entry of --hosts.
 func (o *configInitCommand) cluster() config.Config {
 	c := config.Default()
-	c.DataDir = "/var/lib/raftmq"
+	c.DataDir, c.Bootstrap = "/var/lib/raftmq", !o.folders
 	c.Namesrv.Addrs = nil
 	for i := range o.groups {
 		b := config.DefaultBroker()
@@ -295,6 +303,9 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 			return fmt.Errorf("%s exists: move the existing certificates away, or create the cluster file in another directory", dir)
 		}
 	}
+	if dir := filepath.Join(filepath.Dir(file), foldersDir); o.folders && exists(dir) {
+		return fmt.Errorf("%s exists: move it away, or create the cluster file in another directory", dir)
+	}
 	if problems := c.Validate(); len(problems) > 0 {
 		return problems
 	}
@@ -319,7 +330,15 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 	if !cmd.Flags().Changed("hosts") {
 		fmt.Fprintf(cmd.OutOrStdout(), "its hosts are examples (%s): replace them, or create the file with --hosts\n", strings.Join(o.hosts, ", "))
 	}
-	o.printCopyList(cmd.OutOrStdout(), file)
+	if o.folders {
+		if result.Folders, err = writeFolders(cmd, file, nil, nil); err != nil {
+			return err
+		}
+		o.printFolders(cmd.OutOrStdout(), file)
+	} else {
+		o.printCopyList(cmd.OutOrStdout(), file)
+	}
+	o.printFailOverAdvice(cmd.OutOrStdout())
 	if o.secure {
 		result.Context = o.addContext(cmd, file, &c)
 	}
@@ -361,7 +380,27 @@ func (o *configInitCommand) printCopyList(out io.Writer, file string) {
 	fmt.Fprintln(out, "copy these files, with their permissions:")
 	command.Table(out, rows)
 	fmt.Fprintf(out, "then on each machine: raftmq config validate %s\n", file)
-	if len(o.floating) > 0 {
+}
+
+// printFolders says where each node's folder goes.
+func (o *configInitCommand) printFolders(out io.Writer, file string) {
+	var rows [][]string
+	for i, host := range o.hosts {
+		rows = append(rows, []string{"  " + filepath.Join(filepath.Dir(file), foldersDir, fmt.Sprintf("n%d", i)), host})
+	}
+	fmt.Fprintln(out, "copy the files in each folder, with their permissions, to /etc/raftmq on its machine:")
+	command.Table(out, rows)
+	fmt.Fprintf(out, "then start the services there, and run: raftmq cluster init -c %s\n", file)
+}
+
+// printFailOverAdvice says what floating addresses need, or what it costs to have neither them nor a load balancer.
+func (o *configInitCommand) printFailOverAdvice(out io.Writer) {
+	severalMachines := slices.ContainsFunc(o.hosts, func(host string) bool { return host != o.hosts[0] && !config.IsLoopback(host) })
+	switch {
+	case len(o.floating) > 0:
 		fmt.Fprintf(out, "the brokers need CAP_NET_ADMIN and CAP_NET_RAW: %s\n", netif.CapabilityAdvice)
+	case severalMachines && o.balancer == "":
+		fmt.Fprintln(out, "note: when a machine freezes or loses power, no acknowledged message is lost, but consumers can pause for 30 s or more.")
+		fmt.Fprintln(out, "      With --floating or --balancer, Java consumers resume within seconds; see docs/failover.md")
 	}
 }

@@ -41,7 +41,7 @@ func textOf(t *testing.T, file string) string {
 func TestAnnotatedClusterFilesAreThoseOfConfigInit(t *testing.T) {
 	const page = "docs/cluster-file.md"
 	for _, format := range []string{"hcl", "yaml"} {
-		file := initFile(t, format, "--secure")
+		file := initFile(t, format, "--secure", "--folders")
 		written := textOf(t, file)
 		want, err := config.Load(config.Source{File: file})
 		if err != nil {

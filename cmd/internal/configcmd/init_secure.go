@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -40,7 +39,7 @@ func (o *configInitCommand) addContext(cmd *cobra.Command, file string, c *confi
 	if former != "" && former != name {
 		fmt.Fprintf(cmd.OutOrStdout(), "to switch back: raftmq context use %s\n", former)
 	}
-	if invocation.EnvValue(o.env.Environ, "NAMESRV_ADDR") != "" {
+	if saved := (command.Context{Namesrv: strings.Join(c.Namesrv.Addrs, ";")}); saved.IsOverridden(o.env.Environ) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: NAMESRV_ADDR overrides the context; unset it, or give commands --context %s\n", name)
 	}
 	return name

@@ -46,6 +46,12 @@ type initialization struct {
 	Config       map[string]any `json:"config,omitempty"`
 	Context      string         `json:"context,omitempty"`
 	Manifest     string         `json:"manifest_file,omitempty"` // with the Secrets for Kubernetes
+	Folders      []string       `json:"folders,omitempty"`       // one for each node
+}
+
+// prepared is the JSON output of config folders.
+type prepared struct {
+	Folders []string `json:"folders"`
 }
 
 // issued is the JSON output of config certificate.

@@ -334,3 +334,49 @@ func (h *history) adminStatus(n *node, path, user, secret string) int {
 	defer resp.Body.Close()
 	return resp.StatusCode
 }
+
+func TestClusterInitCreatesOnlyANewCluster(t *testing.T) {
+	onIdleCluster(t, plan{}, func(h *history) {
+		refuses := func(reason string) {
+			h.T.Helper()
+			j := h.start(h.nodes[0], "cluster init --timeout 3s")
+			if err := j.wait(); err == nil || !strings.Contains(err.Error()+j.output(), reason) {
+				h.T.Fatalf("got %v, want %q: %s", err, reason, j.output())
+			}
+		}
+		succeeds := func(outcome string) {
+			h.T.Helper()
+			j := h.start(h.nodes[0], "cluster init")
+			if err := j.wait(); err != nil || !strings.Contains(j.output(), outcome) {
+				h.T.Fatalf("got %v, want %q: %s", err, outcome, j.output())
+			}
+		}
+		h.config.Bootstrap = false
+		h.crash(h.nameServers...)
+		h.crash(h.nodes...)
+		h.startEmpty(h.nodes...)
+		h.boot()
+		h.awaitRefusal("no cluster was found")
+		h.crash(h.nodes[2])
+		refuses("needs all nodes")
+		h.boot()
+		h.Pass(20 * time.Second)
+		h.awaitRefusal("no cluster was found")
+
+		succeeds("created the cluster")
+		lineage := h.nodes[0].storedLineage("g0")
+		succeeds("exists already")
+		if now := h.nodes[0].storedLineage("g0"); now == "" || now != lineage {
+			h.T.Errorf("the lineage has changed from %q to %q", lineage, now)
+		}
+
+		h.Pass(5 * time.Second)
+		h.crash(h.nodes...)
+		for _, group := range h.groups {
+			h.deleteData(group)
+		}
+		h.boot()
+		h.awaitRefusal("all members have lost their data")
+		refuses("already belongs to a cluster")
+	})
+}

@@ -24,7 +24,9 @@ var procedures = []struct {
 	always bool // also without -whole-manual
 	blocks []string
 }{
-	{(*manual).deploy, true, []string{"Three machines 1", "Three machines 2", "Three machines 3", "Three machines 4", "Recovery 1"}},
+	{(*manual).deploy, true, []string{
+		"Write the files 1", copyBlock, startBlock, "Create the cluster 1", "Create a user for an application 1", "Recovery 1",
+	}},
 	{(*manual).loseDisk, true, []string{"Replace a failed disk 1"}},
 	{(*manual).damageMember, false, []string{"Repair a damaged member 1"}},
 	{(*manual).loseMachine, false, []string{"Replace a machine 1", "Replace a machine 2"}},
@@ -38,11 +40,17 @@ var procedures = []struct {
 	{(*manual).generateBalancer, true, []string{"HAProxy 1"}},
 }
 
+// The blocks that set up one machine.
+const (
+	copyBlock  = "Copy a folder to each machine 1"
+	startBlock = "Start the services 1"
+)
+
 // logUpload is the time within which the continuous backup has a message.
 const logUpload = 12 * time.Second
 
 func TestManualHasNoUntestedBlock(t *testing.T) {
-	var listed []string
+	listed := []string{"Practise a recovery 1"} // test/manual runs it on a dev cluster
 	for _, p := range procedures {
 		listed = append(listed, p.blocks...)
 	}
@@ -127,8 +135,12 @@ func (m *manual) block(name string, replacements ...string) (lines []string) {
 		m.T.Fatalf("the pages have no block %q", name)
 	}
 	m.used[name] = true
-	for line := range strings.Lines(strings.NewReplacer(append(replacements, "10.0.0.", production)...).Replace(m.blocks[name])) {
-		lines = append(lines, strings.TrimSpace(line))
+	text := strings.NewReplacer(append(replacements, "10.0.0.", production)...).Replace(m.blocks[name])
+	hasOutput := strings.HasPrefix(text, "$ ")
+	for line := range strings.Lines(text) {
+		if line, prompted := strings.CutPrefix(line, "$ "); prompted || !hasOutput {
+			lines = append(lines, strings.TrimSpace(line))
+		}
 	}
 	return lines
 }
@@ -172,12 +184,12 @@ tier {
 // prepare gives a node an empty machine, and copies the files to it.
 func (m *manual) prepare(node, address int) {
 	m.nodes[node] = m.install(address)
-	m.workstation.run(m.block("Three machines 2", "10.0.0.10", m.nodes[node].host, "n0", fmt.Sprint("n", node))...)
+	m.workstation.run(m.block(copyBlock, "10.0.0.10", m.nodes[node].host, "n0", fmt.Sprint("n", node))...)
 }
 
 func (m *manual) start(nodes ...int) {
 	for _, node := range nodes {
-		m.nodes[node].run(m.block("Three machines 3", "n0", fmt.Sprint("n", node))...)
+		m.workstation.run(m.block(startBlock, "10.0.0.10", m.nodes[node].host)...)
 	}
 }
 
@@ -206,17 +218,17 @@ func (m *manual) generateBalancer() {
 
 func (m *manual) deploy() {
 	m.workstation = m.install(250)
-	m.workstation.run(m.block("Three machines 1")...)
+	m.workstation.run(m.block("Write the files 1")...)
 	m.workstation.adaptFile(false)
+	m.workstation.run("raftmq config folders cluster.hcl")
 	for node := range m.nodes {
 		m.prepare(node, 10+node)
 		m.start(node)
 	}
-	m.workstation.run(m.block("Three machines 4")...)
+	m.workstation.awaitRefusal("no cluster was found", "cluster status")
+	m.expect(m.workstation.run(m.block("Create the cluster 1")...), "created the cluster", 1)
+	m.workstation.run(m.block("Create a user for an application 1")...)
 	m.orders++
-	for _, s := range append(m.nodes[:], m.workstation) {
-		s.write("cluster.hcl", s.read("cluster.hcl")+"bootstrap = false\n")
-	}
 	m.workstation.awaitRefusal("NameServer", "topic list --timeout 1s -n "+production+"10:9876"+asShop) // in plain text
 }
 
@@ -241,12 +253,10 @@ func (m *manual) loseMachine() {
 	m.nodes[1].destroy()
 	m.workstation.run(m.block("Replace a machine 1")...)
 	m.prepare(1, 13)
-	m.nodes[1].run(m.block("Three machines 3", "n0", "n1", " raftmq-namesrv", "")...)
+	m.start(1)
 	for _, node := range []int{0, 2} {
-		m.awaitHealth()
 		m.workstation.run(m.block("Replace a machine 2", "10.0.0.10", m.nodes[node].host)...)
 	}
-	m.nodes[1].run("systemctl enable --now raftmq-namesrv")
 	m.UntilEvery(time.Second, func() string {
 		status := m.workstation.run("raftmq cluster status")
 		return simcluster.Unless(strings.Count(status, " 3/3 ") == 9, "not every member is registered at every NameServer:\n%s", status)

@@ -2,7 +2,6 @@ package histories
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -41,8 +40,9 @@ func TestScale(t *testing.T) {
 		m.workstation.write("cluster.hcl", m.workstation.read("cluster.hcl")+`broker "RaftNode03" { port_offset = 30 }`+"\n")
 		added := m.install(13)
 		m.workstation.run("raftmq config certificate n3 --hosts " + added.host)
-		m.workstation.run(m.block("Three machines 2", "10.0.0.10", added.host, "n0", "n3")...)
-		added.write("node.env", fmt.Sprintf("RAFTMQ_NODE=n3 RAFTMQ_JOIN=%s:40911 NODE_MACHINE=shared", m.nodes[0].host))
+		m.workstation.run("raftmq config folders cluster.hcl n3 --join " + m.nodes[0].host + ":40911")
+		m.workstation.run(m.block(copyBlock, "10.0.0.10", added.host, "n0", "n3")...)
+		added.write("node.env", added.read("node.env")+"NODE_MACHINE=shared")
 		added.startUnit("raftmq-broker")
 		m.expect(job("4"), "added broker group RaftNode03", 1)
 		expectMembers(3, 3, 3, 3)

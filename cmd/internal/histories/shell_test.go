@@ -2,13 +2,18 @@ package histories
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/test/simcluster"
 )
@@ -192,7 +197,9 @@ func (s *shell) program(line string) (out string) {
 		s.startUnit(rest)
 	case is("ssh"):
 		return s.shells[strings.TrimPrefix(args[0], "root@")].program(strings.Join(args[1:], " "))
-	case is("scp -p"), is("scp"):
+	case is("systemctl reload"):
+		s.reload()
+	case is("scp -rp"), is("scp"):
 		s.copyFiles(args[:len(args)-1], args[len(args)-1])
 	case is("mkdir -p"):
 		s.Must(os.MkdirAll(s.path(rest), 0o700))
@@ -215,14 +222,39 @@ func (s *shell) program(line string) (out string) {
 	return out
 }
 
+// reload uses the admin port, because all machines share one process, which SIGHUP would reach.
+func (s *shell) reload() {
+	c, err := config.Load(config.Source{File: s.path("cluster.hcl")})
+	s.Must(err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(s.read("tls/ca.pem")))
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := s.Net.Host(s.host).Dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		secured := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: s.host})
+		return secured, secured.HandshakeContext(ctx) // a lazy one would hold a mutex, which stops virtual time
+	}
+	token, err := c.Admin.LoadToken()
+	s.Must(err)
+	_, err = console.Reload(s.Ctx, console.Client{Address: s.host + ":8082", Token: token, Credentials: &console.Credentials{Dial: dial}})
+	s.Must(err)
+}
+
 func (s *shell) copyFiles(patterns []string, target string) {
 	for _, file := range s.files(patterns...) {
+		name := target
+		if strings.HasSuffix(target, "/") {
+			name += filepath.Base(file)
+		}
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			s.Must(os.MkdirAll(s.path(name), 0o700))
+			s.copyFiles([]string{strings.TrimPrefix(file, s.root) + "/*"}, name+"/")
+			continue
+		}
 		text, err := os.ReadFile(file)
 		s.Must(err)
-		if strings.HasSuffix(target, "/") {
-			s.write(target+filepath.Base(file), string(text))
-		} else {
-			s.write(target, string(text))
-		}
+		s.write(name, string(text))
 	}
 }

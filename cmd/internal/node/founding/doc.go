@@ -11,6 +11,7 @@
 //	survey.go  asks the other nodes and the NameServers what they know
 //	permit.go  decides from the answers whether a broker group may be bootstrapped, and with which lineage
 //	verdict.go is the decision table that permit.go applies
+//	first_start.go lets an operator lift bootstrap = false for a new cluster
 //	standby.go makes empty members wait if the bucket has a backup
 //	promote.go restores that backup on the running node
 //	fenced.go  finds the broker groups that another copy has replaced, and sets their data aside

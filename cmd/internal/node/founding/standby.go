@@ -29,7 +29,7 @@ type standby struct {
 	view      atomic.Pointer[bucketView]
 	promoting atomic.Bool
 	waiting   sync.Map // by broker group, the time.Time at which ErrStandby was last the reason to wait
-	givenUp   sync.Map // the broker groups that the operator lets start empty
+	givenUp   sync.Map // the broker groups that the operator lets start empty, in a promotion or a first start
 }
 
 // bucketView is what the bucket has.

@@ -210,6 +210,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Placed, o.ChangeLayout = m.isPlaced, p.changeLayout
 	if p.founding != nil {
 		o.ClusterUsers, o.Promote, o.Awaited = p.founding.Users, p.founding.Promote, p.founding.Awaited
+		o.AllowFirstStart = p.founding.AllowFirstStart
 	}
 	m.admin = p.newConsole(o)
 	return service{"admin port", m.admin.Run}, nil
