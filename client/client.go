@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/hostport"
 	"github.com/raftmq/raftmq/internal/nameservers"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -96,8 +96,7 @@ func New(o Options) (*Client, error) {
 		return nil, fmt.Errorf("%q contains no NameServer address; use host:port, and separate several with ;", lists)
 	}
 	for _, addr := range o.NameServers {
-		_, port, err := net.SplitHostPort(addr)
-		if _, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil {
+		if _, _, err := hostport.Split(addr); err != nil {
 			return nil, fmt.Errorf("%q is not a NameServer address; use host:port, and separate several with ;", addr)
 		}
 	}

@@ -2,17 +2,17 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/cidr"
+	"github.com/raftmq/raftmq/internal/hostport"
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
-
-var nameForm = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
 // wellFormed checks a string, or each of a list, against the form of the field.
 func (f *field) wellFormed(v any) error {
@@ -50,11 +50,11 @@ func CheckForm(form, s string) error {
 func checkForm(form, s string) error {
 	switch form {
 	case "name":
-		if !nameForm.MatchString(s) {
+		if !layout.IsName(s) {
 			return &fault{fmt.Sprintf("%q is not a name", s), "use 1 to 64 letters, digits, - and _, beginning with a letter or digit"}
 		}
 	case "address":
-		return checkAddress(s)
+		return addressFault(hostport.CheckRemote(s))
 	case "listen":
 		_, _, err := SplitAddress(s)
 		return err
@@ -95,45 +95,22 @@ func ParseTimeOfDay(s string) (time.Duration, error) {
 	return time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute, nil
 }
 
-// checkAddress wants an address that others can dial.
-func checkAddress(s string) error {
-	host, port, err := SplitAddress(s)
-	if err != nil {
-		return err
+// addressFault gives an error of package hostport the form of this package.
+func addressFault(err error) error {
+	if e, ok := errors.AsType[*hostport.Error](err); ok {
+		return &fault{e.Problem, e.Hint}
 	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		return &fault{fmt.Sprintf("%q has no host that other machines can reach", s), fmt.Sprintf("use the address that they connect to, e.g. \"10.0.0.10:%d\"", port)}
-	}
-	if port == 0 {
-		return &fault{fmt.Sprintf("%q: other machines cannot connect to port 0", s), ""}
-	}
-	return nil
+	return err
 }
 
 // SplitAddress splits "host:port". The host may be empty; the port is 0 to 65535.
 func SplitAddress(s string) (host string, port int, err error) {
-	i := strings.LastIndexByte(s, ':')
-	if i < 0 {
-		return "", 0, &fault{fmt.Sprintf("%q has no port", s), "write it as host:port"}
-	}
-	host = strings.TrimSuffix(strings.TrimPrefix(s[:i], "["), "]")
-	if strings.ContainsAny(host, " /\",;=") || strings.Contains(host, ":") && (!isIP(host) || host == s[:i]) {
-		return "", 0, &fault{fmt.Sprintf("%q is not a host", s[:i]), "write it as host:port, an IPv6 address in brackets"}
-	}
-	n, err := strconv.ParseUint(s[i+1:], 10, 16)
-	if err != nil {
-		return "", 0, &fault{fmt.Sprintf("%q is not a port", s[i+1:]), "ports are 1 to 65535"}
-	}
-	return host, int(n), nil
+	host, port, err = hostport.Parse(s)
+	return host, port, addressFault(err)
 }
 
 // JoinAddress is the inverse of SplitAddress.
-func JoinAddress(host string, port int) string {
-	if strings.Contains(host, ":") {
-		host = "[" + host + "]"
-	}
-	return host + ":" + strconv.Itoa(port)
-}
+func JoinAddress(host string, port int) string { return hostport.Join(host, port) }
 
 func isIP(s string) bool {
 	_, err := netip.ParseAddr(s)

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/nodes/layout"
 )
 
 // Tier configures the object store that keeps old messages. It is off unless Bucket or Directory is set.
@@ -129,7 +131,7 @@ func (v *validator) bucket(t Tier) {
 	} else if u.Scheme == "http" && t.CAFile != "" {
 		v.problem("tier.ca_file", "tier ca_file has no effect with an http endpoint", "use https, or remove it")
 	}
-	if !nameForm.MatchString(t.Region) {
+	if !layout.IsName(t.Region) {
 		v.problem("tier.region", fmt.Sprintf("tier region is %q", t.Region), `set it to the region of the bucket, or to "us-east-1" for a server without regions`)
 	}
 	if !slices.Contains([]string{"", "s3", "oss", "cos", "gcs"}, t.Provider) {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/console/internal/eventtext"
+	"github.com/raftmq/raftmq/internal/hostport"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -62,13 +63,19 @@ func (h *memberHandler) transfer(w http.ResponseWriter, r *http.Request) {
 	h.onNode(w, r, &body, func(_ context.Context, n *raftlog.Node) error { return h.local.handOver(r, n, body.To) })
 }
 
-var errNegativeRate = errors.New("the rate must not be negative")
+var (
+	errNegativeRate = errors.New("the rate must not be negative")
+	errBadAddress   = errors.New("the address is invalid")
+)
 
 func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 	var body NewMember
 	h.onNode(w, r, &body, func(ctx context.Context, n *raftlog.Node) error {
 		if body.Address == "" && h.topology.addresses != nil {
 			body.Address, _ = h.topology.addresses(r.PathValue("group"), body.Node)
+		}
+		if _, _, err := hostport.Parse(body.Address); err != nil && body.Address != "" {
+			return fmt.Errorf("%w: %w", errBadAddress, err)
 		}
 		if body.Rate < 0 {
 			return errNegativeRate

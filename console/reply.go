@@ -38,7 +38,7 @@ func (t *topology) replyRaftError(w http.ResponseWriter, m Member, err error) {
 		admin = t.adminOfLeader(st)
 	case errors.Is(err, raftlog.ErrNoMajority):
 		says, status = say("no_majority", "{why}", "why", why), http.StatusPreconditionFailed
-	case errors.Is(err, errNegativeRate):
+	case errors.Is(err, errNegativeRate), errors.Is(err, errBadAddress):
 		status = http.StatusBadRequest
 	case errors.Is(err, raftlog.ErrNoRoom):
 		status = http.StatusInsufficientStorage

@@ -2,7 +2,7 @@
 //
 // # What it is not
 //
-// It resolves no names, and reads no ports: config.SplitAddress does that.
+// It resolves no names, and reads no ports: package hostport does that.
 //
 // # Invariants
 //

@@ -1,8 +1,8 @@
-// Package nameservers reads lists of NameServers as people write them.
+// Package nameservers reads lists of NameServers, and of admin ports, as people write them.
 //
 // # What it is not
 //
-// It does not check addresses and dials none: whoever uses an address says what is wrong with it.
+// It does not check addresses, which package hostport does, and dials none.
 //
 // # Flow
 //

@@ -2,9 +2,9 @@ package settings
 
 import (
 	"errors"
-	"net/netip"
-	"regexp"
 	"strconv"
+
+	"github.com/raftmq/raftmq/internal/hostport"
 )
 
 // The keys with which 25 changes the address that clients are given. They are not replicated.
@@ -16,10 +16,11 @@ const (
 // AddressKeys is like Settable for these keys.
 var AddressKeys = map[string]func(value string) error{KeyHost: wantHost, KeyPort: wantPort}
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,239}$`)
+// hostBytesMax keeps an address within what a NameServer accepts.
+const hostBytesMax = 240
 
 func wantHost(v string) error {
-	if ip, err := netip.ParseAddr(v); (err == nil && ip.Zone() == "") || hostName.MatchString(v) {
+	if hostport.IsHost(v) && len(v) <= hostBytesMax {
 		return nil
 	}
 	return errors.New("want an IP address or a host name, without a port")

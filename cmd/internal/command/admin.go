@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/nameservers"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -120,8 +121,10 @@ func (a *Admin) Configuration() (file string, c *config.Loaded, err error) {
 
 // known returns the admin addresses to begin with. With only -n there are none.
 func (a *Admin) known() ([]string, error) {
-	if len(a.Addresses) > 0 {
-		return a.Addresses, nil
+	if listed := nameservers.Split(a.Addresses...); len(listed) > 0 { // which may be the URL of a console
+		return listed, nil
+	} else if len(a.Addresses) > 0 {
+		return nil, Usagef("--admin %q has no address; write it as host:port", a.Addresses)
 	}
 	if named, err := a.Context(); err != nil || named.Name != "" || a.Namesrv != "" {
 		return named.Admin, err

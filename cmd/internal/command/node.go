@@ -1,6 +1,6 @@
 package command
 
-import "github.com/raftmq/raftmq/config"
+import "github.com/raftmq/raftmq/internal/hostport"
 
 // SetAsideDir is the subdirectory of a node's directory to which raft rejoin and raft recover move the data of replaced
 // members.
@@ -16,7 +16,7 @@ func DataFlag(dir string) string {
 
 // CheckHost returns a usage error unless host, the value of flag, is a name or address that other machines can dial.
 func CheckHost(flag, host string) error {
-	if config.CheckForm("address", config.JoinAddress(host, 1)) != nil {
+	if hostport.CheckRemote(hostport.Join(host, 1)) != nil {
 		return Usagef("%s: %q is not a host that other machines can connect to; use an IP address or name without a port, e.g. 10.0.0.10", flag, host)
 	}
 	return nil

@@ -1,16 +1,16 @@
 package contextcmd
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/hostport"
+	"github.com/raftmq/raftmq/internal/nameservers"
 )
 
 var validName = regexp.MustCompile(`^\w[\w.-]*$`)
@@ -75,7 +75,7 @@ func merge(cmd *cobra.Command, c, given *command.Context) error {
 		c.Namesrv = given.Namesrv
 	}
 	if cmd.Flags().Changed("admin") {
-		c.Admin = given.Admin
+		c.Admin = nameservers.Split(given.Admin...)
 	}
 	if cmd.Flags().Changed("admin-tls") {
 		c.AdminTLS = given.AdminTLS
@@ -103,9 +103,13 @@ func merge(cmd *cobra.Command, c, given *command.Context) error {
 }
 
 func check(c *command.Context) error {
-	addresses := slices.Concat(strings.FieldsFunc(c.Namesrv, func(r rune) bool { return r == ';' || r == ',' }), c.Admin)
+	addresses := nameservers.Split(c.Namesrv)
+	for _, admin := range c.Admin {
+		address, _, _ := strings.Cut(admin, "/") // a reverse proxy may serve the admin port under a path
+		addresses = append(addresses, address)
+	}
 	for _, address := range addresses {
-		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
+		if _, _, err := hostport.Split(address); err != nil {
 			return command.Usagef("%q is not an address; write it as host:port", address)
 		}
 	}

@@ -3,12 +3,12 @@ package raft
 import (
 	"context"
 	"fmt"
-	"net"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/hostport"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -80,8 +80,8 @@ To restore an existing member whose data is damaged, use raftmq raft rejoin. The
 		Example: "  raftmq raft add-peer n3 10.0.0.13:40911\n  raftmq raft add-peer n4 10.0.0.14:40911 --non-voter",
 		Args:    command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, _, err := net.SplitHostPort(args[1]); err != nil {
-				return command.Usagef("RAFT-ADDRESS %q: write it as host:port", args[1])
+			if _, _, err := hostport.Parse(args[1]); err != nil {
+				return command.Usagef("RAFT-ADDRESS: %w", err)
 			}
 			return addPeer(&a, cmd, console.NewMember{Node: args[0], Address: args[1], Voter: !nonVoter}, limits)
 		},

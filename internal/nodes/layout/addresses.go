@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/hostport"
 )
 
 const (
@@ -16,18 +18,15 @@ const (
 	portMax   = 65535
 )
 
+// split takes apart an address of the layout. Unlike hostport.Split it accepts any port, so that a caller can report
+// one that it has computed and that is too high.
 func split(address string) (host string, port int) {
 	colon := strings.LastIndexByte(address, ':')
 	port, _ = strconv.Atoi(address[colon+1:]) // an empty address has port 0
 	return strings.Trim(address[:max(colon, 0)], "[]"), port
 }
 
-func join(host string, port int) string {
-	if strings.Contains(host, ":") {
-		host = "[" + host + "]"
-	}
-	return host + ":" + strconv.Itoa(port)
-}
+func join(host string, port int) string { return hostport.Join(host, port) }
 
 func portOf(address string) int {
 	_, port := split(address)

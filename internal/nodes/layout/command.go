@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/internal/hostport"
 	"github.com/raftmq/raftmq/internal/reqcode"
 )
 
@@ -73,10 +74,12 @@ func (e *NotReadyError) Error() string { return e.Reason }
 func notReady(format string, args ...any) error { return &NotReadyError{fmt.Sprintf(format, args...)} }
 
 var (
-	validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	nameForm  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 	validZone = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
-	validHost = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,253}$`)
 )
+
+// IsName reports whether text can name a node or a broker group, in a cluster file as in a command.
+func IsName(text string) bool { return nameForm.MatchString(text) }
 
 // CheckVoters returns an error unless a broker group has a leader, and no voters but its members. With exactly, each
 // member must be a voter, too.
@@ -217,11 +220,11 @@ func (l draft) addNode(n Node, floating bool) error {
 		used = l.usedPorts(n.RaftHost)
 	}
 	switch {
-	case !validName.MatchString(n.Name):
+	case !IsName(n.Name):
 		return fmt.Errorf("%q is not a name for a node: use 1 to 64 letters, digits, dashes and underscores", n.Name)
 	case n.Host == "":
 		return fmt.Errorf("the cluster has no node %q; to add it, give its address with --host", n.Name)
-	case !validHost.MatchString(n.Host) || !validHost.MatchString(n.RaftHost):
+	case !hostport.IsHost(n.Host) || !hostport.IsHost(n.RaftHost):
 		return errors.New("a host is an IP address or a name")
 	case isLoopback(n.RaftHost) != isLoopback(like.RaftHost):
 		return fmt.Errorf("%s and node %s at %s cannot reach each other: either all nodes have loopback addresses, or none", n.RaftHost, like.Name, like.RaftHost)
@@ -375,7 +378,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	} else if _, known := o.Retired[asked.Name]; known || g != nil && !g.isCancelled() {
 		return fmt.Errorf("the cluster has or had a broker group %s; choose another name", asked.Name)
 	}
-	if !validName.MatchString(asked.Name) {
+	if !IsName(asked.Name) {
 		return fmt.Errorf("%q is not a name for a broker group: use 1 to 64 letters, digits, dashes and underscores", asked.Name)
 	}
 	if strings.EqualFold(asked.Name, SetAsideDir) {

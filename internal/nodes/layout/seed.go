@@ -155,7 +155,7 @@ func (l draft) admitRestored(o *Observed) {
 	for _, node := range slices.Sorted(maps.Keys(o.Reports)) {
 		restored := o.Reports[node].Restored
 		for _, name := range slices.Sorted(maps.Keys(restored)) {
-			if l.Group(name) != nil || o.Retired[name] || !l.Has(node) || !validName.MatchString(name) {
+			if l.Group(name) != nil || o.Retired[name] || !l.Has(node) || !IsName(name) {
 				continue
 			}
 			usual := l.Groups[0].Wanted()

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/hostport"
 )
 
 // viewsMax is the most client views that a NameServer accepts of a member.
@@ -56,10 +58,10 @@ func ParseViews(entries []string) (Views, error) {
 func splitView(address string) (host string, port int, valid bool) {
 	host = strings.Trim(address, "[]")
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(address, ":") {
-		return host, 0, validHost.MatchString(host)
+		return host, 0, hostport.IsHost(host)
 	}
-	host, port = split(address)
-	return host, port, validHost.MatchString(host) && port > 0 && port <= portMax
+	host, port, err := hostport.Parse(address)
+	return host, port, err == nil && hostport.IsHost(host) && port > 0
 }
 
 // setViews changes the views of a node.
