@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -38,6 +39,14 @@ func CheckRule(resource string, deny bool, sources []string) error {
 		r.Sources, err = append(r.Sources, source), cmp.Or(err, invalid)
 	}
 	return cmp.Or(err, r.Check())
+}
+
+// CheckName returns an error if nothing of the resource's kind can have its name.
+func (r Resource) CheckName() error {
+	if cause := (Pattern{Kind: r.Kind, Name: r.Name}).impossibleName(); cause != "" {
+		return errors.New(cause)
+	}
+	return nil
 }
 
 // cause says why no request has a resource that the rule names, or is "".

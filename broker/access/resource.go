@@ -2,7 +2,9 @@ package access
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"unicode"
 )
 
 // Kind is what a resource is.
@@ -85,29 +87,37 @@ type Pattern struct {
 	Prefix bool // Name is how names begin; "" begins all
 }
 
+// SplitResource reads Kind:name, as rules, quotas and scopes have it. The kind is one of kinds, written in any letter
+// case; the result is its index, or -1.
+func SplitResource(text string, kinds ...string) (kind int, name string) {
+	written, name, _ := strings.Cut(strings.TrimLeftFunc(text, unicode.IsSpace), ":")
+	return slices.IndexFunc(kinds, func(known string) bool { return strings.EqualFold(written, known) }), name
+}
+
+// patternKinds has the names of the kinds, followed by another name for Any.
+var patternKinds = slices.Concat(kindNames[:], []string{"Any"})
+
 // ParsePattern reads Kind:name, Kind:begin* , Kind:* or *, the kind in any letter case.
 func ParsePattern(text string) (p Pattern, err error) {
 	text = strings.TrimSpace(text)
 	if text == "*" {
 		return Pattern{Prefix: true}, nil
 	}
-	kind, name, found := strings.Cut(text, ":")
-	for k, known := range kindNames {
-		if strings.EqualFold(kind, known) || k == int(Any) && strings.EqualFold(kind, "Any") {
-			p.Kind = Kind(k)
-			p.Name, p.Prefix = strings.CutSuffix(name, "*")
-			switch {
-			case !found || name == "":
-				return Pattern{}, fmt.Errorf("resource %q has no name; Topic:orders, Topic:orders* and Topic:* are resources", text)
-			case strings.Contains(p.Name, "*"):
-				return Pattern{}, fmt.Errorf("resource %q has a * in the middle; it may stand at the end only", text)
-			case p.Kind == Any && p.Name != "":
-				return Pattern{}, fmt.Errorf("resource %q has a name, and no kind: it must begin with Topic, Group, Cluster or Namespace", text)
-			}
-			return p, nil
-		}
+	kind, name := SplitResource(text, patternKinds...)
+	if kind < len(kindNames) {
+		p.Kind = Kind(kind)
 	}
-	return Pattern{}, fmt.Errorf("resource %q does not begin with Topic, Group, Cluster or Namespace", text)
+	switch p.Name, p.Prefix = strings.CutSuffix(name, "*"); {
+	case kind < 0:
+		return Pattern{}, fmt.Errorf("resource %q does not begin with Topic, Group, Cluster or Namespace", text)
+	case name == "":
+		return Pattern{}, fmt.Errorf("resource %q has no name; Topic:orders, Topic:orders* and Topic:* are resources", text)
+	case strings.Contains(p.Name, "*"):
+		return Pattern{}, fmt.Errorf("resource %q has a * in the middle; it may stand at the end only", text)
+	case p.Kind == Any && p.Name != "":
+		return Pattern{}, fmt.Errorf("resource %q has a name, and no kind: it must begin with Topic, Group, Cluster or Namespace", text)
+	}
+	return p, nil
 }
 
 func (p Pattern) String() string {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 
+	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -35,19 +35,30 @@ type QuotaSubject struct{ Kind, Name string }
 
 // ParseQuotaSubject parses a text such as Topic:orders. The kind may be in any letter case.
 func ParseQuotaSubject(text string) (QuotaSubject, error) {
-	prefix, name, _ := strings.Cut(text, ":")
+	kinds := []string{QuotaUser, QuotaTopic, QuotaGroup}
+	kind, name := access.SplitResource(text, kinds...)
 	if len(name) > quotaNameBytesMax {
 		return QuotaSubject{}, fmt.Errorf("the name of the subject has %d bytes, at most %d are possible", len(name), quotaNameBytesMax)
 	}
-	for _, kind := range []string{QuotaUser, QuotaTopic, QuotaGroup} {
-		if strings.EqualFold(prefix, kind) && name != "" {
-			return QuotaSubject{kind, name}, nil
-		}
+	if kind >= 0 && name != "" {
+		return QuotaSubject{kinds[kind], name}, nil
 	}
 	return QuotaSubject{}, fmt.Errorf("subject %.64q is not User:NAME, Topic:NAME or Group:NAME", text)
 }
 
 func (s QuotaSubject) String() string { return s.Kind + ":" + s.Name }
+
+// checkName returns an error if the subject can never exist. ParseQuotaSubject does not call it, so that a stored quota
+// of that kind can still be listed and deleted.
+func (s QuotaSubject) checkName() error {
+	switch s.Kind {
+	case QuotaTopic:
+		return access.Resource{Kind: access.Topic, Name: s.Name}.CheckName()
+	case QuotaGroup:
+		return access.Resource{Kind: access.Group, Name: s.Name}.CheckName()
+	}
+	return access.ValidateUserName(s.Name)
+}
 
 // The names of a quota's limits, in requests and in the replicated state.
 const (
@@ -93,6 +104,9 @@ func (l QuotaLimits) Check(subject QuotaSubject) error {
 		}
 		if err := CheckQuotaRate(rate); err != nil {
 			return fmt.Errorf("%s is %g: %w", name, rate, err)
+		}
+		if err := subject.checkName(); err != nil {
+			return fmt.Errorf("subject %q matches nothing: %w", subject, err)
 		}
 		switch {
 		case name != LimitSendMessages && name != LimitSendBytes:
