@@ -1,7 +1,6 @@
 package deadletter
 
 import (
-	"encoding/json"
 	"io"
 	"strconv"
 	"time"
@@ -39,10 +38,6 @@ func (t Table) WriteHeader(out io.Writer, mark bool) error {
 
 // WriteRow writes one dead letter.
 func (t Table) WriteRow(out io.Writer, l *Letter) error {
-	properties, err := json.Marshal(l.Properties)
-	if err != nil {
-		return err
-	}
 	sent, died := l.Sent, l.Died
 	if t.inUTC {
 		sent, died = sent.UTC(), died.UTC()
@@ -50,7 +45,7 @@ func (t Table) WriteRow(out io.Writer, l *Letter) error {
 	cells := map[string]string{
 		"died": died.Format(time.RFC3339Nano), "sent": sent.Format(time.RFC3339Nano), "topic": l.Topic, "tag": l.Tag, "keys": l.Keys,
 		"attempts": strconv.Itoa(int(l.Attempts)), "id": l.ID, "broker": l.Broker, "queue": strconv.Itoa(int(l.Queue)),
-		"offset": strconv.FormatInt(l.Offset, 10), "properties": string(properties),
+		"offset": strconv.FormatInt(l.Offset, 10), "properties": msgformat.CSVProperties(l.Properties, l.Flag),
 	}
 	cells["encoding"], cells["body"] = msgformat.CSVBody(l.Encoding, l.Body)
 	row := make([]string, len(t.columns))

@@ -3,16 +3,20 @@ package msgformat
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // ByteOrderMark tells spreadsheets that a file is UTF-8.
@@ -49,6 +53,18 @@ func CSVBody(encoding, body string) (_, _ string) {
 	return encoding, body
 }
 
+// CSVProperties returns the cell properties for the result of Properties. A flag other than 0 is an entry of it,
+// because the released header of dlq export has no column for the flag.
+func CSVProperties(properties map[string]string, flag int32) string {
+	all := map[string]string{}
+	maps.Copy(all, properties)
+	if delete(all, flagProperty); flag != 0 {
+		all[flagProperty] = strconv.Itoa(int(flag))
+	}
+	cell, _ := json.Marshal(all) // a map of strings always encodes
+	return string(cell)
+}
+
 // EscapeFormula prefixes an apostrophe to a cell that a spreadsheet might evaluate, and to one that looks as if it had
 // got one for that reason.
 func EscapeFormula(cell string) string {
@@ -76,11 +92,13 @@ func isFormula(cell string) bool {
 }
 
 // CSV reads rows under a header that names the columns as the JSON fields are named. Commas, semicolons or tabs
-// separate the cells, whichever the header has. Rows without any text are skipped.
+// separate the cells, whichever the header has. Blanks after a separator belong to the cell, unless the header has them
+// too. A column properties.NAME holds one property. Other columns are ignored, and so are rows without any text.
 func CSV(in io.Reader) Reader {
 	return func(yield func(Draft, error) bool) {
 		limited := &limitedReader{in: asUTF8(in, textBytesMax)}
 		rows, header, err := openCSV(limited)
+		ignored := slices.DeleteFunc(slices.Clone(header), func(name string) bool { return name == "" || isKnownColumn(name) })
 		for err == nil {
 			limited.start = limited.read
 			var row []string
@@ -88,7 +106,8 @@ func CSV(in io.Reader) Reader {
 				continue
 			}
 			var draft Draft
-			if draft, err = parseRow(header, row); err == nil && !yield(draft, nil) {
+			draft, err = parseRow(header, row)
+			if draft.Ignored, ignored = ignored, nil; err == nil && !yield(draft, nil) {
 				return
 			}
 		}
@@ -113,19 +132,50 @@ func openCSV(in io.Reader) (rows *csv.Reader, header []string, err error) {
 	rows.FieldsPerRecord = -1
 	if at := bytes.IndexAny(line, ",;\t"); at >= 0 {
 		rows.Comma = rune(line[at])
+		rows.TrimLeadingSpace = rows.Comma != '\t' && bytes.HasPrefix(line[at+1:], []byte(" "))
 	}
 	if header, err = rows.Read(); err != nil {
 		return nil, nil, err
 	}
 	for i, name := range header {
-		if header[i] = strings.ToLower(strings.TrimSpace(name)); header[i] != "" && slices.Contains(header[:i], header[i]) {
+		if header[i] = columnName(name); header[i] != "" && slices.Contains(header[:i], header[i]) {
 			return nil, nil, fmt.Errorf("the header has the column %.64q twice", name)
 		}
 	}
 	if !slices.Contains(header, "body") {
 		return nil, nil, fmt.Errorf("the first line, %.100q, is not a header with the column body", bytes.TrimSpace(line))
 	}
-	return rows, header, nil
+	return rows, header, checkNearMisses(header)
+}
+
+// propertyColumn precedes the name of a property in the header.
+const propertyColumn = "properties."
+
+var columns = []string{"body", "encoding", "tag", "keys", "properties", "flag", "broker", "queue"}
+
+// columnName returns a cell of the header in lower case, except for the name of a property.
+func columnName(cell string) string {
+	cell = strings.TrimSpace(cell)
+	if n := len(propertyColumn); len(cell) > n && strings.EqualFold(cell[:n], propertyColumn) {
+		return propertyColumn + cell[n:]
+	}
+	return strings.ToLower(cell)
+}
+
+func isKnownColumn(name string) bool {
+	isProperty := strings.HasPrefix(name, propertyColumn) && name != propertyColumn
+	return isProperty || slices.Contains(columns, name) || slices.Contains(describing, name)
+}
+
+// checkNearMisses refuses a column that would be ignored, although it was surely meant for one that the header lacks.
+func checkNearMisses(header []string) error {
+	for _, name := range header {
+		meant := map[string]string{"tags": "tag", "key": "keys", "property": "properties", "flags": "flag"}[name]
+		if meant != "" && !slices.Contains(header, meant) {
+			return fmt.Errorf("the header has the column %s; name it %s, or %s%[1]s for a property", name, meant, propertyColumn)
+		}
+	}
+	return nil
 }
 
 func parseRow(header, row []string) (Draft, error) {
@@ -145,7 +195,25 @@ func parseRow(header, row []string) (Draft, error) {
 			return Draft{}, fmt.Errorf("the column %.64s %w", name, err)
 		}
 	}
+	if err := w.takeFlag(); err != nil {
+		return Draft{}, err
+	}
 	return w.draft()
+}
+
+// takeFlag is the inverse of CSVProperties.
+func (w *written) takeFlag() error {
+	text, found := w.Properties[flagProperty]
+	if !found {
+		return nil
+	}
+	delete(w.Properties, flagProperty)
+	flag, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return fmt.Errorf("the field properties.%s is not a whole number of 32 bits", flagProperty)
+	}
+	w.Flag = cmp.Or(w.Flag, int32(flag))
+	return nil
 }
 
 // setCell is setJSON for CSV.
@@ -161,9 +229,9 @@ func (w *written) setCell(name, cell string) error {
 		w.encoding = strings.TrimSpace(cell)
 	case name == "broker":
 		w.Broker = strings.TrimSpace(cell)
-	case cell == "", slices.Contains(describing, name):
-	case name != "properties" && name != "queue" && name != "flag":
-		return errors.New("is unknown; a message has the columns body, encoding, tag, keys, properties and flag")
+	case cell == "", slices.Contains(describing, name), !isKnownColumn(name):
+	case strings.HasPrefix(name, propertyColumn):
+		w.singles = append(w.singles, message.KeyValue{Name: name[len(propertyColumn):], Value: cell})
 	case json.Valid([]byte(cell)):
 		return w.setJSON(name, []byte(strings.TrimSpace(cell)))
 	default:

@@ -14,7 +14,7 @@
 //
 // # Invariants
 //
-//  1. Body, tag, keys and the application's properties are read back byte for byte, whatever bytes they hold.
+//  1. Body, tag, keys, flag and the application's properties are read back byte for byte, whatever bytes they hold.
 //  2. No byte of the input is replaced. Input that cannot be read exactly is refused, and the error names the field.
 //  3. A reader holds one message at a time, and refuses one of more than a fixed size.
 package msgformat

@@ -18,6 +18,8 @@ type Draft struct {
 	// Broker and Queue say where the original is. Queue is -1 if the input does not say.
 	Broker string
 	Queue  int32
+	// Ignored names the columns of the input that are no part of a message. Only the first Draft has it.
+	Ignored []string
 }
 
 // ofOriginal are the properties that describe how the original was sent, stored or delivered. A copy with them would be
@@ -37,7 +39,8 @@ var ofOriginal = []string{
 type written struct {
 	Draft
 	body, encoding string
-	tag, keys      *string // nil if the input has no such field
+	tag, keys      *string            // nil if the input has no such field
+	singles        []message.KeyValue // properties that have a column of their own
 }
 
 // draft decodes the body, and gathers the properties of the copy.
@@ -57,6 +60,11 @@ func (w written) draft() (_ Draft, err error) {
 	}
 	if err := errors.Join(d.merge("tag", w.tag, message.PropertyTags), d.merge("keys", w.keys, message.PropertyKeys)); err != nil {
 		return d, err
+	}
+	for _, p := range w.singles {
+		if err := d.merge(propertyColumn+p.Name, &p.Value, p.Name); err != nil {
+			return d, err
+		}
 	}
 	for _, name := range ofOriginal {
 		delete(d.Properties, name)
@@ -102,7 +110,7 @@ func (d *Draft) restoreExact() error {
 	}
 	for name, all := range originals {
 		isUnedited := slices.ContainsFunc(all, func(p message.KeyValue) bool { return asInJSON(p.Value) == shown[name] })
-		if isUnedited || name == exactProperties {
+		if isUnedited || isReserved(name) {
 			delete(d.Properties, name)
 			for _, p := range all {
 				d.Properties[p.Name] = p.Value

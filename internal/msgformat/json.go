@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,16 +84,44 @@ func endOfArray(d *json.Decoder) error {
 	return io.EOF
 }
 
+// field is a member of a JSON object.
+type field struct {
+	name  string
+	value json.RawMessage
+}
+
+// fieldsOf returns the members of a valid JSON value, or false if it is no object. It keeps repeated names.
+func fieldsOf(value []byte) (fields []field, isObject bool) {
+	d := json.NewDecoder(bytes.NewReader(value))
+	if first, _ := d.Token(); first != json.Delim('{') {
+		return nil, false
+	}
+	for d.More() {
+		name, _ := d.Token()
+		var f field
+		if f.name, _ = name.(string); d.Decode(&f.value) != nil {
+			return nil, false
+		}
+		fields = append(fields, f)
+	}
+	return fields, true
+}
+
 func parseJSON(value []byte) (Draft, error) {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(value, &fields) != nil {
+	fields, isObject := fieldsOf(value)
+	if !isObject {
 		return Draft{}, fmt.Errorf("it is not a JSON object; %s", jsonAdvice)
 	}
-	w := written{Draft: Draft{Queue: -1}}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if err := w.setJSON(strings.ToLower(name), fields[name]); err != nil {
-			return Draft{}, fmt.Errorf("the field %.64s %w", name, err)
+	w, seen := written{Draft: Draft{Queue: -1}}, map[string]json.RawMessage{}
+	for _, f := range fields {
+		name := strings.ToLower(f.name)
+		if earlier, found := seen[name]; found && !bytes.Equal(earlier, f.value) {
+			return Draft{}, fmt.Errorf("the field %.64s appears twice, with different values", f.name)
 		}
+		if err := w.setJSON(name, f.value); err != nil {
+			return Draft{}, fmt.Errorf("the field %.64s %w", f.name, err)
+		}
+		seen[name] = f.value
 	}
 	return w.draft()
 }
@@ -124,6 +151,9 @@ func (w *written) setJSON(name string, value json.RawMessage) (err error) {
 		w.tag, err = scalarOf(value)
 	case "keys":
 		if list := []string(nil); json.Unmarshal(value, &list) == nil {
+			if at := slices.IndexFunc(list, func(key string) bool { return strings.Contains(key, " ") }); at >= 0 {
+				return fmt.Errorf("has the key %.64q, but a blank separates keys", list[at])
+			}
 			w.keys = new(strings.Join(list, " "))
 			return nil
 		}

@@ -2,7 +2,6 @@ package msgformat
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -55,6 +54,8 @@ func TestInputAsPeopleWriteIt(t *testing.T) {
 		{JSON, `{"body":"\ud83d"}`, "", "half of a surrogate pair"},
 		{JSON, `{"body":"a","cut":true}`, "", "only the beginning"},
 		{JSON, `{"body":"YQ==","encoding":"raw"}`, "", "compressed"},
+		{JSON, `{"body":"a","Body":"b"}`, "", "field Body appears twice"},
+		{JSON, `{"body":"a","keys":["k l"]}`, "", "a blank separates keys"},
 		{JSON, `{}`, "", "body is missing"},
 		{JSON, `"a"`, "", "not a JSON object"},
 		{JSON, `[{"body":"a"}`, "a[]", "unexpected"},
@@ -70,7 +71,13 @@ func TestInputAsPeopleWriteIt(t *testing.T) {
 		{CSV, "body,tag\na\n", "", "1 cells"},
 		{CSV, "a,b\n", "", "not a header"},
 		{CSV, "body,body\na,b\n", "", "twice"},
-		{CSV, "body,colour\na,red\n", "", "column colour is unknown"},
+		{CSV, "body,colour\na,red\n", "a[]", ""},
+		{CSV, "body,Tags\na,t\n", "", "name it tag"},
+		{CSV, "body,Properties.orderId,properties\na,7,\"{\"\"p\"\":1}\"\nb,,\n", "a[orderId:7 p:1] b[]", ""},
+		{CSV, "body,properties.p,properties\na,2,\"{\"\"p\"\":1}\"\n", "", "change both"},
+		{CSV, "tag, keys, body\nt,  k, \" a, b\"\n", " a, b[KEYS:k TAGS:t]", ""},
+		{CSV, "tag,body\nt, a\n", " a[TAGS:t]", ""},
+		{CSV, "tag\t keys\tbody\n\t\ta\n", "a[]", ""},
 		{CSV, "body\n\"a\n", "", "quote"},
 
 		{Lines, "a\n\nb c", "a[] [] b c[]", ""},
@@ -110,7 +117,8 @@ var awkward = rapid.Custom(func(t *rapid.T) string {
 func TestWhatIsWrittenIsRead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		body := []byte(awkward.Draw(t, "body"))
-		names := rapid.OneOf(awkward, rapid.SampledFrom([]string{message.PropertyTags, exactProperties}))
+		names := rapid.OneOf(awkward, rapid.SampledFrom([]string{message.PropertyTags, exactProperties, flagProperty}))
+		flag := rapid.Int32().Draw(t, "flag")
 		want := rapid.MapOfN(names, awkward, 0, 4).Draw(t, "properties")
 		var stored []byte
 		for name, value := range want {
@@ -120,15 +128,15 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 		encoding, text := Body(body, rapid.SampledFrom([]func([]byte) bool{utf8.Valid, message.IsText}).Draw(t, "isText"))
 
 		var lines, table bytes.Buffer
-		_ = NewEncoder(&lines).Encode(map[string]any{"tag": want[message.PropertyTags], "properties": properties, "encoding": encoding, "body": text})
+		_ = NewEncoder(&lines).Encode(map[string]any{"tag": want[message.PropertyTags], "properties": properties, "encoding": encoding, "body": text,
+			"flag": flag})
 		w := CSVWriter{&table, rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "line end")}
-		cell, _ := json.Marshal(properties)
 		encoding, text = CSVBody(encoding, text)
 		_ = w.Write("tag", "properties", "encoding", "body")
-		_ = w.Write(want[message.PropertyTags], string(cell), encoding, text)
+		_ = w.Write(want[message.PropertyTags], CSVProperties(properties, flag), encoding, text)
 		for written, read := range map[string]func(io.Reader) Reader{lines.String(): JSON, table.String(): CSV} {
 			got, err := readAll(read(strings.NewReader(written)))
-			if err != nil || len(got) != 1 || !bytes.Equal(got[0].Body, body) || !maps.Equal(got[0].Properties, want) {
+			if err != nil || len(got) != 1 || !bytes.Equal(got[0].Body, body) || !maps.Equal(got[0].Properties, want) || got[0].Flag != flag {
 				t.Fatalf("%q was read as %q, %v", written, show(got), err)
 			}
 		}

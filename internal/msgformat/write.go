@@ -21,6 +21,12 @@ const (
 // form and in base64.
 const exactProperties = "__BASE64_PROPERTIES"
 
+// flagProperty is the name of an entry that CSVProperties adds.
+const flagProperty = "__FLAG"
+
+// isReserved reports whether a message's own property has the name of one of these entries.
+func isReserved(name string) bool { return name == exactProperties || name == flagProperty }
+
 // Body returns a body as it is if isText accepts it, and otherwise in base64. isText must accept only valid UTF-8.
 func Body(body []byte, isText func([]byte) bool) (encoding, text string) {
 	if isText(body) {
@@ -33,12 +39,12 @@ func Body(body []byte, isText func([]byte) bool) (encoding, text string) {
 // have any are repeated in an extra entry, from which the readers restore them.
 func Properties(stored string) map[string]string {
 	all := message.ParseProperties(stored)
-	if utf8.ValidString(stored) && !strings.Contains(stored, exactProperties) {
+	if utf8.ValidString(stored) && !strings.Contains(stored, exactProperties) && !strings.Contains(stored, flagProperty) {
 		return all
 	}
 	var exact []byte
 	for name, value := range message.Properties(stored) {
-		isLossy := !utf8.ValidString(name) || !utf8.ValidString(value) || name == exactProperties
+		isLossy := !utf8.ValidString(name) || !utf8.ValidString(value) || isReserved(name)
 		if isLossy && all[name] == value {
 			exact = message.AppendProperty(exact, name, value)
 		}

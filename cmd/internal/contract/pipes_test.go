@@ -207,7 +207,7 @@ func (c cluster) contents(topic string) (all []string) {
 			maps.DeleteFunc(properties, func(name, _ string) bool {
 				return !strings.HasPrefix(name, "p") && name != message.PropertyTags && name != message.PropertyKeys
 			})
-			all = append(all, fmt.Sprintf("%q %q", m.Body, properties))
+			all = append(all, fmt.Sprintf("%q %q %d", m.Body, properties, m.Flag))
 		}
 		request.Offset = got.Next
 	}
@@ -228,14 +228,14 @@ func TestEveryExportGivesBackTheOriginal(t *testing.T) {
 		c.must("mqadmin updateTopic -c Sim -r 1 -w 1 -t " + dead)
 		producer := c.Client.NewProducer(client.ProducerOptions{RetryFor: time.Minute})
 		for range 150 {
-			_, err := producer.Send(c.Ctx, &client.Message{Topic: dead, Body: []byte(text()), Tags: text(), Keys: []string{text()},
+			_, err := producer.Send(c.Ctx, &client.Message{Topic: dead, Body: []byte(text()), Tags: text(), Keys: []string{text()}, Flag: random.Int32N(3) - 1,
 				Properties: map[string]string{"p" + text(): text(), "p" + text(): text()}})
 			c.Must(err)
 		}
 		want := c.contents(dead)
 		for i, pipe := range [][2]string{
 			{"topic consume -e -o json " + dead, "json"}, {"dlq export billing", "json"},
-			{"dlq list billing -o json", "json"}, {"dlq export billing -o csv --bom", "csv"},
+			{"dlq list billing -o json", "json"}, {"dlq export billing -o csv --bom", "csv"}, {"topic consume -e -o csv " + dead, "csv"},
 		} {
 			topic := fmt.Sprint("copy", i)
 			c.must("topic create " + topic + " --queues 1")
@@ -244,6 +244,7 @@ func TestEveryExportGivesBackTheOriginal(t *testing.T) {
 				c.T.Errorf("%s: the copy is\n%s\nwant\n%s", pipe[0], strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
 		}
+		c.expect(0, "topic produce copy0 -i csv", "Notes,body\nchecked,a\n", "these columns are not sent: notes")
 	})
 }
 

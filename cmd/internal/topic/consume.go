@@ -74,8 +74,8 @@ the output is complete.`,
 	o.client.AddCluster(cmd, env)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
 	o.client.AddBroker(cmd)
-	cmd.Flags().StringVarP(&o.output.Format, "output", "o", "table", "output `FORMAT`: table, json, or raw for the bodies alone")
-	command.CompleteFlag(cmd, "output", "table", "json", "raw")
+	cmd.Flags().StringVarP(&o.output.Format, "output", "o", "table", "output `FORMAT`: table, json, csv, or raw for the bodies alone")
+	command.CompleteFlag(cmd, "output", "table", "json", "csv", "raw")
 	cmd.Flags().String("delimiter", `\n`, "`TEXT` after each body of -o raw, such as \\0; may be empty")
 	cmd.Flags().BoolVarP(&o.untilEnd, "until-end", "e", false, "stop where the queues end now; --from then defaults to first")
 	cmd.Flags().StringVar(&o.until, "until", "", "stop before `WHERE`, a time or an offset; --from then defaults to first")
@@ -100,8 +100,8 @@ func (o *topicConsumeCommand) check(cmd *cobra.Command) (err error) {
 		return command.Usagef("--last cannot be used with --group, which continues at its offsets")
 	case o.output.Format == "raw":
 		o.raw = cmp.Or(o.raw, new("\n"))
-	case o.output.Check() != nil:
-		return command.Usagef("--output %s: use table or json, or raw for the bodies alone", o.output.Format)
+	case o.output.Format != "csv" && o.output.Check() != nil:
+		return command.Usagef("--output %s: use table or json, csv, or raw for the bodies alone", o.output.Format)
 	case o.raw != nil:
 		return command.Usagef("--delimiter needs -o raw")
 	}
@@ -192,7 +192,7 @@ func (o *topicConsumeCommand) run(cmd *cobra.Command, topic string) error {
 		}
 		p := newPrinter(ctx, cmd, o.output.Format == "json", o.count, o.timeout, cancel)
 		defer p.idle.Stop()
-		switch p.raw, p.group = o.raw, o.group; {
+		switch p.csv, p.raw, p.group = o.output.Format == "csv", o.raw, o.group; {
 		case o.group != "":
 			return o.join(ctx, c, p, topic, from)
 		case o.untilEnd || o.last > 0:

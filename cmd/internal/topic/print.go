@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,7 @@ type printer struct {
 	stop func()
 	idle *command.Timer
 
+	csv   bool
 	raw   *string // if set, only bodies are printed, each followed by this
 	group string  // the consumer group that commits what is printed, or ""
 
@@ -42,7 +44,8 @@ type printer struct {
 		err      error
 		writeErr error
 		warned   time.Time
-		skipped  int // unreadable messages that raw output has left out
+		skipped  int  // unreadable messages that raw or CSV output has left out
+		headed   bool // the CSV header is written
 	}
 }
 
@@ -114,7 +117,7 @@ func (p *printer) print(q client.Queue, m *message.Message) bool {
 	case v.Unreadable != "" && p.group != "":
 		p.mu.writeErr = fmt.Errorf("the message at %s/%d@%d cannot be read (%s), and was not committed\n"+
 			"to skip it: raftmq group reset %s --topic %s --queue %[1]s/%[2]d --to %[7]d", v.Broker, v.Queue, v.Offset, v.Unreadable, p.group, q.Topic, v.Offset+1)
-	case v.Unreadable != "" && p.raw != nil:
+	case v.Unreadable != "" && (p.raw != nil || p.csv):
 		fmt.Fprintf(p.warn, "skipped %s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
 		p.mu.skipped++
 	default:
@@ -134,6 +137,9 @@ func (p *printer) write(v messageView) error {
 	if p.json {
 		return msgformat.NewEncoder(p.out).Encode(v.json())
 	}
+	if p.csv {
+		return p.writeRow(v)
+	}
 	text := v.text()
 	if command.IsTerminal(p.out) {
 		text = command.Plain(text)
@@ -144,6 +150,20 @@ func (p *printer) write(v messageView) error {
 	}
 	_, err := fmt.Fprintf(p.out, "%s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, text)
 	return err
+}
+
+// writeRow writes a message as CSV, after the header if it is the first.
+func (p *printer) writeRow(v messageView) error {
+	w := msgformat.CSVWriter{Out: p.out, LineEnd: "\r\n"}
+	if !p.mu.headed {
+		if err := w.Write("broker", "queue", "queue_offset", "stored", "tag", "keys", "properties", "encoding", "body"); err != nil {
+			return err
+		}
+		p.mu.headed = true
+	}
+	encoding, body := msgformat.CSVBody(msgformat.Body([]byte(v.Body), message.IsText))
+	return w.Write(v.Broker, strconv.Itoa(int(v.Queue)), strconv.FormatInt(v.Offset, 10), v.Stored.Format(time.RFC3339Nano),
+		v.Properties[message.PropertyTags], v.Properties[message.PropertyKeys], msgformat.CSVProperties(v.Properties, v.Flag), encoding, body)
 }
 
 // handle is the callback of the push consumer. A printed message is consumed; any other stays in its queue.

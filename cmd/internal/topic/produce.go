@@ -43,7 +43,8 @@ type topicProduceCommand struct {
 	input        string
 	delimiter    *string // nil for the ends of lines
 
-	blank int // lines that were skipped
+	blank  int  // lines that were skipped
+	warned bool // of the columns that are not sent
 }
 
 func newTopicProduce(env command.Environment) *cobra.Command {
@@ -58,8 +59,9 @@ one is sent as UTF-8. Lines end with LF or CR LF, or with CR in a text without a
 converted.
 
 --input json and --input csv read what topic consume, topic extract, dlq and the console write. Each copy keeps the
-body, tag, keys and properties, unless a flag replaces them. It gets a new message id, and is not delayed or part
-of a transaction again. A body that is a JSON object, array or number is sent as its JSON text.
+body, tag, keys, flag and properties, unless an option replaces them. It gets a new message id, and is not delayed
+or part of a transaction again. A body that is a JSON object, array or number is sent as its JSON text. CSV needs a
+header with the column body; a column properties.NAME is a property, and unknown ones are left out with a warning.
 
 Messages are sent in batches, to several queues at once. Those with the same keys share a queue, and each queue gets
 its messages in the order of the input. If a message fails, the error says which of the later ones were sent.
@@ -191,6 +193,7 @@ func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c
 		if len(records) == 0 {
 			return nil
 		}
+		o.warnOfColumns(cmd, records[0].Ignored)
 		for len(records) > 0 {
 			n := roundLength(records)
 			if err := o.sendRound(ctx, cmd.OutOrStdout(), queues, s, records[:n]); err != nil {
@@ -198,6 +201,14 @@ func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c
 			}
 			records = records[n:]
 		}
+	}
+}
+
+func (o *topicProduceCommand) warnOfColumns(cmd *cobra.Command, ignored []string) {
+	if len(ignored) > 0 && !o.warned {
+		o.warned = true
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these columns are not sent: %.300s; name a column properties.NAME to send it as a property\n",
+			command.Plain(strings.Join(ignored, ", ")))
 	}
 }
 
