@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // EncodeDocument is the inverse of DecodeDocument for a struct. It leaves out zero values and secrets.
@@ -116,9 +117,23 @@ func (w *documentWriter) value(v reflect.Value) string {
 	case v.Kind() != reflect.String:
 		return fmt.Sprint(v)
 	case w.hcl:
-		return strconv.Quote(hclTemplate.Replace(v.String()))
+		return quote(hclTemplate.Replace(v.String()))
 	case yamlWord.MatchString(v.String()) && !yamlKeyword.MatchString(v.String()):
 		return v.String()
 	}
-	return strconv.Quote(escapeYAML(v.String()))
+	return quote(escapeYAML(v.String()))
+}
+
+// quote is strconv.Quote with only the escapes that both HCL and YAML have.
+func quote(text string) string {
+	out := []byte{'"'}
+	for _, r := range text {
+		escaped := strconv.Quote(string(r))
+		if unicode.IsControl(r) && !strings.ContainsRune("\n\r\t", r) {
+			out = fmt.Appendf(out, `\u%04x`, r)
+		} else {
+			out = append(out, escaped[1:len(escaped)-1]...)
+		}
+	}
+	return string(append(out, '"'))
 }

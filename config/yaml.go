@@ -28,10 +28,13 @@ func parseYAML(src string) (*tree, Problems) {
 	return t, p.problems
 }
 
+// yamlVersion matches the directive %YAML 1.2. The library reads that version, but accepts only the directive of 1.1.
+var yamlVersion = regexp.MustCompile(`(?m)^(%YAML[ \t]+)1\.2\b`)
+
 // parseYAMLDocuments returns the documents of src that are not empty, with aliases and merge keys resolved. As in
 // Compose files, a top-level key that begins with x- only holds values for aliases.
 func parseYAMLDocuments(src string) (documents []*tree, _ Problems) {
-	src = protectReferences(src)
+	src = protectReferences(yamlVersion.ReplaceAllString(src, "${1}1.1"))
 	var p yamlParser
 	for d := yaml.NewDecoder(strings.NewReader(src)); !p.stopped; {
 		var doc yaml.Node

@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -35,6 +37,11 @@ func HasUser(ctx context.Context, leader Leader, name string) (bool, error) {
 
 // CreateUser creates a user.
 func CreateUser(u protocol.UserInfo) Operation {
+	if !utf8.ValidString(u.Username) { // JSON would replace its bytes
+		return func(context.Context, Leader) error {
+			return Definite(fmt.Errorf("the user name %q is not UTF-8", u.Username))
+		}
+	}
 	return Request(protocol.CodeAuthCreateUser, &protocol.UserHeader{Username: u.Username}, u.Encode())
 }
 
@@ -58,6 +65,28 @@ func PutUser(u protocol.UserInfo) Operation {
 			return ErrNeedsPassword
 		}
 		return CreateUser(u)(ctx, leader)
+	}
+}
+
+// UserWithHash is the body of a request that gives a user the stored form of a password, an access.Key.
+type UserWithHash struct {
+	protocol.UserInfo
+	Hash []byte `json:"raftmqPasswordHash"`
+}
+
+// PutUserWithHash creates or updates a user. Releases before 0.9 ignore the hash.
+func PutUserWithHash(u UserWithHash) Operation {
+	return func(ctx context.Context, leader Leader) error {
+		exists, err := HasUser(ctx, leader, u.Username)
+		if err != nil {
+			return err
+		}
+		code := protocol.CodeAuthCreateUser
+		if exists {
+			code = protocol.CodeAuthUpdateUser
+		}
+		body, _ := json.Marshal(u) // plain structs always encode
+		return Request(code, &protocol.UserHeader{Username: u.Username}, body)(ctx, leader)
 	}
 }
 

@@ -41,9 +41,10 @@ func PasswordProof(key []byte, salt string) []byte {
 
 // CheckResult is the answer to a ChangeCheck.
 type CheckResult struct {
-	Refusals        map[string]string            `json:"refusals"`         // by Topic:NAME, Group:NAME, User:NAME or OverrideSubject+NAME
-	GroupAttributes map[string]map[string]string `json:"group_attributes"` // by consumer group, as they would be stored
-	SamePassword    map[string]bool              `json:"same_password"`    // by user
+	Refusals        map[string]string            `json:"refusals"`               // by Topic:NAME, Group:NAME, User:NAME or OverrideSubject+NAME
+	GroupAttributes map[string]map[string]string `json:"group_attributes"`       // by consumer group, as they would be stored
+	SamePassword    map[string]bool              `json:"same_password"`          // by user
+	TakesHashes     bool                         `json:"takes_hashes,omitempty"` // PutUserWithHash works; not before release 0.9
 }
 
 // CheckChanges sends a ChangeCheck, and adds the answer to result.

@@ -2,27 +2,42 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// OverridesField in GET_BROKER_CONFIG asks only for the settings that UPDATE_BROKER_CONFIG has stored. The response
-// then has the same field, and a KVTable as its body. Releases before 0.9 ignore the field.
+// OverridesField in GET_BROKER_CONFIG asks for Overrides as JSON, and the response then has the same field. Releases
+// before 0.9 ignore it.
 const OverridesField = "raftmqOverrides"
 
-// OverrideSubject precedes the name of such a setting in a CheckResult.
+// WithPasswordHashes as the value of OverridesField also asks for the stored forms of all passwords. Only a super user
+// who has authenticated gets them, even while access control is off.
+const WithPasswordHashes = "withPasswordHashes"
+
+// OverrideSubject precedes the name of a setting in a CheckResult.
 const OverrideSubject = "broker_config:"
 
-// ReadOverrides returns the settings that UPDATE_BROKER_CONFIG has stored in the leader's broker group, or none if the
-// leader cannot tell them from those of its configuration file.
-func ReadOverrides(ctx context.Context, leader Leader) (map[string]string, error) {
-	resp, err := leader.Invoke(ctx, protocol.CodeGetBrokerConfig, WithField{Key: OverridesField, Value: "true"}, nil)
+// Overrides is what administrators have stored in a broker group, and none of RocketMQ's requests lists.
+type Overrides struct {
+	Settings       map[string]string `json:"settings"`                  // of UPDATE_BROKER_CONFIG
+	Namespaces     []string          `json:"namespaces,omitempty"`      // of the NameServers' key-value entries
+	PasswordHashes map[string][]byte `json:"password_hashes,omitempty"` // by user, each an access.Key
+}
+
+// ReadOverrides returns nil if the leader runs a release that cannot list them.
+func ReadOverrides(ctx context.Context, leader Leader, withPasswords bool) (*Overrides, error) {
+	header := WithField{Key: OverridesField, Value: "true"}
+	if withPasswords {
+		header.Value = WithPasswordHashes
+	}
+	resp, err := leader.Invoke(ctx, protocol.CodeGetBrokerConfig, header, nil)
 	if err != nil {
 		return nil, err
 	}
-	var overrides protocol.KVTable
-	if _, understood := resp.Ext.Get(OverridesField); understood {
-		err = overrides.Decode(resp.Body)
+	if _, understood := resp.Ext.Get(OverridesField); !understood {
+		return nil, nil
 	}
-	return overrides.Table, err
+	var o Overrides
+	return &o, json.Unmarshal(resp.Body, &o)
 }

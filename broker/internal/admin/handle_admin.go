@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -133,8 +134,8 @@ func hoursOf(at []time.Duration) string {
 }
 
 func (a *brokerAdmin) config(r *rpc.Request) error {
-	if a.answerOverrides(r) {
-		return nil
+	if asked, found := r.Ext.Get(admin.OverridesField); found {
+		return a.listOverrides(r, asked == admin.WithPasswordHashes)
 	}
 	o, s := a.options, a.settings
 	kept, deleteAt := s.RetentionTime()

@@ -194,7 +194,7 @@ func TestAWrongFileChangesNothing(t *testing.T) {
 			`topic "a" { queues = "many" }`:                  "-:2:",
 			`topic "a b" {}`:                                 "illegal characters",
 			`topic "fine" {}`:                                "declared twice",
-			`topic "%DLQ%g" {}`:                              "the brokers manage",
+			`topic "TBW102" {}`:                              "the brokers manage",
 			`topic "a" { broker_groups = ["g11"] }`:          "did you mean g1?",
 			`topic "a" { retention = "365d" }`:               "tier",
 			`topic "a" { attributes = { colour = "red" } }`:  "[colour] is unknown",

@@ -27,7 +27,7 @@ func TestExportAndApplyGiveBackTheOriginal(t *testing.T) {
 		var file string
 		simulate(t, simcluster.Shared(2, 1), func(c cluster) {
 			(&filler{c, rand.New(rand.NewPCG(seed, 0))}).fill()
-			original, file = c.storedSettings(), c.must("export -o "+[]string{"yaml", "hcl", "json"}[seed%3])
+			original, file = c.storedSettings(), c.must("export --passwords -o "+[]string{"yaml", "hcl", "json"}[seed%3])
 			c.expect(0, "apply -f - --prune", file, noChanges)
 		})
 		simulate(t, simcluster.Shared(2, 1), func(c cluster) {
@@ -44,7 +44,7 @@ func TestExportAndApplyGiveBackTheOriginal(t *testing.T) {
 		})
 		fmt.Fprint(&everything, original)
 	}
-	want := []string{"MULTI_TAG", `"POP"`, "sendBytes", "Deny", "autoCreateSubscriptionGroup", "ORDER_TOPIC_CONFIG"}
+	want := []string{"MULTI_TAG", `"POP"`, "sendBytes", "Deny", "autoCreateSubscriptionGroup", "KV:ORDER_TOPIC_CONFIG/gone", "%DLQ%", "TOOLS_CONSUMER"}
 	for _, a := range slices.Concat(topicattr.OfTopics, topicattr.OfGroups) {
 		want = append(want, `"`+a.Name+`"`)
 	}
@@ -98,12 +98,94 @@ func (c cluster) storedSettings() map[string]string {
 		var modes protocol.RequestModes
 		c.Must(leader.Query(c.Ctx, protocol.CodeGetAllMessageRequestMode, nil, &modes))
 		put(g.Name+" modes", modes)
-		put(g.Name+" settings", g.Leader().Broker().Inspector().Overrides())
+		// The tables themselves, so that a new kind of record is compared without a change of this test.
+		put(g.Name+" settings", g.State().Settings())
+		for name, text := range g.State().Access().Texts {
+			if !strings.HasPrefix(name, "Rules:") { // whose order has no meaning
+				put(g.Name+" record "+name, text)
+			}
+		}
 	}
-	resp, err := c.Client.InvokeNameServer(c.Ctx, protocol.CodeGetKVListByNamespace, &protocol.NamespaceHeader{Namespace: "ORDER_TOPIC_CONFIG"}, nil)
-	c.Must(err)
-	all["ORDER_TOPIC_CONFIG"] = string(resp.Body)
 	return all
+}
+
+// Every admin change has a step in fronts_test.go, so this test fails for a new one that export does not know.
+func TestEveryStoredChangeShowsInTheExport(t *testing.T) {
+	simulate(t, simcluster.Separate(1, 1, 1), func(c cluster) {
+		for _, s := range steps {
+			for line := range strings.FieldsFuncSeq(s.given, func(r rune) bool { return r == ';' }) {
+				c.must(line)
+			}
+			before, exported := c.storedSettings(), c.must("export --passwords")
+			if _, err := c.run(s.command); err != nil {
+				continue
+			}
+			if changes := difference(before, c.storedSettings()); changes != "" && c.must("export --passwords") == exported {
+				c.T.Errorf("%s changes nothing in the export, but stores\n%s", s.command, changes)
+			}
+		}
+	})
+}
+
+func TestPasswordsAndAccessControlAreExportedOnlyOnRequest(t *testing.T) {
+	var file string
+	simulate(t, simcluster.Shared(2, 1), func(c cluster) {
+		c.expect(0, "apply -f -", `user: [{name: ops, password: "${USUAL}", rule: [{resource: "*", allow: all}]}, {name: shop, password: "${OTHER}"}]`)
+		if plain := c.expect(0, "export", "", "leaves out the users' passwords, and whether access control is on"); strings.Contains(plain, "password") ||
+			strings.Contains(plain, "Enabled") {
+			c.T.Errorf("the default export is\n%s", plain)
+		}
+		c.expect(1, "export --passwords --access-key ops", "", "only a super user")
+		file = c.expect(0, "export --passwords", "", "password_hash", "authorizationEnabled")
+		c.expect(0, "apply -f - --prune", "broker_config: []", noChanges)
+		const off = "broker_config: [{key: authenticationEnabled, value: false}, {key: authorizationEnabled, value: false}]"
+		c.expect(2, "apply -f - --access-key ops", off, "only a super user", "nothing was changed")
+		c.expect(0, "apply -f -", off, "2 updated")
+		c.expect(1, "export --passwords --access-key nobody", "", "only a super user")
+		if audit := fmt.Sprint(c.auditRows(time.Now().Add(-time.Minute))); !strings.Contains(audit, "EXPORT_PASSWORDS") {
+			c.T.Errorf("the audit log lacks the export: %s", audit)
+		}
+
+		c.expect(1, "user create \xd6\xf7", password, "is not UTF-8")
+		c.must("user update shop --password")
+		c.expect(0, "apply -f -", file, "~ user shop: password", "authorizationEnabled: false -> true")
+		c.expect(0, "apply -f - --prune", file, noChanges)
+	})
+	if testing.Short() {
+		return
+	}
+	simcluster.Run(t, simcluster.Options{Layout: simcluster.Shared(2, 1), NameServers: 1}, func(sim *simcluster.Cluster) { // without any user
+		c := cluster{sim}
+		c.Start()
+		c.expect(2, "apply -f - --access-key ops", file, "only a super user", "nothing was changed")
+		c.expect(0, "apply -f -", file)
+		c.expect(0, "apply -f -", `user: [{name: shop, password: "${OTHER}"}]`, noChanges)
+		c.expect(0, "export --access-key ops", "")
+		c.expect(1, "export --access-key nobody", "", "not found")
+	})
+}
+
+func TestOnlyAFileWithoutAScopeHasTheSettingsOfTheCluster(t *testing.T) {
+	simulate(t, simcluster.Shared(2, 1), func(c cluster) {
+		const file = `{kv: [{namespace: shop, key: a, value: 1.10}, {namespace: other, key: b, value: x}], broker_config: [{key: deleteWhen, value: "03"}],
+			topic: [{name: shop, order_conf: "g0:1"}, {name: "%DLQ%shop", retention: 1h}], group: [{name: TOOLS_CONSUMER, max_retries: 1}]}`
+		c.expect(0, "apply -f -", file, "+ kv shop a: 1.10")
+		c.expect(0, "apply -f - --prune", file, noChanges)
+		whole, scoped := c.must("export"), c.expect(0, "export --scope shop --passwords", "", "%DLQ%shop")
+		for _, key := range []string{"kv:", "broker_config:"} {
+			if !strings.Contains(whole, key) || strings.Contains(scoped, key) {
+				c.T.Errorf("want %s only in the first of\n%s\n%s", key, whole, scoped)
+			}
+		}
+		c.expect(0, "apply -f - --prune", scoped, noChanges)
+		c.expect(0, "apply -f - --prune", "{topic: [{name: shop}], group: []}", noChanges) // implicit objects are never pruned
+		c.expectOutput("export", whole)
+
+		c.expect(2, "apply -f -", `{topic: [{name: shop, order_conf: "g0:2"}], kv: [{namespace: ORDER_TOPIC_CONFIG, key: shop, value: "g0:3"}]}`, "twice")
+		c.expect(0, "apply -f -", "kv: []", noChanges, "kvs: 2")
+		c.expect(0, "apply -f - --prune", "kv: [{namespace: shop, key: a, value: 2}]", "~ kv shop a: 1.10 -> 2", "- kv other b", "1 deleted")
+		c.expect(0, "export", "", "order_conf")
+	})
 }
 
 // filler gives a cluster random settings.
@@ -136,6 +218,16 @@ func (f *filler) fill() {
 		f.do("mqadmin setConsumeMode %s -g %s -t %s -m POP -q %d", everywhere, name, pick(f, names...), f.IntN(4)-1)
 	}
 	f.do("mqadmin updateOrderConf -m put -t %s -v g0:%d;g1:2", pick(f, names...), 1+f.IntN(4))
+	f.do("mqadmin updateOrderConf -m put -t gone -v g0:1")
+	for _, value := range []string{"007", "true", "${HOME}", "a:\\\"#%{x}", "上\x01\x7f\u0090\ufeff😀"} {
+		f.do("mqadmin updateKvConfig -s %s -k %s -v %s", pick(f, "a", "a/b", "1.0"), value, value)
+	}
+	f.do("mqadmin updateSubGroup %s -g TOOLS_CONSUMER -r %d", everywhere, f.IntN(5))
+	f.do("topic create RMQ_SYS_TRACE_shop --queues 2")
+	for _, group := range names[:3] {
+		f.do("topic create %%DLQ%%%s --retention 1h --queues %d %s", group, 1+f.IntN(2), pick(f, "", "--broker g1"))
+		f.do("topic create %%RETRY%%%s --retention 2h %s", group, pick(f, "--queues 5", "--queues 1"))
+	}
 	for _, user := range names[:4] {
 		f.do("user create %s %s", user, pick(f, "", "--super"))
 		f.do("user update %s %s", user, pick(f, "--disable=false", "--disable"))

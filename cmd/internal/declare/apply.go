@@ -113,6 +113,7 @@ func (o *applyCommand) plan(cmd *cobra.Command, via *client.Client, f *declarati
 	if err != nil {
 		return nil, err
 	}
+	c.includeDeclared(&f.file)
 	var existing []string
 	for _, t := range f.Topics {
 		if c.topics[t.Name] != nil {

@@ -1,7 +1,6 @@
 package declare
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -26,33 +25,46 @@ type override struct {
 	At config.Place
 }
 
-// isAccessSwitch reports whether a setting turns access control on. Files cannot have those: an export has no
-// passwords, so applying it to a new cluster would lock everybody out.
-func isAccessSwitch(key string) bool {
-	return key == "authenticationEnabled" || key == "authorizationEnabled"
-}
-
 func (o *override) validate(report reporter) {
 	o.Value = strings.TrimSpace(o.Value)
-	report(o.At, "key", cmp.Or(unless(o.Key != "" && !strings.ContainsAny(o.Key, "=# \t\n"), "write the name of a setting"),
-		unless(!isAccessSwitch(o.Key), "use raftmq acl on")))
+	report(o.At, "key", unless(o.Key != "" && !strings.ContainsAny(o.Key, "=# \t\n"), "write the name of a setting"))
+	if isAccessSwitch(o.Key) {
+		report(o.At, "value", unless(o.Value == "true" || o.Value == "false", "write true or false"))
+		report(o.At, "broker_groups", unless(o.BrokerGroups == nil, "access control is on or off in the whole cluster"))
+	}
 	report(o.At, "value", unless(o.Value != "" && !strings.Contains(o.Value, "\n"), "write one line; --prune removes a setting that the file lacks"))
 	report(o.At, "broker_groups", unless(o.BrokerGroups == nil || len(o.BrokerGroups) > 0, "it is empty; leave it out for all broker groups"))
 }
 
-func (c *cluster) readOverrides(ctx context.Context, leader admin.Leader) error {
-	all, err := admin.ReadOverrides(ctx, leader)
-	for key, value := range all {
-		if !isAccessSwitch(key) {
+func (c *cluster) readOverrides(ctx context.Context, withPasswords bool) error {
+	return c.each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		o, err := admin.ReadOverrides(ctx, leader, withPasswords)
+		if err != nil {
+			return err
+		}
+		if o == nil {
+			c.unlisted = append(c.unlisted, leader.Name)
+			return nil
+		}
+		for key, value := range o.Settings {
 			c.overrides.put(key, leader.Name, value)
 		}
-	}
-	return err
+		for name, hash := range o.PasswordHashes {
+			c.hashes.put(name, leader.Name, hash)
+		}
+		c.namespaces = append(c.namespaces, o.Namespaces...)
+		return nil
+	})
 }
 
 // exportOverrides returns a block for each value of each setting.
 func (c *cluster) exportOverrides() (all []override) {
 	for _, key := range sortedKeys(c.overrides) {
+		if isAccessSwitch(key) {
+			value, _ := c.overrides.first(key)
+			all = append(all, override{Key: key, Value: value})
+			continue
+		}
 		holders := map[string][]string{}
 		for _, g := range sortedKeys(c.overrides[key]) {
 			value := c.overrides[key][g]
@@ -70,18 +82,20 @@ func (c *cluster) exportOverrides() (all []override) {
 }
 
 func (p *plan) planOverrides(ctx context.Context) error {
-	if p.file.Overrides == nil {
+	if p.file.Overrides == nil && p.file.KV == nil {
 		return nil
 	}
-	if err := p.each(ctx, p.readOverrides); err != nil {
+	if err := p.readOverrides(ctx, false); err != nil || p.file.Overrides == nil {
 		return err
 	}
 	wanted := p.wantedOverrides()
 	changed := table[string]{} // by broker group and then by key; "" removes the setting
 	for _, g := range sortedKeys(p.addrs) {
 		keys := wanted[g]
-		extra := slices.DeleteFunc(sortedKeys(p.overrides), func(key string) bool { return p.overrides[key][g] == "" || keys[key] != "" })
-		for _, key := range slices.Concat(sortedKeys(keys), p.ifPruning(kindOverride, extra)) {
+		extra := slices.DeleteFunc(sortedKeys(p.overrides), func(key string) bool {
+			return p.overrides[key][g] == "" || keys[key] != "" || isAccessSwitch(key)
+		})
+		for _, key := range slices.Concat(slices.DeleteFunc(sortedKeys(keys), isAccessSwitch), p.ifPruning(kindOverride, extra)) {
 			if keys[key] == p.overrides[key][g] {
 				p.unchanged++
 				continue

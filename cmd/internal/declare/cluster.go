@@ -61,9 +61,17 @@ type cluster struct {
 	users  table[user]
 	quotas table[quotaBlock]
 
-	popModes   table[popMode]    // by consumer group and then by topic; a mode holds in all broker groups
-	overrides  table[string]     // read only where they are needed
-	orderConfs map[string]string // by topic; read only where they are needed
+	popModes table[popMode] // by consumer group and then by topic; a mode holds in all broker groups
+	// The topics and consumer groups of implicit.go, which are not among the others until they are included.
+	implicitTopics table[protocol.TopicConfig]
+	implicitGroups table[protocol.SubscriptionGroupConfig]
+
+	// These are read only where they are needed.
+	overrides  table[string]
+	namespaces []string      // of kv
+	hashes     table[[]byte] // of passwords
+	unlisted   []string      // the broker groups whose release cannot list these three
+	kv         table[string] // by namespace and then by key
 }
 
 // flags are shared by both commands.
@@ -83,7 +91,8 @@ func (f *flags) read(ctx context.Context, via *client.Client) (*cluster, error) 
 	c := &cluster{
 		Cluster: placement.Cluster{Client: via, Name: f.cluster}, timeout: f.Timeout, addrs: map[string]string{}, routes: map[string]client.Route{},
 		topics: table[protocol.TopicConfig]{}, groups: table[protocol.SubscriptionGroupConfig]{}, users: table[user]{}, quotas: table[quotaBlock]{},
-		popModes: table[popMode]{}, overrides: table[string]{},
+		popModes: table[popMode]{}, overrides: table[string]{}, hashes: table[[]byte]{}, kv: table[string]{},
+		implicitTopics: table[protocol.TopicConfig]{}, implicitGroups: table[protocol.SubscriptionGroupConfig]{},
 	}
 	if err := c.insist(ctx, c.findBrokers); err != nil {
 		return nil, err
@@ -147,7 +156,9 @@ func (c *cluster) readTopics(ctx context.Context, leader admin.Leader) error {
 	var all protocol.TopicConfigSerializeWrapper
 	err := leader.Query(ctx, protocol.CodeGetAllTopicConfig, nil, &all)
 	for name, t := range all.TopicConfigTable {
-		if !c.isSystemTopic(name) {
+		if isImplicitTopic(name) {
+			c.implicitTopics.put(name, leader.Name, t)
+		} else if !c.isSystemTopic(name) {
 			c.topics.put(name, leader.Name, t)
 		}
 	}
@@ -158,7 +169,9 @@ func (c *cluster) readGroups(ctx context.Context, leader admin.Leader) error {
 	var all protocol.SubscriptionGroupWrapper
 	err := leader.Query(ctx, protocol.CodeGetAllSubscriptionGroupConfig, nil, &all)
 	for name, g := range all.SubscriptionGroupTable {
-		if !isSystemGroup(name) {
+		if message.IsSystemGroup(name) {
+			c.implicitGroups.put(name, leader.Name, g)
+		} else if !isMigrationGroup(name) {
 			c.groups.put(name, leader.Name, g)
 		}
 	}
@@ -237,7 +250,7 @@ func (c *cluster) hasSubject(text string) bool {
 	case admin.QuotaTopic:
 		return c.topics[s.Name] != nil || c.isSystemTopic(s.Name)
 	case admin.QuotaGroup:
-		return c.groups[s.Name] != nil || isSystemGroup(s.Name)
+		return c.groups[s.Name] != nil || message.IsSystemGroup(s.Name) || isMigrationGroup(s.Name)
 	default:
 		return c.users[s.Name] != nil
 	}

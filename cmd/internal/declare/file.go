@@ -22,12 +22,13 @@ type file struct {
 	Users     []user       `key:"user"`
 	Quotas    []quotaBlock `key:"quota"`
 	Overrides []override   `key:"broker_config"`
+	KV        []kvEntry    `key:"kv"`
 
 	At config.Place
 }
 
 func (f *file) isEmpty() bool {
-	return f.Topics == nil && f.Groups == nil && f.Users == nil && f.Quotas == nil && f.Overrides == nil
+	return f.Topics == nil && f.Groups == nil && f.Users == nil && f.Quotas == nil && f.Overrides == nil && f.KV == nil
 }
 
 // declaration is the content of all files of a run.
@@ -121,6 +122,9 @@ func (v *validation) join(parts []file) *declaration {
 		if f.Overrides != nil {
 			d.Overrides = append(f.Overrides, d.Overrides...) // which is not nil even if it is empty
 		}
+		if f.KV != nil {
+			d.KV = append(f.KV, d.KV...)
+		}
 	}
 	return d
 }
@@ -153,7 +157,12 @@ func (v *validation) validate(f *file, s scope) {
 	for i := range f.Overrides {
 		f.Overrides[i].validate(v.report)
 	}
-	v.report(f.At, "broker_config", unless(f.Overrides == nil || f.Scope == nil, "it affects the whole cluster, so it needs a file without a scope"))
+	for i := range f.KV {
+		f.KV[i].validate(v.report)
+	}
+	for key, listed := range map[string]bool{kindOverride: f.Overrides != nil, kindKV: f.KV != nil} {
+		v.report(f.At, key, unless(!listed || f.Scope == nil, "it affects the whole cluster, so it needs a file without a scope"))
+	}
 }
 
 // One mistake in a generated file must not fill the terminal, or take long to report.

@@ -35,14 +35,14 @@ type group struct {
 	At config.Place
 }
 
-// isSystemGroup also covers the consumer groups in which raftmq migrate keeps its progress. They have no connected
-// clients that would keep --prune from deleting them.
-func isSystemGroup(name string) bool {
-	return message.IsSystemGroup(name) || strings.HasPrefix(name+"_", topicattr.MigrationProducer+"_")
+// isMigrationGroup reports whether raftmq migrate keeps its progress in a consumer group. It has no connected clients
+// that would keep --prune from deleting it.
+func isMigrationGroup(name string) bool {
+	return strings.HasPrefix(name+"_", topicattr.MigrationProducer+"_")
 }
 
 func (g *group) validate(report reporter) {
-	report(g.At, "name", cmp.Or(message.ValidateGroup(g.Name), unless(!isSystemGroup(g.Name), "%s is a system consumer group", g.Name)))
+	report(g.At, "name", cmp.Or(message.ValidateGroup(g.Name), unless(!isMigrationGroup(g.Name), "%s is a system consumer group", g.Name)))
 	report(g.At, "max_retries", unless(valueOr(g.MaxRetries, 0) >= -1, "use 0 or more"))
 	report(g.At, "start", checkFixedStart(g.Settings["start"]))
 	g.Settings = validSettings(g.At, groupKeyed, g.Settings, g.Attributes, report)

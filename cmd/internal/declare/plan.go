@@ -26,6 +26,7 @@ const (
 	kindPop       = "pop"
 	kindOrderConf = "order_conf"
 	kindOverride  = "broker_config"
+	kindKV        = "kv"
 
 	actionCreate = "create"
 	actionUpdate = "update"
@@ -100,6 +101,7 @@ const (
 	deleteAccess
 	deleteTopics // while the offsets of their consumer groups still show what has been read
 	deleteGroups
+	switchAccess
 	putOwnUser // after which the command's password may be wrong
 	phases
 )
@@ -137,7 +139,7 @@ type plan struct {
 func (p *plan) make(ctx context.Context) error {
 	p.declared, p.undeclared, p.retentionFits = map[string]config.Place{}, map[string]int{}, map[string]bool{}
 	for _, part := range []func(context.Context) error{
-		p.planOverrides, p.planTopics, p.planOrderConfs, p.planGroups, p.planUsers, p.planQuotas, p.pruneGroupsAndTopics,
+		p.planOverrides, p.planTopics, p.planKV, p.planGroups, p.planUsers, p.planQuotas, p.planAccessSwitches, p.pruneGroupsAndTopics,
 	} {
 		if err := part(ctx); err != nil {
 			return fmt.Errorf("%w\nnothing was changed", err)
@@ -225,7 +227,7 @@ func (p *plan) changes() []*change {
 	for _, s := range slices.Concat(p.steps[:]...) {
 		all = append(all, s.changes...)
 	}
-	kinds := []string{kindOverride, kindTopic, kindOrderConf, kindGroup, kindPop, kindUser, kindRule, kindQuota}
+	kinds := []string{kindOverride, kindKV, kindTopic, kindOrderConf, kindGroup, kindPop, kindUser, kindRule, kindQuota}
 	slices.SortFunc(all, func(a, b *change) int {
 		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), cmp.Compare(a.Name, b.Name))
 	})

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -18,9 +17,9 @@ func (p *plan) planUsers(ctx context.Context) error {
 	changes := map[string]*change{}
 	for _, u := range p.file.Users {
 		p.declared[admin.UserSubject+u.Name], changes[u.Name] = u.At, p.userChange(u)
-		if u.Password != "" || !changes[u.Name].isEmpty() {
-			key, salt := access.NewKey(u.Password), rand.Text()
-			checks = append(checks, admin.UserCheck{Name: u.Name, Super: u.Super, Salt: salt, Proof: admin.PasswordProof(key[:], salt)})
+		if u.hasPassword() || !changes[u.Name].isEmpty() {
+			salt := rand.Text()
+			checks = append(checks, admin.UserCheck{Name: u.Name, Super: u.Super, Salt: salt, Proof: admin.PasswordProof(u.key(), salt)})
 		}
 	}
 	for _, name := range p.toPrune(kindUser, admin.UserSubject, sortedKeys(p.users)) {
@@ -30,9 +29,13 @@ func (p *plan) planUsers(ctx context.Context) error {
 	results, err := check(ctx, p, checks, func(_ string, some []admin.UserCheck) admin.ChangeCheck { return admin.ChangeCheck{Users: some} })
 	for _, u := range p.file.Users {
 		for g := range p.users[u.Name] {
-			if u.Password != "" && !results[g].SamePassword[u.Name] {
+			if u.hasPassword() && !results[g].SamePassword[u.Name] {
 				changes[u.Name].note("password")
 			}
+		}
+		isOld := func(g string) bool { return !results[g].TakesHashes }
+		if u.PasswordHash != "" && !changes[u.Name].isEmpty() && slices.ContainsFunc(sortedKeys(p.addrs), isOld) {
+			p.refuse(admin.UserSubject+u.Name, "password_hash", "brokers before release 0.9 need password or password_file")
 		}
 		p.planUser(u, changes[u.Name])
 		p.planRules(u)
@@ -61,11 +64,11 @@ func (p *plan) planUser(u user, c *change) {
 	case c.isEmpty():
 		p.unchanged++
 		return
-	case !exists && u.Password == "": // as in an export
+	case !exists && !u.hasPassword(): // as in an export
 		u.Password = rand.Text()
 		p.warn("user %s has no password in the file, and cannot sign in until you add one or run: raftmq user update %[1]s --password", u.Name)
 	case len(p.users[u.Name]) < len(p.brokers):
-		if u.Disabled = cmp.Or(u.Disabled, old.Disabled); u.Password == "" {
+		if u.Disabled = cmp.Or(u.Disabled, old.Disabled); !u.hasPassword() {
 			p.refuse(subject, "name", "some broker groups lack the user, so it needs password or password_file")
 		}
 	case u.Name == p.self:
@@ -73,7 +76,12 @@ func (p *plan) planUser(u user, c *change) {
 			p.refuse(subject, "name", "the user who runs this command cannot be disabled or lose super; correct the file, or run it as another user")
 		}
 	}
-	p.addEverywhere(when, admin.PutUser(admin.UserChange(u.Name, u.Password, &u.Super, u.Disabled)), c)
+	info := admin.UserChange(u.Name, u.Password, &u.Super, u.Disabled)
+	put := admin.PutUser(info)
+	if u.PasswordHash != "" {
+		put = admin.PutUserWithHash(admin.UserWithHash{UserInfo: info, Hash: u.key()})
+	}
+	p.addEverywhere(when, put, c)
 }
 
 // planRules puts all changed rules of a user in one request, so that none takes effect without its exceptions.

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -73,10 +74,14 @@ func (p *plan) planTopics(ctx context.Context) error {
 func (p *plan) addTopicSteps(all []*topicPlan) {
 	var listed []*topicPlan
 	for _, t := range all {
+		when := putTopics
+		if message.IsRetryTopic(t.Name) && (t.Queues != nil || t.Layout != nil) { // a change of its consumer group resets its queues
+			when, t.run = putSettings, p.putEach(t)
+		}
 		if t.run == nil {
 			listed = append(listed, t)
 		} else {
-			p.add(putTopics, func(ctx context.Context) error {
+			p.add(when, func(ctx context.Context) error {
 				if err := p.insist(ctx, t.run); err != nil || (t.SysFlag == nil && t.FilterType == "") {
 					return err
 				}
@@ -124,7 +129,7 @@ func requestsFor(brokerGroup string, topics []*topicPlan) (requests []protocol.T
 
 // planTopic fills in t. active has the broker groups that are not being retired.
 func (p *plan) planTopic(ctx context.Context, t *topicPlan, active []string) error {
-	if p.isSystemTopic(t.Name) {
+	if p.isSystemTopic(t.Name) && !isImplicitTopic(t.Name) {
 		p.refuse(t.subject(), "name", "the brokers manage this topic")
 		return nil
 	}
@@ -169,9 +174,12 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 	shown := *t.topic
 	shown.OrderConf = nil // it is a change of its own
 	t.change.compare(topic{}, shown)
-	layout := topicattr.Layout{}
+	layout, queues := topicattr.Layout{}, defaultQueues
+	if belongsToGroup(t.Name) {
+		queues = p.usualQueues(t.Name)
+	}
 	for _, g := range groups {
-		t.requests[g] = t.newIn(g, defaultQueues)
+		t.requests[g] = t.newIn(g, queues)
 		layout[g] = t.requests[g].WriteQueueNums
 	}
 	first := t.requests[groups[0]]
@@ -181,6 +189,7 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 		p.loses(t.subject(), "read_queues", "consumers would not read all write queues")
 	}
 	switch {
+	case belongsToGroup(t.Name): // it has no placement
 	case t.LogicalQueues > 0:
 		t.run = p.putStatic(t, groups)
 	case t.isOrdered() || t.BrokerGroups != nil:
@@ -291,10 +300,13 @@ func (p *plan) planGrowth(ctx context.Context, t *topicPlan, layout topicattr.La
 	var grows bool
 	run := p.putEach(t)
 	err := p.insist(ctx, func(ctx context.Context) (err error) {
-		if t.LogicalQueues > 0 {
+		switch {
+		case belongsToGroup(t.Name):
+			grows = true
+		case t.LogicalQueues > 0:
 			run = p.putStatic(t, wanted)
 			_, grows, err = p.staticEpoch(ctx, t, wanted)
-		} else {
+		default:
 			grows, err = p.MayGrow(ctx, t.Name, t.BrokerGroups != nil)
 		}
 		return err

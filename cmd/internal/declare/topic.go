@@ -58,6 +58,8 @@ func (t *topic) validate(report reporter) {
 	t.Settings = validSettings(t.At, topicKeyed, t.Settings, t.Attributes, report)
 	report(t.At, "filter_type", unless(slices.Contains([]string{"", singleTag, "MULTI_TAG"}, t.FilterType), "use SINGLE_TAG or MULTI_TAG"))
 	t.validateQueues(report)
+	isPlain := !t.isOrdered() && t.LogicalQueues == 0
+	report(t.At, "name", unless(isPlain || !belongsToGroup(t.Name), "a retry or dead-letter topic cannot be ordered, compacted or static"))
 	fits := t.isOrdered() && selectors[t.Selector] != nil && (t.Selector == jump || t.isCompacted() != (t.Selector == hash))
 	report(t.At, "selector", unless(t.Selector == "" || fits, "an ordered topic may have jump or hash, and a compacted one jump, enforced or custom"))
 }

@@ -2,6 +2,7 @@ package declare
 
 import (
 	"cmp"
+	"encoding/hex"
 	"maps"
 	"math"
 	"path/filepath"
@@ -23,6 +24,7 @@ type user struct {
 	Name         string `key:"name"`
 	Password     string `key:"password" secret:"true"`
 	PasswordFile string `key:"password_file"`
+	PasswordHash string `key:"password_hash"`
 	Super        bool   `key:"super"`
 	Disabled     *bool  `key:"disabled"`
 	Rules        []rule `key:"rule"`
@@ -56,10 +58,27 @@ func (u *user) validate(cmd *cobra.Command, report reporter) {
 	if u.Password != "" {
 		command.WarnOfPassword(cmd, source, u.Password)
 	}
+	if u.PasswordHash != "" {
+		hash, err := hex.DecodeString(u.PasswordHash)
+		report(u.At, "password_hash", cmp.Or(unless(u.Password == "", "it excludes password and password_file"),
+			unless(err == nil && len(hash) == access.KeySize, "write what raftmq export --passwords prints")))
+	}
 	for i := range u.Rules {
 		u.Rules[i].validate(report)
 	}
 	report(u.At, "rule", unless(len(aclOf(u.Name, u.Rules).Encode()) <= math.MaxUint16, "the rules exceed 64 KiB; use prefixes such as Topic:orders*"))
+}
+
+func (u *user) hasPassword() bool { return u.Password != "" || u.PasswordHash != "" }
+
+// key returns the stored form of a valid user's password.
+func (u *user) key() []byte {
+	if u.PasswordHash != "" {
+		hash, _ := hex.DecodeString(u.PasswordHash) // it was validated
+		return hash
+	}
+	key := access.NewKey(u.Password)
+	return key[:]
 }
 
 // validate also gives the rule the spelling that brokers list.
