@@ -63,7 +63,9 @@ func describe(rows []route) object {
 // refine adds what the Go types do not show: the values of some texts, and what is null when it is not known.
 // It uses the keyword nullable, because clients of earlier releases expect each type to be one name.
 func (d *describer) refine() {
-	property := func(schema, name string) object { return d.schemas[schema].(object)["properties"].(object)[name].(object) }
+	property := func(schema, name string) object {
+		return d.schemas[schema].(object)["properties"].(object)[name].(object)
+	}
 	property("health.Report", "status")["enum"] = []health.Severity{health.OK, health.Warning, health.Critical}
 	property("health.Finding", "severity")["enum"] = []health.Severity{health.Warning, health.Critical}
 	property("admin.Subscription", "status")["enum"] = []string{"active", "idle", "abandoned"}
