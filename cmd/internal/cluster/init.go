@@ -64,7 +64,7 @@ func (o *clusterInitCommand) run(cmd *cobra.Command) error {
 			o.allowed = true
 		}
 		if time.Now().After(deadline) || !wait.Sleep(cmd.Context(), initPause) {
-			problems := append([]string{"the cluster is not healthy yet; see raftmq cluster status"}, obstacles...)
+			problems := slices.Concat([]string{"the cluster is not healthy yet"}, obstacles, reasonsToWait(nodes))
 			return command.Unhealthyf("%s", strings.Join(problems, "\n       "))
 		}
 	}
@@ -75,6 +75,15 @@ func areRegistered(nodes *console.Nodes) bool {
 	return !slices.ContainsFunc(nodes.Members, func(m console.NodeMember) bool {
 		return !m.Serving || console.Registrations(m) < len(m.NameServers)
 	})
+}
+
+func reasonsToWait(nodes *console.Nodes) (reasons []string) {
+	for _, m := range nodes.Members {
+		if m.Waiting != "" {
+			reasons = append(reasons, fmt.Sprintf("%s waits on %s: %s", m.Group, m.Node, m.Waiting))
+		}
+	}
+	return reasons
 }
 
 func allowFirstStart(ctx context.Context, nodes *console.Nodes) error {

@@ -400,7 +400,8 @@ func (o *configInitCommand) printFailOverAdvice(out io.Writer) {
 	case len(o.floating) > 0:
 		fmt.Fprintf(out, "the brokers need CAP_NET_ADMIN and CAP_NET_RAW: %s\n", netif.CapabilityAdvice)
 	case severalMachines && o.balancer == "":
-		fmt.Fprintln(out, "note: when a machine freezes or loses power, no acknowledged message is lost, but consumers can pause for 30 s or more.")
+		fmt.Fprintln(out, "note: when a machine freezes or loses power, no acknowledged message is lost,")
+		fmt.Fprintln(out, "      but consumers can pause for 30 s or more.")
 		fmt.Fprintln(out, "      With --floating or --balancer, Java consumers resume within seconds; see docs/failover.md")
 	}
 }

@@ -359,6 +359,7 @@ func TestClusterInitCreatesOnlyANewCluster(t *testing.T) {
 		h.awaitRefusal("no cluster was found")
 		h.crash(h.nodes[2])
 		refuses("needs all nodes")
+		refuses("g0 waits on n0: ")
 		h.boot()
 		h.Pass(20 * time.Second)
 		h.awaitRefusal("no cluster was found")
