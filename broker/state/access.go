@@ -26,7 +26,7 @@ func init() {
 
 const tableAccess uint8 = 13
 
-// Access is who may do what, as texts that package broker understands. Version counts its changes.
+// Access holds the users and ACL rules, as texts that package broker parses. Version counts its changes.
 type Access struct {
 	Version uint64
 	Texts   map[string]string
@@ -66,9 +66,9 @@ func (t *accessTable) records(add func(key string, value []byte)) {
 // accessMax bounds the texts of a group. It is part of the format.
 const accessMax = 100_000
 
-// AppendPutAccess changes who may do what; an empty text removes a name. All or nothing: Stale if another change came
-// after version, so whoever looked at it looks again; Invalid if there would be more than accessMax texts. From feature
-// level 5.
+// AppendPutAccess encodes a change of users and ACL rules; an empty text removes a name. The change is atomic. Its
+// result is Stale if another change came after version, so that the proposer reads them again, and Invalid if there
+// would be more than accessMax texts. It needs feature level 5.
 func AppendPutAccess(dst []byte, version uint64, texts map[string]string) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(KindPutAccess), kindVersion, 0)
 	dst = binary.BigEndian.AppendUint64(dst, version)
@@ -117,5 +117,5 @@ func (m *machine) applyPutAccess(e entry, payload []byte, r *raftlog.Result) {
 	accessOf(m).Store(next)
 }
 
-// Access is who may do what now. It takes no lock, and is not to be changed.
+// Access returns the current users and ACL rules. It takes no lock. The caller must not change the result.
 func (s *State) Access() *Access { return accessOf(s.live.Load()).Load() }

@@ -64,14 +64,20 @@ func (p *leasePayload) canLeaseAll(l *leases, in offset.Range, groupTime int64) 
 	for messages := p.messages; len(messages.src) > 0; {
 		at := p.first + offset.Queue(messages.uint32())
 		messages.uint32()
-		if at < in.Min || at >= in.Max || l != nil && (l.isSettled(at) || !p.mayReplace(l.at(at), groupTime)) {
+		if at < in.Min || at >= in.Max {
+			return false
+		}
+		if l != nil && (l.isSettled(at) || !p.mayReplace(l.at(at), groupTime)) {
 			return false
 		}
 	}
 	for passed := p.skipped; len(passed.src) > 0; {
 		from := p.first + offset.Queue(passed.uint32())
 		to := from + offset.Queue(passed.uint32())
-		if from < in.Min || to > in.Max || l != nil && !l.everyLeaseIn(from, to, func(one *lease) bool { return p.mayReplace(one, groupTime) }) {
+		if from < in.Min || to > in.Max {
+			return false
+		}
+		if l != nil && !l.everyLeaseIn(from, to, func(one *lease) bool { return p.mayReplace(one, groupTime) }) {
 			return false
 		}
 	}
@@ -81,7 +87,11 @@ func (p *leasePayload) canLeaseAll(l *leases, in offset.Range, groupTime int64) 
 // mayReplace reports whether p may replace the lease one, which is nil if the message has none. p needs a higher fence,
 // and the lease must have expired or belong to the same attempt.
 func (p *leasePayload) mayReplace(one *lease, groupTime int64) bool {
-	return one == nil || one.fence < p.fence && (one.until <= groupTime || p.attempt != 0 && one.attempt == p.attempt)
+	if one == nil {
+		return true
+	}
+	isSameAttempt := p.attempt != 0 && one.attempt == p.attempt
+	return one.fence < p.fence && (one.until <= groupTime || isSameAttempt)
 }
 
 func (l *leases) isSettled(message offset.Queue) bool {
@@ -319,7 +329,8 @@ type LeaseChange struct {
 	Messages  []Delivery
 }
 
-// AppendChangeLeases changes leases of messages, unless somebody else took them since. Stale if one had no effect.
+// AppendChangeLeases encodes a change of leases. It skips messages that another pop has leased since. The result is
+// Stale if a change had no effect.
 func AppendChangeLeases(dst []byte, c *LeaseChange) []byte {
 	dst, start := commitlog.BeginSubRecord(dst, uint8(KindChangeLeases), kindVersion, 0)
 	dst = appendGroupQueue(dst, &c.GroupQueue)
@@ -370,7 +381,9 @@ func decodeTakeMessages(b []byte) (p leasePayload, ok bool) {
 	p = r.groupQueue()
 	p.generation, p.fence, p.lease, p.attempt, p.first = r.uint32(), r.int64(), r.int64(), r.uint32(), offset.Queue(r.int64())
 	p.messages, p.skipped = r.entries(takenSize, TakenMax), r.entries(takenSize, PassedMax)
-	ok = r.ok() && p.fence > 0 && p.lease >= 0 && p.lease < leaseTimeMax && p.first >= 0 && p.first < math.MaxInt64>>1
+	validLease := p.lease >= 0 && p.lease < leaseTimeMax
+	validFirst := p.first >= 0 && p.first < math.MaxInt64>>1
+	ok = r.ok() && p.fence > 0 && validLease && validFirst
 	first, last := int64(math.MaxInt64), int64(-1)
 	for messages := p.messages; ok && len(messages.src) > 0; {
 		at := int64(messages.uint32())

@@ -366,7 +366,8 @@ func (m *machine) applyPutTier(e entry, payload []byte, r *raftlog.Result) {
 	old := m.archive()
 	holds := t.Owner > 0 && from == m.meta.retainedIndex
 	if old != nil {
-		holds = t.Name == old.Name && (t.Owner == 0 || t.Owner > old.Owner || t.Owner == old.Owner && t.ReadOnly)
+		becomesReadOnly := t.Owner == old.Owner && t.ReadOnly
+		holds = t.Name == old.Name && (t.Owner == 0 || t.Owner > old.Owner || becomesReadOnly)
 	}
 	switch r.Code = resultOf(p.ok(), holds); {
 	case r.Code != OK:
@@ -406,9 +407,10 @@ func (m *machine) applyArchiveInterval(e entry, payload []byte, r *raftlog.Resul
 	p := reader{src: payload}
 	term, iv := offset.Term(p.uint64()), p.archivedInterval()
 	a := m.archive()
-	holds := a != nil && iv.After == a.Boundary && iv.Start == a.End && iv.Upload.Boundary > iv.After &&
-		slices.ContainsFunc(m.boundaries, func(b Boundary) bool { return b.Index == iv.Upload.Boundary && b.End == iv.End }) &&
-		(term == 0 || term == e.Term && iv.Upload.Owner == a.Owner && !a.ReadOnly)
+	continuesArchive := a != nil && iv.After == a.Boundary && iv.Start == a.End && iv.Upload.Boundary > iv.After
+	endsInterval := func(b Boundary) bool { return b.Index == iv.Upload.Boundary && b.End == iv.End }
+	isByOwner := a != nil && term == e.Term && iv.Upload.Owner == a.Owner && !a.ReadOnly
+	holds := continuesArchive && slices.ContainsFunc(m.boundaries, endsInterval) && (term == 0 || isByOwner)
 	if r.Code = resultOf(p.ok(), holds); r.Code != OK {
 		return
 	}
@@ -545,8 +547,9 @@ func (m *machine) applyReplaceInterval(e entry, payload []byte, r *raftlog.Resul
 	p := reader{src: payload}
 	iv := p.archivedInterval()
 	a, old := m.archive(), m.repairable(iv.Upload.Boundary)
-	holds := old != nil && old.Upload != iv.Upload && old.After == iv.After && old.Start == iv.Start && old.End == iv.End &&
-		iv.Upload.LeaderTerm() == e.Term && iv.Upload.Owner == a.Owner && !a.ReadOnly
+	hasSameRange := old != nil && old.After == iv.After && old.Start == iv.Start && old.End == iv.End
+	isNewUpload := hasSameRange && old.Upload != iv.Upload
+	holds := isNewUpload && iv.Upload.LeaderTerm() == e.Term && iv.Upload.Owner == a.Owner && !a.ReadOnly
 	if r.Code = resultOf(p.ok(), holds); r.Code != OK {
 		return
 	}

@@ -18,7 +18,8 @@ func (t Tier) Fenced() (lineage, reason string, ok bool) { return strings.Cut(t.
 // IsFenced reports whether another copy has replaced the broker group. It then refuses sends.
 func (t Tier) IsFenced() bool { return t.ReadOnly && strings.Contains(t.Lineage, fenceMark) }
 
-// IsFenced is Tier.IsFenced, and false without an archive.
+// IsFenced reports whether another copy has replaced the broker group, which then refuses sends. It is false without an
+// archive.
 func (s *State) IsFenced() bool {
 	a := s.Archive()
 	return a != nil && a.IsFenced()

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// blockSize is how many messages with consecutive queue offsets a block has. What is kept of single messages is kept by
-// block. It is part of the format.
+// blockSize is the number of consecutive queue offsets in a block. Per-message state is stored by block, so this is
+// part of the format.
 const blockSize = 256
 
 // blockOf returns the number of the block that contains a queue offset, and its place: the index within that block.

@@ -292,8 +292,8 @@ func (t *fingerprintTable) prefetch(fingerprint uint64) {
 	}
 }
 
-// recycle returns an empty table for about so many entries. It has the memory of t, which must not be used again,
-// unless that is too large for them.
+// recycle returns an empty table with room for about the given number of entries. It reuses the memory of t unless that
+// is too large. t must not be used again.
 func (t *fingerprintTable) recycle(entries int) fingerprintTable {
 	if len(t.slots) > 4*entries {
 		return fingerprintTable{}

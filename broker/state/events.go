@@ -90,7 +90,8 @@ func (t *eventTable) restore(k, v reader) bool {
 	number, size := k.uint64(), len(v.src)
 	e, ok := decodeEvent(v.src)
 	e.Number = number
-	if !k.ok() || !ok || t.ids[e.ID] || len(t.all) > 0 && number <= t.last() {
+	isOutOfOrder := len(t.all) > 0 && number <= t.last()
+	if !k.ok() || !ok || t.ids[e.ID] || isOutOfOrder {
 		return false
 	}
 	t.add(e, size)

@@ -48,7 +48,9 @@ func TestQueriesDoNotReturnExpiredMessages(t *testing.T) {
 		for i, p := range positions {
 			_, unitsErr := s.Units(nil, k, origin+offset.Queue(i), 1)
 			_, err := s.MessageAt(p)
-			if i < 3 && (!errors.Is(unitsErr, consumequeue.ErrOutOfRange) || !errors.Is(err, commitlog.ErrNotFound)) || i >= 3 && errors.Join(unitsErr, err) != nil {
+			isRemoved := errors.Is(unitsErr, consumequeue.ErrOutOfRange) && errors.Is(err, commitlog.ErrNotFound)
+			isReadable := errors.Join(unitsErr, err) == nil
+			if (i < 3 && !isRemoved) || (i >= 3 && !isReadable) {
 				t.Errorf("message %d by offset: %v; by position: %v", i, unitsErr, err)
 			}
 		}

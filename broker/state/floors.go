@@ -9,9 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// floor is what stays of a deleted topic under its name. The queues of a topic that is made again under the name begin
-// at next, so that a queue offset, once shown, never names another message: clients, and groups that were away, may
-// still hold the old ones.
+// floor is the record of a deleted topic. If a topic of that name is created again, its queues begin at next, so that a
+// queue offset never refers to a second message: clients and absent consumer groups may still hold the old offsets.
 type floor struct {
 	next    offset.Queue // above every ordinal (numbering.go) that a queue of the name ever had
 	deleted int64        // ms, wall time of the last deletion

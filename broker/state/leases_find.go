@@ -182,7 +182,8 @@ func (s *State) Returned(q GroupQueue) uint64 {
 	return t.rewinds
 }
 
-// LeaseCount is how many messages of q are taken and not done, and how many above the consumer offset are done.
+// LeaseCount returns how many messages of q are leased and not settled, and how many above the consumer offset are
+// settled.
 func (s *State) LeaseCount(q GroupQueue) (taken, done int) {
 	floor, _, _ := s.ConsumerOffset(q.Group, q.Topic, q.Queue)
 	first, place := blockOf(max(floor, 0))
@@ -208,7 +209,9 @@ func (s *State) FailedLeases(q GroupQueue, r offset.Range, groupTime int64, with
 	s.leases(q, func(l *leases) {
 		for number, b := range l.blocks {
 			for _, one := range b.taken {
-				if at := offset.Queue(number*blockSize + int64(one.place)); r.Min <= at && at < r.Max && (one.until <= groupTime || withDeferred && one.deferred) {
+				at := offset.Queue(number*blockSize + int64(one.place))
+				hasFailed := one.until <= groupTime || (withDeferred && one.deferred)
+				if r.Min <= at && at < r.Max && hasFailed {
 					n++
 				}
 			}

@@ -48,7 +48,9 @@ func (l *leasesModel) send(topic uint32, count int) {
 // takeable reports whether an attempt may have a message at a time.
 func (l *leasesModel) takeable(at offset.Queue, attempt uint32, now int64) bool {
 	one, taken := l.is[at]
-	return at >= l.floor && at < l.end && !l.done[at] && (!taken || one.Until <= now || attempt != 0 && one.Attempt == attempt)
+	isPending := at >= l.floor && at < l.end && !l.done[at]
+	isSameAttempt := attempt != 0 && one.Attempt == attempt
+	return isPending && (!taken || one.Until <= now || isSameAttempt)
 }
 
 func (l *leasesModel) take(t *rapid.T) {
@@ -262,8 +264,10 @@ func (l *leasesModel) check(t *rapid.T) {
 	if taken != len(l.is) || done != above {
 		t.Fatalf("%d taken, %d done above the offset, want %d and %d", taken, done, len(l.is), above)
 	}
-	if got := s.FreshMessages(l.queue, l.floor); fresh >= 0 && (got.Min != fresh || got.Max <= fresh) || fresh < 0 && got.Min < l.end {
-		t.Fatalf("fresh from %d are %v, want from %d; end %d", l.floor, got, fresh, l.end)
+	found := s.FreshMessages(l.queue, l.floor)
+	startsAtFresh := found.Min == fresh && found.Max > fresh
+	if (fresh >= 0 && !startsAtFresh) || (fresh < 0 && found.Min < l.end) {
+		t.Fatalf("fresh from %d are %v, want from %d; end %d", l.floor, found, fresh, l.end)
 	}
 	first := int64(math.MaxInt64)
 	for _, one := range l.is {

@@ -94,7 +94,8 @@ func (s *State) LightRange(name string) offset.Range {
 	return s.Light().Range(name, func(topic uint32, queue int32) offset.Queue { return known.get(s, topic, queue) })
 }
 
-// SweepLight is [light.Sweep.Step]. Only a leader that has applied its LeaderStart may propose the command.
+// SweepLight examines the next light queues and returns the command that removes their obsolete parts, or nil. more is
+// false after the last step of a pass. Only a leader that has applied its LeaderStart may propose the command.
 func (s *State) SweepLight(sweep *light.Sweep) (command []byte, more bool) {
 	known := parentFirsts{}
 	return sweep.Step(s.Light(), func(topic uint32, queue int32) offset.Queue { return known.get(s, topic, queue) })

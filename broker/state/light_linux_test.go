@@ -32,7 +32,7 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 	db, err := openDatabase(b.TempDir())
 	check(err)
 	defer db.close()
-	m := newMachine(tally{})
+	m := newMachine(countingQueues{})
 	var out changes
 	checkpoint := make(chan error, 1)
 	checkpoint <- nil

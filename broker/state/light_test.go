@@ -315,6 +315,12 @@ func lightHistory(t *testing.T, random *rand.Rand, keepLog bool) {
 			}
 		}
 	}
+	checkSnapshotAndLog(t, m, keepLog)
+}
+
+// checkSnapshotAndLog checks that a snapshot of m gives the same digest, stops m, and verifies its log if it is whole.
+func checkSnapshotAndLog(t *testing.T, m *member, keepLog bool) {
+	t.Helper()
 	m.must(AppendBoundary(nil))
 	m.checkpoint()
 	index, want := m.state.Digest()

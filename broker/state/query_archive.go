@@ -229,7 +229,8 @@ func (rd MessageReader) archivedAt(p offset.Physical, withBytes bool, notLocal e
 	default:
 		m, err = rd.view(c).UnitAt(p)
 	}
-	if errors.Is(err, tier.ErrNotArchived) || err == nil && (s.TopicByID(m.Queue.Topic) == nil || m.Ordinal < s.FirstVisible(m.Queue)) {
+	isHidden := err == nil && (s.TopicByID(m.Queue.Topic) == nil || m.Ordinal < s.FirstVisible(m.Queue))
+	if errors.Is(err, tier.ErrNotArchived) || isHidden {
 		return tier.Message{}, fmt.Errorf("message at %d: %w", p, commitlog.ErrNotFound)
 	}
 	return m, err

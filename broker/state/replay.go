@@ -17,7 +17,7 @@ import (
 // raftlog.BackupVisitor.
 type Replay struct {
 	machine *machine
-	queues  tally
+	queues  countingQueues
 	out     changes
 }
 
@@ -30,7 +30,7 @@ type TopicContent struct {
 
 // NewReplay returns a Replay that stands before the first entry of a log.
 func NewReplay() *Replay {
-	t := tally{}
+	t := countingQueues{}
 	return &Replay{queues: t, machine: newMachine(t)}
 }
 
@@ -91,36 +91,36 @@ func (r *Replay) Topics() []TopicContent {
 // Groups is the number of consumer groups at the end.
 func (r *Replay) Groups() int { return r.machine.groups.len() }
 
-// tally are consume queues that only count.
-type tally map[consumequeue.Key]*counted
+// countingQueues stands in for the consume queues, and only counts their messages.
+type countingQueues map[consumequeue.Key]*counted
 
 type counted struct {
 	next     offset.Queue
 	messages int64 // that were appended since it began
 }
 
-func (t tally) queue(k consumequeue.Key) *counted {
+func (t countingQueues) queue(k consumequeue.Key) *counted {
 	if t[k] == nil {
 		t[k] = &counted{}
 	}
 	return t[k]
 }
 
-func (t tally) Append(k consumequeue.Key, _ consumequeue.Unit) (offset.Queue, error) {
+func (t countingQueues) Append(k consumequeue.Key, _ consumequeue.Unit) (offset.Queue, error) {
 	q := t.queue(k)
 	q.next++
 	q.messages++
 	return q.next - 1, nil
 }
 
-func (t tally) Next(k consumequeue.Key) offset.Queue {
+func (t countingQueues) Next(k consumequeue.Key) offset.Queue {
 	if q := t[k]; q != nil {
 		return q.next
 	}
 	return 0
 }
 
-func (t tally) Begin(k consumequeue.Key, at offset.Queue) { t[k] = &counted{next: at} }
-func (t tally) Keys() []consumequeue.Key                  { return slices.Collect(maps.Keys(t)) }
-func (t tally) Drop(k consumequeue.Key)                   { delete(t, k) }
-func (t tally) Trim(offset.Physical)                      {}
+func (t countingQueues) Begin(k consumequeue.Key, at offset.Queue) { t[k] = &counted{next: at} }
+func (t countingQueues) Keys() []consumequeue.Key                  { return slices.Collect(maps.Keys(t)) }
+func (t countingQueues) Drop(k consumequeue.Key)                   { delete(t, k) }
+func (t countingQueues) Trim(offset.Physical)                      {}

@@ -42,7 +42,7 @@ type NotedSend struct {
 	Since int64  // ms; its message has this store time or a later one
 }
 
-// SendsNote is what a leader has learned of sends.
+// SendsNote lists sends whose answers may not have arrived. Only releases at feature level 8 proposed it.
 type SendsNote struct {
 	Number   uint64 // in the order of the log; given by Apply
 	Time     int64  // group time, ms; given by Apply

@@ -133,7 +133,8 @@ func (m *machine) applyNoteSubscription(e entry, payload []byte, r *raftlog.Resu
 			offsets[queue], exists = max(c.offset, 0), true
 		}
 	}
-	if exists || note.Status == subscription.Active && note.LastUsed == 0 || offsetsOf(m).get(group, topic, WholeTopic) != nil {
+	isInUse := note.Status == subscription.Active && note.LastUsed == 0
+	if exists || isInUse || offsetsOf(m).get(group, topic, WholeTopic) != nil {
 		e.out.subscribed = e.out.subscribed || rec.Status == subscription.Deleted
 		m.putSubscriptionLocked(group, topic, rec.Noted(note, e.wallTime, offsets))
 	}

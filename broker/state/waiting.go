@@ -175,7 +175,7 @@ func (s *State) Waits(of Waiting, at offset.Queue) (checks int, open bool) {
 	return checks, open
 }
 
-// WaitCount is how many messages below end wait.
+// WaitCount returns the number of pending messages of one kind below the queue offset end.
 func (s *State) WaitCount(of Waiting, end offset.Queue) (open int64) {
 	s.withWaitingList(of, func(l *waitingList) {
 		open = int64(end) - l.floor*blockSize
@@ -247,7 +247,9 @@ func decodeEndWaits(b []byte) (p endedWaits, ok bool) {
 	p.kind = Waiting(r.uint8())
 	p.from, p.to = offset.Queue(r.int64()), offset.Queue(r.int64())
 	p.target = consumequeue.Key{Topic: r.uint32(), Queue: r.int32()}
-	return p, r.ok() && p.kind > 0 && p.kind <= waitingLast && p.from >= 0 && p.from < p.to && p.to-p.from <= WaitsEndedMax
+	validKind := p.kind > 0 && p.kind <= waitingLast
+	validRange := p.from >= 0 && p.from < p.to && p.to-p.from <= WaitsEndedMax
+	return p, r.ok() && validKind && validRange
 }
 
 func (m *machine) applyEndWaits(_ entry, payload []byte, r *raftlog.Result) {

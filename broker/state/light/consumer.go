@@ -46,7 +46,8 @@ func (c *Consumer) Lease(at offset.Queue) *Lease {
 
 // isAvailable reports whether a pop with the given attempt may replace l.
 func (l *Lease) isAvailable(groupTime int64, attempt uint64) bool {
-	return l.End <= groupTime || attempt != 0 && l.Attempt == attempt && !l.Suspended
+	isSameAttempt := attempt != 0 && l.Attempt == attempt
+	return l.End <= groupTime || (isSameAttempt && !l.Suspended)
 }
 
 // Deliverable returns what a pop may get at a group time: the leases whose messages it may get again, and after those

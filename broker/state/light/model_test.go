@@ -170,23 +170,21 @@ func (m *model) take() {
 	}
 	t.From = c.next + offset.Queue(m.IntN(12)/11)
 	t.To = t.From + offset.Queue(m.IntN(4))
-	valid := t.From == t.To || t.From == c.next && t.To <= q.Next
+	valid := t.From == t.To || (t.From == c.next && t.To <= q.Next)
 	after := maps.Clone(c.leases)
-	var blocked, repeated, passed, foreign bool
-	for _, l := range c.sorted() {
-		own := t.Attempt != 0 && l.Attempt == t.Attempt && !l.Suspended
-		blocked, repeated = blocked || l.End > now && !own, repeated || l.End > now && own
-	}
+	blocked, repeated := c.runningLeases(t.Attempt, now)
+	var passed, foreign bool
 	for _, l := range c.sorted() {
 		foreign = foreign || l.Attempt != t.Attempt
-		available := l.End <= now || t.Attempt != 0 && l.Attempt == t.Attempt && !l.Suspended
-		available = available && !(t.Ordered && (blocked || repeated && foreign))
+		breaksOrder := t.Ordered && (blocked || (repeated && foreign))
+		available := (l.End <= now || isOfAttempt(l, t.Attempt)) && !breaksOrder
 		switch choice := m.IntN(20); {
 		case choice == 0:
 			t.Dropped, valid = append(t.Dropped, l.Offset), valid && available
 			delete(after, l.Offset)
 		case choice == 1, choice > 2 && available:
-			t.Messages, valid = append(t.Messages, l.Offset), valid && available && l.Fence < t.Fence && !(t.Ordered && passed)
+			overtakes := t.Ordered && passed
+			t.Messages, valid = append(t.Messages, l.Offset), valid && available && l.Fence < t.Fence && !overtakes
 			if l.End <= now {
 				l.Deliveries++
 			}
@@ -195,9 +193,10 @@ func (m *model) take() {
 			passed = true
 		}
 	}
+	newOvertakes := t.Ordered && (passed || repeated || blocked)
 	for at := t.From; at < t.To; at++ {
 		if m.IntN(5) > 0 {
-			t.Messages, valid = append(t.Messages, at), valid && !(t.Ordered && (passed || repeated || blocked))
+			t.Messages, valid = append(t.Messages, at), valid && !newOvertakes
 			after[at] = Lease{Offset: at, Fence: t.Fence, Attempt: t.Attempt, Deliveries: 1, End: now + t.Lease.Milliseconds()}
 		}
 	}
@@ -207,6 +206,24 @@ func (m *model) take() {
 	}
 	m.expect(codeOK, AppendTake(nil, &t))
 	q.consumers[t.Group], q.LastUse = &modelConsumer{next: c.next + t.To - t.From, leases: after}, now
+}
+
+func isOfAttempt(l Lease, attempt uint64) bool {
+	return attempt != 0 && l.Attempt == attempt && !l.Suspended
+}
+
+// runningLeases reports whether c has unexpired leases of other attempts, and of the given one.
+func (c *modelConsumer) runningLeases(attempt uint64, now int64) (ofOthers, ofAttempt bool) {
+	for _, l := range c.leases {
+		switch {
+		case l.End <= now:
+		case isOfAttempt(l, attempt):
+			ofAttempt = true
+		default:
+			ofOthers = true
+		}
+	}
+	return ofOthers, ofAttempt
 }
 
 func (m *model) settleOrRenew() {

@@ -22,7 +22,9 @@ func TestRangeIsCheapWhateverRetentionHasRemoved(t *testing.T) {
 	for call := range 5 {
 		examined = 0
 		r := f.Range("q", first)
-		if r.Min > gone || r.Max != gone+2 || examined > gone/2 || call >= 3 && (r.Min != gone || examined > 100) {
+		hasConverged := r.Min == gone && examined <= 100
+		isRight := r.Min <= gone && r.Max == gone+2
+		if !isRight || examined > gone/2 || (call >= 3 && !hasConverged) {
 			t.Errorf("call %d: %+v after %d references", call, r, examined)
 		}
 	}

@@ -172,7 +172,8 @@ func (t *Table) selectConsumers(dst []Progress, f ConsumerFilter, from []byte) (
 			next = bytes.Clone(key)
 			return false
 		}
-		if f.Leased && !hasLeases(value) || f.Groups != nil && !f.Groups[string(key[idBytes:])] {
+		lacksLeases := f.Leased && !hasLeases(value)
+		if lacksLeases || (f.Groups != nil && !f.Groups[string(key[idBytes:])]) {
 			return true
 		}
 		id := binary.BigEndian.Uint32(key)

@@ -49,7 +49,8 @@ func DecodeChange(payload []byte) (c *Change, ok bool) {
 	flags := r.number(1)
 	c.RemoveAll, c.Exclusive, c.TakeOver = flags&flagRemoveAll != 0, flags&flagExclusive != 0, flags&flagTakeOver != 0
 	c.Quota, c.Add, c.Remove = r.number(4), r.list(), r.list()
-	return c, r.ok() && flags < flagsEnd && len(common(c.Add, c.Remove)) == 0 && (!c.RemoveAll || len(c.Add)+len(c.Remove) == 0)
+	hasNeedlessLists := c.RemoveAll && len(c.Add)+len(c.Remove) > 0
+	return c, r.ok() && flags < flagsEnd && len(common(c.Add, c.Remove)) == 0 && !hasNeedlessLists
 }
 
 // record returns the record of c. The value is nil if the table does not have c.

@@ -71,11 +71,14 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 	if c.RemoveAll {
 		remove = merged(cl.subscribed, cl.evicted)
 	}
+	isAvailable := func(name string) bool {
+		return !has(cl.evicted, name) && (!c.Exclusive || g.subscriberCount(name) == 0)
+	}
 	var refused []string
 	for _, name := range c.Add {
 		switch {
 		case has(cl.subscribed, name):
-		case c.TakeOver || !has(cl.evicted, name) && (!c.Exclusive || g.subscriberCount(name) == 0):
+		case c.TakeOver || isAvailable(name):
 			o.Added = append(o.Added, name)
 		default:
 			refused = append(refused, name)

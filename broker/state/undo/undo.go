@@ -34,7 +34,8 @@ type former struct {
 // Replaced returns h after a retention was replaced at the group time now.
 func (h History) Replaced(retention time.Duration, now int64, period time.Duration) History {
 	h.former = slices.DeleteFunc(slices.Clone(h.former), func(f former) bool {
-		return f.retention <= retention || period > 0 && now-f.replaced >= period.Milliseconds()
+		hasExpired := period > 0 && now-f.replaced >= period.Milliseconds()
+		return f.retention <= retention || hasExpired
 	})
 	if len(h.former) == formerMax {
 		h.former[formerMax-1].replaced = now // it is longer, and so stands in for retention
