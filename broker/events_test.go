@@ -91,8 +91,8 @@ func TestLeaderlessTimeExcludesIdleProducers(t *testing.T) {
 	})
 }
 
-// TestEachCauseLeavesOneEvent: whatever ends a reign, one event says so with the right reason, and it is there on every
-// member.
+// TestEachCauseLeavesOneEvent: whatever ends a term as leader, one event says so with the right reason, and it is there
+// on every member.
 func TestEachCauseLeavesOneEvent(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end  func(g *testGroup, leader int)

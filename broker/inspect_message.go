@@ -108,7 +108,8 @@ func findByID(ctx context.Context, s *state.State, id string, since int64, accep
 	slices.Sort(hashes)
 	visit := func(m *message.Message) (found, more bool) {
 		unique, _ := message.Property(m.Properties, message.PropertyUniqueKey)
-		if unique == id && accept(m) && (best == nil || !isCopy(m) || isCopy(best)) {
+		matches := unique == id && accept(m)
+		if matches && (best == nil || !isCopy(m) || isCopy(best)) {
 			best = m
 		}
 		return best != nil, ctx.Err() == nil

@@ -122,7 +122,10 @@ func (s *copySearch) read(at offset.Physical, key string) error {
 	}
 	m.Topic, m.Properties = strings.Clone(m.Topic), strings.Clone(m.Properties) // so that the body can be freed
 	c, q := s.describe(&m), s.query
-	if m.Body = nil; q.Topic != "" && q.Topic != c.Origin.Topic && q.Topic != m.Topic || q.ID != "" && q.ID != c.Origin.ID {
+	m.Body = nil
+	isOtherTopic := q.Topic != "" && q.Topic != c.Origin.Topic && q.Topic != m.Topic
+	isOtherMessage := q.ID != "" && q.ID != c.Origin.ID
+	if isOtherTopic || isOtherMessage {
 		return nil
 	}
 	name := c.Origin.Topic + " " + c.Origin.ID

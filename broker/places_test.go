@@ -94,7 +94,8 @@ func TestAMemberThatIsCutOff(t *testing.T) {
 					pulls++
 				}
 				took := time.Since(began)
-				if name == "balancer" && code != protocol.Success || name == "addresses" && (code != protocol.PullRetryImmediately || took > 2*pull.FollowerWait) {
+				redirectedInTime := code == protocol.PullRetryImmediately && took <= 2*pull.FollowerWait
+				if (name == "balancer" && code != protocol.Success) || (name == "addresses" && !redirectedInTime) {
 					t.Errorf("after %d pulls and %v the last answer is %d", pulls, took, code)
 				}
 			})

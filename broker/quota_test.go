@@ -140,8 +140,9 @@ func TestTenTimesTheSendQuotaGetsTheQuota(t *testing.T) {
 				all.Add(1)
 				shop.sendAsync(at, protocol.CodeSendMessageV2, tt.ext, tt.body, func(code int32) {
 					defer all.Done()
-					if took := time.Since(sent); code != protocol.Success && (code != protocol.FlowControl || took < quota.SendWaitMax-quota.SendTick) ||
-						took > quota.SendWaitMax+100*time.Millisecond {
+					took := time.Since(sent)
+					refusedAfterWait := code == protocol.FlowControl && took >= quota.SendWaitMax-quota.SendTick
+					if (code != protocol.Success && !refusedAfterWait) || took > quota.SendWaitMax+100*time.Millisecond {
 						t.Errorf("%s: code %d after %v", tt.name, code, took)
 					}
 					if code == protocol.Success && sent.Sub(began) >= quotaWarmUp {

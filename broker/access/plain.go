@@ -151,7 +151,9 @@ func denyInherited(rules []Rule, kind Kind) []Rule {
 	for _, rule := range rules {
 		result = append(result, rule)
 		on := rule.Pattern
-		if on.Kind != kind || on.Prefix || rule.Deny || len(rule.Sources) > 0 || rule.Actions&(Pub|Sub) == 0 {
+		namesOneResource := on.Kind == kind && !on.Prefix
+		allowsAnySource := !rule.Deny && len(rule.Sources) == 0
+		if !namesOneResource || !allowsAnySource || rule.Actions&(Pub|Sub) == 0 {
 			continue
 		}
 		inherited := byDefault

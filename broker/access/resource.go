@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// Kind is what a resource is.
+// Kind is the type of a resource, such as topic or consumer group.
 type Kind uint8
 
 const (
@@ -22,7 +22,7 @@ var kindNames = [...]string{Any: "*", Cluster: "Cluster", Namespace: "Namespace"
 
 func (k Kind) String() string { return kindNames[k] }
 
-// Resource is what a request uses.
+// Resource is something that a request accesses, and to which ACL rules apply.
 type Resource struct {
 	Kind Kind
 	Name string
@@ -30,7 +30,7 @@ type Resource struct {
 
 func (r Resource) String() string { return r.Kind.String() + ":" + r.Name }
 
-// Action is what is done with a resource. A set of them is their sum.
+// Action is an operation on a resource. Actions are bits, so a set of them is their bitwise OR.
 type Action uint8
 
 const (

@@ -41,7 +41,7 @@ func Compile(text string) (*Expression, error) {
 	return &Expression{root: root, names: p.names}, nil
 }
 
-// property is what a message has under a name.
+// property is the value of a message property in an expression.
 type property struct {
 	text  string
 	there bool

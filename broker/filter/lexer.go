@@ -155,7 +155,8 @@ func mistake(source string, at int, problem string) error {
 }
 
 func isLetter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$'
+	isLower, isUpper := c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z'
+	return isLower || isUpper || c == '_' || c == '$'
 }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }

@@ -2,8 +2,7 @@ package filter
 
 import "fmt"
 
-// depthMax is how deep parentheses and signs may lie in each other, and how many comparisons may follow each other
-// without AND or OR.
+// depthMax limits the nesting of parentheses and signs, and the length of a chain of comparisons without AND or OR.
 const depthMax = 200
 
 // parser makes a tree of tokens. Each method reads one level of the grammar, from what binds least to what binds most:

@@ -46,7 +46,7 @@ var lightQueueMutants = []mutant{
 	},
 	{
 		name: "light-expire-unread", what: "an idle light queue expires with unread messages",
-		file: "broker/internal/lightqueue/expiry.go", is: "(lowest >= q.Next ||", becomes: "(lowest >= q.First ||",
+		file: "broker/internal/lightqueue/expiry.go", is: ":= lowest >= q.Next ||", becomes: ":= lowest >= q.First ||",
 		pkg: "test/light", test: "TestLiteTopicsExpireByTheAttributesOfTheirParent",
 	},
 	{

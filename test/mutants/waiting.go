@@ -19,7 +19,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "no-headroom", what: "sends take the disk space that copies of waiting messages need",
-		file: "broker/internal/ingest/headroom.go", is: "if c.Low && c.Front.PendingBytes > 0 || c.FreeKnown &&", becomes: "if false &&",
+		file: "broker/internal/ingest/headroom.go", is: "if copiesAreDue || takesRoomOfCopies {", becomes: "if false && (copiesAreDue || takesRoomOfCopies) {",
 		pkg: "broker", test: "TestADiskThatWaitingMessagesHaveFilledEmptiesAgain",
 	},
 	{

@@ -54,7 +54,8 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 		var all []protocol.ConsumeStats
 		for _, topic := range a.backlog.Topics(g.Name) {
 			t := a.state.Topic(topic)
-			if t == nil || h.Order && !t.Order || a.backlog.HasLeft(g.Name, topic) {
+			isFilteredOut := t == nil || (h.Order && !t.Order)
+			if isFilteredOut || a.backlog.HasLeft(g.Name, topic) {
 				continue
 			}
 			stats := a.topicProgress(times, g.Name, t)

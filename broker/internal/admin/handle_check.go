@@ -78,7 +78,8 @@ func (h *changeChecker) checkEach(r *rpc.Request, c *admin.ChangeCheck) admin.Ch
 	}
 	for _, u := range c.Users { // only a user who could replace a password may compare it
 		old := h.auth.Accounts().Lookup(u.Name)
-		if !u.Super && !old.Super || passes(admin.UserSubject+u.Name, r.RequireSuperUser("make, change or delete a super user")) {
+		involvesSuperUser := u.Super || old.Super
+		if !involvesSuperUser || passes(admin.UserSubject+u.Name, r.RequireSuperUser("make, change or delete a super user")) {
 			result.SamePassword[u.Name] = hmac.Equal(u.Proof, admin.PasswordProof(old.Key[:], u.Salt))
 		}
 	}

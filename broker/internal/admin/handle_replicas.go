@@ -22,9 +22,9 @@ import (
 // terms as epochs.
 
 const (
-	// rateWindow is how long 907 measures the replication rate.
+	// rateWindow is how long request code 907 measures the replication rate.
 	rateWindow = time.Second
-	// epochsMax is how many of the latest terms 1007 returns.
+	// epochsMax is how many of the latest terms request code 1007 returns.
 	epochsMax = 64
 )
 

@@ -29,7 +29,9 @@ func (a *resendAudit) Rules() []rpc.Rule {
 func (a *resendAudit) record(r *rpc.Request) error {
 	var s deadletter.Summary
 	group, _ := r.Ext.Get("group")
-	if group == "" || len(r.Body) > summaryBytesMax || json.Unmarshal(r.Body, &s) != nil || s.ID != "" && message.ValidateTopic(s.Topic) != nil {
+	decoded := len(r.Body) <= summaryBytesMax && json.Unmarshal(r.Body, &s) == nil
+	hasInvalidTopic := s.ID != "" && message.ValidateTopic(s.Topic) != nil
+	if group == "" || !decoded || hasInvalidTopic {
 		return rpc.Refuse(rpc.ErrBadParameter, "the request needs a consumer group, and a valid summary of at most %d bytes", summaryBytesMax)
 	}
 	action, _ := r.Ext.Get(client.FieldAction)

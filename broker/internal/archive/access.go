@@ -14,7 +14,7 @@ import (
 const (
 	// accessTimeout bounds the few small requests that show whether a member can use the store.
 	accessTimeout = 5 * time.Second
-	// accessInterval is how often a follower checks that. The leader notices it in its work.
+	// accessInterval is how often a follower checks that it can use the store. The leader finds out through its uploads.
 	accessInterval = time.Minute
 )
 
@@ -66,7 +66,8 @@ func (a *Archiver) watchAccess(ctx context.Context) {
 			a.problems.note(ctx, reading, nil)
 		}
 		p, pause := a.problems.get(checking), time.Since(checked)
-		if p.err != nil && pause >= retryPause(p.since) || a.LeaderTerm() == 0 && pause >= accessInterval {
+		retryIsDue := p.err != nil && pause >= retryPause(p.since)
+		if retryIsDue || (a.LeaderTerm() == 0 && pause >= accessInterval) {
 			a.problems.note(ctx, checking, a.checkAccess(ctx, p.err != nil))
 			checked = time.Now()
 		}

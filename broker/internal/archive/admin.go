@@ -12,7 +12,7 @@ import (
 
 // broker.TierAdmin documents the methods in this file, and those in verify.go, loss.go and sizes.go.
 
-// ErrRefused is broker.ErrTierRefused.
+// ErrRefused means that a request does not fit the archive, such as skipping an intact object. Nothing has changed.
 var ErrRefused = errors.New("the request does not fit the archive")
 
 // refusal is an ErrRefused with a text of its own.

@@ -259,7 +259,7 @@ func stateOf(problem error) string {
 	return StateFailing
 }
 
-// Status is broker.TierStatus, which documents the fields.
+// Status is a member's view of the second tier. broker.TierStatus documents the fields.
 type Status struct {
 	State     string
 	Archive   string

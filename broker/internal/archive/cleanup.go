@@ -201,7 +201,8 @@ func (c *cleaner) deleteDropped(ctx context.Context, archive *state.Archive) err
 	due := c.GroupTime() - c.DeleteDelay.Milliseconds()
 	for _, iv := range archive.Records {
 		for _, d := range iv.Dropped {
-			if d.GroupTime > due || d.ID == state.IndexClass && iv.Upload.Boundary == archive.Boundary {
+			isNewestIndex := d.ID == state.IndexClass && iv.Upload.Boundary == archive.Boundary
+			if d.GroupTime > due || isNewestIndex {
 				continue
 			}
 			for number := range d.Objects {

@@ -33,7 +33,8 @@ func (d damagedObject) isNeeded(archive *state.Archive) bool {
 		return false
 	}
 	iv := archive.Record(d.upload.Boundary)
-	return iv != nil && iv.Upload == d.upload && len(iv.Classes) > 0 && (d.object == index || iv.Readable(d.object.Class, d.object.Number))
+	isCurrent := iv != nil && iv.Upload == d.upload && len(iv.Classes) > 0
+	return isCurrent && (d.object == index || iv.Readable(d.object.Class, d.object.Number))
 }
 
 // locate returns the object with a name. ok is false unless readers may ask for it.

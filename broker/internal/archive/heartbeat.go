@@ -83,7 +83,9 @@ func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 		}
 		isOutdated, isNew := old.Archived > h.archived(), !old.Alive.Equal(h.other.Alive)
 		isYounger := cmp.Or(old.Started.Compare(h.Started), cmp.Compare(old.Writer, h.writer)) < 0
-		if isOutdated && isNew && h.other.Writer != "" || isYounger && old.Saw == h.writer {
+		otherIsAhead := isOutdated && isNew && h.other.Writer != ""
+		losesTie := isYounger && old.Saw == h.writer
+		if otherIsAhead || losesTie {
 			return h.fence(ctx, t, "this one runs on a copy of its disks")
 		}
 		if isNew {

@@ -17,7 +17,7 @@ const (
 	listingWait = 500 * time.Millisecond
 	// listingLife is for how long the result of a listing counts.
 	listingLife = 5 * time.Second
-	// listingPatience is for how long a store that does not answer can keep log on a disk that is short of space.
+	// listingPatience is how long an unresponsive object store may hold back retention when the disk is short of space.
 	listingPatience = 3 * time.Second
 )
 
@@ -86,7 +86,7 @@ func (h *LogHold) list(ctx context.Context, archive *state.Archive, through offs
 		h.unanswered = time.Now()
 	}
 	l := h.last
-	if l == nil || l.isDone() && (l.through != through || l.archive.Tier != archive.Tier || time.Since(l.ended) > listingLife) {
+	if l == nil || (l.isDone() && l.isOutdated(archive, through)) {
 		l = &listing{archive: archive, through: through, done: make(chan struct{})}
 		select {
 		case h.requests <- l:
@@ -106,6 +106,11 @@ func (h *LogHold) list(ctx context.Context, archive *state.Archive, through offs
 		h.last, h.unanswered = nil, time.Time{}
 	}
 	return l.err
+}
+
+// isOutdated reports whether a finished listing is too old, or was made for another snapshot point or tier.
+func (l *listing) isOutdated(archive *state.Archive, through offset.Index) bool {
+	return l.through != through || l.archive.Tier != archive.Tier || time.Since(l.ended) > listingLife
 }
 
 func (l *listing) isDone() bool {

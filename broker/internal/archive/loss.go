@@ -13,7 +13,7 @@ import (
 // lostRangesMax bounds the ranges that a Loss lists.
 const lostRangesMax = 1000
 
-// Loss is broker.TierLoss, which documents the fields.
+// Loss lists the messages that consumers miss once an object is skipped. broker.TierLoss documents the fields.
 type Loss struct {
 	Cause         string
 	From, To      time.Time
@@ -23,7 +23,7 @@ type Loss struct {
 	InLog         bool
 }
 
-// LostRange is broker.TierLostRange.
+// LostRange is the lost messages of one queue, from offset First to offset Last, inclusive.
 type LostRange struct {
 	Topic       string
 	Queue       int32

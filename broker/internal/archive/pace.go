@@ -11,7 +11,7 @@ import (
 // Reading and compressing an interval competes with sends for the leader's CPU. So an upload runs only a few times as
 // fast as its log was written, unless something waits for it.
 const (
-	// speedup is how many times as fast as it was written an interval is uploaded.
+	// speedup is the ratio of an interval's upload rate to the rate at which it was written.
 	speedup = 4
 	// relaxedRateMin, in bytes per second, keeps the upload of a slowly written interval short.
 	relaxedRateMin = 16 << 20

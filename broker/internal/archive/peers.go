@@ -39,7 +39,8 @@ func (h *AccessCheck) check(r *rpc.Request) error {
 	return nil
 }
 
-// CheckStore is raftlog.FitnessOptions.CheckStore (invariant 6).
+// CheckStore returns an error for each voter that cannot use the object store (invariant 6). Unless thorough is set, it
+// asks no other member as long as the store works here.
 func (a *Archiver) CheckStore(ctx context.Context, voters []raftlog.ServerID, thorough bool) map[raftlog.ServerID]error {
 	seemsWell := a.Store != nil && a.problems.first().err == nil
 	if a.State.Archive() == nil || (seemsWell && !thorough) {

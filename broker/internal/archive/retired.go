@@ -50,7 +50,9 @@ func (a *Archiver) deleteRetired(ctx context.Context, own state.Tier) error {
 // catalog group. Until then, a restore to an earlier time may need its archive.
 func hasExpired(e, catalog backup.Entry, by time.Time) bool {
 	retired, ok := catalog.Retired[e.Group]
-	return ok && e.Cluster != "" && e.Cluster == catalog.Cluster && e.Group != catalog.Group && retired.Before(by) && e.Alive.Before(by)
+	isSameCluster := e.Cluster != "" && e.Cluster == catalog.Cluster
+	hasEnded := ok && retired.Before(by) && e.Alive.Before(by)
+	return isSameCluster && e.Group != catalog.Group && hasEnded
 }
 
 // deleteArchive deletes the entry last, so that it can be repeated. It stops if a restore claims either archive.

@@ -57,12 +57,15 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 	earlierExpired := c.earlierOwnersExpired(archive)
 	orphans := 0
 	missing, err := c.compare(ctx, archive, func(name string, u tier.Upload) error {
-		if u.IsRepair() && u.Owner == archive.Owner && u.LeaderTerm() > c.term || c.keepsReplaced(archive, u) {
+		isLaterRepair := u.IsRepair() && u.Owner == archive.Owner && u.LeaderTerm() > c.term
+		if isLaterRepair || c.keepsReplaced(archive, u) {
 			return nil // a deposed leader does not know the repairs of its successors
 		}
 		// An upload of this owner can no longer be committed once a later term has begun, or the archive has passed its
 		// snapshot point.
-		if u.Owner == archive.Owner && (u.Term < uint64(c.term) || u.Boundary <= archive.Boundary) || u.Owner < archive.Owner && earlierExpired {
+		isAbandoned := u.Owner == archive.Owner && (u.Term < uint64(c.term) || u.Boundary <= archive.Boundary)
+		isOfExpiredOwner := u.Owner < archive.Owner && earlierExpired
+		if isAbandoned || isOfExpiredOwner {
 			orphans++
 			return c.delete(ctx, name)
 		}
@@ -129,7 +132,10 @@ func (c *cleaner) deletedByEarlierOwner(ctx context.Context, archive *state.Arch
 		return classes, nil
 	}
 	err = c.reader.View(archive.Name, nil).Waiting(ctx).Queues(&iv.Interval, func(q tier.Queue) bool {
-		if t := c.State.TopicByID(q.Key.Topic); t != nil && q.First < q.Next && (c.retentionOf(t) >= age || c.hasPending(t, q)) && c.isLive(witness{q.Key, q.Next}) {
+		t := c.State.TopicByID(q.Key.Topic)
+		hasMessages := t != nil && q.First < q.Next
+		isRetained := hasMessages && (c.retentionOf(t) >= age || c.hasPending(t, q))
+		if isRetained && c.isLive(witness{q.Key, q.Next}) {
 			classes = slices.DeleteFunc(classes, func(ref state.ClassRef) bool { return ref.Class == q.Class })
 		}
 		return true

@@ -45,7 +45,8 @@ func (u *uploader) run(ctx context.Context) {
 		if u.problems.note(ctx, uploading, err); err == nil {
 			good = time.Now()
 		}
-		if (err != nil || !busy) && !wait.Sleep(ctx, retryPause(good)) || ctx.Err() != nil {
+		pauses := err != nil || !busy
+		if (pauses && !wait.Sleep(ctx, retryPause(good))) || ctx.Err() != nil {
 			return
 		}
 	}

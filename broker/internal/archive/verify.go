@@ -23,7 +23,7 @@ const (
 	cursorFormat = "%d-%d-%s"
 )
 
-// Check is broker.TierCheck, which documents the fields.
+// Check selects the part of the archive that Verify checks. broker.TierCheck documents the fields.
 type Check struct {
 	Quick        bool
 	Since, Until time.Time
@@ -34,7 +34,7 @@ func (c Check) covers(iv *state.ArchivedInterval) bool {
 	return (c.Since.IsZero() || iv.LastStoreTime >= c.Since.UnixMilli()) && (c.Until.IsZero() || iv.FirstStoreTime <= c.Until.UnixMilli())
 }
 
-// Report is broker.TierReport, which documents the fields.
+// Report is the result of one step of Verify. broker.TierReport documents the fields.
 type Report struct {
 	Intervals      int
 	Messages       int64
@@ -67,10 +67,13 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 		return Report{}, errStale
 	}
 	r, began := Report{Damaged: map[string]string{}}, time.Now()
+	isStepOver := func() bool {
+		return r.Intervals > 0 && (time.Since(began) >= stepDuration || len(r.Damaged) >= damagedPerStep)
+	}
 	for _, iv := range archive.Intervals {
 		switch b := iv.Upload.Boundary; {
 		case b <= after || b > through || !c.covers(iv):
-		case r.Cursor != "" || r.Intervals > 0 && (time.Since(began) >= stepDuration || len(r.Damaged) >= damagedPerStep):
+		case r.Cursor != "" || isStepOver():
 			if r.RemainingBytes += objectBytes(iv); r.Cursor == "" {
 				r.Cursor = fmt.Sprintf(cursorFormat, b-1, through, name)
 			}

@@ -147,7 +147,8 @@ func (v *View) beyondRetention(ctx context.Context, messages state.MessageReader
 	former := v.settings.Undo(v.groupTime())
 	ownPrevails := q.Topic == "" && (v.settings.Config().HasTier || v.state.Archive() != nil)
 	shortened := slices.DeleteFunc(slices.Clone(all), func(t *state.Topic) bool {
-		return former.Topic(t) <= retention || ownPrevails && topicattr.RetentionOf(t.Attributes) > 0
+		hasOwnRetention := ownPrevails && topicattr.RetentionOf(t.Attributes) > 0
+		return former.Topic(t) <= retention || hasOwnRetention
 	})
 	return FindOld(ctx, v.state, messages, v.removableQueues(shortened), v.groupTime()-retention.Milliseconds())
 }

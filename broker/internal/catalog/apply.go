@@ -67,8 +67,9 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 			}
 		}
 		if slices.ContainsFunc(batch, func(rec *state.CatalogRecord) bool {
-			return rec.Kind == catalogserver.KindSubscription && rec.Value == "" || rec.Kind == catalogserver.KindLifetime ||
-				rec.Kind == catalogserver.KindFilters && rec.Scope == s.deps.Config.Name
+			isUnsubscribe := rec.Kind == catalogserver.KindSubscription && rec.Value == ""
+			isOwnFilters := rec.Kind == catalogserver.KindFilters && rec.Scope == s.deps.Config.Name
+			return isUnsubscribe || isOwnFilters || rec.Kind == catalogserver.KindLifetime
 		}) {
 			s.SubscriptionsChanged() // the consumer group may still be subscribed here, or have other filters by now
 		}
@@ -124,7 +125,9 @@ func (u *update) differences(resp *catalogserver.Response) (records []*state.Cat
 	for _, rec := range resp.Records {
 		u.fetched[rec.CatalogKey] = rec
 		held := u.held(rec.CatalogKey)
-		if resp.Replace || held == nil && rec.Value != "" || held != nil && held.Revision != rec.Revision {
+		isNew := held == nil && rec.Value != ""
+		isChanged := held != nil && held.Revision != rec.Revision
+		if resp.Replace || isNew || isChanged {
 			records = append(records, rec)
 		}
 	}
@@ -230,7 +233,8 @@ func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
 	topic, group, _ := strings.Cut(rec.Name, "/")
 	k := topicKey(u.config.Name, topic)
 	placed := cmp.Or(u.fetched[k], u.held(k))
-	if u.state.Topic(topic) == nil || placed != nil && (placed.Value == "" || placed.Created > since) {
+	isDeletedOrNewer := placed != nil && (placed.Value == "" || placed.Created > since)
+	if u.state.Topic(topic) == nil || isDeletedOrNewer {
 		l.add(state.AppendStartOffsets(nil, []state.OffsetCommit{{Group: group, Topic: topic, Queue: state.WholeTopic, Offset: state.Undecided}}))
 	}
 	return nil

@@ -22,7 +22,10 @@ func (c *Catalog) ClusterID() identity.ClusterID {
 
 // IsAlone reports whether the broker group shares no catalog with another, so that nothing coordinates their queues.
 func (c *Catalog) IsAlone() bool {
-	return c.position().Epoch == "" || c.holdsCatalog() && len(c.deps.State.Catalog().Records(catalogserver.KindBrokerGroup)) == 1
+	if c.position().Epoch == "" {
+		return true
+	}
+	return c.holdsCatalog() && len(c.deps.State.Catalog().Records(catalogserver.KindBrokerGroup)) == 1
 }
 
 // MayLackAccessControl reports whether the node knows that the cluster asks for credentials, and the broker group has
@@ -45,7 +48,10 @@ func (c *Catalog) isDetached() bool {
 	if c.position().Lineage == c.deps.Node.Lineage() {
 		return false
 	}
-	return c.origin() == identity.Copied || c.origin() == identity.Recovered && c.deps.State.CatalogCopy().Get(catalogserver.DetachedKey) != nil
+	if c.origin() == identity.Copied {
+		return true
+	}
+	return c.origin() == identity.Recovered && c.deps.State.CatalogCopy().Get(catalogserver.DetachedKey) != nil
 }
 
 // isRenamed reports whether the copy was made by a broker group of another name, whose backup this one was restored

@@ -87,7 +87,11 @@ func (c *Catalog) SyncAfterOutage(ctx context.Context) {
 		}
 		limit += catalogserver.CollectTime
 	}
-	if s.server == nil && c.position().Epoch == "" || s.server != nil && (!c.hasIdentity() || c.Epoch() != "" && c.position().Revision > 0) {
+	if s.server == nil && c.position().Epoch == "" { // it follows no catalog
+		return
+	}
+	hasCopy := func() bool { return c.Epoch() != "" && c.position().Revision > 0 }
+	if s.server != nil && (!c.hasIdentity() || hasCopy()) {
 		return
 	}
 	patience, cancel := context.WithTimeout(ctx, limit)

@@ -52,7 +52,8 @@ func accessRecord(name, text string) *state.CatalogRecord {
 // cluster-wide.
 func settingRecord(brokerGroup, name, value string) *state.CatalogRecord {
 	k := state.CatalogKey{Kind: catalogserver.KindSetting, Name: name}
-	if settings.Settable[name] != nil && !catalogserver.IsAccessControl(k) || name == settings.KeyRetirement {
+	isBrokerSetting := settings.Settable[name] != nil && !catalogserver.IsAccessControl(k)
+	if isBrokerSetting || name == settings.KeyRetirement {
 		k.Scope = brokerGroup
 	}
 	return &state.CatalogRecord{CatalogKey: k, Value: value}

@@ -41,7 +41,8 @@ func (s *Server) check(req *Request) error {
 	if err := s.checkCluster(req); err != nil && (req.Op == OpJoin || !s.mayYield(req)) {
 		return err
 	}
-	if req.Op != OpJoin && req.Op != OpOffer && (req.Op == OpProbe || req.Epoch != p.Epoch || !s.point().continues(req.Branch, req.Revision, req.Target)) {
+	joinsOrOffers := req.Op == OpJoin || req.Op == OpOffer
+	if !joinsOrOffers && (req.Op == OpProbe || req.Epoch != p.Epoch || !s.point().continues(req.Branch, req.Revision, req.Target)) {
 		return errDiverged
 	}
 	return nil
@@ -51,8 +52,11 @@ func (s *Server) check(req *Request) error {
 // began as a copy of the same original, unless that has a broker group of its name.
 func (s *Server) checkCluster(req *Request) error {
 	cluster, known := ClusterIn(s.state.Catalog()), LineageIn(s.state.Catalog(), req.Group)
+	belongsToCopy := func() bool {
+		return s.point().Copied && req.Cluster == cluster.CopyOf && (known == "" || known == req.Lineage)
+	}
 	switch {
-	case req.Detached && !(s.point().Copied && req.Cluster == cluster.CopyOf && (known == "" || known == req.Lineage)):
+	case req.Detached && !belongsToCopy():
 		return unavailable("broker group %s was restored as a copy, and is no part of cluster %s; "+
 			"begin its cluster file with a broker group of the copy, or restore it with --take-over to replace the original", req.Group, cluster.ID)
 	case !req.Detached && req.Cluster != "" && req.Cluster != cluster.ID:
@@ -62,15 +66,18 @@ func (s *Server) checkCluster(req *Request) error {
 	return nil
 }
 
-// mayYield reports whether the catalog may have been founded for want of the sender's copy, and can give way to it: it
-// has no users, and either it has the sender's cluster id, or it is younger and nobody follows it.
+// mayYield reports whether this catalog can give way to the sender's copy, because it may have been founded only since
+// that copy was missing. It must have no users. It must also have the sender's cluster id, or else be younger and have
+// no other broker group.
 func (s *Server) mayYield(req *Request) bool {
 	catalog := s.state.Catalog()
 	id := ClusterIn(catalog).ID
-	if req.Detached || req.Cluster == "" || req.CatalogLineage == "" || s.point().Copied || slices.ContainsFunc(catalog.Records(KindAccess), isUser) {
+	namesCatalog := req.Cluster != "" && req.CatalogLineage != ""
+	if req.Detached || !namesCatalog || s.point().Copied || slices.ContainsFunc(catalog.Records(KindAccess), isUser) {
 		return false
 	}
-	return req.Cluster == id || req.Cluster < id && len(catalog.Records(KindBrokerGroup)) == 1
+	isYoungerAndAlone := req.Cluster < id && len(catalog.Records(KindBrokerGroup)) == 1
+	return req.Cluster == id || isYoungerAndAlone
 }
 
 // checkLineages returns the lineage that has replaced the sender's, if there is one. If the sender knows that the
@@ -93,7 +100,8 @@ func (s *Server) checkLineages(req *Request) (successor string, _ error) {
 // last counts.
 func (s *Server) planLineage(req *Request) ([]*state.CatalogRecord, error) {
 	known := LineageIn(s.state.Catalog(), req.Group)
-	isNewer := known == "" || req.Group == s.group || supersedes(req.Lineage, known) || req.Revision == 0 && !supersedes(known, req.Lineage)
+	beginsCopy := req.Revision == 0 && !supersedes(known, req.Lineage)
+	isNewer := known == "" || req.Group == s.group || supersedes(req.Lineage, known) || beginsCopy
 	if !s.hasIdentity() || req.Lineage == "" || req.Lineage == known || !isNewer {
 		return nil, nil
 	}
@@ -152,7 +160,8 @@ func (s *Server) admit(req *Request, o *offer) error {
 	var records []*state.CatalogRecord
 	if isNew := catalog.Get(BrokerGroupKey(req.Group)) == nil; isNew || !related {
 		for _, rec := range req.Records {
-			if rec.Scope == req.Group || !related && !IsAccessControl(rec.CatalogKey) && catalog.Get(rec.CatalogKey) == nil {
+			fillsGap := !related && !IsAccessControl(rec.CatalogKey) && catalog.Get(rec.CatalogKey) == nil
+			if rec.Scope == req.Group || fillsGap {
 				records = append(records, rec)
 			}
 		}
@@ -184,7 +193,8 @@ func (s *Server) replacement(req *Request, o *offer) *Response {
 	resp := s.changesAfter(0, req)
 	ours, theirs := s.state.Catalog().Get(BrokerGroupKey(req.Group)), o.Get(BrokerGroupKey(req.Group))
 	resp.Replace = true
-	resp.KeepTopics = ours == nil || theirs == nil || ours.Created != theirs.Created || o.revision > s.point().end(o.Head().ID) ||
+	isSameGroup := ours != nil && theirs != nil && ours.Created == theirs.Created
+	resp.KeepTopics = !isSameGroup || o.revision > s.point().end(o.Head().ID) ||
 		slices.ContainsFunc(req.Copy, func(rec *state.CatalogRecord) bool { return rec.Revision > o.revision })
 	return resp
 }

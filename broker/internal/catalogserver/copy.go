@@ -145,7 +145,10 @@ func (o *offer) isNewerThan(other *offer) bool {
 		return o.revision > 0
 	case o.Root == other.Root:
 		order := cmp.Or(cmp.Compare(o.Head().Began, other.Head().Began), cmp.Compare(o.revision, other.revision))
-		return order > 0 || order == 0 && o.isFull() && !other.isFull()
+		if order != 0 {
+			return order > 0
+		}
+		return o.isFull() && !other.isFull()
 	case o.Get(ClusterKey) == nil || other.Get(ClusterKey) == nil: // their revisions are unrelated
 		return o.Get(ClusterKey) != nil
 	case o.Founded > other.Founded: // the later one began empty for want of a copy, and gives way until it has users

@@ -102,7 +102,11 @@ func (m merger) keys() map[state.CatalogKey]bool {
 // only the broker groups that were restored.
 func (m merger) shares(group string) bool {
 	theirs := m.theirs.Get(BrokerGroupKey(group))
-	return theirs != nil && (m.ours.Get(BrokerGroupKey(group)) != nil || theirs.Created > m.common && m.ours.Copied == m.theirs.Copied)
+	if theirs == nil {
+		return false
+	}
+	joinedInLostHistory := theirs.Created > m.common && m.ours.Copied == m.theirs.Copied
+	return m.ours.Get(BrokerGroupKey(group)) != nil || joinedInLostHistory
 }
 
 // wins reports whether the copy's version replaces the catalog's.
@@ -128,14 +132,22 @@ func (m merger) wins(k state.CatalogKey, ours, theirs version) bool {
 // deleted it below feature level 13, or so long ago that the stamp is gone.
 func (m merger) hasDeleted(side *offer, v version) bool {
 	rec := v.record
-	return rec != nil && (rec.Revision <= m.common || isRevocable(rec.CatalogKey) && rec.Created <= m.common || rec.Scope == "" && v.Changed <= side.unstamped())
+	if rec == nil {
+		return false
+	}
+	wasShared := rec.Revision <= m.common || (isRevocable(rec.CatalogKey) && rec.Created <= m.common)
+	return wasShared || (rec.Scope == "" && v.Changed <= side.unstamped())
 }
 
 // endangersMessages reports whether the copy has deleted a topic of another broker group, which may still have it. That
 // topic is neither deleted, nor given the retention or the kind of a successor.
 func (m merger) endangersMessages(k state.CatalogKey, ours, theirs version) bool {
-	return k.Kind == KindTopic && k.Scope != m.theirs.group && ours.record != nil &&
-		(theirs.record == nil || ours.record.Created <= m.common && theirs.record.Created > m.common)
+	isForeignTopic := k.Kind == KindTopic && k.Scope != m.theirs.group
+	if !isForeignTopic || ours.record == nil {
+		return false
+	}
+	wasRecreated := theirs.record != nil && ours.record.Created <= m.common && theirs.record.Created > m.common
+	return theirs.record == nil || wasRecreated
 }
 
 // keepSuperUsers brings back the super users of a side that asks for credentials, if the merge would leave none. Nobody

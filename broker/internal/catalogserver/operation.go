@@ -182,7 +182,8 @@ func (s placements) stepOf(subject placement.Subject, id string) (*placement.Ope
 	return op, nil
 }
 
-// planResizeStep is planPlacement, and keeps the topic's operation up to date, whoever takes the step.
+// planResizeStep returns the records of planPlacement and the update of the topic's operation, regardless of who sent
+// the request.
 func (s placements) planResizeStep(req *Request) ([]*state.CatalogRecord, error) {
 	p := req.Placement
 	op, err := s.stepOf(placement.Subject{Topic: p.Topic.Name}, p.Operation)
@@ -210,7 +211,8 @@ func (s placements) planResizeStep(req *Request) ([]*state.CatalogRecord, error)
 	return records, nil
 }
 
-// planRetirementStep is planState, and keeps the broker group's operation up to date, whoever takes the step.
+// planRetirementStep returns the records of planState and the update of the broker group's operation, regardless of who
+// sent the request.
 func (s placements) planRetirementStep(req *Request) ([]*state.CatalogRecord, error) {
 	change := req.StateChange
 	op, err := s.stepOf(placement.Subject{Group: change.Group}, change.Operation)
@@ -264,8 +266,9 @@ func (s *Server) RecordWait(driven *placement.Operation, w placement.Wait) error
 func (s *Server) Conclude(driven *placement.Operation, result error) error {
 	return s.amend(func() []*state.CatalogRecord {
 		op := OperationOf(s.state.Catalog(), driven.Subject)
+		hasChanged := !op.InProgress() || op.ID != driven.ID || op.Cancel
 		switch {
-		case !op.InProgress() || op.ID != driven.ID || op.Cancel || op.Begun && result == nil:
+		case hasChanged || (op.Begun && result == nil):
 			return nil // only its last step ends it
 		case result == nil:
 			op.Outcome = placement.Done

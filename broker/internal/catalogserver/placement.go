@@ -73,7 +73,11 @@ func decodeTopic(rec *state.CatalogRecord) (t state.Topic) {
 
 // describe decodes the attributes of the topic in a record, which may be nil.
 func describe(rec *state.CatalogRecord) topicattr.Description {
-	if rec == nil || !strings.Contains(rec.Value, `"Attributes":{`) && !strings.Contains(rec.Value, `"Order":true`) {
+	if rec == nil {
+		return topicattr.Description{}
+	}
+	hasAttributes := strings.Contains(rec.Value, `"Attributes":{`) || strings.Contains(rec.Value, `"Order":true`)
+	if !hasAttributes {
 		return topicattr.Description{}
 	}
 	t := decodeTopic(rec)
@@ -215,10 +219,12 @@ func (s placements) placeInGroup(p *Placement, group string, old *state.CatalogR
 		before = p.Topic
 		before.ReadQueues, before.WriteQueues = 0, 0
 	}
+	resizesInto := p.Resize != nil && p.Resize.To[group] > 0
+	addsOrderedQueues := p.Layout != "" && q.Write > 0
 	switch {
 	case q.Created != 0 && (old == nil || old.Created != q.Created):
 		return nil, invalid("topic %s was deleted in broker group %s", p.Topic.Name, group)
-	case s.stateOf(group) != placement.Active && (p.Resize != nil && p.Resize.To[group] > 0 || p.Layout != "" && q.Write > 0):
+	case s.stateOf(group) != placement.Active && (resizesInto || addsOrderedQueues):
 		return nil, invalid("broker group %s is being retired", group)
 	}
 	rec := &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: KindTopic, Scope: group, Name: p.Topic.Name}}

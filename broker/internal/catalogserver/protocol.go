@@ -26,8 +26,13 @@ const (
 // IsAccessControl reports whether a record takes part in access decisions. For these the absence of a record matters as
 // much as its value, so the records of two broker groups are never merged.
 func IsAccessControl(k state.CatalogKey) bool {
-	return k.Kind == KindAccess && !namesrvkv.IsRecord(k.Name) ||
-		k.Kind == KindSetting && (k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization)
+	switch k.Kind {
+	case KindAccess:
+		return !namesrvkv.IsRecord(k.Name)
+	case KindSetting:
+		return k.Name == settings.KeyAuthentication || k.Name == settings.KeyAuthorization
+	}
+	return false
 }
 
 // Op is what a request asks for.

@@ -17,11 +17,13 @@ import (
 const (
 	// CollectTime is how long a catalog group that has a copy waits for those of the other broker groups.
 	CollectTime = 3 * time.Second
-	// emptyTime is how long one without a copy waits before it starts empty, if the cluster is known to be open.
+	// emptyTime is how long a catalog group without a copy waits before it starts empty, if the cluster is known to
+	// require no credentials.
 	emptyTime = 30 * time.Second
 )
 
-// Surroundings is what a member knows of its cluster from its node, and so even without data of its own.
+// Surroundings is the information about the cluster that a member gets from its node. It is available even if the
+// member has no data.
 type Surroundings struct {
 	Groups        []string           // the broker groups; nil if they are unknown
 	Cluster       identity.ClusterID // "" if the node has not been in a cluster
@@ -92,15 +94,18 @@ func (c *collection) result(h *Holder, own *offer) (*offer, error) {
 	missing, waited := c.missingLocked(h), time.Since(c.began)
 	waiting := unavailable("waiting for the copies of the catalog in %s", strings.Join(missing, ", "))
 	isFirst := h.Cluster == "" && identity.ParseLineage(h.Offer.Lineage).Origin() == identity.Founded
-	switch none := c.newest.revision == 0; {
+	none := c.newest.revision == 0
+	needsUsers := func() bool { return h.AccessControl && (h.Empty || (h.Outdated && !asksForCredentials(own))) }
+	waitsWhileEmpty := h.Empty && (h.AccessControl || h.Cluster == "" || waited < emptyTime)
+	switch {
 	case none && isFirst:
 	case none && h.Empty && len(missing) == 0 && h.AccessControl:
 		return nil, unavailable("the cluster asks for credentials, but no broker group has its users any more; " +
 			"run raftmq backup restore, or stop all nodes and delete their data directories to start a new cluster")
-	case len(missing) > 0 && !none && h.AccessControl && (h.Empty || h.Outdated && !asksForCredentials(own)) && !asksForCredentials(c.newest):
+	case len(missing) > 0 && !none && needsUsers() && !asksForCredentials(c.newest):
 		return nil, unavailable("the cluster asks for credentials, but the newest copy of the catalog is from before that; start or restore %s",
 			strings.Join(missing, ", "))
-	case len(missing) > 0 && (waited < CollectTime || none && h.Empty && (h.AccessControl || h.Cluster == "" || waited < emptyTime)):
+	case len(missing) > 0 && (waited < CollectTime || (none && waitsWhileEmpty)):
 		return nil, waiting
 	}
 	return c.newest, nil
@@ -176,7 +181,9 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 	for k, rec := range records {
 		revision = max(revision, rec.Revision+1) // a sync may have been interrupted
 		// A copy of a cluster consists of the broker groups that are restored, and each brings its own records.
-		if IsBookkeeping(k) && k.Kind != kindLineage && !IsStamp(k) || k.Scope != "" && (req.Detached || h.Renamed) {
+		isDroppedBookkeeping := IsBookkeeping(k) && k.Kind != kindLineage && !IsStamp(k)
+		comesWithGroup := k.Scope != "" && (req.Detached || h.Renamed)
+		if isDroppedBookkeeping || comesWithGroup {
 			delete(records, k)
 		}
 	}

@@ -59,7 +59,12 @@ func planSubscriptions(s *Server, req *Request) (records []*state.CatalogRecord)
 			continue
 		case rec.Kind == KindSubscription && rec.Value != "":
 			k := lifetimeKey(rec.Name)
-			if old := catalog.Get(k); catalog.Get(rec.CatalogKey) != nil || req.Full && LifetimeOf(old).Ended > 0 && old.Revision > req.Revision {
+			if catalog.Get(rec.CatalogKey) != nil {
+				continue
+			}
+			old := catalog.Get(k)
+			endedUnseen := req.Full && LifetimeOf(old).Ended > 0 && old.Revision > req.Revision
+			if endedUnseen {
 				continue
 			}
 			records = append(records, cmp.Or(reported.Get(k), tombstone(k)))

@@ -18,9 +18,11 @@ func (g *consumerGroup) contradictions() []protocol.Contradiction {
 		if first == nil {
 			first = ch.subscriptions
 		}
-		differ = differ || ch.subscriptions != nil && !slices.EqualFunc(first, ch.subscriptions, func(a, b *Subscription) bool {
-			return a.Data.Topic == b.Data.Topic && a.Canonical == b.Canonical
-		})
+		if !differ && ch.subscriptions != nil {
+			differ = !slices.EqualFunc(first, ch.subscriptions, func(a, b *Subscription) bool {
+				return a.Data.Topic == b.Data.Topic && a.Canonical == b.Canonical
+			})
+		}
 	}
 	if !differ {
 		return nil

@@ -168,7 +168,8 @@ func (p *Puller) ConsiderAbsent(s *state.State, group, topic string) {
 	}
 	rec, _ := s.Subscription(group, topic)
 	for _, u := range rec.Filters {
-		if u.Filter == FilterOf(&p.Subscription.Data) || u.Ended != 0 && time.Since(time.UnixMilli(u.Ended)) > clientExpiry {
+		endedLongAgo := u.Ended != 0 && time.Since(time.UnixMilli(u.Ended)) > clientExpiry
+		if u.Filter == FilterOf(&p.Subscription.Data) || endedLongAgo {
 			continue
 		}
 		if filter, err := selector.Parse(u.Type, u.Expression); err == nil {

@@ -83,7 +83,7 @@ func (u Usage) UsesOffsets(topic string) bool {
 	return u[topic].Status == subscription.Active && !u[topic].Broadcast
 }
 
-// UsesOffsets is Usage.UsesOffsets for the connected consumers of a group.
+// UsesOffsets reports whether a connected consumer continues from its consumer group's offsets in a topic.
 func (c Consumers) UsesOffsets(group, topic string) bool {
 	u, _ := c.Usage(group)
 	return u.UsesOffsets(topic)

@@ -9,9 +9,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// SurvivorsMax is the number of survivors of one topic in one broker group from which on only tombstones are accepted.
-// Each takes memory on every member. Messages that are stored already still survive, so retention never waits for this
-// limit.
+// SurvivorsMax limits the survivors of one topic in one broker group. At the limit, only tombstones are accepted. Each
+// survivor takes memory on every member. Messages that are stored already still survive, so retention never waits for
+// this limit.
 const SurvivorsMax = 10_000_000
 
 // CheckSend refuses a new message, with the given encoded properties, that the compacted topic t cannot take.

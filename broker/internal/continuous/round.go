@@ -54,7 +54,10 @@ func (w *writer) due() bool {
 	case !w.listed || w.needsManifest():
 		return true
 	case w.uploadsLog():
-		return since >= logInterval || w.uploadedEnd > 0 && w.deps.State.LogEnd()-w.uploadedEnd >= backup.ObjectBytes
+		if since >= logInterval {
+			return true
+		}
+		return w.uploadedEnd > 0 && w.deps.State.LogEnd()-w.uploadedEnd >= backup.ObjectBytes
 	case since >= w.deps.Interval && w.deps.Archiver().IsIdle() && w.deps.Node.Status().CommitIndex > w.uploaded:
 		return true // users, topics or offsets have changed, and no snapshot point will follow
 	}
@@ -94,7 +97,8 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 	if w.uploaded < w.point && !w.canContinue(a, status.FirstIndex) {
 		w.uploaded, w.starts = w.point, true
 	}
-	if (w.starts || !w.uploadsLog()) && w.archiveLags(a) || through <= a.Boundary {
+	waitsForArchive := (w.starts || !w.uploadsLog()) && w.archiveLags(a)
+	if waitsForArchive || through <= a.Boundary {
 		return nil
 	}
 	for w.uploaded < through {
@@ -121,7 +125,8 @@ func (w *writer) canContinue(a *state.Archive, first offset.Index) bool {
 	}
 	boundaries := w.deps.State.Boundaries()
 	next := slices.IndexFunc(boundaries, func(b state.Boundary) bool { return b.Index >= w.uploaded })
-	return w.uploaded >= newest.After || !w.failed && next >= 0 && newest.End-boundaries[next].End <= backup.ObjectBytes
+	fitsOneObject := next >= 0 && newest.End-boundaries[next].End <= backup.ObjectBytes
+	return w.uploaded >= newest.After || (!w.failed && fitsOneObject)
 }
 
 // archiveLags reports whether more than one interval waits to be archived, as after an outage or in an old broker group

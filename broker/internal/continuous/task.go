@@ -54,7 +54,7 @@ type Deps struct {
 	Logger      hclog.Logger
 }
 
-// Archiver is archive.Archiver.
+// Archiver is the part of archive.Archiver that the continuous backup uses.
 type Archiver interface {
 	AwaitProbation(context.Context) bool
 	IsIdle() bool

@@ -121,7 +121,8 @@ func formatFields(ext protocol.Fields) string {
 // formatACLRules describes the ACL rules that r creates or updates. It returns "" for any other request.
 func formatACLRules(r *rpc.Request) string {
 	var info protocol.ACLInfo
-	if r.Code != protocol.CodeAuthCreateACL && r.Code != protocol.CodeAuthUpdateACL || info.Decode(r.Body) != nil {
+	putsRules := r.Code == protocol.CodeAuthCreateACL || r.Code == protocol.CodeAuthUpdateACL
+	if !putsRules || info.Decode(r.Body) != nil {
 		return ""
 	}
 	var all []string

@@ -119,7 +119,9 @@ var refinedCauses = map[string]map[string]string{
 func (c *correlator) refineCause(e, full *state.Event) {
 	for _, former := range c.ends[leaderTerm{e.Fields["former"], e.Fields["former_term"]}] {
 		cause := refinedCauses[e.Fields["cause"]][former.Kind]
-		if stallEnd := c.stallEnds[former]; cause == "" || cause == CauseStalled && stallEnd != nil && stallEnd.Number < e.Number {
+		stallEnd := c.stallEnds[former]
+		stallWasOver := cause == CauseStalled && stallEnd != nil && stallEnd.Number < e.Number
+		if cause == "" || stallWasOver {
 			continue
 		}
 		full.Fields["cause"] = cause

@@ -54,8 +54,8 @@ type DiskCheck struct {
 	FreeKnown  bool
 	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
 	SpareBytes int64
-	// PromisedBytes is what the other broker groups on the disk have set aside for their own fronts, and what the
-	// consumers of this front need.
+	// PromisedBytes is the space that the other broker groups on the disk have set aside for the fronts of their logs,
+	// plus the space that the consumers of this log's front need.
 	PromisedBytes int64
 }
 
@@ -80,7 +80,9 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c := &h.check
-	if c.Low && c.Front.PendingBytes > 0 || c.FreeKnown && c.HasPending && c.SpareBytes < int64(size) {
+	copiesAreDue := c.Low && c.Front.PendingBytes > 0
+	takesRoomOfCopies := c.FreeKnown && c.HasPending && c.SpareBytes < int64(size)
+	if copiesAreDue || takesRoomOfCopies {
 		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, c.refusal())
 	}
 	c.SpareBytes -= int64(size)
@@ -100,7 +102,8 @@ func (h *Headroom) isTight(size int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c := &h.check
-	return c.Low || c.Front.PendingBytes > 0 || c.FreeKnown && c.SpareBytes < int64(size)
+	exceedsSpare := c.FreeKnown && c.SpareBytes < int64(size)
+	return c.Low || c.Front.PendingBytes > 0 || exceedsSpare
 }
 
 // useSpare records that copies took size bytes of a disk that was not tight.

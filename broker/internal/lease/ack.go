@@ -46,7 +46,8 @@ func (req Request) Receipt() (protocol.Receipt, error) {
 	if err != nil {
 		return receipt, rpc.Refuse(rpc.ErrNoMessage, "%s", err)
 	}
-	if receipt.QueueID != req.QueueID && req.LiteTopic == "" || receipt.QueueOffset != req.Offset {
+	isOtherQueue := req.LiteTopic == "" && receipt.QueueID != req.QueueID
+	if isOtherQueue || receipt.QueueOffset != req.Offset {
 		return receipt, rpc.Refuse(rpc.ErrNoMessage, "the receipt is for offset %d of queue %d, the request for offset %d of queue %d",
 			receipt.QueueOffset, receipt.QueueID, req.Offset, req.QueueID)
 	}

@@ -48,7 +48,9 @@ func (t *Term) isBehind(req *catalogserver.Request) bool {
 		return false
 	}
 	return req.Revision > p.Revision || slices.ContainsFunc(req.Records, func(rec *state.CatalogRecord) bool {
-		if old := catalog.Get(rec.CatalogKey); rec.Kind != catalogserver.KindTopic || rec.Created == 0 || old != nil && old.Created == rec.Created {
+		old := catalog.Get(rec.CatalogKey)
+		isKnown := old != nil && old.Created == rec.Created
+		if rec.Kind != catalogserver.KindTopic || rec.Created == 0 || isKnown {
 			return false
 		}
 		now, changes := catalog.Changes(rec.Created) // a deleted topic has left a tombstone, or a newer record
@@ -62,7 +64,10 @@ func (t *Term) CheckConflicts(req *catalogserver.Request) error {
 	ours, theirs := catalogserver.Index(compared(t.State.Catalog().Records(""))), catalogserver.Index(compared(req.Records))
 	for _, side := range [][2]catalogserver.Records{{ours, theirs}, {theirs, ours}} {
 		for k, rec := range side[0] {
-			if other := side[1][k]; other == nil && catalogserver.IsAccessControl(k) || other != nil && other.Value != rec.Value {
+			other := side[1][k]
+			isMissing := other == nil && catalogserver.IsAccessControl(k)
+			differs := other != nil && other.Value != rec.Value
+			if isMissing || differs {
 				return unavailable("broker group %s and the catalog disagree about users, consumer groups or settings; run raftmq cluster adopt", req.Group)
 			}
 		}
@@ -99,12 +104,14 @@ func (t *Term) PlanAdoption(req *catalogserver.Request) (records []*state.Catalo
 		offered[rec.CatalogKey] = true
 	}
 	for _, rec := range t.State.Catalog().Records("") {
-		if !offered[rec.CatalogKey] && (rec.Scope == req.Group || preferred && catalogserver.IsAccessControl(rec.CatalogKey)) {
+		offerPrevails := rec.Scope == req.Group || (preferred && catalogserver.IsAccessControl(rec.CatalogKey))
+		if offerPrevails && !offered[rec.CatalogKey] {
 			records = append(records, &state.CatalogRecord{CatalogKey: rec.CatalogKey})
 		}
 	}
 	for _, rec := range req.Records {
-		if rec.Scope == req.Group || preferred || !catalogserver.IsAccessControl(rec.CatalogKey) && t.State.Catalog().Get(rec.CatalogKey) == nil {
+		fillsGap := !catalogserver.IsAccessControl(rec.CatalogKey) && t.State.Catalog().Get(rec.CatalogKey) == nil
+		if rec.Scope == req.Group || preferred || fillsGap {
 			records = append(records, rec)
 		}
 	}

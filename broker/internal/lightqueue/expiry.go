@@ -71,7 +71,8 @@ func (e *expirer) isExpired(q light.Queue, bound map[string][]*state.Group) bool
 		return isIdle
 	}
 	reader, lowest := backlog.SlowestReader(e.State.Light(), q)
-	return (lowest >= q.Next || isLite && reader == "") && !e.isAwaited(q, bound) // invariant 3
+	hasNoBacklog := lowest >= q.Next || (isLite && reader == "")
+	return hasNoBacklog && !e.isAwaited(q, bound) // invariant 3
 }
 
 // isAwaited reports whether a consumer group is bound to the parent of a lite topic and has no offset in it yet.

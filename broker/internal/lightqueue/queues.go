@@ -93,7 +93,7 @@ func (q *Queue) IsParentOf(read *state.LightBatch) bool {
 	return read.Queue.Parent == 0 || q.Topic != nil && q.Topic.ID == read.Queue.Parent
 }
 
-// Group is topics.LightReader.
+// Group returns the consumer group with which a client reads light queues, or nil if it must be created first.
 func (s *Queues) Group(name string) *state.Group { return topics.LightReader(s.State, name) }
 
 // Commit proposes a commit to which the client expects no response, unless it changes nothing. Like one for a topic, it
@@ -105,8 +105,12 @@ func (s *Queues) Commit(r *rpc.Request, q *Queue, group string, at offset.Queue)
 	}
 	now, c, started := s.State.Light().Consumer(q.Name, group)
 	at = min(max(at, now.First), now.Next)
-	if started && (at == c.Offset() && !s.isNearExpiry(now) || at < c.Offset() && (r.Forwarded || len(c.Leases) > 0)) {
-		return
+	if started {
+		changesNothing := at == c.Offset() && !s.isNearExpiry(now)
+		mayOnlyRaise := r.Forwarded || len(c.Leases) > 0
+		if changesNothing || (mayOnlyRaise && at < c.Offset()) {
+			return
+		}
 	}
 	if command, err := s.commitCommand(r, q, group, light.Advance, at); err == nil {
 		payer := s.commitPayer(r, q, group, at).Deferrable()

@@ -53,7 +53,7 @@ func (b *batch) collect(grant *quota.Grant) {
 			b.read(t.name, nil, count, lease.ResponseBytesMax)
 		}
 	}
-	for tried := 0; tried < topicsPerBatchMax && b.count < room && b.hasMemory(); tried++ {
+	for tried := 0; tried < topicsPerBatchMax && b.count < room && b.canGrow(); tried++ {
 		name, others, ok := p.claim()
 		if !ok {
 			return
@@ -71,8 +71,9 @@ func (b *batch) collect(grant *quota.Grant) {
 	}
 }
 
-// hasMemory reports whether the batch may grow by another message.
-func (b *batch) hasMemory() bool { return b.awaited == 0 && (b.count == 0 || b.bytes < b.bytesMax) }
+// canGrow reports whether the batch may take another message: it is not waiting for reply memory, and is empty or below
+// its size limit.
+func (b *batch) canGrow() bool { return b.awaited == 0 && (b.count == 0 || b.bytes < b.bytesMax) }
 
 // limitRetries returns how many of the wanted messages a ready lite topic may give. A message whose delivery has failed
 // comes again alone: if it keeps failing, it must not use up the retries of those behind it. After its last retry it is

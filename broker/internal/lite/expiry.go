@@ -81,7 +81,8 @@ func (ix *index) expire(ctx context.Context) time.Duration {
 	ix.locked(func() {
 		for _, g := range slices.Collect(maps.Values(ix.groups)) {
 			g.dropIdle(ix.Now().Add(-SilenceMax))
-			if b, err := bind(ix.State, g.name, ""); err != nil || !g.matches(&b) || len(g.sessions) == 0 && !g.loading {
+			isUnused := len(g.sessions) == 0 && !g.loading
+			if b, err := bind(ix.State, g.name, ""); err != nil || !g.matches(&b) || isUnused {
 				ix.dropLocked(g)
 			}
 		}

@@ -142,8 +142,8 @@ func (ix *index) groupLocked(b *binding) *group {
 	return g
 }
 
-// load lists the unread lite topics of a wildcard group. Its polls wait for the end, because any lite topic may have a
-// lease that counts against their client.
+// load lists the unread lite topics of a wildcard group. The consumer group's polls wait until the list is complete,
+// because any lite topic may have a lease that counts against their client.
 func (ix *index) load(g *group) {
 	dropped := false
 	for p := range ix.State.Light().Progress(light.Filter{Parent: g.parent, Prefix: g.prefix}, g.name, true) {

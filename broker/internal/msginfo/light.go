@@ -29,7 +29,8 @@ var (
 func CheckLightName(name string) error {
 	illegal := func(c rune) bool { return c == '/' || c == ',' || unicode.IsControl(c) }
 	rest, ok := strings.CutPrefix(name, LightPrefix)
-	if !ok || rest == "" || len(name) > light.NameBytesMax || !utf8.ValidString(rest) || strings.ContainsFunc(rest, illegal) {
+	hasLegalLength := rest != "" && len(name) <= light.NameBytesMax
+	if !ok || !hasLegalLength || !utf8.ValidString(rest) || strings.ContainsFunc(rest, illegal) {
 		return errLightName
 	}
 	if strings.HasPrefix(name, topicattr.LiteQueuePrefix) {

@@ -214,7 +214,8 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 		return nil, err
 	}
 	isAhead := func() bool { return l != nil && l.IsBehind(r) && c.reconciles() }
-	if r.Step == nil && r.Cached == nil && (isAhead() || l == nil && r.ID != "") {
+	hasOnlyCopy := l == nil && r.ID != ""
+	if r.Step == nil && r.Cached == nil && (isAhead() || hasOnlyCopy) {
 		return &layout.Answer{}, nil // so that the node sends its copy
 	}
 	if r.Step == nil && (!lacks(r, l) || isAhead()) {
@@ -248,7 +249,10 @@ func (c *coordinator) pollTime(r *layout.Report, l *layout.Layout) time.Duration
 		g := l.Group(m.Group)
 		return g == nil || g.Provisional || m.Lineage != g.Lineage
 	}
-	if l != nil && l.IsBusy() || c.reconciles() && (l == nil || r.Applied < l.Version || slices.ContainsFunc(r.Members, isStarting)) {
+	if l != nil && l.IsBusy() {
+		return movingPollTime
+	}
+	if c.reconciles() && (l == nil || r.Applied < l.Version || slices.ContainsFunc(r.Members, isStarting)) {
 		return movingPollTime
 	}
 	return catalogserver.WatchTime

@@ -92,7 +92,11 @@ func (h *cloneHandler) lightProgress(q *protocol.CloneOffsetHeader) iter.Seq[lig
 // cloneQueues copies the offsets in the queues of topics, and answers r.
 func (h *cloneHandler) cloneQueues(r *rpc.Request, q *protocol.CloneOffsetHeader, payer rpc.Payer) {
 	copies := slices.DeleteFunc(h.state.ConsumerOffsets(q.From), func(c state.OffsetCommit) bool {
-		return q.Topic != "" && c.Topic != q.Topic || h.state.Topic(c.Topic) == nil || !q.Offline && h.consumers.HasUnsubscribed(q.From, c.Topic)
+		isOtherTopic := q.Topic != "" && c.Topic != q.Topic
+		if isOtherTopic || h.state.Topic(c.Topic) == nil {
+			return true
+		}
+		return !q.Offline && h.consumers.HasUnsubscribed(q.From, c.Topic)
 	})
 	if len(copies) == 0 {
 		r.Succeed(nil, nil)

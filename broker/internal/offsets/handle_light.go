@@ -153,7 +153,9 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 	}
 	for p := range selected {
 		at, err := target(p)
-		if _, c, started := h.State.Light().Consumer(p.Queue.Name, group); at != c.Next || len(c.Leases) > 0 || p.Started && !started {
+		_, c, started := h.State.Light().Consumer(p.Queue.Name, group)
+		isUnrecorded := p.Started && !started
+		if at != c.Next || len(c.Leases) > 0 || isUnrecorded {
 			err = cmp.Or(err, r.TakeOffsetShare(h.State, p.Queue.Name, group))
 			commits = append(commits, light.Commit{Queue: p.Queue.Name, Group: group, Mode: light.Reset, Offset: at, Parent: p.Queue.Parent})
 		}

@@ -48,7 +48,8 @@ func (in *Initial) expectChoice(r *rpc.Request, group, topic string, queue int32
 	began, ok := catalogserver.Beginning(in.State.CatalogCopy(), topic, group)
 	here, _ := in.State.Subscription(group, topic)
 	t := in.State.Topic(topic)
-	startsLate := here.Since == 0 || here.Since > began.Since+heartbeatSpread && in.now().Sub(time.UnixMilli(here.Since)) < startTime
+	beganLater := here.Since > began.Since+heartbeatSpread
+	startsLate := here.Since == 0 || (beganLater && in.now().Sub(time.UnixMilli(here.Since)) < startTime)
 	if !ok || t == nil || !startsLate {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// wishOf returns the starting point that a consumer asks for.
-func wishOf(c *protocol.ConsumerData) topicattr.Start {
+// requestedStart returns the starting point that a consumer asks for.
+func requestedStart(c *protocol.ConsumerData) topicattr.Start {
 	switch {
 	case c.ConsumeFromWhere == "CONSUME_FROM_TIMESTAMP":
 		return topicattr.StartClientTime
@@ -27,22 +27,23 @@ func wishOf(c *protocol.ConsumerData) topicattr.Start {
 	return topicattr.StartDefault
 }
 
-// startOf returns the starting point of a consumer group in a topic: its setting, or else its consumer's wish.
-func (in *Initial) startOf(group, topic string, wish topicattr.Start) topicattr.Start {
+// startOf returns the starting point of a consumer group in a topic: its setting, or else the one that its consumer
+// requests.
+func (in *Initial) startOf(group, topic string, requested topicattr.Start) topicattr.Start {
 	switch g := in.State.Group(group); {
-	case message.IsRetryTopic(topic) && wish != topicattr.StartClient:
+	case message.IsRetryTopic(topic) && requested != topicattr.StartClient:
 		return topicattr.StartFirst
 	case message.IsRetryTopic(topic), g == nil:
-		return wish
+		return requested
 	default:
-		return cmp.Or(topicattr.Start(g.Attributes[topicattr.AttributeStart]), wish)
+		return cmp.Or(topicattr.Start(g.Attributes[topicattr.AttributeStart]), requested)
 	}
 }
 
 // Choose returns the initial offset of a consumer group in an existing queue, or state.Undecided if the client is to
 // choose it. It may read from disk, and returns the error if it cannot read the archive.
-func (in *Initial) Choose(group string, t *state.Topic, queue int32, wish topicattr.Start) (offset.Queue, error) {
-	return in.offsetAt(in.startOf(group, t.Name, wish), group, t, queue)
+func (in *Initial) Choose(group string, t *state.Topic, queue int32, requested topicattr.Start) (offset.Queue, error) {
+	return in.offsetAt(in.startOf(group, t.Name, requested), group, t, queue)
 }
 
 func (in *Initial) offsetAt(start topicattr.Start, group string, t *state.Topic, queue int32) (offset.Queue, error) {

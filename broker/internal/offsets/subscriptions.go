@@ -39,7 +39,8 @@ func (in *Initial) lacksNote(c *protocol.ConsumerData, s *protocol.SubscriptionD
 	}
 	rec, _ := in.State.Subscription(c.GroupName, s.Topic)
 	hasFilter := rec.Has(clients.FilterOf(s)) || rec.Has(subscription.Unknown) && len(rec.Current()) == subscription.FiltersMax
-	return rec.Status != subscription.Active || !hasFilter || rec.Broadcast && c.MessageModel != clients.ModelBroadcasting
+	stopsBroadcasting := rec.Broadcast && c.MessageModel != clients.ModelBroadcasting
+	return rec.Status != subscription.Active || !hasFilter || stopsBroadcasting
 }
 
 // commands is one proposal.

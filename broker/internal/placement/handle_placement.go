@@ -254,7 +254,11 @@ func (h *handler) setState(r *rpc.Request) error {
 		return err
 	}
 	from, known := predecessor[c.To]
-	if c.Force && c.To != placement.Retired || !c.Force && c.To != placement.Active && (!known || from != c.From) {
+	isAllowed := c.To == placement.Active || (known && from == c.From)
+	if c.Force {
+		isAllowed = c.To == placement.Retired
+	}
+	if !isAllowed {
 		return rpc.Refuse(rpc.ErrBadParameter, "a broker group cannot go from the state %.64q to %.64q", c.From, c.To)
 	}
 	return h.Catalog.SetState(r, c)

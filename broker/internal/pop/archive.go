@@ -36,7 +36,8 @@ func (h *handler) scanOrFetch(b *batch, q *queue) error {
 	err := h.scanner.scanQueue(b, q)
 	waits := tier.IsMiss(err) || errors.Is(err, tier.ErrUnavailable)
 	var outcome error
-	if waits && (b.redeliveryStalled || len(b.parts) == parts && q.lanesRead.Load() == lanesRead) {
+	madeNoProgress := len(b.parts) == parts && q.lanesRead.Load() == lanesRead
+	if waits && (b.redeliveryStalled || madeNoProgress) {
 		outcome = err
 	}
 	if f := q.fetch.Load(); f != nil {

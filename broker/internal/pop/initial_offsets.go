@@ -98,10 +98,10 @@ func (h *handler) initialOffset(req *request, q *queue, bounds offset.Range) (of
 	if q.isRetry() {
 		return bounds.Min, nil
 	}
-	wish := topicattr.StartDefault
+	requested := topicattr.StartDefault
 	if req.header.InitMode == protocol.InitFromFirst {
-		wish = topicattr.StartFirst
+		requested = topicattr.StartFirst
 	}
-	start, err := h.InitialOffsets.Choose(q.Group, req.topic, q.Queue, wish)
+	start, err := h.InitialOffsets.Choose(q.Group, req.topic, q.Queue, requested)
 	return max(start, bounds.Min), err
 }

@@ -49,11 +49,13 @@ const (
 func (sc *scanner) lanesOf(q *queue) *laneIndex {
 	returned := sc.state.Returned(q.GroupQueue)
 	floor, generation, _ := sc.state.ConsumerOffset(q.Group, q.Topic, q.Queue)
-	if l := q.lanes; l != nil && !l.outdated && l.generation == generation && l.returned == returned && l.consumerOffset <= floor {
+	l := q.lanes
+	isCurrent := l != nil && !l.outdated && l.returned == returned
+	if isCurrent && l.generation == generation && l.consumerOffset <= floor {
 		l.next, l.consumerOffset = max(l.next, floor), floor
 		return l
 	}
-	l := &laneIndex{next: floor, consumerOffset: floor, generation: generation, returned: returned, byLane: map[uint32][]offset.Queue{},
+	l = &laneIndex{next: floor, consumerOffset: floor, generation: generation, returned: returned, byLane: map[uint32][]offset.Queue{},
 		isReady: map[uint32]bool{}, attempts: map[uint32][]uint32{}, assigned: map[offset.Queue]uint32{}, lastRecheck: time.Now()}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, math.MaxInt64, math.MaxInt, nil) {
 		if lease.Lane == 0 && !q.isRetry() {
@@ -147,7 +149,8 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 	}
 	skip := func(lease *state.Lease) bool {
 		offsets := l.byLane[l.laneOf(lease)]
-		return len(offsets) == 0 || offsets[0] != lease.Message || q.reservedOffsets[lease.Message] || isExhausted(b.group, lease) || b.mustLeave(lease.Message)
+		isLaneHead := len(offsets) > 0 && offsets[0] == lease.Message
+		return !isLaneHead || q.reservedOffsets[lease.Message] || isExhausted(b.group, lease) || b.mustLeave(lease.Message)
 	}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, b.now, limit, skip) {
 		l.markReady(l.laneOf(&lease))
@@ -170,7 +173,10 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 		}
 		if len(l.ready) == 0 {
 			if l.size >= lookAheadMax || b.timeSliceOver() {
-				b.incomplete = b.incomplete || b.timeSliceOver() && len(candidates) == 0 && l.size < lookAheadMax && l.next < end
+				canReadOn := l.size < lookAheadMax && l.next < end
+				if b.timeSliceOver() && len(candidates) == 0 && canReadOn {
+					b.incomplete = true
+				}
 				break
 			}
 			more, err := sc.lookAhead(q, end, groupLane)

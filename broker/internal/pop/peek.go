@@ -31,7 +31,9 @@ func (h *handler) notify(r *rpc.Request) error {
 // not skip messages permanently, because the pop that follows may use another filter. The check is therefore limited to
 // unitsPerRead new messages. If there are more, the client is told to pop, which moves the consumer group past them.
 func (sc *scanner) nothingMatches(b *batch, q *queue, filter selector.Selector) bool {
-	if until, ok := sc.state.NextLeaseEnd(q.GroupQueue); q.isRetry() || ok && until <= b.now {
+	until, ok := sc.state.NextLeaseEnd(q.GroupQueue)
+	hasExpiredLease := ok && until <= b.now
+	if q.isRetry() || hasExpiredLease {
 		return false
 	}
 	end := sc.state.Range(q.key).Max

@@ -199,7 +199,8 @@ func (sc *scanner) reserveRouted(b *batch, q *queue, floor, end offset.Queue) (c
 		if passed {
 			*cursor = at
 		}
-		if at >= end || hasFirst && max(at-first, first-at) > OffsetSpanMax {
+		exceedsSpan := hasFirst && max(at-first, first-at) > OffsetSpanMax
+		if at >= end || exceedsSpan {
 			break
 		}
 		if b.mustLeave(at) {

@@ -123,6 +123,30 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	}
 	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.GroupClock.Now(), retryLane: nameHash(req.topic.Name),
 		grant: grant, remaining: grant.Messages(req.messagesMax()), started: time.Now()}
+	err = h.scanQueues(b, queues)
+	grant.Settle(b.messageCount(), len(b.body))
+	found := len(b.body) > 0
+	if !found {
+		req.rpc.ReleaseReply()
+	}
+	switch {
+	case found && req.notify:
+		h.releaseParts(b.parts)
+		b.respondHasMessage()
+		return true, nil
+	case found:
+		return true, h.proposeLeases(b)
+	case b.awaited > 0:
+		h.releaseParts(b.parts)
+		req.rpc.AwaitReply(b.awaited, func() { h.polls.serveAgain(req) })
+		return true, nil
+	}
+	return h.finishEmptyScan(b, err)
+}
+
+// scanQueues fills b from queues, and returns the first error.
+func (h *handler) scanQueues(b *batch, queues []*queue) (err error) {
+	req := b.request
 	filter := req.filter
 	if req.notify {
 		req.filter, _ = selector.Parse("", "") // see nothingMatches
@@ -146,23 +170,13 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 			h.polls.wakeQueue(q.GroupQueue)
 		}
 	}
-	grant.Settle(b.messageCount(), len(b.body))
-	found := len(b.body) > 0
-	if !found {
-		req.rpc.ReleaseReply()
-	}
-	switch {
-	case found && req.notify:
-		h.releaseParts(b.parts)
-		b.respondHasMessage()
-		return true, nil
-	case found:
-		return true, h.proposeLeases(b)
-	case b.awaited > 0:
-		h.releaseParts(b.parts)
-		req.rpc.AwaitReply(b.awaited, func() { h.polls.serveAgain(req) })
-		return true, nil
-	}
+	return err
+}
+
+// finishEmptyScan continues after a scan that has found no message and ended with err. It records the messages that
+// were skipped, and serves the request again if another scan may find some. Its results are those of tryPop.
+func (h *handler) finishEmptyScan(b *batch, err error) (handled bool, _ error) {
+	req := b.request
 	again := err == nil && req.mayRescan()
 	if again && slices.ContainsFunc(b.parts, (*batchPart).unblocksLane) {
 		return true, h.proposeSkips(h.ChargedTo(req.rpc), b, func() { h.Gate.Retry(req.rpc) })
@@ -261,7 +275,8 @@ func (sc *scanner) addOrdered(b *batch, q *queue, end offset.Queue) error {
 			err = errors.Join(err, sc.addCandidates(b, q, candidates))
 		}
 		allRefused := len(b.parts) > parts && b.remaining == left && b.hasRoom()
-		if err != nil || !allRefused || len(candidates) <= before || limit == OrderedScanMax || b.timeSliceOver() {
+		canFindMore := len(candidates) > before && limit != OrderedScanMax
+		if err != nil || !allRefused || !canFindMore || b.timeSliceOver() {
 			return err
 		}
 		b.parts[parts].release()
@@ -282,7 +297,11 @@ func (sc *scanner) reserveExpired(b *batch, q *queue) (candidates []candidate) {
 		if b.mustLeave(lease.Message) {
 			return true
 		}
-		return q.reservedOffsets[lease.Message] || q.isRetry() && (lease.Lane != b.retryLane || q.isFromOtherTopic(lease.Message, b)) || isExhausted(b.group, lease)
+		if q.reservedOffsets[lease.Message] {
+			return true
+		}
+		isForeignRetry := q.isRetry() && (lease.Lane != b.retryLane || q.isFromOtherTopic(lease.Message, b))
+		return isForeignRetry || isExhausted(b.group, lease)
 	}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, b.now, b.remaining, skip) {
 		if len(candidates) > 0 && lease.Message-candidates[0].offset > OffsetSpanMax {
@@ -402,7 +421,8 @@ func (sc *scanner) read(b *batch, part *batchPart, first offset.Queue, count int
 	for {
 		next, err = sc.readToHole(b, part, first, count, candidates)
 		done := int(next - first)
-		if err != nil || done == 0 || done == count || !b.hasRoom() || b.topic == nil || !b.topic.Compacted() {
+		stoppedMidway := err == nil && done != 0 && done != count
+		if !stoppedMidway || !b.hasRoom() || b.topic == nil || !b.topic.Compacted() {
 			return next, err
 		}
 		if first, count = next, count-done; candidates != nil {

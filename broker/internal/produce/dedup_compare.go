@@ -114,8 +114,8 @@ func sameMessage(a, b *message.Message, compareIDs bool) bool {
 		}
 		return p
 	}
-	return a.Topic == b.Topic && a.Flag == b.Flag && (a.SysFlag^b.SysFlag)&^hosts == 0 && a.ReconsumeTimes == b.ReconsumeTimes &&
-		bytes.Equal(a.Body, b.Body) && maps.Equal(content(a), content(b))
+	sameHeader := a.Topic == b.Topic && a.Flag == b.Flag && (a.SysFlag^b.SysFlag)&^hosts == 0 && a.ReconsumeTimes == b.ReconsumeTimes
+	return sameHeader && bytes.Equal(a.Body, b.Body) && maps.Equal(content(a), content(b))
 }
 
 // isDeliverable reports whether a stored message has been or may still be delivered, so that a duplicate of it can be

@@ -44,7 +44,8 @@ func unsupportedProperty(name, value, properties string, sent *ingest.Properties
 	switch name {
 	case message.PropertyPriority: // RocketMQ ignores a priority that is negative or not a number, or is on a message of another type
 		_, ordered := message.Property(properties, message.PropertyShardingKey)
-		if n, err := strconv.ParseInt(value, 10, 32); err == nil && n >= 0 && !ordered && !sent.Transaction && !sent.Scheduled && !sent.Delayed() {
+		isOtherType := ordered || sent.Transaction || sent.Scheduled || sent.Delayed()
+		if n, err := strconv.ParseInt(value, 10, 32); err == nil && n >= 0 && !isOtherType {
 			return "only a topic of type PRIORITY has priorities; set the type with raftmq topic create --type PRIORITY, when every member runs a release that has it"
 		}
 	case message.PropertyInnerNum:

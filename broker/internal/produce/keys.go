@@ -19,7 +19,8 @@ func isOutdated(r *rpc.Request, t *state.Topic) bool {
 	}
 	layout, told := r.Ext.Get(topicattr.LayoutField)
 	_, hashed := r.Ext.Get(topicattr.SelectorField)
-	return told && (layout != cmp.Or(is.Layout, topicattr.NoLayout) || is.Layout != "" && hashed != (is.Selector != topicattr.Jump))
+	usesOtherSelector := is.Layout != "" && hashed != (is.Selector != topicattr.Jump)
+	return told && (layout != cmp.Or(is.Layout, topicattr.NoLayout) || usesOtherSelector)
 }
 
 // chooseQueueByKey keeps each key of a compacted topic in one queue, because a value in another would stay for ever. It
@@ -67,10 +68,12 @@ func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
 // answer matters to it: another send may have decided otherwise, or the route would show a part of the queues.
 func (d *draft) awaitCatalog(s *sender, t *state.Topic, selector topicattr.Selector) bool {
 	is := t.Described()
-	if !is.Unplaced && selector == is.Selector || !s.placements.Report(t, selector) {
+	isRecorded := !is.Unplaced && selector == is.Selector
+	if isRecorded || !s.placements.Report(t, selector) {
 		return false
 	}
-	if !is.Unplaced && is.Selector != topicattr.Undecided || time.Until(d.r.Deadline) < 5*rpc.GateRetry {
+	isDecided := !is.Unplaced && is.Selector != topicattr.Undecided
+	if isDecided || time.Until(d.r.Deadline) < 5*rpc.GateRetry {
 		return false
 	}
 	s.Gate.Park(d.r, rpc.Refuse(rpc.ErrUnavailable, "topic %s is being recorded in the cluster catalog; try again", t.Name))

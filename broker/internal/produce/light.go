@@ -104,7 +104,8 @@ func (d *draft) listBatch(s *sender) error {
 // there.
 func (d *draft) checkBatchHeader() error {
 	for name, value := range message.Properties(d.header.Properties) {
-		if name != message.PropertyMultiDispatch && name != message.PropertyLiteTopic || strings.TrimSpace(value) == "" {
+		namesLightQueues := name == message.PropertyMultiDispatch || name == message.PropertyLiteTopic
+		if !namesLightQueues || strings.TrimSpace(value) == "" {
 			continue
 		}
 		if d.intent.isCopy() {

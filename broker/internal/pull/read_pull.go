@@ -82,16 +82,23 @@ func (p *puller) read(r *rpc.Request, q *pull) pullResult {
 		q.grant.Settle(0, 0)
 		return homeResult(q)
 	}
+	var res pullResult
 	if q.light != nil {
-		res := q.readLight(p, r)
-		if res.count == 0 {
-			r.ReleaseReply()
-		}
+		res = q.readLight(p, r)
 		p.addSkips(q, &res)
-		q.grant.Settle(res.count, len(res.body))
-		return res
+	} else {
+		p.readQueue(r, q, &res)
 	}
-	res := pullResult{held: p.State.Range(q.key)}
+	if res.count == 0 {
+		r.ReleaseReply()
+	}
+	q.grant.Settle(res.count, len(res.body))
+	return res
+}
+
+// readQueue fills in res for a pull from a queue of a topic.
+func (p *puller) readQueue(r *rpc.Request, q *pull, res *pullResult) {
+	res.held = p.State.Range(q.key)
 	switch from := q.from; {
 	case res.held.Max == 0:
 		res.status, res.next = statusEmpty, 0
@@ -105,14 +112,9 @@ func (p *puller) read(r *rpc.Request, q *pull) pullResult {
 	case from > res.held.Max:
 		res.status, res.next = statusBeyondEnd, res.held.Max
 	default:
-		p.scan(r, q, &res)
-		p.addSkips(q, &res)
+		p.scan(r, q, res)
+		p.addSkips(q, res)
 	}
-	if res.count == 0 {
-		r.ReleaseReply()
-	}
-	q.grant.Settle(res.count, len(res.body))
-	return res
 }
 
 func (p *puller) unitBuffer() *[]consumequeue.Unit {

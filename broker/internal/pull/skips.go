@@ -28,7 +28,10 @@ type contest struct {
 // contestOf returns the contest of a checked pull, or nil if it cannot skip anything.
 func contestOf(s *state.State, q *pull) *contest {
 	in, h := &q.instance, &q.header
-	if in.Broadcasting || len(in.Variants) == 0 || q.light != nil && s.Group(q.group.Name) == nil {
+	if in.Broadcasting || len(in.Variants) == 0 {
+		return nil
+	}
+	if q.light != nil && s.Group(q.group.Name) == nil {
 		return nil
 	}
 	var own instances.Filter

@@ -58,7 +58,8 @@ type turnQueue struct {
 	light string
 }
 
-// turn names a queue of a lite pull consumer. The methods of turns ignore nil, which stands for any other consumer.
+// turn identifies one queue of one lite pull consumer. Other kinds of consumer have a nil *turn, which the methods of
+// turns ignore.
 type turn struct {
 	consumer turnConsumer
 	queue    turnQueue

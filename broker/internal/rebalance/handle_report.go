@@ -48,7 +48,8 @@ func (h *heartbeats) report(r *rpc.Request) error {
 // caller then answers r.
 func (h *heartbeats) reportToLeader(r *rpc.Request, data *protocol.HeartbeatData) bool {
 	leader := h.roles.Load()
-	if !leader.HasRemoteLeader() || r.Forwarded || !r.MustReport && !h.needsSetup(data) {
+	canReport := leader.HasRemoteLeader() && !r.Forwarded
+	if !canReport || (!r.MustReport && !h.needsSetup(data)) {
 		return false
 	}
 	conn := r.Conn.ID()

@@ -50,7 +50,8 @@ func (kv *KV) isStoredHere() bool { return kv.group() == kv.registrar.options.Na
 // send sends the entries to a NameServer at which this member is registered as the leader, unless it has them.
 func (kv *KV) send(ctx context.Context, ns *nameServer) error {
 	access := kv.state.Access()
-	if !ns.servesKV || !kv.isStoredHere() || ns.hasKV && ns.kvVersion == access.Version {
+	isUpToDate := ns.hasKV && ns.kvVersion == access.Version
+	if !ns.servesKV || !kv.isStoredHere() || isUpToDate {
 		return nil
 	}
 	client := kv.registrar.client

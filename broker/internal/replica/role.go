@@ -16,7 +16,7 @@ type Role struct {
 	Ready    bool             // … and its LeaderStart entry of this term was applied (design D19)
 }
 
-// HasRemoteLeader reports whether somebody else is the leader.
+// HasRemoteLeader reports whether another member is the leader.
 func (r Role) HasRemoteLeader() bool { return !r.IsLeader && r.Leader != "" }
 
 // Roles holds the current role. Only leadership.run sets it.

@@ -34,8 +34,8 @@ func (a *allowance) headroomBytes() int64 {
 	return a.consuming
 }
 
-// countAllowance updates t.allowance if that is due. room is the free space above the reserve of a disk with so many
-// logs.
+// countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk, and logs is
+// the number of logs that share it.
 func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, room, logs int64) {
 	a, began := &t.allowance, time.Now()
 	if began.Before(a.nextCount) {

@@ -17,8 +17,8 @@ import (
 // when a disk runs short. The interval then has no unread message, and is removed like any other.
 
 const (
-	// carryFactor is how many times larger than the copies the log must be that they free: the oldest interval, or else
-	// the whole log. So carrying always gains space, and at most doubles what is written.
+	// carryFactor is the least ratio of the log that is freed (the oldest interval, or else the whole log) to the copies
+	// that free it. So carrying always gains space, and at most doubles what is written.
 	carryFactor = 2
 	// carriedMax is the most messages that a broker group carries. Each takes 32 bytes of memory on every member.
 	carriedMax = 2_000_000

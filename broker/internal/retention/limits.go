@@ -144,7 +144,8 @@ func (v *LogView) OldestInterval() (end state.Boundary, ok bool) {
 // delay, or until the last check of a transaction that was first checked after two hours.
 func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 	end, ok := v.OldestInterval()
-	if !ok || v.isUnarchived(end) || end.Index > v.needed || v.waiting > 0 && end.End > v.waiting {
+	hasPending := v.waiting > 0 && end.End > v.waiting
+	if !ok || v.isUnarchived(end) || end.Index > v.needed || hasPending {
 		return 0, false
 	}
 	tooLarge := l.bytes > 0 && int64(v.next-end.End) >= l.bytes // the limit is reached even without this interval
@@ -171,7 +172,9 @@ func (l Limits) open(now time.Time) bool {
 	hour, minute, second := now.Clock()
 	of := time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
 	for _, at := range l.at {
-		if since := of - at; since >= 0 && since < time.Hour || since+24*time.Hour < time.Hour {
+		since := of - at
+		openedToday, openedYesterday := since >= 0 && since < time.Hour, since+24*time.Hour < time.Hour
+		if openedToday || openedYesterday {
 			return true
 		}
 	}

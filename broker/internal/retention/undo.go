@@ -53,7 +53,9 @@ func (e *expirer) noteRetention(ctx context.Context) error {
 	configured, _ := e.settings.RetentionTime()
 	present, period := cmp.Or(configured, undo.Unlimited), e.settings.Undo(e.groupTime()).Period
 	noted := e.state.RetentionHistory(undo.BrokerGroup)
-	if noted.Present == present && noted.Period == period || noted.Present == 0 && period == 0 {
+	isUnchanged := noted.Present == present && noted.Period == period
+	isUnused := noted.Present == 0 && period == 0
+	if isUnchanged || isUnused {
 		return nil
 	}
 	if _, err := rpc.ProposeAndWait(ctx, e.proposer.ProposeReserved, state.AppendNoteRetention(nil, present, period), 1); err != nil {

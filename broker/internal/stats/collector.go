@@ -40,13 +40,13 @@ type Sources struct {
 	Skips       func(group string) []protocol.Skips // the recent ones
 }
 
-// DiskOutlook is broker.DiskOutlook.
+// DiskOutlook says how far the disk is from full. broker.DiskOutlook documents the fields.
 type DiskOutlook struct {
 	Held, Room, FreeMin int64
 	Deletes             bool
 }
 
-// LogHolder is broker.LogHolder.
+// LogHolder names what keeps retention from removing the oldest part of the log. It is zero on followers.
 type LogHolder struct{ Kind, ConsumerGroup, Topic string }
 
 // Throttled counts the requests that one quota has delayed or refused in one direction.

@@ -79,7 +79,10 @@ func (d *distribution) String() string {
 	}{{"<=0ms", 1}, {"0~10ms", 10}, {"10~50ms", 50}, {"50~100ms", 100}, {"100~200ms", 200}, {"200~500ms", 500}, {"500ms~1s", 1000},
 		{"1~2s", 2000}, {"2~3s", 3000}, {"3~4s", 4000}, {"4~5s", 5000}, {"5~10s", 10_000}, {"10s~", 0}} {
 		n := int64(0)
-		for ; bucket < bucketCount && (s.below == 0 || bucket < len(bucketBounds) && bucketBounds[bucket] <= s.below); bucket++ {
+		includes := func(bucket int) bool {
+			return s.below == 0 || (bucket < len(bucketBounds) && bucketBounds[bucket] <= s.below)
+		}
+		for ; bucket < bucketCount && includes(bucket); bucket++ {
 			n += counts[bucket]
 		}
 		fmt.Fprintf(&b, "[%s]:%d ", s.name, n)
