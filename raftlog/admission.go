@@ -105,7 +105,7 @@ func (n *Node) SnapshotBytesAt(index offset.Index) int64 {
 	return meta.stateBytes
 }
 
-// isShort is diskspace.Needs.IsShort for a follower of this leader.
+// isShort reports whether a follower's disk is so full that it would refuse sends as the leader, or soon would.
 func (a *admission) isShort(id ServerID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -150,8 +150,8 @@ func (a *admission) note(to raft.ServerID, level uint32) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	note.SetAside = a.setAside
-	note.Dispensable = len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to)) ||
-		slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
+	isNonVoter := len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to))
+	note.Dispensable = isNonVoter || slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
 	return note.Encode()
 }
 
@@ -219,7 +219,8 @@ func (a *admission) update() (informed bool) {
 	if len(a.group.Absent) == 0 && offset.Index(now.commit) >= in.log.LastIndex() && !a.needs.IsShort(a.group.Leader.Report) {
 		a.settled = now
 	}
-	return silent == 0 || len(a.group.Followers) >= a.group.FollowersNeeded && limits[diskspace.Ordinary].bytes > appended
+	hasMajority := len(a.group.Followers) >= a.group.FollowersNeeded
+	return silent == 0 || (hasMajority && limits[diskspace.Ordinary].bytes > appended)
 }
 
 // gatherLocked sets a.group. It returns the number of voters that may be reachable but have not answered in this term.
@@ -307,7 +308,8 @@ type diskLimit struct {
 
 // overdraws reports whether a consumer's proposal after admitted bytes lies in the space that is set aside.
 func (ls *diskLimits) overdraws(p diskspace.Priority, admitted int64) bool {
-	return ls != nil && (p == diskspace.Consuming || p == diskspace.Unblocking) && ls[p].overdraft > 0 && admitted >= ls[p].setAsideFrom
+	isConsumer := p == diskspace.Consuming || p == diskspace.Unblocking
+	return ls != nil && isConsumer && ls[p].overdraft > 0 && admitted >= ls[p].setAsideFrom
 }
 
 // refusal returns why a proposal of size bytes is refused after admitted bytes, or "" if it is not. A proposal may

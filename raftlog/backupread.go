@@ -68,8 +68,10 @@ func (b *BackupReader) understand(content []byte) error {
 		return fmt.Errorf("%s: %w", manifestPart, err)
 	}
 	uuid, err := hex.DecodeString(m.UUID)
-	if err != nil || copy(b.group[:], uuid) != len(b.group) || m.Format < 1 || m.FirstIndex < 1 || m.LastIndex < m.FirstIndex ||
-		m.FirstPosition < 0 || m.EndPosition <= m.FirstPosition {
+	validIndexes := m.FirstIndex >= 1 && m.LastIndex >= m.FirstIndex
+	validPositions := m.FirstPosition >= 0 && m.EndPosition > m.FirstPosition
+	validGroup := err == nil && copy(b.group[:], uuid) == len(b.group)
+	if !validGroup || m.Format < 1 || !validIndexes || !validPositions {
 		return fmt.Errorf("%s: group %q, format %d, entries %d to %d", manifestPart, m.UUID, m.Format, m.FirstIndex, m.LastIndex)
 	}
 	return nil
@@ -77,8 +79,8 @@ func (b *BackupReader) understand(content []byte) error {
 
 // broken is an error of reading a part: of the archive, or of the source.
 func broken(err error) error {
-	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, errImage) || errors.Is(err, commitlog.ErrCorrupt) ||
-		errors.Is(err, commitlog.ErrLength) || errors.Is(err, commitlog.ErrMagic) {
+	isBadRecord := errors.Is(err, commitlog.ErrCorrupt) || errors.Is(err, commitlog.ErrLength) || errors.Is(err, commitlog.ErrMagic)
+	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, errImage) || isBadRecord {
 		return fmt.Errorf("%w: %w", ErrBackup, err)
 	}
 	return err

@@ -226,7 +226,8 @@ func (c *copies) shortage(ctx context.Context, in *instance, s *copyState, b wir
 		}
 		return size+size/4+c.margin(s.room.Held+size) <= s.room.Spare // small messages add a quarter in indexes
 	}
-	if time.Since(s.askedAt) >= grantTime || s.granted > 0 && (s.granted >= grantBytesMax || !fits()) {
+	isGrantUsedUp := func() bool { return s.granted > 0 && (s.granted >= grantBytesMax || !fits()) }
+	if time.Since(s.askedAt) >= grantTime || isGrantUsedUp() {
 		match, _, _ := peer.Progress(b.Term)
 		_, room, err := in.net.Room(ctx, name, peer.Address())
 		if err != nil {

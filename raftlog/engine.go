@@ -25,8 +25,8 @@ const (
 	settleMax = 5 * time.Second
 )
 
-// engine is raft between the files of a member and the other members. It has one raft instance at a time, and replaces
-// it when an image is installed.
+// engine runs hashicorp/raft on a member's storage and network. It has one raft instance at a time, and replaces it
+// when a snapshot is installed.
 type engine struct {
 	opts  *Options
 	self  ServerID
@@ -272,18 +272,18 @@ func (e *engine) others() (ids []ServerID) {
 	return ids
 }
 
-// ackedBy is when the newest request was sent that a member has accepted from this one as the leader of term.
+// ackedBy returns the send time of the newest request that a member has accepted from this one as the leader of term.
 func (e *engine) ackedBy(id ServerID, term uint64) time.Time {
 	_, acked, _ := e.net.Peer(raft.ServerID(id)).Progress(term)
 	return acked
 }
 
-// imageOf asks a member for its copy of an image.
+// imageOf asks a member for its copy of a snapshot.
 func (e *engine) imageOf(ctx context.Context, id ServerID, index offset.Index, take func(*wire.Offer) error) error {
 	return e.net.Peer(raft.ServerID(id)).Image(ctx, index, take)
 }
 
-// matchOf is how far a member's log is known to reach.
+// matchOf returns the highest index that a member's log is known to have.
 func (e *engine) matchOf(id ServerID) offset.Index {
 	in := e.running()
 	if in == nil {
@@ -304,7 +304,8 @@ func (e *engine) appliedIndex() offset.Index {
 	return 0
 }
 
-// standing is what the disk held when this process opened it, and what it knows to be committed (wire.Member).
+// standing returns the last index and the term that were on disk when this process opened the log, and the commit index
+// (see wire.Member).
 func (e *engine) standing() (held offset.Index, term uint64, commit offset.Index) {
 	if !e.store.isOpen() {
 		return 0, 0, 0

@@ -8,7 +8,7 @@ import (
 
 // This file has the rule that says who is fit to lead (design D50). handover.go acts on it.
 
-// Defect is what makes a member unfit to lead. A greater one is graver.
+// Defect is a reason why a member is unfit to lead. A greater value is more serious.
 type Defect int
 
 const (

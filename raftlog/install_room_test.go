@@ -95,8 +95,8 @@ func TestAnInstallWithoutRoom(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				installs = installs || strings.Contains(op.Path, imageTmp)
-				if op.Kind != vfs.OpCreate && op.Kind != vfs.OpRename && op.Kind != vfs.OpMkdirAll && op.Kind != vfs.OpPreallocate ||
-					!installs || strings.Contains(op.Path, "/reset-0/") { // a file that gets its old name back finds room for it
+				needsRoom := op.Kind == vfs.OpCreate || op.Kind == vfs.OpRename || op.Kind == vfs.OpMkdirAll || op.Kind == vfs.OpPreallocate
+				if !needsRoom || !installs || strings.Contains(op.Path, "/reset-0/") { // a file that gets its old name back finds room for it
 					return nil
 				}
 				seen++

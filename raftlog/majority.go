@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// sufficeWithout is Node.ConfirmWithout. The lease says less: it lasts on after the voter that made the majority has
-// died.
+// sufficeWithout returns nil once a majority of the voters, not counting member, has answered this leader. The leader
+// lease is not proof enough: it outlasts the death of the voter that completed the majority.
 func (m *members) sufficeWithout(ctx context.Context, member string) error {
 	in, err := m.leading()
 	if err != nil {

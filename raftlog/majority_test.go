@@ -94,8 +94,8 @@ func TestAGroupThatCanDoWithoutAMember(t *testing.T) {
 					if living > len(names)/2 != (err == nil) {
 						t.Errorf("%d of %d members live without %s: %v", living, len(names), member, err)
 					}
-					if err != nil && !errors.Is(err, ErrNotAppended) || errors.Is(err, ErrNoMajority) && dead > 1 &&
-						!strings.Contains(err.Error(), gone+"@") && gone != member {
+					mustNameGone := errors.Is(err, ErrNoMajority) && dead > 1 && gone != member
+					if (err != nil && !errors.Is(err, ErrNotAppended)) || (mustNameGone && !strings.Contains(err.Error(), gone+"@")) {
 						t.Errorf("%s is dead, and the answer is: %v", gone, err)
 					}
 				}

@@ -33,8 +33,8 @@ type pacer struct {
 	baseline    time.Duration // the commit time without queuing
 }
 
-// hold says that a batch waits until it has so many proposals, but no longer than limit once nothing is in flight. The
-// zero value holds nothing.
+// hold makes a batch wait until it has a number of proposals, but no longer than limit once nothing is in flight. The
+// zero value delays nothing.
 type hold struct {
 	proposals int
 	limit     time.Duration

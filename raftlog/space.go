@@ -150,7 +150,8 @@ func (w *spaceWatch) measure() {
 	w.measured()
 }
 
-// DiskContents is diskspace.Share.Contents for this member. The results are zero while it does not run.
+// DiskContents records the position from which this member's log is needed, and returns the contents of that log and of
+// the other logs on its disk. The results are zero while it does not run.
 func (n *Node) DiskContents(neededFrom offset.Physical) (own diskspace.Contents, others []diskspace.Contents) {
 	if share := n.space.share.Load(); share != nil {
 		return share.Contents(neededFrom)
@@ -232,7 +233,8 @@ func (w *spaceWatch) answer(encoded []byte) []byte {
 func (w *spaceWatch) admitReplicated(entries []commitlog.Entry) error {
 	m := w.last.Load()
 	note, hasNote := w.leaderNote()
-	if m.encoded == nil || !w.opts.reportsDisk(w.opts.Level) || hasNote && !note.Dispensable {
+	isNeeded := hasNote && !note.Dispensable
+	if m.encoded == nil || !w.opts.reportsDisk(w.opts.Level) || isNeeded {
 		return nil
 	}
 	end := w.store.log.NextPosition()

@@ -19,7 +19,7 @@ const (
 	stopMax = 25 * time.Second
 )
 
-// fate is how a member ends: by its first fatal error, or because it is told to.
+// fate records why a member ends: its first fatal error, or a request to stop.
 type fate struct {
 	log func(error) // says what has failed
 	cut func()      // ends the member's traffic

@@ -46,7 +46,7 @@ func (s *successions) changed(now Leadership) {
 		return
 	}
 	switch {
-	case now.Self && s.known.Self && !s.told: // it was deposed before its reign began, so it still follows the leader before that
+	case now.Self && s.known.Self && !s.told: // it was deposed before it began to lead, so it still follows the leader before that
 		s.last.Now = now
 	case now.Self:
 		s.last, s.told = Succession{Now: now, Former: s.known, Cause: s.causeLocked(), FormerHeard: heard}, false
@@ -94,8 +94,8 @@ func (s *successions) offered() {
 	s.handed = s.known
 }
 
-// Succession returns how this member became leader last; the zero value if it never did. Leaders ask when their reign
-// has begun.
+// Succession returns how this member became leader last; the zero value if it never did. Leaders ask at the start of
+// their term.
 func (n *Node) Succession() Succession { return n.successions.tell() }
 
 func (s *successions) tell() Succession {

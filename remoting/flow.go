@@ -75,7 +75,10 @@ func (f *flowControl) busy() bool { return f.inFlight.Load() > 0 || f.parked.Loa
 // crowded reports whether this connection has too many unanswered requests or unsent responses. A client ignores its
 // unsent bytes and keeps reading, because most of what it reads are the responses to those requests.
 func (f *flowControl) crowded() bool {
-	return f.inFlight.Load() >= int64(f.conn.o.limits.InFlight) || f.inFlightSize.Load() >= f.conn.o.limits.ConnInFlightSize || f.conn.o.serves && f.backlogged()
+	if f.inFlight.Load() >= int64(f.conn.o.limits.InFlight) || f.inFlightSize.Load() >= f.conn.o.limits.ConnInFlightSize {
+		return true
+	}
+	return f.conn.o.serves && f.backlogged()
 }
 
 // backlogged reports whether the unsent bytes exceed a quarter of ReplyQueue, or a quarter of what all connections

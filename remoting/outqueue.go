@@ -173,7 +173,9 @@ func (q *outQueue) retire() {
 // resize notes that n more bytes wait, or fewer. total hears of it when it is worth the traffic between processors.
 func (q *outQueue) resize(n int64) {
 	size := q.size.Add(n)
-	if d := size - q.counted; d >= writeBufferSize || d <= -writeBufferSize || size == 0 && d != 0 {
+	d := size - q.counted
+	hasEmptied := size == 0 && d != 0
+	if d >= writeBufferSize || d <= -writeBufferSize || hasEmptied {
 		q.total.Add(d)
 		q.budget.Add(d)
 		q.counted = size

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// fieldRoom is where the Ext of most requests lies.
+// fieldRoom is inline storage for the Ext fields of most requests.
 type fieldRoom [16]protocol.Field
 
 // fieldRooms are those of requests that are packed.

@@ -6,10 +6,10 @@ import (
 )
 
 const (
-	// turnMax is how much may wait for the peer when a large answer is made.
+	// turnMax is the most bytes that may be queued for the peer when a large response is built.
 	turnMax = 1 << 20
-	// turnsAtOnce is how many of the answers that waited are made at once: one that waits for a disk does not hold up the
-	// others.
+	// turnsAtOnce is how many of the waiting responses are built in parallel, so that one that waits for a disk does not
+	// hold up the others.
 	turnsAtOnce = 4
 )
 

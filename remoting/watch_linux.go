@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	// wakesAtOnce is how many connections one system call tells of.
+	// wakesAtOnce is the most connections that one system call reports.
 	wakesAtOnce = 128
-	// idleLooks is how often within the idle timeout it is looked for idle connections, at most: each time at all that
-	// rest.
+	// idleLooks is the most scans for idle connections within one idle timeout. Each scan covers all resting connections.
 	idleLooks = 100
 )
 

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// placesKept is how many places of records in sealed segments stay in memory, four bytes each: a log may have
-	// billions. Those that were read last stay.
+	// placesKept is how many record positions of sealed segments stay in memory, at four bytes each; a log may have
+	// billions. The most recently read ones stay.
 	placesKept = 32 << 20
 	// awakeMin is of how many segments they stay in any case.
 	awakeMin = 4

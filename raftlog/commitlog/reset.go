@@ -48,7 +48,7 @@ func (l *Log) isEmptyAt(target place) bool {
 	return l.first == target && l.next == target && l.w.active.first == target && l.w.active.written == 0
 }
 
-// firstSegment returns the file with which a log begins anew, with space for a record of so many bytes.
+// firstSegment returns the file with which a reset log begins, with space for a record of need bytes.
 func (l *Log) firstSegment(need int64) (*spare, error) {
 	s, err := l.takeSpare()
 	switch smallest := l.opts.smallestSegment(); {
@@ -74,7 +74,7 @@ func (l *Log) firstSegment(need int64) (*spare, error) {
 	return s, err
 }
 
-// resetFor has the log begin at target, with space for a record of so many bytes.
+// resetFor makes the log begin at target, with space for a record of need bytes.
 func (l *Log) resetFor(target place, need int64) error {
 	if l.isEmptyAt(target) { // Open has finished an interrupted reset
 		return fullError(l.w.active.file.Preallocate(SegmentHeaderSize + need))

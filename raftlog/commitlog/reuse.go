@@ -5,8 +5,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// reachBytes is how far ahead of the records the reach of a segment is set. A start after a crash reads so much behind
-// the end, at most.
+// reachBytes is how far beyond the last record a segment's reach is set. Recovery after a crash reads at most this much
+// beyond the end.
 const reachBytes = 32 << 20
 
 // reuse makes a segment that retention has taken off the list, and that nobody reads, the next spare. An fsync takes

@@ -94,8 +94,8 @@ func TestAFullDiskEndsNoLog(t *testing.T) {
 			o.Flush = flush
 			l, want := mustOpen(t, o), newModel()
 			fired := failNth(m, n, func(op *vfs.Op) bool {
-				return op.Kind == vfs.OpCreate || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpRename ||
-					op.Kind == vfs.OpWrite && op.Offset == 0 && strings.Contains(op.Path, sparePrefix)
+				startsSpare := op.Kind == vfs.OpWrite && op.Offset == 0 && strings.Contains(op.Path, sparePrefix)
+				return op.Kind == vfs.OpCreate || op.Kind == vfs.OpPreallocate || op.Kind == vfs.OpRename || startsSpare
 			}, func(*vfs.Op) error { return syscall.ENOSPC })
 			for range 4 {
 				entries := entriesFrom(want.next(), 1, 900, 900, 900, 900, 900, 900, 900)

@@ -14,7 +14,7 @@ const (
 	// 32 MiB, and 2.4 times with 8.
 	stretchesKept = 256
 	stretchesMax  = 512
-	// stretchesIdle is how long nobody reads until their memory is given back.
+	// stretchesIdle is the time without a read after which their memory is released.
 	stretchesIdle = 2 * time.Second
 )
 

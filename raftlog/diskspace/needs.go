@@ -18,7 +18,8 @@ func (n Needs) Left(r Report) int64 {
 	return r.Free - r.Promised - r.Reserve - n.Total()
 }
 
-// Room is Report.Room with these needs. Copies alone set no limit for sends, because the broker checks those.
+// Room returns how many bytes entries of priority p may take on the disk of r, once n is set aside. Copies alone set no
+// limit for sends, because the broker checks those.
 func (n Needs) Room(r Report, p Priority) int64 {
 	if p != Ordinary || n.Total() == n.Copies {
 		return r.Room(p, 0)

@@ -14,7 +14,7 @@ type HAStatus struct {
 	MasterCommitLogMaxOffset int64          `json:"masterCommitLogMaxOffset"`
 }
 
-// HAFollower is where a follower stands. Times are in ms.
+// HAFollower is a follower's replication status. Times are in ms.
 type HAFollower struct {
 	LastReadTimestamp       int64  `json:"lastReadTimestamp"`
 	LastWriteTimestamp      int64  `json:"lastWriteTimestamp"`
@@ -24,7 +24,7 @@ type HAFollower struct {
 	TransferredByteInSecond int64  `json:"transferredByteInSecond"`
 }
 
-// HAConnection is where a follower stands as its leader knows it. Offsets are positions in the log.
+// HAConnection is a follower's replication status, as its leader sees it. Offsets are positions in the log.
 type HAConnection struct {
 	Addr                    string `json:"addr"`
 	Diff                    int64  `json:"diff"`
@@ -40,7 +40,7 @@ func (s HAStatus) Encode() []byte {
 }
 func (s *HAStatus) Decode(b []byte) error { return decode(b, s) }
 
-// Epoch is a reign and the part of the log that it wrote. Source: EpochEntry.
+// Epoch is a leader's term and the part of the log that it wrote. Source: EpochEntry.
 type Epoch struct {
 	EndOffset   int64 `json:"endOffset"`
 	Epoch       int32 `json:"epoch"`

@@ -52,7 +52,8 @@ func (i ConsumerRunningInfo) Encode() []byte {
 }
 func (i *ConsumerRunningInfo) Decode(b []byte) error { return decode(b, i) }
 
-// ConsumeResult is what a client made of one message: the answer to code 309. Source: ConsumeMessageDirectlyResult.
+// ConsumeResult is a client's result of consuming one message: the answer to code 309. Source:
+// ConsumeMessageDirectlyResult.
 type ConsumeResult struct {
 	AutoCommit     bool   `json:"autoCommit"`
 	ConsumeResult  string `json:"consumeResult"` // CR_SUCCESS, CR_LATER, …

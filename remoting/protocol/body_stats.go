@@ -1,6 +1,6 @@
 package protocol
 
-// BrokerStatsItem is how much something grew in a span. Source: BrokerStatsItem.
+// BrokerStatsItem is the increase of a counter over a period. Source: BrokerStatsItem.
 type BrokerStatsItem struct {
 	AvgPT float64 `json:"avgpt"` // in a request
 	Sum   int64   `json:"sum"`

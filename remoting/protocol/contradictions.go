@@ -14,7 +14,7 @@ type Contradiction struct {
 	Wishes []Wish `json:"wishes"`
 }
 
-// Wish is what some clients want of a topic.
+// Wish is one filter for a topic, or the lack of a subscription to it, with the clients that have it.
 type Wish struct {
 	Type    string   `json:"type,omitempty"`   // TAG or SQL92
 	Filter  string   `json:"filter,omitempty"` // "": they are not subscribed

@@ -41,7 +41,7 @@ func (r Receipt) String() string {
 	return string(strconv.AppendInt(text, r.QueueOffset, 10))
 }
 
-// receiptMax is what the text of a receipt may have, many times what a client makes.
+// receiptMax is the longest text of a receipt, many times the length that clients produce.
 const receiptMax = 1024
 
 // ParseReceipt reads the text of a receipt. What clients append to it is ignored: RocketMQ's proxy adds the position in

@@ -31,7 +31,9 @@ func TestAFileIsOldOrNew(t *testing.T) {
 		remove()
 		ended = left == fsys
 		content, ok, err := Read(left, "a/b/file")
-		if got := string(content); err != nil || !ok || got != "old" && got != "new" || ended && got != "new" {
+		got := string(content)
+		isAllowed := got == "new" || (got == "old" && !ended)
+		if err != nil || !ok || !isAllowed {
 			t.Errorf("crash at step %d leaves %q, %v, %v", step, got, ok, err)
 		}
 		seen[string(content)]++

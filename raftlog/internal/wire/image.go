@@ -20,7 +20,7 @@ import (
 //	→ chunk …   bytes of the state; an empty chunk ends them
 //	← answer …  working, at least each second while the receiver switches; then done | refused
 //
-// An answer is u8 code, u64 term, u8+reason. A member that lacks an image asks for a copy on another kind of
+// An answer is u8 code, u64 term, u8+reason. A member that lacks a snapshot asks for a copy on another kind of
 // connection:
 //
 //	→ want      u64 index
@@ -73,7 +73,7 @@ func (l *link) readInstallAnswer() (installAnswer, error) {
 	return a, s.end()
 }
 
-// sendInstall sends the frame that begins an image.
+// sendInstall sends the frame that begins a snapshot.
 func (l *link) sendInstall(term uint64, image Image) error {
 	b := binary.BigEndian.AppendUint64(appendFrameHeader(nil, frameInstall), term)
 	return l.send(endFrame(append(b, image.Describe()...), 0))
@@ -112,7 +112,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *r
 	return nil
 }
 
-// install offers an image, streams it if it is wanted, and returns the last answer.
+// install offers a snapshot, streams it if it is wanted, and returns the last answer.
 func (p *Peer) install(ctx context.Context, l *link, term uint64, image Image) (installAnswer, error) {
 	if err := l.sendInstall(term, image); err != nil {
 		return installAnswer{}, err
@@ -133,7 +133,8 @@ func (p *Peer) install(ctx context.Context, l *link, term uint64, image Image) (
 	}
 }
 
-// sendChunks sends the state of an image. A damaged one is not ended, so that nobody takes it for whole.
+// sendChunks sends the state of a snapshot. It does not end the stream of a damaged one, so that the receiver cannot
+// take it for complete.
 func (l *link) sendChunks(ctx context.Context, state io.Reader, moves func()) error {
 	buf := make([]byte, frameHeaderBytes+chunkBytes)
 	for ended := false; !ended; moves() {
@@ -160,7 +161,7 @@ func chunk(b []byte) []byte {
 	return endFrame(b, 0)
 }
 
-// Offer is an image that another member has.
+// Offer is a snapshot that another member has.
 type Offer struct {
 	From  raft.ServerID
 	Term  uint64 // of the leader that sends it; 0 for a copy that was asked for
@@ -171,7 +172,7 @@ type Offer struct {
 	rest func()       // ends the signs of life
 }
 
-// readOffer reads the frame that begins an image.
+// readOffer reads the frame that begins a snapshot.
 func (l *link) readOffer() (*Offer, error) {
 	l.SetReadDeadline(time.Now().Add(installSilence))
 	body, err := readFrame(l.r, frameInstall, imageHeadMax)
@@ -246,7 +247,7 @@ func (o *Offer) signLife() {
 	}
 }
 
-// serveInstall has the member take in an image of its leader.
+// serveInstall has the member take in a snapshot of its leader.
 func (n *Network) serveInstall(l *link) {
 	o, err := l.readOffer()
 	if errors.Is(err, errFrame) {
@@ -265,7 +266,7 @@ func (n *Network) serveInstall(l *link) {
 	l.sendInstallAnswer(answer)
 }
 
-// Image asks the peer for its copy of an image, and returns what take does with it.
+// Image asks the peer for its copy of a snapshot, and returns what take does with it.
 func (p *Peer) Image(ctx context.Context, index offset.Index, take func(*Offer) error) error {
 	l, err := p.dial(ctx, purposeImage)
 	if err != nil {
@@ -284,7 +285,7 @@ func (p *Peer) Image(ctx context.Context, index offset.Index, take func(*Offer) 
 	return take(o)
 }
 
-// serveImage sends another member the copy of an image that it asks for. Without it, the connection ends.
+// serveImage sends another member the copy of a snapshot that it asks for. Without it, the connection ends.
 func (n *Network) serveImage(l *link) {
 	l.SetReadDeadline(time.Now().Add(progressTimeout))
 	body, err := readFrame(l.r, frameWant, smallFrameMax)

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// leader is what the leader's heartbeats say of its log (design D8): a follower whose replication has stalled while
-// heartbeats come in must not look fresh.
+// leader is the state of the leader's log according to its heartbeats (design D8). A follower whose replication has
+// stalled while heartbeats arrive must not appear up to date.
 type leader struct {
 	mu      sync.Mutex
 	id      raft.ServerID
@@ -29,7 +29,7 @@ func (l *leader) beat(from raft.ServerID, h heartbeat) {
 	l.commit, l.next, l.contact = max(l.commit, h.commit), h.next, time.Now()
 }
 
-// Leader is what the newest heartbeat said: by whom it was, how far the log was committed, and where it ended.
+// Leader returns the sender of the newest heartbeat, its commit index, and the end of its log.
 func (n *Network) Leader() (id raft.ServerID, commit offset.Index, next offset.Physical, contact time.Time) {
 	l := &n.leader
 	l.mu.Lock()

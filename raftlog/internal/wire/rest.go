@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// wakeful is how long ago raft must have called a pipeline before it may rest: calls that follow each other faster are
-	// no polls.
+	// wakeful is the least time between two calls of raft after which a pipeline may go idle. Calls that follow each other
+	// faster are not polls.
 	wakeful = 10 * time.Millisecond
-	// restFor is how soon a follower is told again what it knows.
+	// restFor is how often an idle pipeline repeats its last request to the follower.
 	restFor = 10 * time.Second
 )
 

@@ -33,8 +33,10 @@ func TestJoin(t *testing.T) {
 		"another leader":       {request(5, 1, 4, 1, 2), newer, nil},
 		"too much":             {request(5, 1, 4, 1, 2), large, nil},
 	} {
-		if joined := join(tt.a, tt.b); joined != (tt.want != nil) || joined && !reflect.DeepEqual(tt.a.Entries, tt.want.Entries) ||
-			joined && tt.a.LeaderCommitIndex != tt.want.LeaderCommitIndex {
+		isAsWanted := func() bool {
+			return reflect.DeepEqual(tt.a.Entries, tt.want.Entries) && tt.a.LeaderCommitIndex == tt.want.LeaderCommitIndex
+		}
+		if joined := join(tt.a, tt.b); joined != (tt.want != nil) || (joined && !isAsWanted()) {
 			t.Errorf("%s: %v, %+v", name, joined, tt.a)
 		}
 	}
