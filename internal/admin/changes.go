@@ -138,8 +138,8 @@ var ErrDeadLettersKept = errors.New("its dead letters were kept")
 type Keep struct {
 	Offsets bool
 	Topics  bool // its retry and dead-letter topics. It implies Elsewhere
-	// Elsewhere is what it has in the broker groups to which the operation is not sent. Otherwise those delete that
-	// once they reach the catalog.
+	// Elsewhere keeps the consumer group's data in the broker groups to which the operation is not sent. Without it, they
+	// delete that data once they reach the catalog.
 	Elsewhere bool
 }
 

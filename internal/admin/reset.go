@@ -44,8 +44,10 @@ type Scope struct {
 }
 
 func (s Scope) contains(q client.Queue) bool {
-	topic := s.Topic == q.Topic || s.Topic == "" && !message.IsRetryTopic(q.Topic)
-	return topic && (s.Broker == "" || s.Broker == q.Broker) && (s.QueueID == AllQueues || s.QueueID == q.ID)
+	hasTopic := s.Topic == q.Topic || (s.Topic == "" && !message.IsRetryTopic(q.Topic))
+	hasBroker := s.Broker == "" || s.Broker == q.Broker
+	hasQueue := s.QueueID == AllQueues || s.QueueID == q.ID
+	return hasTopic && hasBroker && hasQueue
 }
 
 // Move is a consumer group's offset in one queue before and after a reset.

@@ -4,5 +4,6 @@ package awake
 
 import "time"
 
-// Suspended is how long the machine has slept since it started, 0 where nobody says so.
+// Suspended returns how long the machine has been suspended since it started. It is 0 on this system, which does not
+// report that.
 func Suspended() time.Duration { return 0 }

@@ -135,7 +135,8 @@ func checkMembers(g *Group) (found []Finding) {
 		if m.Separate && g.Leader != nil {
 			find(SplitGroup, "", "leader", g.Leader.Node)
 		}
-		if !m.Serving && !m.Drained && m.Damage == "" && g.Leader != nil && g.Leader.Serving {
+		isStarting := !m.Serving && !m.Drained && m.Damage == ""
+		if isStarting && g.Leader != nil && g.Leader.Serving {
 			found = append(found, checkCatchingUp(g, m.Node)...)
 		}
 	}
@@ -197,7 +198,9 @@ func checkPeers(g *Group) (found []Finding) {
 // Replicates reports whether a member can acknowledge a write.
 func (g *Group) Replicates(p Peer) bool {
 	failed := slices.ContainsFunc(g.Members, func(m Member) bool { return m.Node == p.Node && m.Failure != "" })
-	return !failed && !p.Down && !p.CutOff && !p.Replaced && p.Stuck == 0 && p.Refused == ""
+	isReachable := !p.Down && !p.CutOff
+	takesEntries := !p.Replaced && p.Stuck == 0 && p.Refused == ""
+	return !failed && isReachable && takesEntries
 }
 
 // voters returns the number of voters, and how many of them replicate.

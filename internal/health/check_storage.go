@@ -41,7 +41,7 @@ type Disk struct {
 	RetentionFits time.Duration // how long the disk keeps messages, if that is less than their retention
 }
 
-// Backlog is broker.Backlog.
+// Backlog is the size of the messages in the log that a consumer group has not read of a topic.
 type Backlog struct {
 	ConsumerGroup, Topic string
 	Bytes                int64
@@ -69,7 +69,8 @@ func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder, backlogs .
 	short := false
 	for _, d := range disks {
 		found = append(found, t.CheckDiskTrend(group, d)...)
-		short = short || len(found) > 0 || isDiskLow(d.Free, d.Reserve) || d.Held != nil && d.Room == 0
+		hasNoRoom := d.Held != nil && d.Room == 0
+		short = short || len(found) > 0 || isDiskLow(d.Free, d.Reserve) || hasNoRoom
 	}
 	switch {
 	case !short:

@@ -42,7 +42,7 @@ const (
 	DiskLowFactor = 2
 	// DiskBurstDivisor divides DiskWindow and DiskHorizon for a second forecast, which notices a sudden rise in time.
 	DiskBurstDivisor = 12
-	// CertificateNotice is how long before its expiry a certificate is reported.
+	// CertificateNotice is how long before its expiry a certificate causes a finding.
 	CertificateNotice = 30 * 24 * time.Hour
 )
 

@@ -11,7 +11,8 @@ type Promotion struct {
 
 	// Release 0.8 refuses a request that has one of these.
 	Absent []string `json:"absent,omitempty"` // nodes without which a majority of the members may begin
-	// SetAside is Promoted.Fenced. The node then only sets that data aside.
+	// SetAside has the lineages, by broker group, that a dry run returned in Promoted.Fenced. The node then only sets that
+	// data aside.
 	SetAside map[string][]string `json:"set_aside,omitempty"`
 }
 

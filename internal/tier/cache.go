@@ -145,7 +145,8 @@ func (c *cache) complete(e *entry, p *page, err error) {
 // that a running read has pinned.
 func (c *cache) findLocked(a address) *entry {
 	e := c.entries[a]
-	if e != nil && e.err != nil && time.Since(e.completed) >= RetryPause && (e.pins == 0 || !IsDamage(e.err)) {
+	isOldFailure := e != nil && e.err != nil && time.Since(e.completed) >= RetryPause
+	if isOldFailure && (e.pins == 0 || !IsDamage(e.err)) {
 		c.removeLocked(e)
 		return nil
 	}

@@ -85,7 +85,9 @@ func decodePage(b []byte) (*page, error) {
 	rows, refs := int64(binary.BigEndian.Uint32(b[2:])), int64(binary.BigEndian.Uint32(b[6:]))
 	b = b[pageHeaderSize:]
 	values := rows * int64(p.columns)
-	if p.columns == 0 || values > valuesMax || refs*refSize+values > int64(len(b)) || p.level > 0 && (rows != refs || rows == 0) {
+	isTooLarge := values > valuesMax || refs*refSize+values > int64(len(b))
+	isBadInnerPage := p.level > 0 && (rows != refs || rows == 0)
+	if p.columns == 0 || isTooLarge || isBadInnerPage {
 		return nil, errMalformed
 	}
 	p.refs, p.values = make([]ref, refs), make([]int64, values)

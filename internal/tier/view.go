@@ -244,7 +244,14 @@ type blockReader struct {
 // isSkipped reports whether the message of a row is in a skipped object, or was lost before it was archived.
 func (b *blockReader) isSkipped(leaf *page, row []int64) bool {
 	number := row[messageBlock]
-	return row[messageLength] == 0 || len(b.table.skipped) > 0 && number >= 0 && number < int64(len(leaf.refs)) && b.table.isSkipped(leaf.refs[number])
+	if row[messageLength] == 0 {
+		return true
+	}
+	if len(b.table.skipped) == 0 {
+		return false
+	}
+	hasBlock := number >= 0 && number < int64(len(leaf.refs))
+	return hasBlock && b.table.isSkipped(leaf.refs[number])
 }
 
 func (b *blockReader) stored(leaf *page, row []int64) ([]byte, error) {

@@ -50,9 +50,7 @@ var errName = fmt.Errorf("the name of a lite topic has 1 to %d of the characters
 
 // CheckLiteName returns an error that states the rule for names unless name is a legal name of a lite topic.
 func CheckLiteName(name string) error {
-	illegal := func(c rune) bool {
-		return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '-')
-	}
+	illegal := func(c rune) bool { return !isAlphanumeric(c) && c != '_' && c != '-' }
 	if name == "" || len(name) > LiteNameBytesMax || strings.ContainsFunc(name, illegal) {
 		return errName
 	}

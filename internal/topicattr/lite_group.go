@@ -65,7 +65,13 @@ func parseQuota(text string) (quota int, ok bool) {
 }
 
 func isIllegalInTopic(c rune) bool {
-	return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("%|_-", c))
+	return !isAlphanumeric(c) && !strings.ContainsRune("%|_-", c)
+}
+
+// isAlphanumeric reports whether c is an ASCII letter or digit.
+func isAlphanumeric(c rune) bool {
+	isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+	return isLetter || ('0' <= c && c <= '9')
 }
 
 // CheckLiteGroup returns an error if the attributes of a consumer group contradict each other.

@@ -34,8 +34,8 @@ func PriorityLevels(readQueues, writeQueues int32) int32 {
 	return max(readQueues, writeQueues, 1)
 }
 
-// PriorityQueue returns the queue of a message with priority p in a topic with so many levels. All priorities above the
-// highest level share its queue.
+// PriorityQueue returns the queue of a message with priority p in a topic with the given number of levels. All
+// priorities above the highest level share its queue.
 func PriorityQueue(p, levels int32) int32 { return min(p, levels-1) }
 
 // MigrationProducer is the producer group of raftmq migrate. Its copies keep their queue, because consumer offsets are

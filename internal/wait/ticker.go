@@ -51,7 +51,7 @@ func (t *Ticker) tick() {
 	}
 }
 
-// UntilTick is how long it is from now until the moment that lies nearest to a whole interval away.
+// UntilTick returns the time from now to a multiple of interval: the one that is closest to a whole interval away.
 func UntilTick(now time.Time, interval time.Duration) time.Duration {
 	left := interval - time.Duration(now.UnixNano()%int64(interval))
 	if left < interval/2 {

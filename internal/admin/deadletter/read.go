@@ -32,7 +32,9 @@ func (f *Filter) Matches(l *Letter) bool {
 	if len(f.Offsets) > 0 && (l.Queue != 0 || !slices.Contains(f.Offsets, l.Offset)) {
 		return false
 	}
-	return (f.Key == "" || l.ID == f.Key || slices.Contains(strings.Fields(l.Keys), f.Key)) && (f.Topic == "" || l.Topic == f.Topic) && !l.Died.Before(f.Since)
+	matchesKey := f.Key == "" || l.ID == f.Key || slices.Contains(strings.Fields(l.Keys), f.Key)
+	matchesTopic := f.Topic == "" || l.Topic == f.Topic
+	return matchesKey && matchesTopic && !l.Died.Before(f.Since)
 }
 
 // Found is a dead letter with the message that it is.

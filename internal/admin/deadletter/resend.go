@@ -38,7 +38,8 @@ const propertyLightOffset = "INNER_MULTI_QUEUE_OFFSET"
 const (
 	// resendFor is how long a message is tried: a new leader comes within seconds.
 	resendFor = 20 * time.Second
-	// compressAbove is what Java's producers do: a body that was compressed may be too long without it.
+	// compressAbove is the body size above which Java producers compress. A body that was compressed may be too long
+	// otherwise.
 	compressAbove = 4 << 10
 )
 
@@ -157,7 +158,7 @@ func (s *Resender) isUnfit(err error) bool {
 	return client.IsCode(err, protocol.MessageIllegal) || s.ToTopic && errors.Is(err, client.ErrNoRoute)
 }
 
-// Sent is how many messages were sent or, in a dry run, would be; before are those that an earlier run had sent.
+// Sent returns how many messages this run has sent, or would send in a dry run, and how many an earlier run had sent.
 func (s *Resender) Sent() (now, before int64) { return s.sent.Load(), s.before.Load() }
 
 // one sends a dead letter, unless it was sent before. It reports whether it did, or would.
@@ -264,7 +265,7 @@ var ours = []string{
 	message.PropertyDLQOriginMessageID, message.PropertyCheckImmunitySecond, "MIN_OFFSET", "MAX_OFFSET",
 }
 
-// message is what is sent for a dead letter: with its body, key, tag, id and all properties of the application.
+// message builds the message that resends a dead letter, with its body, key, tag, id and all application properties.
 func (s *Resender) message(f *Found) (*client.Message, error) {
 	p := message.ParseProperties(f.Message.Properties)
 	m := &client.Message{Topic: message.RetryTopic(s.Reader.Group), Body: f.Message.Body, Flag: f.Message.Flag, Properties: p, UniqueID: f.ID}

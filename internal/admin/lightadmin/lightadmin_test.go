@@ -44,7 +44,8 @@ func TestPagesHaveEveryQueueOnce(t *testing.T) {
 			var got []string
 			for r := (Request{Limit: limit}); ; {
 				l, err := ListAll(t.Context(), sources, r)
-				if err != nil || l.Total != len(want) || len(l.Queues) > limit*len(brokers) || r.After != "" && len(l.Queues) == 0 {
+				isEmptyLaterPage := err == nil && r.After != "" && len(l.Queues) == 0
+				if err != nil || l.Total != len(want) || len(l.Queues) > limit*len(brokers) || isEmptyLaterPage {
 					t.Fatalf("%v, %+v: %+v, %v", held, r, l, err)
 				}
 				for _, q := range l.Queues {

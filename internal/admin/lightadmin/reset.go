@@ -59,7 +59,9 @@ func PlanReplay(ctx context.Context, c *client.Client, a *client.Admin, group st
 	}
 	for _, skips := range instances.Skips {
 		for _, q := range skips.Queues {
-			if !skips.Light || scope.Topic != "" && scope.Topic != skips.Topic || scope.Broker != "" && scope.Broker != q.Broker || scope.QueueID > 0 {
+			isOtherTopic := scope.Topic != "" && scope.Topic != skips.Topic
+			isOtherBroker := scope.Broker != "" && scope.Broker != q.Broker
+			if !skips.Light || isOtherTopic || isOtherBroker || scope.QueueID > 0 {
 				continue
 			}
 			one, err := PlanReset(ctx, c, group, admin.Scope{Topic: skips.Topic, Broker: q.Broker}, admin.Target{ByOffset: true, Offset: offset.Queue(q.Offset)})

@@ -29,10 +29,11 @@ func (c Cluster) Create(ctx context.Context, change client.TopicChange, sel Sele
 	}
 	_, newest := s.newest()
 	isCompacted := newest != nil && newest.Ordered == OrderedByCompaction
+	hasNoQueues := func() bool { return newest == nil || (newest.Layout == "" && s.writeQueues().Total() == 0) }
 	switch {
 	case newest != nil && !isCompacted && kindOf(change).Is(topicattr.Compacted):
 		return nil, refuse("topic %s exists, and only a new topic can be compacted; choose another name, or delete the topic first", change.Name)
-	case ordered && (newest == nil || newest.Layout == "" && s.writeQueues().Total() == 0):
+	case ordered && hasNoQueues():
 		return c.createOrdered(ctx, s, change, chosen, sel)
 	case ordered && newest.Layout == "" && !isCompacted:
 		return nil, s.adviseResize("topic %s exists; only raftmq topic resize can give it a fixed layout", change.Name)

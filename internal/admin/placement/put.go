@@ -30,13 +30,18 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 	if err := c.checkOrder(ctx, change, where.Brokers); err != nil {
 		return nil, err
 	}
-	if !where.Groups.isZero() || where.Ordered != nil && *where.Ordered {
+	if !where.Groups.isZero() || (where.Ordered != nil && *where.Ordered) {
 		changed, err := c.putPlaced(ctx, change, where)
 		if err != nil && strings.Contains(err.Error(), "changed at the same time") { // another tool has placed it
 			return c.putPlaced(ctx, change, where)
 		}
 		return changed, err
 	}
+	return c.putUnplaced(ctx, change, where)
+}
+
+// putUnplaced puts a topic for which where names no broker groups and asks for no fixed layout.
+func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, where Where) ([]client.TopicChanged, error) {
 	addrs, missing := where.Brokers, error(nil)
 	if addrs == nil {
 		addrs, missing = c.Client.Admin().Leaders(ctx, c.Name)
@@ -60,19 +65,16 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 	needsLayout := queues == 0 && where.Ordered == nil && kindOf(change).Is(topicattr.Compacted)
 	if where.Brokers == nil && (len(holders) < len(all) || needsLayout) {
 		// Brokers that cannot answer a survey know no placement.
-		switch s, err := c.survey(ctx, change.Name, func(string) *StatusRequest { return &StatusRequest{} }); {
-		case err != nil && (isFinal(err) || len(holders) == 0 && !needsLayout):
+		s, err := c.survey(ctx, change.Name, func(string) *StatusRequest { return &StatusRequest{} })
+		isPlainCreation := len(holders) == 0 && !needsLayout
+		switch {
+		case err != nil && (isFinal(err) || isPlainCreation):
 		case err != nil:
 			return nil, err
 		case len(holders) == 0 && s.requireEach(s.holders()) != nil: // the topic is not new, but its broker groups are down
 			return nil, s.requireEach(s.holders())
 		case needsLayout && s.requireCatalog(s.groups(isActive)) == nil:
-			change.WriteQueues = cmp.Or(change.WriteQueues, change.ReadQueues)
-			changed, err := c.Create(ctx, change, Selection{}, true)
-			if changed == nil && errors.As(err, new(*client.ResponseError)) { // another tool may have created it meanwhile
-				return c.Create(ctx, change, Selection{}, true)
-			}
-			return changed, err
+			return c.createCompacted(ctx, change)
 		case len(holders)+len(s.groups(hasTopic)) > 0 && !s.spreads(change, repeated):
 			if all = holders; len(all) == 0 { // it was placed just now, or its leader has just returned
 				return nil, fmt.Errorf("topic %s: %w; try again", change.Name, errAgain)
@@ -83,6 +85,16 @@ func (c Cluster) Put(ctx context.Context, change client.TopicChange, where Where
 	return changed, errors.Join(err, missing)
 }
 
+// createCompacted creates a compacted topic with a fixed layout over all active broker groups.
+func (c Cluster) createCompacted(ctx context.Context, change client.TopicChange) ([]client.TopicChanged, error) {
+	change.WriteQueues = cmp.Or(change.WriteQueues, change.ReadQueues)
+	changed, err := c.Create(ctx, change, Selection{}, true)
+	if changed == nil && errors.As(err, new(*client.ResponseError)) { // another tool may have created it meanwhile
+		return c.Create(ctx, change, Selection{}, true)
+	}
+	return changed, err
+}
+
 // spreads reports whether an update gives a topic to the broker groups that lack it. That never happens to a topic that
 // was placed. It happens if the update names the queues of every broker group (or nothing at all) and the topic is not
 // ordered, or if it repeats the creation of a topic that is still empty.
@@ -91,7 +103,9 @@ func (s *survey) spreads(change client.TopicChange, repeated bool) bool {
 	for _, group := range s.groups(hasTopic) {
 		t := s.status[group].Topic
 		unfinished := repeated && !slices.ContainsFunc(t.Ends, func(end int64) bool { return end > 0 })
-		if t.Version != 0 || t.Static || !unfinished && (!namesQueues || t.Ordered != "") {
+		wasPlaced := t.Version != 0 || t.Static
+		maySpread := unfinished || (namesQueues && t.Ordered == "")
+		if wasPlaced || !maySpread {
 			return false
 		}
 	}
@@ -157,8 +171,9 @@ func hasAll(t *protocol.TopicConfig, c client.TopicChange) bool {
 			return false
 		}
 	}
-	return is(t.ReadQueueNums, c.ReadQueues) && is(t.WriteQueueNums, c.WriteQueues) && is(t.Perm, c.Perm) && is(t.Order, c.Order) &&
-		is(t.TopicSysFlag&1 != 0, c.Unit) && is(t.TopicSysFlag&2 != 0, c.UnitSub)
+	hasQueues := is(t.ReadQueueNums, c.ReadQueues) && is(t.WriteQueueNums, c.WriteQueues)
+	hasUnitFlags := is(t.TopicSysFlag&1 != 0, c.Unit) && is(t.TopicSysFlag&2 != 0, c.UnitSub)
+	return hasQueues && hasUnitFlags && is(t.Perm, c.Perm) && is(t.Order, c.Order)
 }
 
 func is[T comparable](value T, named *T) bool { return named == nil || *named == value }

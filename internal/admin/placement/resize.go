@@ -143,10 +143,11 @@ func (t Target) layout(s *survey) (_ topicattr.Layout, err error) {
 // allows reports whether l has all that t asks for.
 func (t Target) allows(l topicattr.Layout) bool {
 	groups := l.Groups()
-	return (t.Groups.Count == 0 || t.Groups.Count == len(groups)) &&
-		(len(t.Groups.Names) == 0 || slices.Equal(slices.Sorted(slices.Values(t.Groups.Names)), groups)) &&
-		(t.PerGroup == 0 || !slices.ContainsFunc(groups, func(g string) bool { return l[g] != t.PerGroup })) &&
-		(t.Total == 0 || int64(t.Total) == l.Total())
+	hasGroupCount := t.Groups.Count == 0 || t.Groups.Count == len(groups)
+	hasGroupNames := len(t.Groups.Names) == 0 || slices.Equal(slices.Sorted(slices.Values(t.Groups.Names)), groups)
+	hasQueuesPerGroup := t.PerGroup == 0 || !slices.ContainsFunc(groups, func(g string) bool { return l[g] != t.PerGroup })
+	hasTotal := t.Total == 0 || int64(t.Total) == l.Total()
+	return hasGroupCount && hasGroupNames && hasQueuesPerGroup && hasTotal
 }
 
 // hasLayout reports whether the topic has the fixed layout l, and the write queues that go with it.

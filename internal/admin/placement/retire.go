@@ -279,7 +279,10 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 		}
 		others, placed := &survey{status: maps.Clone(s.status)}, false
 		maps.DeleteFunc(others.status, func(group string, status *Status) bool {
-			return group == r.Group || !isActive(status) || status.ReadOnly && !t.ReadOnly
+			if group == r.Group || !isActive(status) {
+				return true
+			}
+			return status.ReadOnly && !t.ReadOnly
 		})
 		for _, b := range route.Brokers {
 			if b.Perm&protocol.PermWrite == 0 && !t.ReadOnly {

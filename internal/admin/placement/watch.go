@@ -83,8 +83,12 @@ func (c *coordinator) submit(ctx context.Context, wish Wish, begun, keep bool) e
 	op, sent := Operation{Wish: wish, ID: rand.Text(), Begun: begun}, false
 	err := c.run(ctx, func(ctx context.Context) error {
 		p, err := c.progress(ctx)
-		if err != nil || p.Operation.InProgress() && p.Overdue == "" && (keep || reflect.DeepEqual(p.Operation.Wish, wish)) {
+		if err != nil {
 			return err
+		}
+		isAtWork := p.Operation.InProgress() && p.Overdue == ""
+		if isAtWork && (keep || reflect.DeepEqual(p.Operation.Wish, wish)) {
+			return nil
 		}
 		sent = true
 		return c.ask(ctx, CodeResize, CodeRetire, op, nil)

@@ -96,21 +96,24 @@ func (l *Layout) advanceMove(g *Group, o *Observed) {
 
 // isDrained reports whether the clients have left the old member of a move, or its node cannot act on the move.
 func (o *Observed) isDrained(m *Move) bool {
-	return o.member(m.From, m.Group).Drained == m.ID || o.Complete && !o.isUp(m.From) || o.problem(m.From) != ""
+	isDown := o.Complete && !o.isUp(m.From)
+	return o.member(m.From, m.Group).Drained == m.ID || isDown || o.problem(m.From) != ""
 }
 
 // obstacle says why a pending move cannot begin, or returns "". earlier are the pending moves before it. A node copies
 // one member at a time.
 func (l *Layout) obstacle(m Move, earlier []Move, o *Observed) string {
 	g := l.Group(m.Group)
-	switch former, copying := g.Member(m.To), l.copyingOn(m.To, o); {
+	former, copying := g.Member(m.To), l.copyingOn(m.To, o)
+	removesFormer := former != nil && former.Wish.removes()
+	switch {
 	case g.Creation != nil:
 		return "the broker group has not started yet"
 	case o.Reconciles && o.leader(g).Term == 0:
 		return noLeader
 	case !o.isUp(m.To):
 		return fmt.Sprintf("node %s is not running", m.To)
-	case g.Move != nil || former != nil && former.Wish.removes() || slices.ContainsFunc(earlier, func(other Move) bool { return other.Group == m.Group }):
+	case g.Move != nil || removesFormer || slices.ContainsFunc(earlier, func(other Move) bool { return other.Group == m.Group }):
 		return "another move of this broker group comes first"
 	case copying != "":
 		return copying
@@ -130,7 +133,9 @@ func (l *Layout) copyingOn(node string, o *Observed) string {
 		if m == nil || g.Retired {
 			continue
 		}
-		if (g.Move != nil && g.Move.To == node && g.Move.Phase == Copying || m.Wish == Add && m.Step != 0) && !o.isLost(g) {
+		isMoveTarget := g.Move != nil && g.Move.To == node && g.Move.Phase == Copying
+		isBeingAdded := m.Wish == Add && m.Step != 0
+		if (isMoveTarget || isBeingAdded) && !o.isLost(g) {
 			return fmt.Sprintf("node %s is copying %s", node, g.Name)
 		}
 	}

@@ -43,7 +43,8 @@ type Command struct {
 
 // IsZero reports whether the command asks for no change.
 func (c *Command) IsZero() bool {
-	return !c.places() && c.Member() == nil && !c.Cancel && c.Rate == nil && !c.IgnoreSpace
+	hasCopyOptions := c.Rate != nil || c.IgnoreSpace
+	return !c.places() && c.Member() == nil && !c.Cancel && !hasCopyOptions
 }
 
 // Member returns the member that the command is about, or nil.
@@ -114,12 +115,14 @@ type draft struct{ *Layout }
 
 // Apply returns the layout after a command, or nil if the command changes nothing.
 func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
-	if o.Reconciles && (c.plans() || c.AddGroup != nil || c.Cancel) && !o.HasHeardAll(l) {
+	needsAllReports := c.plans() || c.AddGroup != nil || c.Cancel
+	if o.Reconciles && needsAllReports && !o.HasHeardAll(l) {
 		return nil, ErrUnheard // running nodes would count as down
 	}
 	next := draft{l.successor()}
 	next.retire(o)
-	if c.plans() || c.IgnoreSpace && c.AddGroup == nil && c.Member() == nil {
+	ignoresSpaceOfMoves := c.IgnoreSpace && c.AddGroup == nil && c.Member() == nil
+	if c.plans() || ignoresSpaceOfMoves {
 		next.IgnoreSpace = c.IgnoreSpace // new moves do not inherit it
 	}
 	var err error
@@ -373,7 +376,8 @@ const membersMax = 7
 func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	nodes := asked.Nodes
 	g := l.Group(asked.Name)
-	if g != nil && (!g.Retired || g.Creation != nil && !g.isCancelled()) && (len(nodes) == 0 || slices.Equal(nodes, g.founders())) {
+	exists := g != nil && (!g.Retired || (g.Creation != nil && !g.isCancelled()))
+	if exists && (len(nodes) == 0 || slices.Equal(nodes, g.founders())) {
 		return nil
 	} else if _, known := o.Retired[asked.Name]; known || g != nil && !g.isCancelled() {
 		return fmt.Errorf("the cluster has or had a broker group %s; choose another name", asked.Name)

@@ -62,7 +62,9 @@ func (l draft) substitute(g *Group, o *Observed) []string {
 	nodes := slices.Clone(g.founders())
 	for i, node := range nodes {
 		down, leaves := o.Complete && !o.isUp(node), l.Node(node).State != Active
-		if replace := down && !g.Creation.Pinned || leaves && (down || g.Retired || o.member(node, g.Name).Problem != ""); !replace {
+		replacesDown := down && !g.Creation.Pinned
+		replacesLeaving := leaves && (down || g.Retired || o.member(node, g.Name).Problem != "")
+		if !replacesDown && !replacesLeaving {
 			continue
 		}
 		p, err := newPlanner(l.Layout, o.isUp)

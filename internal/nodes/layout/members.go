@@ -63,7 +63,8 @@ func (l *Layout) RequiredVoters(g *Group) []string {
 // IgnoresSpace reports whether the copy of a move of Group.Work goes on when its disk is short of space.
 func (l *Layout) IgnoresSpace(m Move) bool {
 	g := l.Group(m.Group)
-	return l.IgnoreSpace || g != nil && g.RunsOn(m.To) && g.Member(m.To).IgnoreSpace
+	memberIgnoresSpace := g != nil && g.RunsOn(m.To) && g.Member(m.To).IgnoreSpace
+	return l.IgnoreSpace || memberIgnoresSpace
 }
 
 // stepOf returns Member.Step as a move without From. It is never stored in that form (invariant 7).
@@ -91,8 +92,9 @@ func (g *Group) Work() (moves []Move) {
 // IsBusy reports whether any operation is queued or under way.
 func (l *Layout) IsBusy() bool {
 	return len(l.Pending) > 0 || find(l.Groups, func(g *Group) bool {
-		return g.Move != nil || g.Creation != nil && !g.isCancelled() ||
-			!g.Retired && find(g.Members, func(m *Member) bool { return m.Wish != "" || m.Step != 0 }) != nil
+		isBeingCreated := g.Creation != nil && !g.isCancelled()
+		changesMembers := !g.Retired && find(g.Members, func(m *Member) bool { return m.Wish != "" || m.Step != 0 }) != nil
+		return g.Move != nil || isBeingCreated || changesMembers
 	}) != nil
 }
 
@@ -112,7 +114,8 @@ func (l draft) wishRemoval(g *Group, m *Member, how Kind) {
 // outgoingVoter returns a voter that is to be removed and still runs with data, or nil.
 func (o *Observed) outgoingVoter(g *Group) *Member {
 	return find(g.Members, func(m *Member) bool {
-		goes := m.Wish == Remove || m.Wish != Forget && g.Move != nil && g.Move.From == m.Node
+		isMoveSource := g.Move != nil && g.Move.From == m.Node
+		goes := m.Wish == Remove || (m.Wish != Forget && isMoveSource)
 		return goes && !m.NonVoter && o.hasData(g, m.Node)
 	})
 }
@@ -331,5 +334,8 @@ func (l *Layout) HasForgotten(group, node string) bool {
 		return false
 	}
 	m := l.Group(group).Member(node)
-	return m != nil && (m.Wish == Forget || m.Removed != 0 && m.Lineage == "")
+	if m == nil {
+		return false
+	}
+	return m.Wish == Forget || (m.Removed != 0 && m.Lineage == "")
 }

@@ -198,7 +198,9 @@ func (p *planner) evenOut() bool {
 				if !p.space.fits(g.name, to) {
 					continue
 				}
-				if (best == nil || g.changes < best.changes) && slices.Contains(g.after, from) && !slices.Contains(g.after, to) && p.crowding(g.after, from, to) <= 0 {
+				isBetter := best == nil || g.changes < best.changes
+				canMove := slices.Contains(g.after, from) && !slices.Contains(g.after, to)
+				if isBetter && canMove && p.crowding(g.after, from, to) <= 0 {
 					best = g
 				}
 			}

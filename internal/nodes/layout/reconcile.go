@@ -50,7 +50,9 @@ func Reconcile(l *Layout, o *Observed) *Layout {
 // earlier list may lack the result of a step that l has recorded.
 func (o *Observed) peers(l *Layout, g *Group) []Peer {
 	node, leader := o.leaderOn(g)
-	if r := o.Reports[node]; r == nil || r.ID != l.ID || r.Version != l.Version || leader.Level < ReconcileLevel || leader.Lineage != g.Lineage {
+	r := o.Reports[node]
+	hasLayout := r != nil && r.ID == l.ID && r.Version == l.Version
+	if !hasLayout || leader.Level < ReconcileLevel || leader.Lineage != g.Lineage {
 		return nil
 	}
 	return leader.Peers
@@ -128,7 +130,8 @@ func (l draft) repair(g *Group, peers []Peer, o *Observed) {
 		case m.Step != 0 && o.step(g.stepOf(m)).Done:
 			m.Step, m.Wish, m.IgnoreSpace, m.Established = 0, "", false, m.Established || m.Held == ""
 		case m.Step != 0:
-			if o.Heard && (m.Held == "" && !g.accepts(r) || o.isLost(g)) {
+			isRejected := m.Held == "" && !g.accepts(r)
+			if o.Heard && (isRejected || o.isLost(g)) {
 				m.Step = 0
 			}
 		case peers == nil || l.repairObstacle(g, m, o) != "":
@@ -218,7 +221,8 @@ func (o *Observed) hasMajority(g *Group, nodes []string) bool {
 
 // isLost reports whether a broker group has no leader, and too few voters with data to elect one.
 func (o *Observed) isLost(g *Group) bool {
-	known := o.Reconciles && (o.Complete || o.Heard && g.Lineage != "")
+	hasHeardEnough := o.Complete || (o.Heard && g.Lineage != "")
+	known := o.Reconciles && hasHeardEnough
 	if !known || g.Creation != nil || o.leader(g).Term != 0 {
 		return false
 	}

@@ -147,7 +147,8 @@ func (o *Observed) leader(g *Group) MemberReport {
 func (o *Observed) leaderOn(g *Group) (node string, leader MemberReport) {
 	consider := func(name string) {
 		r := o.member(name, g.Name)
-		if r.Term == 0 || g.IsOutdated(r.Lineage) || r.Lineage != "" && supersedes(leader.Lineage, r.Lineage) {
+		isSuperseded := r.Lineage != "" && supersedes(leader.Lineage, r.Lineage)
+		if r.Term == 0 || g.IsOutdated(r.Lineage) || isSuperseded {
 			return
 		}
 		if r.Term > leader.Term || supersedes(r.Lineage, leader.Lineage) {

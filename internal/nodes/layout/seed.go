@@ -15,7 +15,9 @@ type Source struct {
 
 // IsBehind reports whether a node has changes that l lacks, because the catalog has lost them.
 func (l *Layout) IsBehind(r *Report) bool {
-	return r.ID == l.ID && r.Version > l.Version || l.Source != nil && r.ID == l.Source.ID && r.Version > l.Source.Version
+	isBehindOwn := r.ID == l.ID && r.Version > l.Version
+	isBehindSource := l.Source != nil && r.ID == l.Source.ID && r.Version > l.Source.Version
+	return isBehindOwn || isBehindSource
 }
 
 // Restore returns the layout that replaces stored, which may be nil, with the given id: the newest copy on a node or,
@@ -24,7 +26,9 @@ func (l *Layout) IsBehind(r *Report) bool {
 func Restore(stored *Layout, id string, o *Observed) (*Layout, error) {
 	var newest *Report
 	for _, r := range o.Reports {
-		counts := stored != nil && stored.IsBehind(r) || stored == nil && r.ID != "" && !o.isForeign(r.Cached)
+		isAhead := stored != nil && stored.IsBehind(r)
+		isUsableCopy := stored == nil && r.ID != "" && !o.isForeign(r.Cached)
+		counts := isAhead || isUsableCopy
 		if counts && (newest == nil || r.Version > newest.Version) {
 			newest = r
 		}
@@ -71,8 +75,9 @@ func (o *Observed) isForeign(l *Layout) bool {
 	if l == nil {
 		return false
 	}
-	return l.Cluster != "" && o.Cluster != "" && l.Cluster != o.Cluster && o.Origin != identity.Emptied ||
-		!slices.ContainsFunc(o.File.Groups, func(g Group) bool { return l.Group(g.Name) != nil })
+	hasOtherID := l.Cluster != "" && o.Cluster != "" && l.Cluster != o.Cluster
+	sharesGroup := slices.ContainsFunc(o.File.Groups, func(g Group) bool { return l.Group(g.Name) != nil })
+	return (hasOtherID && o.Origin != identity.Emptied) || !sharesGroup
 }
 
 // ErrUnheard is the NotReadyError until HasHeardAll.
@@ -217,7 +222,8 @@ func (l draft) confirm(g *Group, peers []Peer, o *Observed) {
 	for _, m := range listed {
 		count, _ := instancesOn(peers, m.Node)
 		m.Established = count > 0 && !g.Move.involves(m.Node)
-		if count > 0 || m.Removed != 0 || l.isMoving(g, m.Node) || origin == identity.Recovered || origin == identity.Restored {
+		wasRebuilt := origin == identity.Recovered || origin == identity.Restored
+		if count > 0 || m.Removed != 0 || l.isMoving(g, m.Node) || wasRebuilt {
 			g.Members = append(g.Members, m)
 		}
 	}

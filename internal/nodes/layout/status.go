@@ -173,7 +173,7 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 			s.Move = Move{Group: g.Name, From: m.Node, Phase: Queued}
 		case m.Step == 0:
 			s.Phase, s.Waiting = Queued, l.repairObstacle(g, &m, o)
-			s.Blocked = o.Heard && !o.isUp(m.Node) || g.IsOutdated(o.member(m.Node, g.Name).Lineage)
+			s.Blocked = (o.Heard && !o.isUp(m.Node)) || g.IsOutdated(o.member(m.Node, g.Name).Lineage)
 		default:
 			s.Waiting = l.waiting(s.Move, nil, o)
 		}
@@ -186,7 +186,8 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 func (l *Layout) waiting(m Move, earlier []Move, o *Observed) string {
 	g, needsNew := l.Group(m.Group), m.To != "" && m.Phase != Removing
 	stuck := find(g.Members, func(member *Member) bool {
-		return o.problem(member.Node) != "" && (member.Node == m.To && needsNew || o.member(member.Node, g.Name).Term != 0)
+		isNewMember := needsNew && member.Node == m.To
+		return o.problem(member.Node) != "" && (isNewMember || o.member(member.Node, g.Name).Term != 0)
 	})
 	switch problem := o.member(m.To, m.Group).Problem; {
 	case m.Phase == Queued:

@@ -130,7 +130,8 @@ func (l *Layout) checkViews(before *Layout) error {
 			like = &before.Groups[0]
 		}
 		for _, m := range g.Running() {
-			if was != nil && (like.RunsOn(m.Node) || was.RunsOn(m.Node) && l.Node(m.Node).Views == before.Node(m.Node).Views) {
+			isUnchanged := func() bool { return was.RunsOn(m.Node) && l.Node(m.Node).Views == before.Node(m.Node).Views }
+			if was != nil && (like.RunsOn(m.Node) || isUnchanged()) {
 				continue
 			}
 			if network := before.missingView(like, final.MemberViews(&m)); network != "" {

@@ -129,7 +129,13 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[objectstore.O
 				return false
 			}
 			for _, entry := range entries {
-				if isDir := strings.HasSuffix(entry.Name, "/"); isDir && !walk(entry.Name) || !isDir && !yield(entry, nil) {
+				var more bool
+				if strings.HasSuffix(entry.Name, "/") {
+					more = walk(entry.Name)
+				} else {
+					more = yield(entry, nil)
+				}
+				if !more {
 					return false
 				}
 			}

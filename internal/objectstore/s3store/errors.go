@@ -38,8 +38,9 @@ func (s *Store) retry(ctx context.Context, request func() error) error {
 			break
 		}
 		failure = s.explain(err)
-		if attempt == attemptsMax || errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) ||
-			errors.Is(failure, objectstore.ErrMisconfigured) || errors.Is(failure, objectstore.ErrUnreadable) {
+		isFinal := errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) ||
+			errors.Is(failure, objectstore.ErrMisconfigured) || errors.Is(failure, objectstore.ErrUnreadable)
+		if isFinal || attempt == attemptsMax {
 			return failure
 		}
 		pause := s.backoff << (attempt - 1)

@@ -25,7 +25,8 @@ func (h History) Prune(ctx context.Context, writtenBy int64, earlierOwners bool,
 			if dir == chunksDir {
 				replaced = l.chunk.Last <= keep
 			}
-			if l.owner > h.Owner || l.owner == h.Owner && !replaced || l.owner < h.Owner && !earlierOwners {
+			isPrunable := (l.owner == h.Owner && replaced) || (l.owner < h.Owner && earlierOwners)
+			if !isPrunable {
 				continue
 			}
 			if err := owns(ctx); err != nil {
