@@ -41,7 +41,7 @@ var nodesMutants = []mutant{
 	},
 	{
 		name: "move-deletes-recovered-data", what: "a node deletes restored or recovered data because an earlier member was removed",
-		file: "cmd/internal/node/agent/members.go", is: `stored != "" && stored != lineage {`, becomes: `stored == "none" {`,
+		file: "cmd/internal/node/agent/members.go", is: `(stored != "" && stored != lineage) {`, becomes: `stored == "none" {`,
 		pkg: nodesTests, test: "TestRecoveredDataOfARemovedMemberIsKept",
 	},
 	{

@@ -16,7 +16,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 )
 
-// checking is what the members of a cluster know about requests that are not allowed.
+// checking is the members' report on the requests that access control does not allow.
 type checking struct{ *console.Checking }
 
 func (c *checking) print(cmd *cobra.Command) {

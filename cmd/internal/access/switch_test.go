@@ -44,7 +44,9 @@ func TestAGroupThatIsNotSwitchedIsNamed(t *testing.T) {
 		cmd.SetOut(io.Discard)
 		for known, want := range map[string]string{"b0": "", "b0 b1 b1": "broker group b1"} {
 			f := &console.Nodes{Members: []console.NodeMember{{MemberView: console.MemberView{Group: "b0", Address: "b0:10911"}}}, Known: strings.Fields(known)}
-			if err := set(cmd, c, f, true); (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "b0")) {
+			err := set(cmd, c, f, true)
+			hasWrongText := err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "b0"))
+			if (err == nil) != (want == "") || hasWrongText {
 				t.Errorf("known are %s: %v", known, err)
 			}
 		}

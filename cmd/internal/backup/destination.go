@@ -37,7 +37,9 @@ func namesDirectory(name string) bool {
 
 // fileFor is the file that is meant: what the user named, or one in the directory that they named.
 func fileFor(name, group string, now time.Time) string {
-	if st, err := os.Stat(name); name == stdio || name != "" && (err != nil || !st.IsDir()) {
+	st, err := os.Stat(name)
+	isDir := err == nil && st.IsDir()
+	if name == stdio || (name != "" && !isDir) {
 		return name
 	}
 	return filepath.Join(name, filepath.Base(group)+"-"+now.UTC().Format("20060102T150405Z")+".tar")

@@ -46,7 +46,8 @@ func (o *restoreCommand) takesOver(ctx context.Context, c *config.Config, g *con
 	if err != nil {
 		return false, err
 	}
-	inPlace := from.cluster != "" && node.Cluster == from.cluster || from.sharesNameServer(c, g) || len(from.members) == 0 && o.hasCluster(ctx, c, g)
+	isSameCluster := from.cluster != "" && node.Cluster == from.cluster
+	inPlace := isSameCluster || from.sharesNameServer(c, g) || (len(from.members) == 0 && o.hasCluster(ctx, c, g))
 	if !inPlace || g.Name != from.name { // under another name it can run beside the original
 		return inPlace, nil
 	}

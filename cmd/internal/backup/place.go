@@ -41,7 +41,8 @@ func (o *restoreCommand) checkMachine(c *config.Config, groups []*config.Broker,
 	local, here, byNode := o.localNodes(c), true, map[string]string{}
 	for i, g := range groups {
 		first := g.Peers[0].ID
-		here = here && (slices.Contains(local, first) || local == nil && firstHost(g) == firstHost(groups[0]))
+		isLocal := slices.Contains(local, first) || (local == nil && firstHost(g) == firstHost(groups[0]))
+		here = here && isLocal
 		if byNode[first] == "" {
 			byNode[first] = fmt.Sprintf("\non the machine of %s (%s): raftmq backup restore -c %s%s --node %[1]s", first, firstHost(g), o.settings.File, o.flags())
 		}

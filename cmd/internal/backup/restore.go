@@ -204,8 +204,9 @@ func (o *restoreCommand) restore(cmd *cobra.Command, c *config.Config, r restora
 // being asked to, or cannot although it is.
 func (o *restoreCommand) checkTakeOver(c *config.Config, file, archive string) error {
 	writes := c.Tier.Enabled() && !c.Tier.Rehearsal
+	cannotTakeOver := c.Tier.Rehearsal || (archive != "" && !writes)
 	switch {
-	case o.takeOver && (c.Tier.Rehearsal || archive != "" && !writes):
+	case o.takeOver && cannotTakeOver:
 		return command.Usagef("--take-over needs a cluster file with a tier block that lacks rehearsal = true. Nothing was changed")
 	case archive != "" && writes && !o.takeOver:
 		return command.Usagef("%s would take over archive %s; the original broker group could then no longer archive, and its disks would fill. Nothing was changed\n"+
@@ -311,7 +312,8 @@ func (o *restoreCommand) vacant(cmd *cobra.Command, c *config.Config, g *config.
 	}
 	for _, m := range f.Members {
 		p := g.Peer(m.Node) // the original, on other machines, may answer too
-		if m.Group == g.Name && m.Recovered && p != nil && (m.Admin == c.DialAdmin(p.ID) || m.Address == p.Client) {
+		isPeer := p != nil && (m.Admin == c.DialAdmin(p.ID) || m.Address == p.Client)
+		if m.Group == g.Name && m.Recovered && isPeer {
 			return command.Usagef("%s of %s is running and has data; a backup can only be restored into an empty broker group. Nothing was changed", m.Node, g.Name)
 		}
 		if first := g.Peers[0].ID; m.Group == g.Name && m.Node == first && restore.IsUnused(vfs.OS(), c.MemberDir(first, g.Name)) && m.Role == "waiting" {

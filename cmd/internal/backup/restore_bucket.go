@@ -263,8 +263,9 @@ func checkSilent(ctx context.Context, store objectstore.Store, all []*bucketRest
 func (o *restoreCommand) checkFinished(ctx context.Context, store objectstore.Store, r *bucketRestore) error {
 	const advice = "Nothing was changed\nmove the directory away to restore again"
 	done := r.result
-	if !done.At.Equal(o.bucket.At) || done.ReadOnly != o.bucket.readOnly ||
-		done.KeepOffsets != o.keepOffsets || o.bucket.archive != "" && o.bucket.archive != string(done.Archive) {
+	hasSameFlags := done.At.Equal(o.bucket.At) && done.ReadOnly == o.bucket.readOnly && done.KeepOffsets == o.keepOffsets
+	isOtherArchive := o.bucket.archive != "" && o.bucket.archive != string(done.Archive)
+	if !hasSameFlags || isOtherArchive {
 		return command.Usagef("%s was restored from %s with other flags. %s", r.member.Dir, done.Archive, advice)
 	}
 	if done.ReadOnly {

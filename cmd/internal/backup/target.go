@@ -24,7 +24,7 @@ type target struct {
 	err     error // of writing, to tell it from one of reading
 }
 
-// newTarget opens a target. A name that is there is somebody's own.
+// newTarget opens a target. It refuses to overwrite an existing file.
 func newTarget(name string, stdout io.Writer) (*target, error) {
 	if name == stdio {
 		if command.IsTerminal(stdout) {
@@ -71,7 +71,7 @@ func (t *target) finish() error {
 	return vfs.OS().SyncDir(filepath.Dir(t.name))
 }
 
-// publish gives the file its name, unless somebody has made one of that name meanwhile.
+// publish gives the file its final name, unless another file of that name has been created meanwhile.
 func (t *target) publish() error {
 	err := os.Link(t.file.Name(), t.name)
 	switch {

@@ -14,7 +14,7 @@ func New(command.Environment) *cobra.Command {
   raftmq generate alerts > raftmq.rules.yaml`,
 		printing("grafana", "Print a Grafana dashboard", `Print a Grafana dashboard as JSON, for Dashboards → New → Import or a provisioning directory. It needs a
 Prometheus that scrapes /metrics on every node's admin port, and covers all clusters and broker groups found
-there.`, writeBoard),
+there.`, writeDashboard),
 		printing("alerts", "Print Prometheus alert rules", `Print alert rules as YAML, for rule_files in the Prometheus configuration. The scrape job must be named
 raftmq, because RaftmqNodeDown selects by that name. deploy/monitoring has an example, and docs/monitoring.md
 explains what to do when an alert fires.`, writeRules))

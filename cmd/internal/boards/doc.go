@@ -1,4 +1,4 @@
-// Package boards makes a Grafana board and Prometheus alert rules for a cluster.
+// Package boards makes a Grafana dashboard and Prometheus alert rules for a cluster.
 //
 // # What it is
 //

@@ -38,7 +38,7 @@ func holds(t *testing.T, name, text string) {
 }
 
 func TestFilesAreWhatTheCommandsPrint(t *testing.T) {
-	holds(t, "../../../deploy/monitoring/grafana.json", written(t, writeBoard))
+	holds(t, "../../../deploy/monitoring/grafana.json", written(t, writeDashboard))
 	holds(t, "../../../deploy/monitoring/rules.yaml", written(t, writeRules))
 	holds(t, "../../../deploy/chart/rules.yaml", written(t, writeRules))
 }
@@ -84,7 +84,7 @@ func TestPageListsMetricsAndRules(t *testing.T) {
 // names are the metrics of an expression, without what Prometheus makes of a histogram.
 var names = regexp.MustCompile(`\b(?:raftmq|rocketmq)_\w+`)
 
-// TestBoardShowsEveryMetric: and neither board nor rules ask for one that is not there.
+// TestBoardShowsEveryMetric: and neither dashboard nor rules ask for one that is not there.
 func TestBoardShowsEveryMetric(t *testing.T) {
 	shown := map[string]bool{}
 	look := func(expr string) {
@@ -109,11 +109,11 @@ func TestBoardShowsEveryMetric(t *testing.T) {
 	}
 }
 
-// expressions are those of the board as it is printed.
+// expressions are those of the dashboard as it is printed.
 func expressions(t *testing.T) (all []string) {
 	t.Helper()
 	var d dashboard
-	if err := json.Unmarshal([]byte(written(t, writeBoard)), &d); err != nil {
+	if err := json.Unmarshal([]byte(written(t, writeDashboard)), &d); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range d.Panels {
@@ -127,14 +127,14 @@ func expressions(t *testing.T) (all []string) {
 // Panels lie side by side, and none over another.
 func TestPanelsDoNotOverlap(t *testing.T) {
 	var d dashboard
-	if err := json.Unmarshal([]byte(written(t, writeBoard)), &d); err != nil {
+	if err := json.Unmarshal([]byte(written(t, writeDashboard)), &d); err != nil {
 		t.Fatal(err)
 	}
 	taken := map[[2]int]string{}
 	for _, p := range d.Panels {
 		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
-				if other := taken[[2]int{x, y}]; other != "" || x >= boardWidth {
+				if other := taken[[2]int{x, y}]; other != "" || x >= dashboardWidth {
 					t.Fatalf("%s lies at %d,%d, as %q does", p.Title, x, y, other)
 				}
 				taken[[2]int{x, y}] = p.Title

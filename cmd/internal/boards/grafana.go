@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// dashboard is the part of Grafana's model of a board that is used here. Grafana fills in the rest.
+// dashboard is the part of Grafana's data model that is used here. Grafana fills in the rest.
 type dashboard struct {
 	UID           string        `json:"uid"`
 	Title         string        `json:"title"`
@@ -90,12 +90,12 @@ type fieldConfig struct {
 	} `json:"defaults"`
 }
 
-// boardWidth is Grafana's number of columns.
-const boardWidth = 24
+// dashboardWidth is Grafana's number of columns.
+const dashboardWidth = 24
 
 var prometheus = &datasource{"prometheus", "${datasource}"}
 
-func writeBoard(out io.Writer) error {
+func writeDashboard(out io.Writer) error {
 	all := &selected{"All", "$__all"}
 	d := dashboard{
 		UID: "raftmq", Title: "raftmq", Description: "Made by raftmq generate grafana.", Tags: []string{"raftmq", "rocketmq"}, SchemaVersion: 39, Refresh: "30s",
@@ -109,8 +109,8 @@ func writeBoard(out io.Writer) error {
 		}},
 	}
 	y := 0
-	for _, r := range board {
-		d.add(shownPanel{Type: "row", Title: r.title, GridPos: place{0, y, boardWidth, 1}, Collapsed: new(bool), Panels: &[]struct{}{}})
+	for _, r := range dashboardRows {
+		d.add(shownPanel{Type: "row", Title: r.title, GridPos: place{0, y, dashboardWidth, 1}, Collapsed: new(bool), Panels: &[]struct{}{}})
 		y = d.addRow(r.panels, y+1)
 	}
 	e := json.NewEncoder(out)
@@ -132,7 +132,7 @@ func (d *dashboard) addRow(panels []panel, y int) int {
 		if p.number {
 			at.W, at.H = 4, 4
 		}
-		if x+at.W > boardWidth {
+		if x+at.W > dashboardWidth {
 			at.X, at.Y = 0, y+height
 		}
 		x, y, height = at.X+at.W, at.Y, at.H

@@ -1,6 +1,6 @@
 package boards
 
-// row is a heading of the board with its panels.
+// row is a heading of the dashboard with its panels.
 type row struct {
 	title  string
 	panels []panel
@@ -14,7 +14,7 @@ type panel struct {
 	number bool   // one number instead of lines
 }
 
-// selector chooses by the board's variables.
+// selector chooses by the dashboard's variables.
 const selector = `{cluster=~"$cluster", broker_group=~"$broker_group"}`
 
 // number is a panel with one number.
@@ -24,8 +24,8 @@ func number(title, metric, expr string) panel {
 
 func lines(title, metric string) panel { return panel{title: title, metric: metric} }
 
-// board has the rows in the order in which one looks when something is wrong.
-var board = []row{
+// dashboardRows are in the order in which an operator reads them when something is wrong.
+var dashboardRows = []row{
 	{"Overview", []panel{
 		number("Broker groups without a leader", "raftmq_raft_state",
 			`count(`+leaderless(`{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`)+`) or vector(0)`),

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 }
 
 // TestQueriesAreAnswered has a real Prometheus scrape a real broker with a NameServer, while a consumer group works and
-// gives up a message. Each query of the board has data in the end, and each rule is evaluated without an error.
+// gives up a message. Each query of the dashboard has data in the end, and each rule is evaluated without an error.
 func TestQueriesAreAnswered(t *testing.T) {
 	prometheus, dir, base := tool(t, "prometheus"), commandtest.DataDir(t), commandtest.FreeBase(t)
 	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", base+port) }

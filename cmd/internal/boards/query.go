@@ -63,7 +63,7 @@ func queryOf(name string) query {
 	return q
 }
 
-// selected is the series of what the board's variables choose.
+// selected is the series of what the dashboard's variables choose.
 func (m exported) selected(suffix string) string {
 	if !m.member {
 		return m.Name + suffix

@@ -167,7 +167,8 @@ func runWithHungLeader(t *testing.T, words []string) {
 		"hung:10911": func(r *remoting.Request) { hung.Add(1); time.AfterFunc(time.Minute, r.Discard) },
 		"next:10911": func(r *remoting.Request) { next.Add(1); answer(r) },
 	})
-	if took := time.Since(began); took > 5*time.Second || err != nil && strings.Contains(err.Error(), "hung") || hung.Load() == 0 || next.Load() == 0 {
+	blamesHung := err != nil && strings.Contains(err.Error(), "hung")
+	if took := time.Since(began); took > 5*time.Second || blamesHung || hung.Load() == 0 || next.Load() == 0 {
 		t.Errorf("after %v, %d requests to the hung leader and %d to the next one: %v", took, hung.Load(), next.Load(), err)
 	}
 	if strings.Contains(said, "hung:10911") {

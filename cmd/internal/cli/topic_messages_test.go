@@ -47,45 +47,7 @@ func TestMessagesByHand(t *testing.T) {
 			t.Errorf("getConsumerConfig: %s", out)
 		}
 	})
-	t.Run("lite topics and light queues", func(t *testing.T) {
-		for _, step := range []struct {
-			args       string
-			code       int
-			has, lacks string // in the output or the error
-		}{
-			{"topic create chat --type LITE --lite-expiration 2h -o json", 0, `"lite.topic.expiration": "120"`, ""},
-			{"topic create chat --lite-expiration 90s", 2, "whole minutes", ""},
-			{"group create gateways --lite-mode exclusive", 2, "bound to a parent topic", ""},
-			{"group create gateways --lite-parent chat", 0, "lite topics of chat (shared)", ""},
-			{"group create gateways --lite-mode wildcard", 0, "lite topics of chat (wildcard)", ""},
-			{"topic produce chat -m first -m second --lite-topic a1", 0, "SEND_OK", ""},
-			{"topic produce chat -m other --lite-topic b1", 0, "SEND_OK", ""},
-			{"topic produce chat -m x --lite-topic a/b", 2, "1 to 64", ""},
-			{"topic produce orders -m x --lite-topic a1", 1, "LITE", ""},
-			{"topic produce orders -m listed --light-queue alice,%LMQ%bob", 0, "SEND_OK", ""},
-			{"light list chat --limit 1", 0, "--after chat/a1", "b1"},
-			{"light list chat --after chat/a1", 0, "chat/b1", "a1"},
-			{"light list chat --prefix b -o json", 0, `"lite_topic": "b1"`, "a1"},
-			{"light list --prefix al", 0, "%LMQ%alice", "bob"},
-			{"light list none", 1, "there is no topic none", ""},
-			{"light describe chat/a1 -o json", 0, `"lag": 2`, ""},
-			{"light describe chat/a1", 0, "SUBSCRIBER", ""},
-			{"group describe gateways -o json", 0, `"lite_mode": "wildcard"`, ""},
-			{"light consume chat/a1 --count 2 --timeout 1m", 0, " second\n", "other"},
-			{"light consume bob --count 1 --timeout 1m", 0, " listed\n", ""},
-			{"light consume chat/a.b --timeout 1m", 1, "reserved for lite topics", ""},
-			{"light delete chat/a1", 2, "nothing deleted", ""},
-			{"light delete chat/a1 --yes", 0, "chat/a1 deleted", ""},
-			{"light describe chat/a1", 1, "there is no lite topic", ""},
-			{"light list", 0, "chat/b1", "chat/a1"},
-			{"group create gateways --lite-parent=", 0, "exists", "lite topics"},
-		} {
-			r := raftmqWith(t, nil, "", append(strings.Fields(step.args), "-n", c.namesrv)...)
-			if out := r.Stdout + r.Stderr; r.Code != step.code || !strings.Contains(out, step.has) || step.lacks != "" && strings.Contains(out, step.lacks) {
-				t.Errorf("%s: %+v", step.args, r)
-			}
-		}
-	})
+	t.Run("lite topics and light queues", func(t *testing.T) { useLightQueuesByHand(t, c.namesrv) })
 	t.Run("follower aliases", func(t *testing.T) {
 		for _, step := range []struct {
 			flag string
@@ -148,6 +110,46 @@ func TestWhatIsNoMessageAndNoAddressIsRefused(t *testing.T) {
 		r := raftmq(t, []string{"NAMESRV_ADDR=" + list}, "topic", "produce", "orders", "-m", "x")
 		if r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "host:port") || !strings.Contains(r.Stderr, "NAMESRV_ADDR") {
 			t.Errorf("%q: %+v", list, r)
+		}
+	}
+}
+
+func useLightQueuesByHand(t *testing.T, namesrv string) {
+	for _, step := range []struct {
+		args       string
+		code       int
+		has, lacks string // in the output or the error
+	}{
+		{"topic create chat --type LITE --lite-expiration 2h -o json", 0, `"lite.topic.expiration": "120"`, ""},
+		{"topic create chat --lite-expiration 90s", 2, "whole minutes", ""},
+		{"group create gateways --lite-mode exclusive", 2, "bound to a parent topic", ""},
+		{"group create gateways --lite-parent chat", 0, "lite topics of chat (shared)", ""},
+		{"group create gateways --lite-mode wildcard", 0, "lite topics of chat (wildcard)", ""},
+		{"topic produce chat -m first -m second --lite-topic a1", 0, "SEND_OK", ""},
+		{"topic produce chat -m other --lite-topic b1", 0, "SEND_OK", ""},
+		{"topic produce chat -m x --lite-topic a/b", 2, "1 to 64", ""},
+		{"topic produce orders -m x --lite-topic a1", 1, "LITE", ""},
+		{"topic produce orders -m listed --light-queue alice,%LMQ%bob", 0, "SEND_OK", ""},
+		{"light list chat --limit 1", 0, "--after chat/a1", "b1"},
+		{"light list chat --after chat/a1", 0, "chat/b1", "a1"},
+		{"light list chat --prefix b -o json", 0, `"lite_topic": "b1"`, "a1"},
+		{"light list --prefix al", 0, "%LMQ%alice", "bob"},
+		{"light list none", 1, "there is no topic none", ""},
+		{"light describe chat/a1 -o json", 0, `"lag": 2`, ""},
+		{"light describe chat/a1", 0, "SUBSCRIBER", ""},
+		{"group describe gateways -o json", 0, `"lite_mode": "wildcard"`, ""},
+		{"light consume chat/a1 --count 2 --timeout 1m", 0, " second\n", "other"},
+		{"light consume bob --count 1 --timeout 1m", 0, " listed\n", ""},
+		{"light consume chat/a.b --timeout 1m", 1, "reserved for lite topics", ""},
+		{"light delete chat/a1", 2, "nothing deleted", ""},
+		{"light delete chat/a1 --yes", 0, "chat/a1 deleted", ""},
+		{"light describe chat/a1", 1, "there is no lite topic", ""},
+		{"light list", 0, "chat/b1", "chat/a1"},
+		{"group create gateways --lite-parent=", 0, "exists", "lite topics"},
+	} {
+		r := raftmqWith(t, nil, "", append(strings.Fields(step.args), "-n", namesrv)...)
+		if out := r.Stdout + r.Stderr; r.Code != step.code || !strings.Contains(out, step.has) || step.lacks != "" && strings.Contains(out, step.lacks) {
+			t.Errorf("%s: %+v", step.args, r)
 		}
 	}
 }

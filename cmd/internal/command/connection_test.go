@@ -99,7 +99,8 @@ admin: {token: 9f8a7c6e5d4b3a2f1e0d, require_login: %t}`, c.mode, c.ca, c.secure
 			_, err = as.Client(address).Process(t.Context())
 		}
 		isRefused := console.IsDenied(err) && strings.Contains(err.Error(), c.refusal)
-		if c.refusal == "" && err != nil || c.refusal != "" && !isRefused || exposed.Load() != c.plain {
+		isExpected := (c.refusal == "" && err == nil) || (c.refusal != "" && isRefused)
+		if !isExpected || exposed.Load() != c.plain {
 			t.Errorf("%s: %v; plain text: %t", name, err, exposed.Load())
 		}
 	}

@@ -146,14 +146,14 @@ func (p *plan) planOverride(ctx context.Context, g, key, value string) error {
 		when, p.retentionFits[g] = putRetention, true
 	}
 	p.add(when, func(ctx context.Context) error {
-		return p.insist(ctx, func(ctx context.Context) error {
+		return p.retry(ctx, func(ctx context.Context) error {
 			return admin.Request(protocol.CodeUpdateBrokerConfig, nil, []byte(key+"="+value))(ctx, leader)
 		})
 	}, valueChange(kindOverride, key+" in "+g, p.overrides[key][g], value))
 	if !isRetention || isUnlimited {
 		return nil
 	}
-	return p.insist(ctx, func(ctx context.Context) error {
+	return p.retry(ctx, func(ctx context.Context) error {
 		report, err := admin.CheckLoss(ctx, leader, loss.Query{Scope: loss.Age, Retention: time.Duration(hours) * time.Hour})
 		if errors.Is(err, admin.ErrNoLossCheck) {
 			p.loses(admin.OverrideSubject+key, "value", "the new retention may expire messages, which brokers before release 0.8 cannot count")

@@ -94,7 +94,7 @@ func (f *flags) read(ctx context.Context, via *client.Client) (*cluster, error) 
 		popModes: table[popMode]{}, overrides: table[string]{}, hashes: table[[]byte]{}, kv: table[string]{},
 		implicitTopics: table[protocol.TopicConfig]{}, implicitGroups: table[protocol.SubscriptionGroupConfig]{},
 	}
-	if err := c.insist(ctx, c.findBrokers); err != nil {
+	if err := c.retry(ctx, c.findBrokers); err != nil {
 		return nil, err
 	}
 	for _, b := range c.brokers {
@@ -132,8 +132,8 @@ func (c *cluster) findBrokers(ctx context.Context) (err error) {
 	return nil
 }
 
-// insist repeats a step through a fail-over.
-func (c *cluster) insist(ctx context.Context, step func(context.Context) error) error {
+// retry repeats a step through a fail-over.
+func (c *cluster) retry(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := command.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	return admin.Insist(ctx, c.Client, func() error { return step(ctx) })
@@ -220,7 +220,7 @@ func (c *cluster) readRoutes(ctx context.Context, cmd *cobra.Command, topics []s
 	var mu sync.Mutex
 	return forEach(topics, atOnce, func(name string) error {
 		defer bar.add(1)
-		return c.insist(ctx, func(ctx context.Context) error {
+		return c.retry(ctx, func(ctx context.Context) error {
 			route, err := c.Client.RefreshRoute(ctx, name)
 			if errors.Is(err, client.ErrNoTopic) {
 				return c.confirmUnrouted(ctx, name)

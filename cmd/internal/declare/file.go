@@ -28,7 +28,8 @@ type file struct {
 }
 
 func (f *file) isEmpty() bool {
-	return f.Topics == nil && f.Groups == nil && f.Users == nil && f.Quotas == nil && f.Overrides == nil && f.KV == nil
+	hasResources := f.Topics != nil || f.Groups != nil || f.Users != nil || f.Quotas != nil
+	return !hasResources && f.Overrides == nil && f.KV == nil
 }
 
 // declaration is the content of all files of a run.

@@ -37,7 +37,7 @@ func (e *kvEntry) validate(report reporter) {
 // readKV fills c.kv for some namespaces. It asks the NameServers, because RocketMQ's keep their entries themselves.
 func (c *cluster) readKV(ctx context.Context, namespaces []string) error {
 	for _, namespace := range slices.Compact(slices.Sorted(slices.Values(namespaces))) {
-		err := c.insist(ctx, func(ctx context.Context) error {
+		err := c.retry(ctx, func(ctx context.Context) error {
 			resp, err := c.Client.InvokeNameServer(ctx, protocol.CodeGetKVListByNamespace, &protocol.NamespaceHeader{Namespace: namespace}, nil)
 			if client.IsCode(err, protocol.QueryNotFound) {
 				return nil
@@ -95,7 +95,7 @@ func (p *plan) planKV(ctx context.Context) error {
 	if len(p.steps[putSettings]) == before {
 		return nil
 	}
-	return p.insist(ctx, p.checkNameServerAccess)
+	return p.retry(ctx, p.checkNameServerAccess)
 }
 
 func (p *plan) namespacesToCompare() (all []string) {
@@ -134,7 +134,7 @@ func (p *plan) planEntry(kind, name string, e kvEntry) bool {
 		code, header = protocol.CodeDeleteKVConfig, &protocol.KVHeader{Namespace: e.Namespace, Key: e.Key}
 	}
 	p.add(putSettings, func(ctx context.Context) error {
-		return p.insist(ctx, func(ctx context.Context) error { return p.tellNameServers(ctx, code, header) })
+		return p.retry(ctx, func(ctx context.Context) error { return p.tellNameServers(ctx, code, header) })
 	}, valueChange(kind, name, old, e.Value))
 	return true
 }

@@ -33,7 +33,8 @@ func (p *plan) ifPruning(kind string, extra []string) []string {
 	return extra
 }
 
-// pruneRules deletes the rules that deny last, so that the user gains no permission in between.
+// pruneRules deletes a user's extra rules. Deny rules are deleted last, so that the user gains no permission in
+// between.
 func (p *plan) pruneRules(u user) {
 	wanted, present, extra := effects(u.Rules), map[string]string{}, map[string]rule{}
 	for _, old := range p.users[u.Name] {
@@ -151,7 +152,7 @@ func (p *plan) pruneTopic(ctx context.Context, name string) error {
 			return p.topicObstacle(ctx, name, held)
 		},
 		run: func(ctx context.Context) error {
-			return p.insist(ctx, func(ctx context.Context) error { return admin.RemoveTopic(ctx, p.Client, p.Name, name) })
+			return p.retry(ctx, func(ctx context.Context) error { return admin.RemoveTopic(ctx, p.Client, p.Name, name) })
 		},
 	})
 }
@@ -268,7 +269,7 @@ func (c *cluster) groupsBehind(ctx context.Context, topic string, held content) 
 
 // clientsOf returns nil if a consumer group has no connected clients.
 func (c *cluster) clientsOf(ctx context.Context, group string) (connected *protocol.ConsumerConnection, err error) {
-	err = c.insist(ctx, func(ctx context.Context) (err error) {
+	err = c.retry(ctx, func(ctx context.Context) (err error) {
 		connected, err = c.Client.Admin().Consumers(ctx, group)
 		return err
 	})

@@ -39,7 +39,7 @@ func (p *plan) planTopics(ctx context.Context) error {
 		all = append(all, &topicPlan{topic: &p.file.Topics[i], change: newChange(kindTopic, t.Name, true), requests: map[string]protocol.TopicConfig{}})
 	}
 	var active []string
-	err := p.insist(ctx, func(ctx context.Context) (err error) {
+	err := p.retry(ctx, func(ctx context.Context) (err error) {
 		active, err = p.ActiveGroups(ctx, all[0].Name)
 		return err
 	})
@@ -82,7 +82,7 @@ func (p *plan) addTopicSteps(all []*topicPlan) {
 			listed = append(listed, t)
 		} else {
 			p.add(when, func(ctx context.Context) error {
-				if err := p.insist(ctx, t.run); err != nil || (t.SysFlag == nil && t.FilterType == "") {
+				if err := p.retry(ctx, t.run); err != nil || (t.SysFlag == nil && t.FilterType == "") {
 					return err
 				}
 				return p.each(ctx, t.putFlags)
@@ -145,7 +145,9 @@ func (p *plan) planTopic(ctx context.Context, t *topicPlan, active []string) err
 		wanted = active
 	}
 	// An ordered topic has no queues until its creation is complete.
-	if old, exists := p.topics.first(t.Name); !exists || t.isOrdered() && layout.Total() == 0 && old.ReadQueueNums == 0 {
+	old, exists := p.topics.first(t.Name)
+	isUnfinished := exists && t.isOrdered() && layout.Total() == 0 && old.ReadQueueNums == 0
+	if !exists || isUnfinished {
 		p.planNewTopic(t, wanted)
 		return nil
 	}
@@ -261,7 +263,7 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 		return nil
 	}
 	t.run = p.putEach(t) // which looks for unread messages again
-	return p.insist(ctx, func(ctx context.Context) error {
+	return p.retry(ctx, func(ctx context.Context) error {
 		strict := p.topicChange(c)
 		strict.HideUnread = false
 		_, err := p.Client.Admin().PlanTopic(ctx, []string{p.addrs[g]}, strict)
@@ -274,7 +276,7 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 }
 
 func (p *plan) checkExpiry(ctx context.Context, t *topicPlan, g string, retention time.Duration) error {
-	return p.insist(ctx, func(ctx context.Context) error {
+	return p.retry(ctx, func(ctx context.Context) error {
 		report, err := admin.CheckLoss(ctx, admin.LeaderAt(p.Client, p.addrs[g]), loss.Query{Scope: loss.Age, Topic: t.Name, Retention: retention})
 		if errors.Is(err, admin.ErrNoLossCheck) {
 			p.loses(t.subject(), "retention", "the new retention may expire messages, which brokers before release 0.8 cannot count")
@@ -299,7 +301,7 @@ func (p *plan) planGrowth(ctx context.Context, t *topicPlan, layout topicattr.La
 	}
 	var grows bool
 	run := p.putEach(t)
-	err := p.insist(ctx, func(ctx context.Context) (err error) {
+	err := p.retry(ctx, func(ctx context.Context) (err error) {
 		switch {
 		case belongsToGroup(t.Name):
 			grows = true

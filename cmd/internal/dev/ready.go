@@ -66,7 +66,8 @@ func (r readiness) firstUnready(s Status) string {
 	}
 	for _, n := range s.Nodes {
 		// it waits while it has heard its leader, but has none of its log
-		if !n.NonMember && n.Failure() == "" && (n.View == nil || !n.View.Serving || n.Role == "waiting") {
+		shouldServe := !n.NonMember && n.Failure() == ""
+		if shouldServe && (n.View == nil || !n.View.Serving || n.Role == "waiting") {
 			return n.ID
 		}
 	}
@@ -147,7 +148,8 @@ func (r readiness) recovered(ctx context.Context, id string) bool {
 	found := false
 	for _, n := range r.cluster.Status(ctx).Nodes {
 		if n.ID == id {
-			if n.Role != "waiting" && (n.View == nil || !n.View.Recovered && n.Failure() == "") {
+			isRecovering := n.View == nil || (!n.View.Recovered && n.Failure() == "")
+			if n.Role != "waiting" && isRecovering {
 				return false
 			}
 			found = true

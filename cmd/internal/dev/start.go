@@ -18,7 +18,7 @@ import (
 // busy machine the first may be gone long before the last.
 const portsWait = 2 * time.Second
 
-// awaitPorts returns when the ports of id are free, or which one is taken by somebody else.
+// awaitPorts waits until the ports of id are free. If one stays in use, the error names it.
 func awaitPorts(id string, addresses []string, configFile string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), portsWait)
 	defer cancel()

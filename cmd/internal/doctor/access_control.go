@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/console"
 )
 
-// groupAccess is what a broker group checks.
+// groupAccess says which access checks a broker group has enabled.
 type groupAccess struct {
 	name                          string
 	users                         int

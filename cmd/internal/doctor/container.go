@@ -21,8 +21,12 @@ func here(proc procfs.FS, pid int, started time.Time) (id int, apart bool) {
 	all, _ := proc.AllProcs()
 	for nearest := startOff; len(all) > 0; all = all[1:] {
 		status, err := all[0].NewStatus()
-		if err != nil || len(status.NSpids) == 0 || status.NSpids[len(status.NSpids)-1] != uint64(pid) ||
-			status.Name != name && !strings.HasPrefix(status.Name, program) {
+		if err != nil {
+			continue
+		}
+		hasPID := len(status.NSpids) > 0 && status.NSpids[len(status.NSpids)-1] == uint64(pid)
+		isOurProgram := status.Name == name || strings.HasPrefix(status.Name, program)
+		if !hasPID || !isOurProgram {
 			continue
 		}
 		if off := began(all[0]).Sub(started).Abs(); off < nearest {

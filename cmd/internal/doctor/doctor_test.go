@@ -40,7 +40,10 @@ var (
 // isHealthy reports whether doctor found nothing wrong, or nothing but a slow fsync, and whether its exit code agrees.
 func isHealthy(r commandtest.Result) bool {
 	failed, slow := len(failedCheck.FindAllString(r.Stdout, -1)), len(slowDisk.FindAllString(r.Stdout, -1))
-	return failed == 0 && r.Code == 0 || failed > 0 && failed == slow && r.Code == 3
+	if failed == 0 {
+		return r.Code == 0
+	}
+	return failed == slow && r.Code == 3
 }
 
 func TestDisksAreJudgedByWhatTheyAre(t *testing.T) {

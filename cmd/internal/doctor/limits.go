@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/config"
 )
 
-// filesBesides is what a member opens besides the connections of its clients: segments, queues, other members.
+// filesBesides is the number of file descriptors that a member needs besides client connections: for segments, queues
+// and peers.
 const filesBesides = 4096
 
 // limits looks at what the system allows the process of the node, or this one if it does not run.

@@ -14,7 +14,7 @@ const (
 	levelWrong   = "wrong"   // clients will notice, or a start fails
 )
 
-// finding is what one look showed.
+// finding is the result of one check.
 type finding struct {
 	Level  string `json:"level"`
 	Check  string `json:"check"`
@@ -38,7 +38,7 @@ func (r *report) wrong(check, of, found, advice string) {
 	*r = append(*r, finding{levelWrong, check, of, command.Readable(found), advice})
 }
 
-// count is how many findings have a level.
+// count returns the number of findings at a level.
 func (r report) count(level string) int {
 	n := 0
 	for _, f := range r {

@@ -27,10 +27,10 @@ func newCluster(c *client.Client) *cluster {
 	return &cluster{client: c, admin: c.Admin(), reader: c.NewPullConsumer(message.ToolsConsumerGroup)}
 }
 
-// runningWait is how long a consumer may take to say what it does. Some clients never do.
+// runningWait is how long a consumer may take to send its running info. Some clients never do.
 const runningWait = 2 * time.Second
 
-// running is what the clients of a group say of themselves, by id. Those that do not answer are left out.
+// running returns the running info of a consumer group's clients, by client id. Those that do not answer are left out.
 func (c *cluster) running(ctx context.Context, group string, clients []protocol.Connection) map[string]client.Running {
 	ctx, cancel := command.WithTimeout(ctx, runningWait)
 	defer cancel()
@@ -53,7 +53,7 @@ func (c *cluster) running(ctx context.Context, group string, clients []protocol.
 	return said
 }
 
-// held is how many messages a topic has; 0 if there is no such topic.
+// held returns the number of messages in a topic, or 0 if the topic does not exist.
 func (c *cluster) held(ctx context.Context, topic string) (n int64, err error) {
 	stats, err := c.admin.TopicStats(ctx, topic)
 	if client.IsCode(err, protocol.TopicNotExist) {

@@ -100,7 +100,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	return d, nil
 }
 
-// contradictions is what follows from what the clients say themselves.
+// contradictions finds the conflicting subscriptions in the clients' running info.
 func contradictions(running map[string]client.Running) []protocol.Contradiction {
 	said := map[string][]protocol.SubscriptionData{}
 	for id, r := range running {

@@ -15,10 +15,10 @@
 // # Flow
 //
 // [Mirror.Run] looks at the old brokers again and again (old.go, sources.go), makes topics and groups (make.go), and
-// starts a lane for each queue (lane.go). A lane finds its place (place.go, light.go), then pulls and sends one message
-// after the other (send.go); RocketMQ's pop retries go to their group's retry topic (popretry.go). Offsets are carried
-// over behind the lanes (groups.go), and back after an offset reset (reset.go). A [Report] counts what can still become
-// a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
+// starts a copier for each queue (copier.go). A copier finds its place (place.go, light.go), then pulls and sends one
+// message after the other (send.go); RocketMQ's pop retries go to their group's retry topic (popretry.go). Offsets are
+// carried over behind the copiers (groups.go), and back after an offset reset (reset.go). A [Report] counts what can
+// still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
 // # Invariants
 //
@@ -36,6 +36,7 @@
 //
 // # Concurrency
 //
-// One goroutine for each lane, one that reports, and that of Run, which looks and carries offsets. Run waits for all of
-// them. What they share is behind the mutexes of the lanes and of the Mirror; a lane's may be taken under the Mirror's.
+// One goroutine for each copier, one that reports, and that of Run, which looks and carries offsets. Run waits for all
+// of them. What they share is behind the mutexes of the copiers and of the Mirror; a copier's may be taken under the
+// Mirror's.
 package migrate

@@ -83,7 +83,7 @@ func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 	type groupAt struct{ group, broker string }
 	moved := map[groupAt]bool{}
 	for r, read := range readings(old) {
-		l := m.lane(r.queue)
+		l := m.copier(r.queue)
 		if l == nil || l.isPopRetry() || !l.state().begun {
 			continue
 		}
@@ -107,9 +107,10 @@ func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 
 // carry brings a group's offset in the new queue in line with read, its offset in the old one. hasMoved reports whether
 // it has consumers in the new cluster.
-func (m *Mirror) carry(ctx context.Context, l *lane, r reading, read offset.Queue, hasMoved func() (bool, error)) (err error) {
+func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Queue, hasMoved func() (bool, error)) (err error) {
 	was, known := m.carried[r]
-	if known && was.read == read && (read == none || was.blocked || was.at >= l.state().copies) {
+	isUnchanged := known && was.read == read
+	if isUnchanged && (read == none || was.blocked || was.at >= l.state().copies) {
 		return nil
 	}
 	delete(m.carried, r) // after a failure, the progress group says how far this came
@@ -144,7 +145,7 @@ func (m *Mirror) carry(ctx context.Context, l *lane, r reading, read offset.Queu
 
 // endOfRead returns the end of the run of copies that begins at from and whose originals lie before read. blocked says
 // that another message ends it.
-func (l *lane) endOfRead(ctx context.Context, from, read offset.Queue) (end offset.Queue, blocked bool, err error) {
+func (l *copier) endOfRead(ctx context.Context, from, read offset.Queue) (end offset.Queue, blocked bool, err error) {
 	is := l.state()
 	end = max(from, is.copies)
 	unscanned := is.copies
@@ -164,7 +165,7 @@ func (l *lane) endOfRead(ctx context.Context, from, read offset.Queue) (end offs
 }
 
 // advance moves a group forwards to an offset of the new queue, unless it is further or has consumers there.
-func (l *lane) advance(ctx context.Context, group string, to offset.Queue, hasMoved func() (bool, error)) error {
+func (l *copier) advance(ctx context.Context, group string, to offset.Queue, hasMoved func() (bool, error)) error {
 	at, _, err := l.m.to.CommittedOffset(ctx, group, l.to)
 	if err != nil {
 		return err

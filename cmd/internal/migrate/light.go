@@ -17,7 +17,7 @@ type lightSupport struct {
 
 // mayHaveLightQueues reports whether the old topic may have readers without offsets in its queues. It is true when in
 // doubt, because copying all messages is safe.
-func (l *lane) mayHaveLightQueues(ctx context.Context) (bool, error) {
+func (l *copier) mayHaveLightQueues(ctx context.Context) (bool, error) {
 	route, err := l.m.from.Route(ctx, l.from.Topic)
 	if err != nil {
 		return false, err

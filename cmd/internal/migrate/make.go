@@ -113,7 +113,9 @@ func (p *plan) dropReserveTimes(new []broker) (topics []string) {
 		for i := range p.topics[b.name] {
 			t := &p.topics[b.name][i]
 			_, exists := b.topics[t.TopicName]
-			if hours, set := t.Attributes[protocol.AttributeReserveTime]; (set && hours != "-1" || t.Attributes[topicattr.AttributeRetention] != "") && !exists {
+			hours, set := t.Attributes[protocol.AttributeReserveTime]
+			hasRetention := (set && hours != "-1") || t.Attributes[topicattr.AttributeRetention] != ""
+			if hasRetention && !exists {
 				t.Attributes = maps.Clone(t.Attributes)
 				delete(t.Attributes, protocol.AttributeReserveTime)
 				delete(t.Attributes, topicattr.AttributeRetention)

@@ -11,10 +11,10 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// measured is a lane at the time of a report.
+// measured is a copier at the time of a report.
 type measured struct {
 	from, to client.Queue
-	laneState
+	copierState
 	planned bool // the old cluster has the queue
 	exists  bool // so has the new one
 	unknown bool // how much is left
@@ -23,17 +23,17 @@ type measured struct {
 // measure returns the queues of the plan and those that the mirror has copied earlier, in order.
 func (m *Mirror) measure(ctx context.Context, r *Report, old, new []broker, p *plan) (all []measured) {
 	m.mu.Lock()
-	lanes := maps.Clone(m.lanes)
+	copiers := maps.Clone(m.copiers)
 	m.mu.Unlock()
 	for from := range p.queues {
-		if lanes[from] == nil {
-			lanes[from] = newLane(m, p, from)
+		if copiers[from] == nil {
+			copiers[from] = newCopier(m, p, from)
 		}
 	}
 	failed := map[string]bool{} // one reason is enough for a topic
-	for _, from := range slices.SortedFunc(maps.Keys(lanes), inOrder) {
-		l := lanes[from]
-		q := measured{from: from, to: l.to, laneState: l.state()}
+	for _, from := range slices.SortedFunc(maps.Keys(copiers), inOrder) {
+		l := copiers[from]
+		q := measured{from: from, to: l.to, copierState: l.state()}
 		q.exists = slices.ContainsFunc(new, func(b broker) bool {
 			t := b.topics[l.to.Topic]
 			return b.name == l.to.Broker && l.to.ID < max(t.ReadQueueNums, t.WriteQueueNums)
@@ -49,15 +49,15 @@ func (m *Mirror) measure(ctx context.Context, r *Report, old, new []broker, p *p
 	return all
 }
 
-// measure finds where the old queue ends now, and where the copy is: a lane that waits or has failed knows only an
+// measure finds where the old queue ends now, and where the copy is: a copier that waits or has failed knows only an
 // earlier end.
-func (l *lane) measure(ctx context.Context, q *measured, old []broker) error {
+func (l *copier) measure(ctx context.Context, q *measured, old []broker) error {
 	if q.begun {
 		end, err := l.m.from.MaxOffset(ctx, l.from)
 		if err != nil {
 			return err
 		}
-		q.laneState = l.state()
+		q.copierState = l.state()
 		q.end = end
 		if q.rewindTo != none {
 			q.next = min(q.next, q.rewindTo)
@@ -85,7 +85,7 @@ func (l *lane) measure(ctx context.Context, q *measured, old []broker) error {
 
 // measureResets adds what offset resets have made necessary while no mirror followed them. It fails if a group would
 // skip a message if it moved now.
-func (l *lane) measureResets(ctx context.Context, q *measured, old []broker) error {
+func (l *copier) measureResets(ctx context.Context, q *measured, old []broker) error {
 	groups, _ := readers(old, l.from)
 	b := old[slices.IndexFunc(old, func(b broker) bool { return b.name == l.from.Broker })]
 	for group := range groups {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// lookEvery is how often topics and groups are looked for that are new in the old cluster.
+	// lookEvery is how often the old cluster is checked for new topics and consumer groups.
 	lookEvery = 10 * time.Second
-	// followEvery is how often what groups have read is carried over.
+	// followEvery is how often consumer offsets are copied to the new cluster.
 	followEvery = time.Second
 	// lastReportTimeout bounds the work after the mirror has stopped. What is not determined by then is reported as
 	// unknown.
@@ -65,21 +65,21 @@ type Mirror struct {
 	census   *census             // likewise
 
 	mu      sync.Mutex
-	lanes   map[client.Queue]*lane // by the old queue
-	trouble error                  // why new topics, groups or offsets are not carried over
-	sources map[string]bool        // the brokers that the old cluster is known to have: true if they were registered at the last look
+	copiers map[client.Queue]*copier // by the old queue
+	trouble error                    // why new topics, groups or offsets are not carried over
+	sources map[string]bool          // the brokers that the old cluster is known to have: true if they were registered at the last look
 }
 
 // NewMirror returns a mirror from one cluster to another. The clients stay the caller's.
 func NewMirror(from, to *client.Client, o Options) *Mirror {
 	return &Mirror{from: from, to: to, originals: from.NewPullConsumer(Group), copies: to.NewPullConsumer(Group), opts: o,
-		carried: map[reading]carried{}, census: newCensus(from), lanes: map[client.Queue]*lane{}, sources: map[string]bool{}}
+		carried: map[reading]carried{}, census: newCensus(from), copiers: map[client.Queue]*copier{}, sources: map[string]bool{}}
 }
 
-func (m *Mirror) lane(q client.Queue) *lane {
+func (m *Mirror) copier(q client.Queue) *copier {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.lanes[q]
+	return m.copiers[q]
 }
 
 // wanted are the topics to copy.
@@ -164,10 +164,10 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 	return r, nil
 }
 
-// keepUp starts lanes and carries offsets over until ctx ends, or with Once until all is copied, which complete says.
+// keepUp starts copiers and carries offsets over until ctx ends, or with Once until all is copied, which complete says.
 // It returns the old brokers as last seen.
-func (m *Mirror) keepUp(ctx context.Context, lanes *sync.WaitGroup, old []broker) (_ []broker, complete bool) {
-	m.launch(ctx, lanes, old)
+func (m *Mirror) keepUp(ctx context.Context, copiers *sync.WaitGroup, old []broker) (_ []broker, complete bool) {
+	m.launch(ctx, copiers, old)
 	var lookErr error
 	for looked := time.Now(); ; {
 		reached := m.reached()
@@ -176,7 +176,7 @@ func (m *Mirror) keepUp(ctx context.Context, lanes *sync.WaitGroup, old []broker
 			return old, false
 		}
 		m.setTrouble(err)
-		if m.opts.Once && err == nil && reached && m.reached() { // following an offset reset may have rewound a lane
+		if m.opts.Once && err == nil && reached && m.reached() { // following an offset reset may have rewound a copier
 			return old, true
 		}
 		pause := followEvery
@@ -191,7 +191,7 @@ func (m *Mirror) keepUp(ctx context.Context, lanes *sync.WaitGroup, old []broker
 		if time.Since(looked) >= lookEvery || err != nil { // after an error, a broker may have a new leader
 			looked = time.Now()
 			if old, lookErr = m.start(ctx, old); lookErr == nil {
-				m.launch(ctx, lanes, old)
+				m.launch(ctx, copiers, old)
 			}
 		}
 	}
@@ -244,8 +244,8 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for from := range p.queues {
-		if m.lanes[from] == nil {
-			m.lanes[from] = newLane(m, p, from)
+		if m.copiers[from] == nil {
+			m.copiers[from] = newCopier(m, p, from)
 		}
 	}
 	return old, nil
@@ -266,11 +266,11 @@ func (m *Mirror) makeOwnGroup(ctx context.Context, old, new []broker) error {
 	return nil
 }
 
-// launch starts the lanes that are new.
+// launch starts the copiers that are new.
 func (m *Mirror) launch(ctx context.Context, all *sync.WaitGroup, old []broker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, l := range m.lanes {
+	for _, l := range m.copiers {
 		if l.started {
 			continue
 		}
@@ -318,7 +318,7 @@ func (m *Mirror) catchUp(ctx context.Context, old []broker) error {
 func (m *Mirror) reached() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, l := range m.lanes {
+	for _, l := range m.copiers {
 		if is := l.state(); !is.reached || is.rewindTo != none {
 			return false
 		}

@@ -18,8 +18,8 @@ type place struct {
 }
 
 // noteGroup is the consumer group whose offset in the new queue says where the last copy is.
-func (l *lane) noteGroup() string {
-	if l.isPopRetry() { // it shares its new queue with other lanes
+func (l *copier) noteGroup() string {
+	if l.isPopRetry() { // it shares its new queue with other copiers
 		return popProgressGroup(l.from)
 	}
 	return Group
@@ -27,7 +27,7 @@ func (l *lane) noteGroup() string {
 
 // begin finds where the copy goes on, or begins it. groups are those of the topic with what they have read, noted is
 // the offset of Group in the old queue.
-func (l *lane) begin(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) error {
+func (l *copier) begin(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) error {
 	p, resumed, err := l.locate(ctx, groups, noted)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (l *lane) begin(ctx context.Context, groups map[string]offset.Queue, noted 
 
 // ensureOffset gives a group that has no offset in the new queue that of the oldest message. Without an offset, its
 // consumers would start at the end.
-func (l *lane) ensureOffset(ctx context.Context, group string) error {
+func (l *copier) ensureOffset(ctx context.Context, group string) error {
 	if _, found, err := l.m.to.CommittedOffset(ctx, group, l.to); err != nil || found {
 		return err
 	}
@@ -68,7 +68,7 @@ func (l *lane) ensureOffset(ctx context.Context, group string) error {
 
 // locate finds where the copy goes on if it has begun, which resumed says, and else where it begins. It changes
 // nothing.
-func (l *lane) locate(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) (p place, resumed bool, err error) {
+func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) (p place, resumed bool, err error) {
 	if p, err = l.beginning(ctx, groups); err != nil {
 		return p, false, err
 	}
@@ -90,7 +90,7 @@ func (l *lane) locate(ctx context.Context, groups map[string]offset.Queue, noted
 
 // beginning is the place of a copy that begins now: the first message that one of the groups has not read. A queue
 // without groups is copied whole: dead letters, and what is read by clients that keep their own offsets.
-func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p place, err error) {
+func (l *copier) beginning(ctx context.Context, groups map[string]offset.Queue) (p place, err error) {
 	if p.first, err = l.m.from.MinOffset(ctx, l.from); err != nil {
 		return p, err
 	}
@@ -116,11 +116,11 @@ func (l *lane) beginning(ctx context.Context, groups map[string]offset.Queue) (p
 }
 
 // findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The
-// copy continues behind its original, also if the note in the old cluster is further: that may be from before the lane
-// was rewound, or before a restore of the new cluster. A restore of the old cluster renumbers its queue, so that the
-// original seems to lie before the first message; then the queue is copied again, since its groups will pass all
+// copy continues behind its original, also if the note in the old cluster is further: that may be from before the
+// copier was rewound, or before a restore of the new cluster. A restore of the old cluster renumbers its queue, so that
+// the original seems to lie before the first message; then the queue is copied again, since its groups will pass all
 // earlier copies.
-func (l *lane) findLastCopy(ctx context.Context, p *place, end offset.Queue) error {
+func (l *copier) findLastCopy(ctx context.Context, p *place, end offset.Queue) error {
 	var moved error
 	earliest := min(p.next, p.first)
 	err := scan(ctx, l.m.copies, l.to, max(0, p.copies-1), end, func(m *message.Message) bool {
@@ -141,7 +141,7 @@ func (l *lane) findLastCopy(ctx context.Context, p *place, end offset.Queue) err
 }
 
 // findFloor finds the original of the oldest copy.
-func (l *lane) findFloor(ctx context.Context, p *place) error {
+func (l *copier) findFloor(ctx context.Context, p *place) error {
 	if p.rewound != none {
 		p.floor = p.rewound
 		return nil

@@ -66,12 +66,12 @@ func (p *plan) addPopRetries(old, new *broker, wanted map[string]bool) {
 // queue is.
 func popProgressGroup(q client.Queue) string { return hashedProgressGroup(originOf(q)) }
 
-func (l *lane) isPopRetry() bool { return l.pop.group != "" }
+func (l *copier) isPopRetry() bool { return l.pop.group != "" }
 
-// passPopped moves the lane behind the retries that the group has popped in the old cluster: those that fail again are
-// stored again. A lane that has caught up waits first, so that consumers which still run there get a retry before it is
-// copied.
-func (l *lane) passPopped(ctx context.Context) error {
+// passPopped moves the copier behind the retries that the group has popped in the old cluster: those that fail again
+// are stored again. A copier that has caught up waits first, so that consumers which still run there get a retry before
+// it is copied.
+func (l *copier) passPopped(ctx context.Context) error {
 	if is := l.state(); is.reached && is.next >= is.end {
 		select {
 		case <-ctx.Done():

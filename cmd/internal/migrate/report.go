@@ -69,7 +69,7 @@ func (m *Mirror) Plan(ctx context.Context) (*Report, error) {
 // there are, and where their queues end.
 func (m *Mirror) report(ctx context.Context) *Report {
 	r := &Report{Topics: []TopicReport{}, Groups: []GroupReport{}}
-	var waiting tally
+	var waiting pendingCounts
 	var old, new []broker
 	var p *plan
 	before, err := read(ctx, m.from, true)
@@ -87,9 +87,9 @@ func (m *Mirror) report(ctx context.Context) *Report {
 	for _, name := range missing {
 		r.addUnknownLeft(fmt.Sprintf("broker %s is not registered in the old cluster; if it has left for good, add --ignore-broker %[1]s", name))
 	}
-	lanes := m.measure(ctx, r, old, new, p)
-	m.addTopics(r, lanes)
-	m.addGroups(ctx, r, &waiting, before, lanes)
+	copiers := m.measure(ctx, r, old, new, p)
+	m.addTopics(r, copiers)
+	m.addGroups(ctx, r, &waiting, before, copiers)
 	m.mu.Lock()
 	if m.trouble != nil {
 		r.Error = m.trouble.Error()
@@ -110,7 +110,7 @@ func (r *Report) addUnknownLeft(why string) {
 	r.Unknown, r.leftUnknown = append(r.Unknown, why), cmp.Or(r.leftUnknown, why)
 }
 
-func (r *Report) addWaiting(t tally, ignoreGivenUp bool) {
+func (r *Report) addWaiting(t pendingCounts, ignoreGivenUp bool) {
 	r.Unknown = append(r.Unknown, t.unknown...)
 	for _, kind := range kinds {
 		n := t.counts[kind]
@@ -123,9 +123,9 @@ func (r *Report) addWaiting(t tally, ignoreGivenUp bool) {
 	}
 }
 
-func (m *Mirror) addTopics(r *Report, lanes []measured) {
+func (m *Mirror) addTopics(r *Report, copiers []measured) {
 	ends := int64(0)
-	for _, q := range lanes {
+	for _, q := range copiers {
 		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != q.from.Topic {
 			r.Topics = append(r.Topics, TopicReport{Topic: q.from.Topic})
 		}
@@ -153,7 +153,7 @@ const askedAtOnce = 32
 
 // addGroups adds the groups that read one of the topics. What a group with consumers in the old cluster has not read
 // there can still become a retry.
-func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *tally, old []broker, lanes []measured) {
+func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *pendingCounts, old []broker, copiers []measured) {
 	type counted struct {
 		GroupReport
 		oldErr, newErr error
@@ -168,7 +168,7 @@ func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *tally, old [
 			<-slots
 		})
 	}
-	for _, q := range lanes {
+	for _, q := range copiers {
 		if !q.planned {
 			continue
 		}

@@ -15,7 +15,7 @@ type reset struct {
 
 // findReset compares read, a group's offset in the old queue, with at, the offset that was last carried over. It
 // changes nothing.
-func (l *lane) findReset(ctx context.Context, p place, at, read offset.Queue) (reset, error) {
+func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) (reset, error) {
 	read = max(read, p.first)
 	if read < p.floor {
 		return reset{to: at, copyAgain: read}, nil
@@ -42,12 +42,12 @@ func (l *lane) findReset(ctx context.Context, p place, at, read offset.Queue) (r
 	case sawLatest: // the new cluster's retention has removed the copy of read
 		return reset{to: at, copyAgain: read}, err
 	}
-	return reset{to: at, copyAgain: none}, err // the lane was rewound to read or further, and those copies lie ahead of the group
+	return reset{to: at, copyAgain: none}, err // the copier was rewound to read or further, and those copies lie ahead of the group
 }
 
 // followReset makes sure that a group gets every message from read on, and returns the carried offset, which is at
 // unless the group was moved back.
-func (l *lane) followReset(ctx context.Context, group string, at, read offset.Queue) (offset.Queue, error) {
+func (l *copier) followReset(ctx context.Context, group string, at, read offset.Queue) (offset.Queue, error) {
 	r, err := l.findReset(ctx, l.state().place, at, read)
 	if err != nil {
 		return at, err
@@ -67,7 +67,7 @@ func (l *lane) followReset(ctx context.Context, group string, at, read offset.Qu
 // moveBack lowers a group's offset in the new queue. A commit is preferred to a reset, which makes the broker ignore
 // commits until a consumer pulls. But running consumers would overwrite a commit, and so would one that starts
 // meanwhile, which is why they are counted afterwards.
-func (l *lane) moveBack(ctx context.Context, group string, to offset.Queue) error {
+func (l *copier) moveBack(ctx context.Context, group string, to offset.Queue) error {
 	at, _, err := l.m.to.CommittedOffset(ctx, group, l.to)
 	if err != nil {
 		return err

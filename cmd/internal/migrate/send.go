@@ -88,7 +88,9 @@ func together(some []*message.Message) int {
 	first, size := some[0], 0
 	for i, m := range some {
 		size += len(m.Body) + len(m.Properties)
-		if i > 0 && (m.BornTimestamp != first.BornTimestamp || size > batchMax) || sysFlagOf(m) != 0 || m.ReconsumeTimes > 0 || message.IsRetryTopic(m.Topic) {
+		needsNewBatch := i > 0 && (m.BornTimestamp != first.BornTimestamp || size > batchMax)
+		needsOwnHeader := sysFlagOf(m) != 0 || m.ReconsumeTimes > 0 || message.IsRetryTopic(m.Topic)
+		if needsNewBatch || needsOwnHeader {
 			return max(i, 1)
 		}
 		if list, _ := message.Property(m.Properties, message.PropertyMultiDispatch); strings.Contains(list, ",") {

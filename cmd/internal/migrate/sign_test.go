@@ -69,7 +69,7 @@ func (c *cluster) consume(group, topic string, handle func(context.Context, *mes
 	c.t.Cleanup(running.Wait)
 }
 
-// TestLeftIsMeasuredAnew has a mirror whose lanes are stuck at the state in which they had copied everything.
+// TestLeftIsMeasuredAnew has a mirror whose copiers are stuck at the state in which they had copied everything.
 func TestLeftIsMeasuredAnew(t *testing.T) {
 	old, new := startTwo(t)
 	old.create("orders")
@@ -162,14 +162,14 @@ func TestPopRetriesReachTheirGroup(t *testing.T) {
 
 // The queues of a restored raftmq cluster end near 2^51, so the sum over a few thousand of them overflows.
 func TestArrivalsAreCountedInManyRenumberedQueues(t *testing.T) {
-	m, lanes := &Mirror{}, make([]measured, 5000)
-	for i := range lanes {
-		lanes[i].end = 1 << 51
+	m, copiers := &Mirror{}, make([]measured, 5000)
+	for i := range copiers {
+		copiers[i].end = 1 << 51
 	}
 	var first, second Report
-	m.addTopics(&first, lanes)
-	lanes[0].end += 3
-	if m.addTopics(&second, lanes); first.Arrived != 0 || second.Arrived != 3 {
+	m.addTopics(&first, copiers)
+	copiers[0].end += 3
+	if m.addTopics(&second, copiers); first.Arrived != 0 || second.Arrived != 3 {
 		t.Errorf("%d and %d messages have arrived, want 0 and 3", first.Arrived, second.Arrived)
 	}
 }

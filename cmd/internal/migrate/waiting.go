@@ -42,8 +42,8 @@ var kindNames = map[string]string{
 // in the next, so one count of 0 proves nothing.
 const settleTime = time.Second
 
-// tally counts the pending messages of a cluster.
-type tally struct {
+// pendingCounts counts the pending messages of a cluster.
+type pendingCounts struct {
 	counts  map[string]int64 // by kind
 	unknown []string         // what could not be counted, and why
 }
@@ -61,7 +61,7 @@ func newCensus(c *client.Client) *census {
 }
 
 // count asks every broker.
-func (c *census) count(ctx context.Context, old []broker) tally {
+func (c *census) count(ctx context.Context, old []broker) pendingCounts {
 	t, atomic := c.countOnce(ctx, old)
 	if atomic || len(t.unknown) > 0 || t.counts[kindOpen]+t.counts[kindTimed]+t.counts[kindPop]+t.counts[kindDelayed] > 0 {
 		return t
@@ -75,8 +75,8 @@ func (c *census) count(ctx context.Context, old []broker) tally {
 }
 
 // countOnce also reports whether all brokers move messages atomically, as raftmq does.
-func (c *census) countOnce(ctx context.Context, old []broker) (t tally, atomic bool) {
-	t, atomic = tally{counts: map[string]int64{}}, true
+func (c *census) countOnce(ctx context.Context, old []broker) (t pendingCounts, atomic bool) {
+	t, atomic = pendingCounts{counts: map[string]int64{}}, true
 	for i := range old {
 		s, err := c.source(ctx, &old[i])
 		if err != nil {

@@ -74,7 +74,8 @@ func userTopics(ctx context.Context, c *call, addr string, into map[string]proto
 		return err
 	}
 	for name, t := range here.TopicConfigTable {
-		if message.IsSystemTopic(name) || slices.Contains(system.TopicList, name) || isGroupTopic(name) && !c.has('s') {
+		isSystem := message.IsSystemTopic(name) || slices.Contains(system.TopicList, name)
+		if isSystem || (isGroupTopic(name) && !c.has('s')) {
 			continue
 		}
 		t.ReadQueueNums += into[name].ReadQueueNums
@@ -105,9 +106,9 @@ func userGroups(ctx context.Context, c *call, addr string, into map[string]proto
 var exportedSettings = strings.Fields("brokerClusterName brokerId brokerName brokerRole fileReservedTime filterServerNums flushDiskType maxMessageSize messageDelayLevel " +
 	"msgTraceTopicName slaveReadEnable traceOn traceTopicEnable useTLS autoCreateTopicEnable autoCreateSubscriptionGroup")
 
-// insist calls gather until it succeeds, since what it asks leaders is about one member: a leader that does not answer
-// has a successor soon, which NameServers then name.
-func insist(ctx context.Context, gather func() (map[string]any, error)) (all map[string]any, err error) {
+// retryGathering calls gather until it succeeds, since what it asks leaders is about one member: a leader that does not
+// answer has a successor soon, which NameServers then name.
+func retryGathering(ctx context.Context, gather func() (map[string]any, error)) (all map[string]any, err error) {
 	err = client.Insist(ctx, func() (err error) {
 		all, err = gather()
 		return err
@@ -116,7 +117,7 @@ func insist(ctx context.Context, gather func() (map[string]any, error)) (all map
 }
 
 func exportConfigs(ctx context.Context, c *call) error {
-	all, err := insist(ctx, func() (map[string]any, error) { return collectConfigs(ctx, c) })
+	all, err := retryGathering(ctx, func() (map[string]any, error) { return collectConfigs(ctx, c) })
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func collectConfigs(ctx context.Context, c *call) (map[string]any, error) {
 
 // exportMetrics writes the traffic, the disk and the clients of each broker group, and the sums of all.
 func exportMetrics(ctx context.Context, c *call) error {
-	all, err := insist(ctx, func() (map[string]any, error) { return collectMetrics(ctx, c) })
+	all, err := retryGathering(ctx, func() (map[string]any, error) { return collectMetrics(ctx, c) })
 	if err != nil {
 		return err
 	}

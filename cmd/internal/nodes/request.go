@@ -93,7 +93,8 @@ func (s *session) awaitNewNodes(change layout.Command) error {
 		}
 		var down []string
 		for _, n := range status.Nodes {
-			leaves := slices.Contains(change.RemoveNodes, n.Name) || len(change.KeepNodes) > 0 && !slices.Contains(change.KeepNodes, n.Name)
+			isNotKept := len(change.KeepNodes) > 0 && !slices.Contains(change.KeepNodes, n.Name)
+			leaves := isNotKept || slices.Contains(change.RemoveNodes, n.Name)
 			if !n.Up && len(n.Groups) == 0 && !leaves {
 				down = append(down, n.Name)
 			}

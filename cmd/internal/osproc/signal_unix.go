@@ -26,7 +26,7 @@ func Notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 	return func() { signal.Stop(c) }
 }
 
-// NotifyContext is signal.NotifyContext.
+// NotifyContext returns a context that ends when one of the signals arrives.
 func NotifyContext(ctx context.Context, signals ...os.Signal) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, signals...)
 }

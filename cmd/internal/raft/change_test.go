@@ -29,7 +29,8 @@ func fakeLeaders(t *testing.T, next http.HandlerFunc) string {
 	address := func(i int) string { return ports[i].Listener.Addr().String() }
 	for i := range ports {
 		ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			leads := i == 0 && !dead.Load() || i == 1 && dead.Load() && next != nil
+			hasTakenOver := i == 1 && dead.Load() && next != nil
+			leads := (i == 0 && !dead.Load()) || hasTakenOver
 			switch {
 			case i == 0 && dead.Load():
 				panic(http.ErrAbortHandler)

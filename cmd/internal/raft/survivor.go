@@ -52,7 +52,8 @@ func (s *survivor) voters() (names []string) {
 func (s *survivor) lostVoters(f *console.Nodes, named []string) []string {
 	running, empty := s.answering(f)
 	return slices.Sorted(slices.Values(slices.DeleteFunc(s.voters(), func(node string) bool {
-		return node == s.node || slices.Contains(running, node) || len(named) > 0 && !slices.Contains(slices.Concat(named, empty), node)
+		countsAsAlive := len(named) > 0 && !slices.Contains(slices.Concat(named, empty), node)
+		return node == s.node || slices.Contains(running, node) || countsAsAlive
 	})))
 }
 

@@ -95,7 +95,8 @@ func advertisedAddress(ctx context.Context, value string, stderr io.Writer) (str
 		var err error
 		if wait.Until(ctx, func() bool {
 			content, err = os.ReadFile(file)
-			return strings.Contains(config.PlainText(content), "\n") || err != nil && !errors.Is(err, fs.ErrNotExist)
+			isUnreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
+			return isUnreadable || strings.Contains(config.PlainText(content), "\n")
 		}) != nil {
 			return "", nil
 		}

@@ -158,7 +158,8 @@ func (s *script) convert() (*convert.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if local := strings.EqualFold(s.proxyMode, "local") || s.proxyMode == "" && convert.IsLocalProxy(proxy); s.name == "mqproxy" && !local {
+	local := strings.EqualFold(s.proxyMode, "local") || (s.proxyMode == "" && convert.IsLocalProxy(proxy))
+	if s.name == "mqproxy" && !local {
 		return convert.ForProxy(proxy)
 	}
 	if file, err = readFile(s.brokerFile()); err != nil {

@@ -41,7 +41,7 @@ type rangeReader struct {
 func (o *topicConsumeCommand) newRangeReader(ctx context.Context, c *client.Client, topic string, from admin.Target) (*rangeReader, error) {
 	r := &rangeReader{client: c, consumer: c.NewPullConsumer(message.ToolsConsumerGroup), tags: o.tags, end: o.end}
 	var route *client.Route
-	err := r.insist(ctx, func(ctx context.Context) (err error) {
+	err := r.retry(ctx, func(ctx context.Context) (err error) {
 		if err := requireAllBrokers(ctx, c); err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (o *topicConsumeCommand) newRangeReader(ctx context.Context, c *client.Clie
 func (r *rangeReader) lookUp(ctx context.Context, begin func(ctx context.Context, i int) (offset.Queue, error)) error {
 	r.isFinal = !r.end.Time.After(time.Now())
 	return r.eachQueue(ctx, func(ctx context.Context, i int) error {
-		return r.insist(ctx, func(ctx context.Context) error {
+		return r.retry(ctx, func(ctx context.Context) error {
 			end, err := r.end.Nearest(ctx, r.client, r.queues[i])
 			var first offset.Queue
 			if err == nil {
@@ -78,7 +78,7 @@ func (r *rangeReader) lookUp(ctx context.Context, begin func(ctx context.Context
 	})
 }
 
-func (r *rangeReader) insist(ctx context.Context, ask func(context.Context) error) error {
+func (r *rangeReader) retry(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := command.WithTimeout(ctx, stallMax)
 	defer cancel()
 	return admin.Insist(ctx, r.client, func() error { return ask(ctx) })
@@ -99,7 +99,7 @@ func (r *rangeReader) read(ctx context.Context, q client.Queue, part offset.Rang
 		request := client.NewPullRequest(q, at)
 		request.Tags, request.LeaderOnly, request.Max = r.tags, true, int32(min(part.Max-at, 256))
 		var got client.PullResult
-		err := r.insist(ctx, func(ctx context.Context) (err error) {
+		err := r.retry(ctx, func(ctx context.Context) (err error) {
 			if got, err = r.consumer.Pull(ctx, request); err == nil && got.Next <= at {
 				return fmt.Errorf("queue %s/%d delivers nothing at offset %d", q.Broker, q.ID, at)
 			}
@@ -233,7 +233,7 @@ func (r *rangeReader) awaitCommit(ctx context.Context, group string, i int, pass
 	for {
 		var at offset.Queue
 		var found bool
-		err := r.insist(ctx, func(ctx context.Context) (err error) {
+		err := r.retry(ctx, func(ctx context.Context) (err error) {
 			at, found, err = r.client.CommittedOffset(ctx, group, r.queues[i])
 			return err
 		})

@@ -237,8 +237,9 @@ func printChanges(cmd *cobra.Command, topic string, changed []client.TopicChange
 	}
 	same := err == nil && everywhere
 	// Scripts rely on a line for each broker group from the older commands.
-	once := err == nil && (cmd.Name() == "update" || len(changed) > 1 && command.IsTerminal(cmd.OutOrStdout())) &&
-		!slices.ContainsFunc(changed, func(t client.TopicChanged) bool { return t.String() != changed[0].String() })
+	maySummarize := cmd.Name() == "update" || (len(changed) > 1 && command.IsTerminal(cmd.OutOrStdout()))
+	differs := func(t client.TopicChanged) bool { return t.String() != changed[0].String() }
+	once := err == nil && maySummarize && !slices.ContainsFunc(changed, differs)
 	for i := range changed {
 		if !once {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", changed[i].Addr, &changed[i])

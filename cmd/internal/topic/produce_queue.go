@@ -121,7 +121,7 @@ func (ch *chooser) laneOf(q client.Queue, m *client.Message) client.Queue {
 	return q
 }
 
-// wish is what decides about the queue of a message.
+// wish holds the inputs that choose the queue of a message.
 type wish struct {
 	key    client.Key
 	queue  int32  // -1 unless the user names one
@@ -160,7 +160,9 @@ func (ch *chooser) refresh(ctx context.Context) {
 	ctx, cancel := command.WithTimeout(ctx, ch.timeout)
 	defer cancel()
 	route, err := ch.client.RefreshRoute(ctx, ch.topic)
-	if ch.asked = time.Now(); ch.router == nil || err == nil && (ch.route == nil || route.FixedLayout != ch.route.FixedLayout) {
+	ch.asked = time.Now()
+	hasNewLayout := err == nil && (ch.route == nil || route.FixedLayout != ch.route.FixedLayout)
+	if ch.router == nil || hasNewLayout {
 		ch.route, ch.router, ch.choices = route, new(admin.KeyRouter), map[wish]choice{}
 	}
 }

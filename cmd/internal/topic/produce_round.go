@@ -29,7 +29,8 @@ const (
 	singlesFirst = 16
 	// roundTimeMax is how long a round may take before the next is made smaller, as under a quota.
 	roundTimeMax = time.Second
-	// keyPatience is how long a key waits for its broker group where any other could store it. An election takes less.
+	// keyPatience is how long a keyed message waits for its broker group if another one could store it. An election takes
+	// less.
 	keyPatience = 5 * time.Second
 )
 

@@ -70,8 +70,8 @@ func named(all []*node, name string) *node {
 // the new release may be their cure. A node without members is started in its turn.
 var unaffected = []string{health.DiskFull.ID, health.TierFenced.ID, health.TierDamaged.ID, health.AdminSilent.ID}
 
-// unsettled is what keeps the cluster from doing without one more node, "" if nothing does. Beyond the verdict, an
-// upgrade needs the admin port of every member, and waits for non-voters and drained members too.
+// unsettled returns the reason why no further node may be stopped now, or "". Beyond the verdict, an upgrade needs the
+// admin port of every member, and waits for non-voters and drained members too.
 func unsettled(c *console.Nodes) string {
 	for _, f := range c.Verdict().Failures() {
 		if !slices.Contains(unaffected, f.ID) {

@@ -67,7 +67,7 @@ func order(all []*node) []*node {
 	return all
 }
 
-// plan is what is to be done, in order. Nodes that run the wanted version are left alone.
+// plan returns the steps of an upgrade, in order. Nodes that run the wanted version are left alone.
 func plan(all []*node, wanted string) (steps []*step) {
 	for _, n := range order(all) {
 		s := &step{Node: n.name, Groups: n.groups, Leads: append([]string{}, n.leads...), Action: "restart", Before: n.version, planned: n}

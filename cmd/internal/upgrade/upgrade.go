@@ -100,7 +100,7 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 	return err
 }
 
-// restarter is what the flags say. A dev cluster needs no command.
+// restarter returns the way to restart nodes that the flags select. A dev cluster needs no command.
 func (o *upgradeCommand) restarter(ctx context.Context) (restarter, error) {
 	if o.with != "" {
 		if o.binary != "" {
@@ -125,7 +125,7 @@ func (o *upgradeCommand) restarter(ctx context.Context) (restarter, error) {
 	return l, err
 }
 
-// plan is what is to be done, and the version that is wanted.
+// plan returns the steps of the upgrade and its target version.
 func (o *upgradeCommand) plan(all []*node) (steps []*step, wanted string, err error) {
 	for _, n := range all {
 		if n.admin == "" {

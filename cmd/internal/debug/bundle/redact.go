@@ -18,8 +18,8 @@ import (
 // masked stands where a secret was.
 const masked = "********"
 
-// secretBytesMin is the length from which on a known secret is looked for everywhere: a shorter one is in every text by
-// chance. It is still masked where its name stands before it.
+// secretBytesMin is the shortest known secret that is masked wherever it occurs, because a shorter one would match by
+// chance. A shorter one is still masked where it follows its key.
 const secretBytesMin = 6
 
 // secretName is a name whose value is a secret, unless it ends in "file": then the value is where one is.

@@ -37,7 +37,7 @@ type Host interface {
 	Stop(group string)
 	// Broker returns a member's running broker, or nil and the reason why there is none.
 	Broker(group string) (*broker.Broker, error)
-	// Withdraw is broker.Broker.Withdraw for a member, also across its restarts.
+	// Withdraw keeps a member away from clients and from leadership until ctx ends, also across its restarts.
 	Withdraw(ctx context.Context, group string)
 }
 
@@ -155,7 +155,8 @@ func (a *Agent) report() *layout.Report {
 	file := a.options.File()
 	for _, group := range a.host.Groups() {
 		r.Members = append(r.Members, a.memberReport(group))
-		if group == file.Groups[0].Name || l != nil && (l.Group(group) == nil || l.Group(group).Member(a.options.Node) == nil) {
+		isUnlisted := l != nil && (l.Group(group) == nil || l.Group(group).Member(a.options.Node) == nil)
+		if group == file.Groups[0].Name || isUnlisted {
 			r.File = file
 		}
 	}

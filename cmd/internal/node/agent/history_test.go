@@ -95,7 +95,11 @@ func TestFaultAtEachStep(t *testing.T) {
 	for g, group := range []string{"g0", "g1"} {
 		for s, step := range steps {
 			for f, fault := range faults {
-				if sampled := f == (s+g)%len(faults) && s%2 == g; !*everyStep && (!sampled || (testing.Short() || race.Enabled) && s%3 != 1) {
+				sampled := f == (s+g)%len(faults) && s%2 == g
+				if testing.Short() || race.Enabled {
+					sampled = sampled && s%3 == 1
+				}
+				if !*everyStep && !sampled {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s %s %s", group, step.name, fault.name), func(t *testing.T) { faultAt(t, group, step, fault) })

@@ -128,7 +128,7 @@ func (a *Agent) deleteData(group, lineage string) error {
 	if err := fsys.RemoveAll(trash); err != nil {
 		return err
 	}
-	if stored, err := raftlog.StoredLineage(fsys, dir); err != nil || stored != "" && stored != lineage {
+	if stored, err := raftlog.StoredLineage(fsys, dir); err != nil || (stored != "" && stored != lineage) {
 		aside := layout.SetAsidePath(a.options.Dir, group, time.Now())
 		if err := raftlog.SetAside(fsys, dir, aside); err != nil {
 			return err

@@ -41,12 +41,16 @@ func (m *Manager) lifetime() time.Duration { return (2*m.o.Timeout + time.Second
 func (m *Manager) settle(h *holding, owner string, v view) {
 	now, rivalAt := m.now.Load(), h.rivalAt.Load()
 	elsewhere := slices.ContainsFunc(v.holders(h.address), func(name string) bool { return name != m.o.Self })
+	heardRival := rivalAt > h.wonAt && now-rivalAt < rivalTicks
 	c := claim{
 		won: v.hasWon(m.o.Self, h.address), justWon: h.held && now-h.wonAt < timeoutTicks, owner: owner == m.o.Self,
-		rival: elsewhere || rivalAt > h.wonAt && now-rivalAt < rivalTicks,
+		rival: elsewhere || heardRival,
 	}
 	wasHeld, hadWon, wasCutOff := h.held, h.won, h.cutOff
-	h.won, h.away, h.cutOff = c.won, h.away || elsewhere && !(hadWon && wasHeld && c.won), !c.won && !m.health.Ready
+	keepsWinning := hadWon && wasHeld && c.won
+	h.won = c.won
+	h.away = h.away || (elsewhere && !keepsWinning)
+	h.cutOff = !c.won && !m.health.Ready
 	if c.won {
 		h.wonAt = now
 	}
@@ -55,21 +59,24 @@ func (m *Manager) settle(h *holding, owner string, v view) {
 		return
 	}
 	if h.cutOff && !wasCutOff {
-		m.board.resetAll(h.address) // if an unheard stand-in has the address, retransmissions from here would draw its clients back
+		m.switchboard.resetAll(h.address) // if an unheard stand-in has the address, retransmissions from here would draw its clients back
 	}
-	if wasHeld && (hadWon || !c.won) || !m.take(h) {
+	needsTake := !wasHeld || (c.won && !hadWon)
+	if !needsTake || !m.take(h) {
 		return
 	}
 	if !wasHeld {
 		m.o.Logger.Info("holding a floating address", "address", h.address, "owner", owner)
 	}
-	if c.owner && h.away || !c.owner && !wasHeld {
+	returnsToOwner, movesToStandIn := c.owner && h.away, !c.owner && !wasHeld
+	if returnsToOwner || movesToStandIn {
 		m.o.OnMove(h.address, owner)
 	}
 	h.away = false
 }
 
-// take adds an address, opens its ports and draws its clients here. It reports whether the address could be added.
+// take adds an address, opens its ports and announces it, so that its clients connect to this node. It reports whether
+// the address could be added.
 func (m *Manager) take(h *holding) bool {
 	if m.now.Load() < m.faultUntil || !m.renew(h) {
 		return false
@@ -88,7 +95,7 @@ func (m *Manager) renew(h *holding) bool {
 		return false
 	}
 	h.held = true
-	m.board.hold(h.address)
+	m.switchboard.hold(h.address)
 	return true
 }
 
@@ -106,7 +113,11 @@ func (m *Manager) announce(h *holding) {
 func (m *Manager) maintain(h *holding) []Connection {
 	now := m.now.Load()
 	due := now%timeoutTicks == 0
-	if !h.held || due && !m.renew(h) || !h.won {
+	if !h.held {
+		return nil
+	}
+	lost := due && !m.renew(h)
+	if lost || !h.won {
 		return nil
 	}
 	if now-h.rivalAt.Load() <= 1 {
@@ -139,7 +150,7 @@ func (m *Manager) release(h *holding) {
 		return
 	}
 	h.held, h.stale = false, nil
-	m.board.release(h.address)
+	m.switchboard.release(h.address)
 	m.remove(h.address)
 	m.o.Logger.Info("released a floating address", "address", h.address)
 }
@@ -168,7 +179,7 @@ func (m *Manager) sendTickles(ctx context.Context) {
 			return
 		case all := <-m.tickles:
 			for _, c := range all {
-				if m.board.hasMoved(c.Local.Addr()) {
+				if m.switchboard.hasMoved(c.Local.Addr()) {
 					continue
 				}
 				if err := m.o.Link.Tickle(c.Local, c.Client); err != nil {

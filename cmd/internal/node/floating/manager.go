@@ -12,10 +12,10 @@ import (
 
 // Manager holds the floating addresses of one node.
 type Manager struct {
-	o      Options
-	peers  *peers
-	board  *switchboard
-	status atomic.Pointer[[]Status]
+	o           Options
+	peers       *peers
+	switchboard *switchboard
+	status      atomic.Pointer[[]Status]
 
 	now     atomic.Int64 // ticks since the start
 	rivals  sync.Map     // from floating address to *atomic.Int64: the tick at which another machine last announced it
@@ -36,8 +36,8 @@ func New(o Options) *Manager {
 	m := &Manager{o: o, nodes: o.Nodes(), holdings: map[netip.Addr]*holding{}, tickles: make(chan []Connection, 1)}
 	m.probation.timeout = o.Timeout
 	m.peers = newPeers(&m.o)
-	m.board = newSwitchboard(&m.o, m.peers)
-	m.board.update(m.nodes, nil)
+	m.switchboard = newSwitchboard(&m.o, m.peers)
+	m.switchboard.update(m.nodes, nil)
 	m.status.Store(new([]Status))
 	return m
 }
@@ -45,11 +45,11 @@ func New(o Options) *Manager {
 // Listen returns the listener of a service, on the socket that open returns for port. It also yields the clients that
 // dial this service at the address of another node. Once it is closed, its clients are relayed to other nodes.
 func (m *Manager) Listen(service string, port uint16, open func() (net.Listener, error)) (net.Listener, error) {
-	return m.board.listen(service, port, open)
+	return m.switchboard.listen(service, port, open)
 }
 
 // HasMoved reports whether address is a floating address that this node does not hold.
-func (m *Manager) HasMoved(address netip.Addr) bool { return m.board.hasMoved(address.Unmap()) }
+func (m *Manager) HasMoved(address netip.Addr) bool { return m.switchboard.hasMoved(address.Unmap()) }
 
 // Status returns who holds each address. The result must not be changed.
 func (m *Manager) Status() []Status { return *m.status.Load() }
@@ -57,7 +57,7 @@ func (m *Manager) Status() []Status { return *m.status.Load() }
 // Run takes part in the votes until ctx ends. It then gives up its addresses, which other nodes take at once.
 func (m *Manager) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
-	tasks.Go(func() { m.peers.serve(ctx, m.board.acceptRelayed) })
+	tasks.Go(func() { m.peers.serve(ctx, m.switchboard.acceptRelayed) })
 	tasks.Go(func() { m.o.Link.Watch(ctx, m.noteRival) })
 	tasks.Go(func() { m.sendTickles(ctx) })
 	ticker := time.NewTicker(m.o.Timeout / timeoutTicks)
@@ -77,7 +77,7 @@ func (m *Manager) Run(ctx context.Context) {
 	for _, h := range m.holdings {
 		m.release(h)
 	}
-	m.board.close()
+	m.switchboard.close()
 	tasks.Wait()
 	m.peers.tasks.Wait()
 }
@@ -95,7 +95,7 @@ func (m *Manager) tick(ctx context.Context) {
 		m.o.Logger.Error("this node cannot hold floating addresses", "error", err)
 	}
 	m.linkDown = err != nil
-	m.board.update(m.nodes, m.health.Serving)
+	m.switchboard.update(m.nodes, m.health.Serving)
 	m.peers.tick(ctx, m.nodes)
 	m.followNodes()
 	others := m.peers.states()
@@ -109,12 +109,12 @@ func (m *Manager) tick(ctx context.Context) {
 	}
 	m.tickle(stale)
 	if m.now.Load()%timeoutTicks == 0 {
-		m.board.forgetClosed()
+		m.switchboard.forgetClosed()
 	}
 	m.peers.report()
 }
 
-// followNodes keeps a holding for the address of every node.
+// followNodes tracks one floating address for each node.
 func (m *Manager) followNodes() {
 	owners := map[netip.Addr]bool{}
 	for _, n := range m.nodes {
@@ -166,8 +166,9 @@ func (m *Manager) ownState() *state {
 	s := &state{Services: map[string]bool{}, Votes: map[netip.Addr]string{}, Holds: m.held()}
 	able := !m.linkDown && m.now.Load() >= m.faultUntil
 	atHome := slices.ContainsFunc(m.nodes, func(n Node) bool { return n.Name == m.o.Self && s.holds(n.Address) })
-	s.Ready = able && (m.health.Ready || atHome && m.unready < patienceTicks)
-	for _, service := range m.board.openServices() {
+	inGracePeriod := atHome && m.unready < patienceTicks
+	s.Ready = able && (m.health.Ready || inGracePeriod)
+	for _, service := range m.switchboard.openServices() {
 		s.Services[service] = able && m.health.Ready && m.health.Serving[service]
 	}
 	return s

@@ -102,7 +102,8 @@ func (ps *peers) follow(ctx context.Context, p *peer) {
 		if wasHeard {
 			ps.changed.Ring()
 		}
-		if ctx.Err() == nil && (first || wasHeard || errors.Is(err, errRefused) && !refused) {
+		isNewRefusal := errors.Is(err, errRefused) && !refused
+		if ctx.Err() == nil && (first || wasHeard || isNewRefusal) {
 			ps.o.Logger.Warn("no contact with a node", "node", p.name, "address", p.address, "error", err)
 		}
 		refused = errors.Is(err, errRefused)

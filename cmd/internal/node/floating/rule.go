@@ -7,7 +7,7 @@ import (
 
 // Durations, in ticks.
 const (
-	// timeoutTicks is Options.Timeout. A node sends a report with every tick.
+	// timeoutTicks is the number of ticks in Options.Timeout. A node sends a report with every tick.
 	timeoutTicks = 5
 	// rivalTicks is how long an announcement proves that another machine holds an address. A holder announces once per
 	// timeout, so one announcement may be lost.
@@ -81,7 +81,9 @@ func (v view) vote(owner int) string {
 // hasFloated reports whether a node holds the address of owner, or knows that one has held it.
 func (v view) hasFloated(owner Node) bool {
 	for _, s := range v.states {
-		if vote := s.Votes[owner.Address]; s.holds(owner.Address) || vote != "" && vote != owner.Name {
+		vote := s.Votes[owner.Address]
+		votesForStandIn := vote != "" && vote != owner.Name
+		if s.holds(owner.Address) || votesForStandIn {
 			return true
 		}
 	}

@@ -34,12 +34,12 @@ type switchboard struct {
 
 // service is the listener that a member or the gRPC proxy accepts from.
 type service struct {
-	name   string
-	board  *switchboard
-	socket net.Listener
-	conns  chan net.Conn
-	closed context.Context
-	cancel context.CancelFunc
+	name        string
+	switchboard *switchboard
+	socket      net.Listener
+	conns       chan net.Conn
+	closed      context.Context
+	cancel      context.CancelFunc
 }
 
 func (s *service) Addr() net.Addr { return s.socket.Addr() }
@@ -54,13 +54,13 @@ func (s *service) Accept() (net.Conn, error) {
 }
 
 func (s *service) Close() error {
-	s.board.mu.Lock()
-	defer s.board.mu.Unlock()
-	if s.board.services[s.name] == s {
-		delete(s.board.services, s.name)
+	s.switchboard.mu.Lock()
+	defer s.switchboard.mu.Unlock()
+	if s.switchboard.services[s.name] == s {
+		delete(s.switchboard.services, s.name)
 	}
 	s.cancel()
-	s.board.peers.changed.Ring()
+	s.switchboard.peers.changed.Ring()
 	return nil
 }
 
@@ -113,7 +113,7 @@ func (b *switchboard) listen(name string, port uint16, open func() (net.Listener
 	if err != nil {
 		return nil, err
 	}
-	s := &service{name: name, board: b, socket: socket, conns: make(chan net.Conn)}
+	s := &service{name: name, switchboard: b, socket: socket, conns: make(chan net.Conn)}
 	s.closed, s.cancel = context.WithCancel(b.closed)
 	b.services[name], b.sockets[port] = s, s
 	b.serve(socket, s)
@@ -175,7 +175,10 @@ func (b *switchboard) route(conn net.Conn, usual *service) bool {
 	case open == nil:
 		return false // the address has moved since the kernel accepted the connection
 	}
-	return preferred && local.offer(conn) || b.relay(conn, c, name, true) || local.offer(conn) || b.relay(conn, c, name, false)
+	if preferred && local.offer(conn) {
+		return true
+	}
+	return b.relay(conn, c, name, true) || local.offer(conn) || b.relay(conn, c, name, false)
 }
 
 // hold serves the clients of an address. Each call opens the ports that are still missing.

@@ -152,10 +152,13 @@ func hasID(l *layout.Layout) bool { return l != nil && l.Cluster != "" }
 
 // requireLogin reports whether any member has authentication on. What was known before stands until all are current.
 func requireLogin(members []Member, before bool) bool {
-	return before && len(members) == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.RequiresLogin || before && !m.Serving })
+	if len(members) == 0 {
+		return before
+	}
+	return slices.ContainsFunc(members, func(m Member) bool { return m.RequiresLogin || (before && !m.Serving) })
 }
 
-// Identify is agent.Options.Identify. It also keeps invariant 3.
+// Identify adds the node's identity to a report for the catalog's leader. It also keeps invariant 3.
 func (n *Node) Identify(r *layout.Report) {
 	var ofData identity.ClusterID
 	for _, m := range n.options.Members() {
@@ -172,7 +175,8 @@ func (n *Node) Identify(r *layout.Report) {
 	}
 }
 
-// Accept is agent.Options.Accept.
+// Accept checks whether the catalog's leader has admitted this node, and records the cluster id if the node has none.
+// An error is the leader's reason to refuse the node; the agent then ignores the rest of the answer.
 func (n *Node) Accept(a *layout.Answer) error {
 	n.answered.Store(true)
 	if a.Final {
@@ -270,7 +274,11 @@ func (n *Node) reachesCatalog(ctx context.Context) bool {
 // adopt caches a layout that another node has cached, if it is newer. A node whose name is mistyped stores nothing.
 func (n *Node) adopt(l *layout.Layout) error {
 	name := n.options.Name
-	if c := n.options.Config(); !isNewer(l, n.layout()) || l.Node(name) == nil && len(c.Join) == 0 && !slices.Contains(c.Nodes(), name) {
+	c := n.options.Config()
+	if !isNewer(l, n.layout()) {
+		return nil
+	}
+	if isKnown := l.Node(name) != nil || len(c.Join) > 0 || slices.Contains(c.Nodes(), name); !isKnown {
 		return nil
 	}
 	if differ(l.Cluster, n.id.Load().Cluster) { // the node has learned its cluster since the survey

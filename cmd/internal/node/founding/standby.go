@@ -119,12 +119,15 @@ func (n *Node) readBucket(ctx context.Context, v *bucketView) error {
 func (n *Node) backupObstacle(ctx context.Context, s *survey, q question) error {
 	_, givenUp := n.standby.givenUp.Load(q.group)
 	hasData, g := s.anyNode(func(d description) bool { return len(d.Lineages) > 0 }), groupIn(s.layout, q.group)
-	if hasData && (givenUp || g != nil && g.Creation != nil || n.options.Config().Tier.Rehearsal) {
+	isBeingCreated := g != nil && g.Creation != nil
+	if hasData && (givenUp || isBeingCreated || n.options.Config().Tier.Rehearsal) {
 		return nil
 	}
 	v := n.lookAtBucket(ctx)
-	switch waits := v.backedUp[q.group] || !hasData && len(v.restorable) > 0; {
-	case v.err != nil && (waits || ctx.Err() != nil || s.hasExisted(q) || !q.bootstrap && !hasData):
+	waits := v.backedUp[q.group] || (!hasData && len(v.restorable) > 0)
+	needsBucket := func() bool { return waits || s.hasExisted(q) || (!q.bootstrap && !hasData) }
+	switch {
+	case v.err != nil && (ctx.Err() != nil || needsBucket()):
 		return fmt.Errorf("the bucket may have a backup of the broker group, but cannot be read: %w", v.err)
 	case !waits:
 		return nil

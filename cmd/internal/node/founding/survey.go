@@ -287,6 +287,9 @@ func isNewer(l, than *layout.Layout) bool {
 }
 
 func hasLaterCatalog(l, than *layout.Layout) bool {
-	return len(l.Groups) > 0 && len(than.Groups) > 0 && l.Groups[0].Name == than.Groups[0].Name && than.Groups[0].Lineage != "" &&
-		identity.ParseLineage(l.Groups[0].Lineage).Supersedes(identity.ParseLineage(than.Groups[0].Lineage))
+	if len(l.Groups) == 0 || len(than.Groups) == 0 {
+		return false
+	}
+	ours, theirs := &l.Groups[0], &than.Groups[0]
+	return ours.Name == theirs.Name && theirs.Lineage != "" && identity.ParseLineage(ours.Lineage).Supersedes(identity.ParseLineage(theirs.Lineage))
 }

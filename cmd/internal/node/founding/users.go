@@ -23,8 +23,9 @@ type borrowedUsers struct {
 	required  bool // by the last answer
 }
 
-// Users is console.Options.ClusterUsers. If no other node answers, a login is required if it was so when the node last
-// heard of the cluster, or if the node has never heard of a cluster that the setting bootstrap says exists, or
+// Users returns the users that another node knows, or nil, and whether the cluster requires a login. The console calls
+// it while no local member knows the users. If no other node answers, a login is required if it was so when the node
+// last heard of the cluster, or if the node has never heard of a cluster that the setting bootstrap says exists, or
 // that will begin with a user.
 func (n *Node) Users() (a *broker.Authority, required bool) {
 	u := &n.users
@@ -39,7 +40,8 @@ func (n *Node) Users() (a *broker.Authority, required bool) {
 		return u.authority, u.required
 	}
 	c := n.options.Config()
-	return nil, u.required || n.hasAccessControl() || n.layout() == nil && (!c.Bootstrap || c.Admin.User != "" || n.id.Load().Cluster != "")
+	mayHaveUsers := func() bool { return !c.Bootstrap || c.Admin.User != "" || n.id.Load().Cluster != "" }
+	return nil, u.required || n.hasAccessControl() || (n.layout() == nil && mayHaveUsers())
 }
 
 // fetchUsers returns the users of the first member that answers and follows a leader. Those of a member without a

@@ -61,8 +61,8 @@ func (l *listener) end(why error) {
 	})
 }
 
-// accept ends with the listener. What else goes wrong, as too many open files, passes: whoever accepts is told, and
-// says when to go on.
+// accept runs until the listener closes. It passes a temporary error, such as too many open files, to the caller of
+// Accept, and continues when that caller accepts again.
 func (l *listener) accept() {
 	for {
 		c, err := l.Listener.Accept()

@@ -41,7 +41,8 @@ func ListenProxied(ln net.Listener, trusted []netip.Prefix, refused func(balance
 		}
 		client, _, ok := header.TCPAddrs()
 		// A client on the loopback interface of another machine must not get the rights of one on ours.
-		if !ok || header.Command.IsLocal() || client.IP.IsLoopback() && !balancer.IP.IsLoopback() {
+		isRemoteLoopback := func() bool { return client.IP.IsLoopback() && !balancer.IP.IsLoopback() }
+		if !ok || header.Command.IsLocal() || isRemoteLoopback() {
 			return c, nil
 		}
 		if socket, ok := c.(*net.TCPConn); ok {

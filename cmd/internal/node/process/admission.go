@@ -61,7 +61,8 @@ func newFounding(p *process, node string, edited func() *config.Loaded) *foundin
 }
 
 // awaitAdmission returns when node is in the cluster or ctx has ended. Until then the node does not know its ports.
-// unlisted is Options.Unlisted.
+// unlisted is the error for a node that is not in the cluster file. It applies unless the running cluster knows the
+// node.
 func (p *process) awaitAdmission(ctx context.Context, a *agent.Agent, node string, unlisted error) error {
 	if err := p.checkSite(node); err != nil {
 		return err

@@ -41,7 +41,8 @@ func (p *preference) balancingCandidates(term offset.Term, events []*state.Event
 	return slices.DeleteFunc(slices.Clone(place.leaders), func(node string) bool {
 		start := lastEvent(events, func(e *state.Event) bool { return e.Node == node && e.Kind == broker.EventStarted })
 		// A node that gave this leadership away has another cluster file, and would give it away again until it restarts.
-		gaveAway := !place.shared && !fromUnfit && transfer != nil && transfer.Node == node && sameRun(transfer, start)
+		madeTransfer := transfer != nil && transfer.Node == node && sameRun(transfer, start)
+		gaveAway := !place.shared && !fromUnfit && madeTransfer
 		return node != p.member.node && (gaveAway || unfitToLead(node, start, events))
 	})
 }

@@ -79,8 +79,8 @@ func (d *drain) began() time.Time {
 	return d.mu.since
 }
 
-// left is how much longer clients may have the address of a member once its process is told to stop. They ask for the
-// route again within linger.
+// left returns how much longer clients may still use the address of a stopping member. They refresh their routes within
+// linger.
 func (d *drain) left(b *broker.Broker) time.Duration {
 	began := d.began()
 	if began.IsZero() {
@@ -126,7 +126,8 @@ func (d *drain) Drained() console.Drain {
 	return s
 }
 
-// waitsFor is what keeps a member from being stopped, beside its clients. still are the NameServers that may show it.
+// waitsFor returns the reasons, other than its clients, why a member cannot stop yet. still lists the NameServers that
+// may have it in their routes.
 func waitsFor(st broker.Status, still []string) []string {
 	switch {
 	case !st.Recovered:

@@ -150,7 +150,9 @@ func (f *floater) health() floating.Health {
 	h, all, recovering := floating.Health{Serving: map[string]bool{}}, f.members.list(), false
 	for _, m := range all {
 		g, st := m.group, m.Status()
-		recovering = recovering || !st.Recovered && st.Raft.State != "waiting" && !m.failed()
+		if !st.Recovered && st.Raft.State != "waiting" && !m.failed() {
+			recovering = true
+		}
 		if st.Recovered && st.Raft.Leader != "" {
 			f.led[g.Name] = time.Now()
 		}
@@ -171,7 +173,7 @@ func (f *floater) recordMove(address netip.Addr, owner string) {
 	}
 }
 
-// status is console.Options.Floating.
+// status returns the owner and the holders of each floating address, as this node sees them.
 func (f *floater) status() (all []console.FloatingAddress) {
 	if f != nil {
 		for _, s := range f.manager.Status() {

@@ -89,7 +89,8 @@ func (m *member) isMovingAway() bool {
 		return false
 	}
 	g := l.Group(m.group.Name)
-	return m.removed.Err() != nil || g != nil && g.Move != nil && g.Move.From == m.node && g.Move.Phase != layout.Copying
+	isMoveSource := g != nil && g.Move != nil && g.Move.From == m.node
+	return m.removed.Err() != nil || (isMoveSource && g.Move.Phase != layout.Copying)
 }
 
 // newAgent makes the node's agent, which looks for the catalog at the addresses of its layout, of the key join, of the

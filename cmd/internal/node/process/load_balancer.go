@@ -18,7 +18,8 @@ type balancerNotices struct {
 // afterTold arranges for stop to be called when the load balancers know that the member of a broker group is leaving.
 func (n *balancerNotices) afterTold(group string, stop func()) { n.waiting.Store(group, stop) }
 
-// told is console.Options.BalancerTold.
+// told is called when /readyz?balancer has answered that the member of a broker group is leaving. It ends the member's
+// wait after otherChecksTime.
 func (n *balancerNotices) told(group string) {
 	if stop, ok := n.waiting.LoadAndDelete(group); ok {
 		time.AfterFunc(otherChecksTime, stop.(func()))

@@ -188,7 +188,8 @@ func (m *member) reload(o broker.Options) error {
 	return nil
 }
 
-// serveConn is broker.Broker.ServeConn.
+// serveConn serves conn like a connection to the member's client port. If the member is not running, it closes conn and
+// returns the reason.
 func (m *member) serveConn(ctx context.Context, conn net.Conn) error {
 	b, failure := m.Broker()
 	if b == nil {

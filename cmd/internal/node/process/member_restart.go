@@ -47,7 +47,8 @@ func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx cont
 	for first := true; ; first = false {
 		began := time.Now()
 		err := runInstance(ctx, first)
-		if err == nil || ctx.Err() != nil || first && errors.Is(err, vfs.ErrLocked) { // a lock means that another process runs this node
+		runsInOtherProcess := first && errors.Is(err, vfs.ErrLocked)
+		if err == nil || ctx.Err() != nil || runsInOtherProcess {
 			return ms.advise(m, err)
 		}
 		if errors.Is(err, vfs.ErrLocked) { // an instance that hangs in a storage call keeps the lock, which keeps the next one away from its files

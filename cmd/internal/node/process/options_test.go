@@ -89,7 +89,8 @@ func sameDefaults(t *testing.T, configured, own any) (compared int) {
 	for i := range c.NumField() {
 		name, value := c.Type().Field(i).Name, c.Field(i)
 		standard := o.FieldByName(name)
-		if value.Kind() != reflect.String && !value.CanInt() || value.IsZero() || !standard.IsValid() || standard.IsZero() {
+		isComparable := value.Kind() == reflect.String || value.CanInt()
+		if !isComparable || value.IsZero() || !standard.IsValid() || standard.IsZero() {
 			continue
 		}
 		compared++

@@ -11,7 +11,7 @@ type placement struct {
 	// leaders are the nodes that should lead, the better one first. Without any, leadership stays where an election has
 	// put it.
 	leaders []string
-	// electionOffset is raftlog.Options.ElectionOffset.
+	// electionOffset rotates the order in which followers stand for election when the leader's process has died.
 	electionOffset int
 	// shared is true if it comes from the layout, which changes, but is soon the same on all nodes.
 	shared bool

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/proxy"
 )
 
-// secondGRPC serves gRPC at Options.SecondGRPC too, with the options of the first port. That is 8080 unless somebody
-// has chosen another, so the process does without it if it is in use.
+// secondGRPC serves gRPC at Options.SecondGRPC too, with the options of the first port. The default is 8080, which
+// other programs often use, so the process does without this port if it is taken.
 func (p *process) secondGRPC(o proxy.Options) []service {
 	if p.secondGRPCAt == "" {
 		return nil

@@ -14,10 +14,12 @@ import (
 // the next leader. So they may not have the last ones. A new descriptor is the lowest that is free: its number says how
 // many are taken.
 
-// sparedMax is how many descriptors are kept for files and other members, at most: a quarter of all.
+// sparedMax limits the file descriptors that are reserved for files and peers. Below this limit, a quarter of all is
+// reserved.
 const sparedMax = 4096
 
-// clientFiles is below which descriptor clients may have theirs when so many are allowed.
+// clientFiles returns the bound below which the descriptors of client connections must lie, if the process may have
+// allowed descriptors.
 func clientFiles(allowed int) int { return allowed - min(allowed/4, sparedMax) }
 
 // sparing is a listener that closes the connections of clients for which there is no room.

@@ -26,7 +26,7 @@ func (p *pause) grant(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// whileStopped is founding.Options.WhileStopped.
+// whileStopped calls do while this node's member of a broker group, if there is one, does not use its directory.
 func (p *process) whileStopped(ctx context.Context, group string, do func() error) error {
 	if m := p.members.Load().of(group); m != nil {
 		asked := &pause{make(chan struct{}), make(chan struct{})}

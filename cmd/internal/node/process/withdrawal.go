@@ -40,7 +40,8 @@ func (w *withdrawal) hold(ctx context.Context, m *member) {
 	}
 }
 
-// withdrawInstances is broker.Broker.Withdraw for every instance until ctx ends.
+// withdrawInstances keeps a member away from clients and from leadership until ctx ends, and does so again after each
+// restart of the member.
 func withdrawInstances(ctx context.Context, m *member) {
 	for {
 		var in *instance

@@ -65,7 +65,7 @@ func (a *Authority) Issue(name string, hosts []string, until time.Time) (*Identi
 	return issue(template, a.Identity)
 }
 
-// clockLeeway is how far behind the clock of a machine may be that checks a new certificate.
+// clockLeeway is how far a new certificate is backdated, for machines whose clocks are behind.
 const clockLeeway = time.Hour
 
 // issue signs template by an authority, or by itself.

@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// Files are what a process proves with who it is, and whom it believes. They are PEM or DER.
+// Files names the certificate and key of a process, and the CA bundle that it trusts. They are PEM or DER.
 type Files struct {
 	Certificate string // with its chain, in any order
 	Key         string // "": it is in the file of the certificate
 	CA          string // of the other side; "" believes what the system does
 }
 
-// Certificates are what Files hold now.
+// Certificates are the current contents of Files.
 type Certificates struct {
 	files   Files
 	hosts   []string    // at which others reach this process
@@ -43,7 +43,7 @@ type stamp struct {
 	size     int64
 }
 
-// lookEvery is how often files are looked at, at most.
+// lookEvery is the least time between two checks of the files for changes.
 const lookEvery = time.Second
 
 // Load reads the files. The certificate has to be for hosts, at which others reach this process. changed is called when
@@ -146,7 +146,7 @@ func (c *Certificates) Server(client tls.ClientAuthType, protocols ...string) *t
 	}}
 }
 
-// settings are what a server does with what the files held.
+// settings is a server's TLS configuration, with the file contents from which it was built.
 type settings struct {
 	of     held
 	config *tls.Config

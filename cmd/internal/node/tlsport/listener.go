@@ -22,7 +22,7 @@ const (
 const (
 	// handshakeRecord is the first byte of a TLS connection.
 	handshakeRecord = 0x16
-	// handshakeFor is how long a client may take to agree on the encryption.
+	// handshakeFor is the time limit of a client's TLS handshake.
 	handshakeFor = 10 * time.Second
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// selfMadeLife is how long a self-made certificate counts. Each start of a process makes a new one.
+// selfMadeLife is the validity period of a self-signed certificate. Each start of a process makes a new one.
 const selfMadeLife = 10 * 365 * 24 * time.Hour
 
 // SelfMade returns the settings of a server that has no certificate: it makes one that nobody vouches for. Clients that

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// pullWait is how long an old broker holds a pull while there is nothing new. The copy is no later for it.
+	// pullWait is the long-poll time of a pull from the old cluster. It does not delay the copy.
 	pullWait = 10 * time.Second
-	// noteEvery is how often a lane notes its place in both clusters; a mirror that begins again reads on from there.
+	// noteEvery is how often a copier notes its place in both clusters; a mirror that begins again reads on from there.
 	noteEvery = time.Second
 	// pauseMin and pauseMax are between two attempts at something that failed.
 	pauseMin, pauseMax = 100 * time.Millisecond, 3 * time.Second
@@ -25,8 +25,8 @@ const (
 // none stands for a queue offset that does not exist.
 const none offset.Queue = -1
 
-// lane copies one queue.
-type lane struct {
+// copier copies one queue.
+type copier struct {
 	m        *Mirror
 	from, to client.Queue
 	pop      subscription // whose pop retries the old queue holds; empty for an ordinary queue
@@ -36,12 +36,12 @@ type lane struct {
 	noted   offset.Queue // the place that was noted last in the old queue
 	notedAt time.Time
 	sync.Mutex
-	laneState
+	copierState
 	interrupt context.CancelFunc // ends the pull that waits for new messages; may be nil
 }
 
-// laneState is the part of a queue copier that other goroutines read.
-type laneState struct {
+// copierState is the part of a queue copier that other goroutines read.
+type copierState struct {
 	place
 	begun    bool         // place is known
 	rewindTo offset.Queue // where the copy has been asked to start again, or none
@@ -58,21 +58,21 @@ type span struct {
 	count      offset.Queue
 }
 
-func newLane(m *Mirror, p *plan, from client.Queue) *lane {
-	return &lane{m: m, from: from, to: p.queues[from], pop: p.pops[from], whole: p.whole[from.Topic], laneState: laneState{rewindTo: none}}
+func newCopier(m *Mirror, p *plan, from client.Queue) *copier {
+	return &copier{m: m, from: from, to: p.queues[from], pop: p.pops[from], whole: p.whole[from.Topic], copierState: copierState{rewindTo: none}}
 }
 
-func (l *lane) state() laneState {
+func (l *copier) state() copierState {
 	l.Lock()
 	defer l.Unlock()
-	return l.laneState
+	return l.copierState
 }
 
 // run copies until ctx ends.
-func (l *lane) run(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) {
-	l.insist(ctx, func() error { return l.begin(ctx, groups, noted) })
+func (l *copier) run(ctx context.Context, groups map[string]offset.Queue, noted offset.Queue) {
+	l.retry(ctx, func() error { return l.begin(ctx, groups, noted) })
 	for ctx.Err() == nil {
-		l.insist(ctx, func() error { return l.copySome(ctx) })
+		l.retry(ctx, func() error { return l.copySome(ctx) })
 	}
 	if is := l.state(); is.begun && l.noted != is.next {
 		last, cancel := command.WithTimeout(context.WithoutCancel(ctx), noteEvery)
@@ -81,8 +81,8 @@ func (l *lane) run(ctx context.Context, groups map[string]offset.Queue, noted of
 	}
 }
 
-// insist does something until it succeeds or ctx ends.
-func (l *lane) insist(ctx context.Context, do func() error) {
+// retry calls do until it succeeds or ctx ends.
+func (l *copier) retry(ctx context.Context, do func() error) {
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		err := do()
 		if ctx.Err() != nil {
@@ -102,8 +102,8 @@ func (l *lane) insist(ctx context.Context, do func() error) {
 	}
 }
 
-// rewind asks the lane to copy the old queue again from an offset on.
-func (l *lane) rewind(to offset.Queue) {
+// rewind asks the copier to copy the old queue again from an offset on.
+func (l *copier) rewind(to offset.Queue) {
 	l.Lock()
 	if l.rewindTo == none || to < l.rewindTo {
 		l.rewindTo = to
@@ -115,8 +115,8 @@ func (l *lane) rewind(to offset.Queue) {
 	}
 }
 
-// pull reads the next messages of the old queue. It returns early, with none, if the lane is rewound meanwhile.
-func (l *lane) pull(ctx context.Context) (client.PullResult, error) {
+// pull reads the next messages of the old queue. It returns early, with none, if the copier is rewound meanwhile.
+func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	l.Lock()
@@ -124,7 +124,7 @@ func (l *lane) pull(ctx context.Context) (client.PullResult, error) {
 		l.next, l.floor, l.rewound, l.reached = l.rewindTo, l.rewindTo, l.rewindTo, false
 	}
 	l.rewindTo, l.interrupt = none, interrupt
-	is := l.laneState
+	is := l.copierState
 	l.Unlock()
 	r := client.NewPullRequest(l.from, is.next)
 	r.LeaderOnly, r.AsStored = true, true
@@ -149,7 +149,7 @@ func (l *lane) pull(ctx context.Context) (client.PullResult, error) {
 }
 
 // copySome copies what one pull brings.
-func (l *lane) copySome(ctx context.Context) error {
+func (l *copier) copySome(ctx context.Context) error {
 	if l.isPopRetry() {
 		if err := l.passPopped(ctx); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (l *lane) copySome(ctx context.Context) error {
 }
 
 // note stores how far the copy is. Not each message is noted: copies name their origins.
-func (l *lane) note(ctx context.Context, p place) error {
+func (l *copier) note(ctx context.Context, p place) error {
 	if err := l.m.to.CommitOffset(ctx, l.noteGroup(), l.to, p.copies); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (l *lane) note(ctx context.Context, p place) error {
 
 // skip goes to where the old queue is: behind what retention has removed, or back to its end if it has lost messages,
 // which RocketMQ may after a crash.
-func (l *lane) skip(got client.PullResult) {
+func (l *copier) skip(got client.PullResult) {
 	l.Lock()
 	defer l.Unlock()
 	switch {
@@ -203,7 +203,7 @@ func (l *lane) skip(got client.PullResult) {
 	}
 }
 
-func (l *lane) copy(ctx context.Context, some []*message.Message) error {
+func (l *copier) copy(ctx context.Context, some []*message.Message) error {
 	var extra []message.KeyValue
 	if rewound := l.state().rewound; rewound != none {
 		extra = append(extra, message.KeyValue{Name: propertyRewound, Value: strconv.FormatInt(int64(rewound), 10)})
