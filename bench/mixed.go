@@ -73,11 +73,11 @@ type mixedWork struct {
 
 	delivered, delayed *Recorder
 
-	mu      sync.Mutex
-	fates   map[int64]fate // by number, of the messages whose topic has a consumer
-	missing int64          // of those, the ones that are acknowledged and have not been consumed
-	came    time.Time      // when one was last delivered
-	checks  Checks
+	mu       sync.Mutex
+	statuses map[int64]deliveryStatus // by number, of the messages whose topic has a consumer
+	missing  int64                    // of those, the ones that are acknowledged and have not been consumed
+	came     time.Time                // when one was last delivered
+	checks   Checks
 }
 
 // mixed sends at a fixed rate while the consumers run. Delivery latency runs from the intended time of sending, or from
@@ -88,7 +88,7 @@ func (r *running) mixed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := &mixedWork{r: r, id: rand.Uint64(), payload: body, random: rand.New(rand.NewPCG(1, 2)), fates: map[int64]fate{},
+	w := &mixedWork{r: r, id: rand.Uint64(), payload: body, random: rand.New(rand.NewPCG(1, 2)), statuses: map[int64]deliveryStatus{},
 		delivered: NewRecorder("delivered", s, s.Connections), delayed: NewRecorder("delayed", s, s.Connections)}
 	for i, sum := 0, 0.0; i < s.Topics; i++ {
 		sum += 1 / float64(i+1)
@@ -141,8 +141,8 @@ func (w *mixedWork) answered(number int64, hasConsumer, acked bool) {
 		return
 	}
 	w.checks.Acked++
-	if hasConsumer && w.fates[number] == underWay {
-		w.fates[number] = stored
+	if hasConsumer && w.statuses[number] == underWay {
+		w.statuses[number] = stored
 		w.missing++
 	}
 }
@@ -157,7 +157,7 @@ func (w *mixedWork) handle(_ context.Context, _ client.Queue, messages []*messag
 	case !ours:
 		w.checks.Foreign++
 		return client.Consumed
-	case w.fates[m.number] == arrived:
+	case w.statuses[m.number] == arrived:
 		w.checks.Duplicates++
 		return client.Consumed
 	case isFirst && isDelayed(m.number):
@@ -169,10 +169,10 @@ func (w *mixedWork) handle(_ context.Context, _ client.Queue, messages []*messag
 	if isFirst && isRetried(m.number) {
 		return client.ReconsumeLater
 	}
-	if w.fates[m.number] == stored {
+	if w.statuses[m.number] == stored {
 		w.missing--
 	}
-	w.fates[m.number] = arrived
+	w.statuses[m.number] = arrived
 	w.checks.Found++
 	return client.Consumed
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// comesMax is how long messages may take to be received after the last one came.
+// comesMax is how long the end of a run waits for missing messages after the last delivery.
 const comesMax = 15 * time.Second
 
 func (s *Settings) validateReceive() (problems []error) {
@@ -26,7 +26,8 @@ func (s *Settings) validateReceive() (problems []error) {
 	if host, port, err := net.SplitHostPort(s.Endpoint); err != nil || host == "" || port == "" {
 		problems = append(problems, fmt.Errorf("endpoint %q: use HOST:PORT of a port for clients of RocketMQ 5", s.Endpoint))
 	}
-	if s.waits() || s.CompressAbove > 0 || s.Keys || s.Tags > 0 || s.PropertyBytes > 0 {
+	hasProperties := s.Keys || s.Tags > 0 || s.PropertyBytes > 0
+	if s.waits() || s.CompressAbove > 0 || hasProperties {
 		problems = append(problems, errors.New("receive sends plain messages"))
 	}
 	return problems
@@ -39,7 +40,7 @@ func (r *running) receive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := &leaseWork{r: r, payload: body, messages: map[string]fate{}}
+	w := &leaseWork{r: r, payload: body, messages: map[string]deliveryStatus{}}
 	if err := w.enter(ctx); err != nil {
 		return err
 	}
@@ -70,18 +71,18 @@ type leaseWork struct {
 	due     chan *lane // lanes whose next message is to be sent; it has room for all
 
 	mu       sync.Mutex
-	messages map[string]fate // by id
-	missing  int             // messages that are stored and have not come
-	got      []lease         // nobody acknowledges them yet
-	came     time.Time       // when messages came last
+	messages map[string]deliveryStatus // by id
+	missing  int                       // messages that are stored and have not come
+	got      []lease                   // nobody acknowledges them yet
+	came     time.Time                 // when messages came last
 	checks   Checks
 }
 
-// fate is what became of a message.
-type fate uint8
+// deliveryStatus says how far a message has got from its producer to its consumer.
+type deliveryStatus uint8
 
 const (
-	underWay fate = iota
+	underWay deliveryStatus = iota
 	stored
 	arrived
 )

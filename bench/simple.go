@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// simplePoll is how long a server waits for messages, simpleHold how long they are the client's then.
+	// simplePoll is the long-poll time of a receive, and simpleHold its invisibility timeout.
 	simplePoll, simpleHold = 5 * time.Second, 5 * time.Minute
 	// simpleBatch is the most that a request receives, as in the servers' settings for clients.
 	simpleBatch = 32

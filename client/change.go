@@ -96,7 +96,7 @@ func (h withUnmetRetention) AppendFields(dst protocol.Fields) protocol.Fields {
 	return h.Header.AppendFields(dst).Set(protocol.UnmetRetentionField, h.retention)
 }
 
-// PlanTopic is what ChangeTopic would do at each address, or why it would not.
+// PlanTopic is a dry run of ChangeTopic: it returns the change for each address, or the reason to refuse it.
 func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([]TopicChanged, error) {
 	queues := int32(8)
 	for _, named := range []*int32{c.WriteQueues, c.ReadQueues} {

@@ -39,8 +39,8 @@ func (l *leaders) of(addr string) (leader string, groups int) {
 	return l.now[l.led[addr]], len(l.now)
 }
 
-// LeaderNow is who leads the broker group that addr has led, as far as the client knows, and addr itself if it knows of
-// none. After a request that is tried at one leader after the other, that is who has answered.
+// LeaderNow returns the address of the latest known leader of the broker group that addr has led, or addr if there is
+// none. After a request that was retried at a new leader, that is the member that answered.
 func (c *Client) LeaderNow(addr string) string {
 	leader, _ := c.leaders.of(addr)
 	return cmp.Or(leader, addr)

@@ -28,8 +28,9 @@ func (a *Admin) Group(ctx context.Context, group string) (*protocol.Subscription
 	return found, err
 }
 
-// GroupProgress is how far a group is in the queues of all brokers, by topic; of one topic, or of all that it has
-// offsets of for "". Other than for [Admin.ConsumerProgress], no client of the group need have been there.
+// GroupProgress returns a consumer group's progress in the queues of all brokers. If topic is "", it covers every topic
+// in which the consumer group has offsets. Unlike [Admin.ConsumerProgress], it works even if no consumer has ever
+// connected.
 func (a *Admin) GroupProgress(ctx context.Context, group, topic string) ([]Progress, error) {
 	var all []Progress
 	h := &protocol.ConsumeStatsHeader{ConsumerGroup: group, Topic: topic}
@@ -121,7 +122,7 @@ func joinConsumers(a, b *protocol.ConsumerConnection) *protocol.ConsumerConnecti
 type Running struct {
 	Queues  []Queue // that it holds
 	Orderly bool    // it consumes in order
-	// Subscriptions are what it wants, of each topic.
+	// Subscriptions are its filters, one for each topic.
 	Subscriptions []protocol.SubscriptionData
 }
 

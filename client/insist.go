@@ -52,7 +52,8 @@ func saysNothingNew(ctx context.Context, err, earlier error) bool {
 	if errors.As(err, new(*ResponseError)) || errors.Is(err, context.Canceled) {
 		return false
 	}
-	return wait.Expired(ctx) || timedOut(err) && !errors.Is(earlier, remoting.ErrNotSent) && !errors.Is(earlier, remoting.ErrConnClosed)
+	wasAnswered := !errors.Is(earlier, remoting.ErrNotSent) && !errors.Is(earlier, remoting.ErrConnClosed)
+	return wait.Expired(ctx) || (timedOut(err) && wasAnswered)
 }
 
 func timedOut(err error) bool {

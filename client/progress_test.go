@@ -13,13 +13,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// tally counts how often each message was handled to its end.
-type tally struct {
+// handledCounts counts how often each message was handled to its end.
+type handledCounts struct {
 	mu   sync.Mutex
 	done map[string]int
 }
 
-func (c *tally) add(messages []*message.Message) {
+func (c *handledCounts) add(messages []*message.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.done == nil {
@@ -30,14 +30,14 @@ func (c *tally) add(messages []*message.Message) {
 	}
 }
 
-// missing and repeated compare the tally with what there was to handle.
-func (c *tally) missing(all []string) (out []string) {
+// missing and repeated compare the counts with what there was to handle.
+func (c *handledCounts) missing(all []string) (out []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(all), func(body string) bool { return c.done[body] > 0 })
 }
 
-func (c *tally) repeated() (out []string) {
+func (c *handledCounts) repeated() (out []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for body, n := range c.done {
@@ -76,7 +76,7 @@ func TestAnOrderlyStopRepeatsNothing(t *testing.T) {
 				defer c.Close()
 				rng := rand.New(rand.NewPCG(1, uint64(seed)))
 				var mu sync.Mutex
-				var finished tally
+				var finished handledCounts
 				o.From, o.SendBackPause = FromFirst, 10*time.Millisecond
 				o.Handle = func(_ context.Context, _ Queue, messages []*message.Message) Result {
 					mu.Lock()
@@ -139,7 +139,7 @@ func TestANewGroupKeepsWhereItBegan(t *testing.T) {
 						r.ReplyCode(1, "busy")
 						return true
 					})
-					var got tally
+					var got handledCounts
 					o := ConsumerOptions{Subscriptions: []Subscription{{Topic: "T"}}, From: from, FromTime: time.Now(), CommitInterval: time.Hour,
 						Handle: func(_ context.Context, _ Queue, messages []*message.Message) Result {
 							elapse(time.Second)

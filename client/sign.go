@@ -9,7 +9,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// signer returns what proves that requests are a user's, nil without one.
+// signer returns the function that signs requests with a user's keys, or nil if there is no user.
 func signer(accessKey, secretKey string) func(*remoting.Command) {
 	if accessKey == "" {
 		return nil

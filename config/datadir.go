@@ -24,7 +24,9 @@ func (l *loader) placeData(c *Config) {
 func (l *loader) keepUnexpandedData(c *Config, literal string) {
 	var found []string
 	for _, dir := range []string{l.besideFile(literal), literal} {
-		if dir, err := filepath.Abs(dir); err == nil && c.hasData(dir) && !sameFile(dir, c.DataDir) && (found == nil || !sameFile(dir, found[0])) {
+		dir, err := filepath.Abs(dir)
+		hasOtherData := err == nil && c.hasData(dir) && !sameFile(dir, c.DataDir)
+		if hasOtherData && (found == nil || !sameFile(dir, found[0])) {
 			found = append(found, dir)
 		}
 	}
@@ -55,7 +57,9 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 // the file, is used where it is.
 func (l *loader) placeRelativeData(c *Config) {
 	written := c.DataDir
-	if l.source.File == "" || written == "" || filepath.IsAbs(written) || l.origins["data_dir"] != "" && !l.fromFile("data_dir") {
+	isRelative := written != "" && !filepath.IsAbs(written)
+	isOverridden := l.origins["data_dir"] != "" && !l.fromFile("data_dir")
+	if l.source.File == "" || !isRelative || isOverridden {
 		return // what a flag or a variable says is relative to where it was typed
 	}
 	c.DataDir = filepath.Join(filepath.Dir(l.source.File), written)
@@ -93,5 +97,6 @@ func (c *Config) hasData(dir string) bool {
 func sameFile(a, b string) bool {
 	x, err1 := os.Stat(a)
 	y, err2 := os.Stat(b)
-	return a == b || err1 == nil && err2 == nil && os.SameFile(x, y)
+	bothExist := err1 == nil && err2 == nil
+	return a == b || (bothExist && os.SameFile(x, y))
 }

@@ -2,8 +2,8 @@ package config
 
 import "slices"
 
-// grpcListen is where nodes serve the clients of RocketMQ 5 unless their file says otherwise, and grpcStride how far
-// apart nodes on one host do it.
+// grpcListen is the default address for RocketMQ 5 clients, and grpcStride the distance between the default ports of
+// nodes on one host.
 const (
 	grpcListen = ":8081"
 	grpcStride = 10
@@ -54,8 +54,8 @@ func (c *Config) needs(host string, port int) bool {
 	})
 }
 
-// ChoseGRPC reports whether somebody has said where a node serves the clients of RocketMQ 5. Else it does without that
-// port when it is taken: what runs on a machine was there before, and the file of a cluster may be older than the port.
+// ChoseGRPC reports whether the configuration sets a node's gRPC address. If not, the node does without the default
+// port when that is taken: another program may have used it since before the cluster had a gRPC port.
 func (c *Config) ChoseGRPC(node string) bool {
 	if file, _ := c.placed(node); file != nil {
 		return file.ChoseGRPC(node)

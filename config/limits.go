@@ -48,7 +48,8 @@ func countTokens(text string) (n int) {
 	for _, c := range text {
 		isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 		isDigit := '0' <= c && c <= '9'
-		continuesWord := inWord && (isLetter || isDigit || c == '-' || c == '_')
+		isJoiner := c == '-' || c == '_'
+		continuesWord := inWord && (isLetter || isDigit || isJoiner)
 		if continuesWord || (inNumber && isDigit) {
 			continue
 		}

@@ -20,7 +20,8 @@ func TestPasswordFilesAreReadCleanlyOrExplained(t *testing.T) {
 	} {
 		password, err := ReadPassword(writeFile(t, filepath.Join(t.TempDir(), "password"), c.saved))
 		doubt := PasswordDoubt(password)
-		if err != nil || password != c.password || !strings.Contains(doubt, c.doubt) || c.doubt == "" && doubt != "" {
+		isNeedless := c.doubt == "" && doubt != ""
+		if err != nil || password != c.password || !strings.Contains(doubt, c.doubt) || isNeedless {
 			t.Errorf("%q: got %q, %q, %v", c.saved, password, doubt, err)
 		}
 	}

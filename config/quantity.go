@@ -44,7 +44,7 @@ func (k fieldKind) what() string {
 	return "a duration"
 }
 
-// meantWithin is how many times more or less than usual a value may be that is proposed.
+// meantWithin is the largest factor by which a suggested value may differ from the usual one.
 const meantWithin = 30
 
 // bytesFrom is the least number that stands for bytes, as in files of RocketMQ's, whatever is usual for the key.

@@ -78,7 +78,9 @@ const blankSearchesMax = 10
 func blankBehind(p Problem, lines []string, yaml, syntax bool) *Problem {
 	for i, line := range lines {
 		here, near := i+1 == p.Line, i+1 == p.Line || i+2 == p.Line
-		near = near || yaml && i == p.Line && strings.HasSuffix(p.Message, "not a block") // its first key has become text
+		if yaml && i == p.Line && strings.HasSuffix(p.Message, "not a block") { // its first key has become text
+			near = true
+		}
 		code, _, _ := strings.Cut(line, "#")
 		indent := len(code) - len(strings.TrimLeftFunc(code, unicode.IsSpace))
 		column := 0
@@ -88,11 +90,12 @@ func blankBehind(p Problem, lines []string, yaml, syntax bool) *Problem {
 				continue
 			}
 			indents := at < indent
+			breaksIndent := yaml && syntax && indents
 			what := blanks[r]
-			if r == '\t' && yaml && syntax && indents && here {
+			if r == '\t' && breaksIndent && here {
 				what = "a tab"
 			}
-			if what == "" || !near && !(yaml && syntax && indents) {
+			if what == "" || (!near && !breaksIndent) {
 				continue
 			}
 			message := "the line has " + what + " instead of a space"

@@ -124,8 +124,7 @@ func (v *validator) bucket(t Tier) {
 	}
 	// The message does not quote the endpoint, which may contain a password.
 	u, err := url.Parse(t.Endpoint)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil ||
-		u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || !isServerURL(u) || hasResource(u) {
 		v.problem("tier.endpoint", "tier endpoint is not the URL of a server",
 			`write it as "https://HOST" or "http://HOST:PORT", without bucket, path or credentials`)
 	} else if u.Scheme == "http" && t.CAFile != "" {
@@ -137,6 +136,16 @@ func (v *validator) bucket(t Tier) {
 	if !slices.Contains([]string{"", "s3", "oss", "cos", "gcs"}, t.Provider) {
 		v.problem("tier.provider", fmt.Sprintf("tier provider %q is not allowed", t.Provider), "write one of: s3, oss, cos, gcs")
 	}
+}
+
+// isServerURL reports whether u names an HTTP or HTTPS server, and has no credentials.
+func isServerURL(u *url.URL) bool {
+	return (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" && u.User == nil
+}
+
+// hasResource reports whether u has a path, a query or a fragment.
+func hasResource(u *url.URL) bool {
+	return (u.Path != "" && u.Path != "/") || u.RawQuery != "" || u.Fragment != ""
 }
 
 // credentialKeys has the keys of the tier block that each value of Tier.Credentials uses.
@@ -165,7 +174,7 @@ func (v *validator) tierCredentials(t Tier) {
 		v.problem("tier.credentials_file", "tier credentials is file, but there is no credentials_file", `set it, e.g. to "~/.aws/credentials"`)
 	}
 	u, err := url.Parse(t.CredentialsEndpoint)
-	if t.CredentialsEndpoint != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil) {
+	if t.CredentialsEndpoint != "" && (err != nil || !isServerURL(u)) {
 		v.problem("tier.credentials_endpoint", "tier credentials_endpoint is not the URL of a server", `write it as "https://HOST" or "http://HOST:PORT"`)
 	}
 	if t.SessionToken != "" && t.SessionTokenFile != "" {

@@ -19,8 +19,8 @@ func (s *Store) KeepFor() time.Duration {
 	return max(s.Retention, retentionMin)
 }
 
-// KeepBytes is how much of the newest log is kept at least, 0 for all of it. Whole intervals go, so that less than one
-// would be next to nothing after each.
+// KeepBytes returns how much of the newest log is kept at least, or 0 for all of it. It is never less than one
+// interval, because retention removes whole intervals and would leave almost nothing.
 func (s *Store) KeepBytes() Bytes {
 	if s.RetentionSize == 0 {
 		return 0

@@ -159,7 +159,9 @@ func (c *Nodes) merge(a portAnswer) []string {
 			c.Members = append(c.Members, NodeMember{MemberView: m, Admin: a.address, PID: a.process.PID, Version: a.process.Version, Started: a.process.Started})
 		}
 		r := a.raft[i]
-		if known, ok := c.Raft[m.Group]; !ok || len(known.Members) == 0 || m.Role == "leader" && r.Term >= known.Term {
+		known, ok := c.Raft[m.Group]
+		isLatestLeader := m.Role == "leader" && r.Term >= known.Term
+		if !ok || len(known.Members) == 0 || isLatestLeader {
 			c.Raft[m.Group] = r
 		}
 		for _, p := range r.Members {
@@ -224,7 +226,12 @@ func (c *Nodes) Unseen() []string {
 func (c *Nodes) Leader(group string) *NodeMember {
 	var best *NodeMember
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Group == group && m.Role == "leader" && (best == nil || m.Term > best.Term || m.Term == best.Term && !c.InGroup(group, best.ID)) {
+		m := &c.Members[i]
+		if m.Group != group || m.Role != "leader" {
+			continue
+		}
+		winsTie := best != nil && m.Term == best.Term && !c.InGroup(group, best.ID)
+		if best == nil || m.Term > best.Term || winsTie {
 			best = m
 		}
 	}

@@ -151,7 +151,8 @@ func (c *Nodes) isCutOff(group string, p RaftPeer) bool {
 		return false
 	}
 	return slices.ContainsFunc(c.Members, func(m NodeMember) bool {
-		takesPart := m.Group == group && m.ID == p.ID && (m.Role == "follower" || m.Role == "candidate") && m.Damage == ""
+		isPeer := m.Group == group && m.ID == p.ID
+		takesPart := isPeer && (m.Role == "follower" || m.Role == "candidate") && m.Damage == ""
 		knowsNoLeader := m.Recovered && !m.Serving && m.Leader == ""
 		return takesPart && (knowsNoLeader || !isHeard(p))
 	})

@@ -101,8 +101,9 @@ func (c *Checking) merge(known *broker.Refusals) {
 // managesAccess reports whether a request manages users or rules. Such requests are anonymous while the first users are
 // created.
 func managesAccess(code int32) bool {
-	return code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL ||
-		code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
+	isAuthRequest := code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL
+	isPlainACLRequest := code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
+	return isAuthRequest || isPlainACLRequest
 }
 
 func (c *Checking) add(r *broker.Refusal) {

@@ -139,9 +139,11 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 		return in.PutGroup(ctx, wanted, func(leader admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool {
 				seen := i.Consumer(name)
-				return seen != nil && seen.Enabled == g.ConsumeEnable && seen.RetryMax == g.RetryMaxTimes &&
-					seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable &&
-					maps.Equal(seen.Settings, topicattr.OfGroups.Texts(g.Attributes))
+				if seen == nil {
+					return false
+				}
+				hasSwitches := seen.Enabled == g.ConsumeEnable && seen.Ordered == g.ConsumeMessageOrderly && seen.Broadcast == g.ConsumeBroadcastEnable
+				return hasSwitches && seen.RetryMax == g.RetryMaxTimes && maps.Equal(seen.Settings, topicattr.OfGroups.Texts(g.Attributes))
 			})
 		})
 	}, err

@@ -224,7 +224,8 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 		in = *asked.In
 	}
 	for name, offsets := range in {
-		invalid = invalid || offsets != nil && len(offsets) == 0 || len(offsets) > selectionMax || !inCluster || !slices.Contains(h.topology.groups(), name)
+		hasBadCount := (offsets != nil && len(offsets) == 0) || len(offsets) > selectionMax
+		invalid = invalid || hasBadCount || !inCluster || !slices.Contains(h.topology.groups(), name)
 	}
 	since, err := parseTime(asked.Since)
 	switch {
@@ -255,7 +256,14 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 		return nil
 	})
 	done.Sent, done.Before = again.Sent()
-	o.changed = !asked.DryRun && (done.Sent > 0 || o.track(err) != nil && o.changed)
+	switch {
+	case asked.DryRun:
+		o.changed = false
+	case done.Sent > 0:
+		o.changed = true
+	default:
+		o.changed = o.track(err) != nil && o.changed
+	}
 	if done.Sent > 0 && !asked.DryRun {
 		h.local.auditMessages(r, i, o, eventtext.Resend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
 		if err != nil {

@@ -208,7 +208,9 @@ func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Th
 		found = limits.CheckConsumer(found, group, &facts)
 	}
 	for _, f := range checkDisks(m.Status(), recorder, limits, now) {
-		if consumer := f.Params["consumer"]; (only == "" || only == consumer) && (c.seesCluster() || consumer != "" && c.seesGroup(consumer)) {
+		consumer := f.Params["consumer"]
+		isSelected := only == "" || only == consumer
+		if isSelected && (c.seesCluster() || (consumer != "" && c.seesGroup(consumer))) {
 			found = append(found, f)
 		}
 	}

@@ -33,21 +33,21 @@ func Layout(ctx context.Context, c Client) (*layout.Layout, error) {
 }
 
 const (
-	// wishTimeout limits the waits for the catalog, without which most membership changes work too.
-	wishTimeout = 3 * time.Second
+	// layoutChangeTimeout limits the waits for the catalog, without which most membership changes work too.
+	layoutChangeTimeout = 3 * time.Second
 	// memberStartTimeout is how long a node may take to start a member that the layout has given it.
 	memberStartTimeout = 15 * time.Second
 )
 
-// wishes keeps the layout in step with the membership routes. Those change Raft themselves, and the layout follows.
-// The catalog is asked only for what it cannot see in Raft. Both functions may be nil.
-type wishes struct {
+// layoutUpdater keeps the layout in step with the membership routes. Those change Raft themselves, and the layout
+// follows. The catalog is asked only for what it cannot see in Raft. Both functions may be nil.
+type layoutUpdater struct {
 	layout  func() *layout.Layout
 	request func(context.Context, layout.Command) error
 }
 
 // group returns the layout and its entry for the broker group that n leads, or nils.
-func (w wishes) group(n *raftlog.Node) (*layout.Layout, *layout.Group) {
+func (w layoutUpdater) group(n *raftlog.Node) (*layout.Layout, *layout.Group) {
 	if w.layout == nil || w.request == nil {
 		return nil, nil
 	}
@@ -58,8 +58,8 @@ func (w wishes) group(n *raftlog.Node) (*layout.Layout, *layout.Group) {
 }
 
 // send repeats a command for a moment, since the catalog may have a new leader or lack a report.
-func (w wishes) send(ctx context.Context, c layout.Command) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, wishTimeout)
+func (w layoutUpdater) send(ctx context.Context, c layout.Command) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, layoutChangeTimeout)
 	defer cancel()
 	for err = w.request(ctx, c); err != nil && wait.Sleep(ctx, 2*electionPoll); {
 		if again := w.request(ctx, c); again == nil || !wait.Expired(ctx) {
@@ -71,9 +71,9 @@ func (w wishes) send(ctx context.Context, c layout.Command) (err error) {
 
 // add calls change, which adds a member in Raft. Before that it has the node start the member, if the layout keeps it
 // from running, and passes the limits to the repair that copies to it.
-func (w wishes) add(ctx context.Context, n *raftlog.Node, asked NewMember, change func() error) error {
+func (w layoutUpdater) add(ctx context.Context, n *raftlog.Node, asked NewMember, change func() error) error {
 	l, g := w.group(n)
-	if g == nil || !needsWish(l, g, asked, hasInstance(n, asked.Node)) {
+	if g == nil || !needsLayoutChange(l, g, asked, hasInstance(n, asked.Node)) {
 		return change()
 	}
 	c := layout.Command{AddMember: &layout.MemberChange{Group: g.Name, Node: asked.Node, Raft: asked.Address, NonVoter: !asked.Voter}}
@@ -99,14 +99,16 @@ func (w wishes) add(ctx context.Context, n *raftlog.Node, asked NewMember, chang
 	return nil
 }
 
-func needsWish(l *layout.Layout, g *layout.Group, asked NewMember, isInRaft bool) bool {
+func needsLayoutChange(l *layout.Layout, g *layout.Group, asked NewMember, isInRaft bool) bool {
 	m := g.Member(asked.Node)
 	if m == nil { // a node of raftmq node add has no peer block from which to start the member
 		host, _, _ := net.SplitHostPort(asked.Address)
 		return l.Has(asked.Node) && l.Node(asked.Node).RaftHost == host
 	}
 	wasRemoved := !slices.Contains(g.Wanted(), m.Node) || m.Established && !isInRaft
-	return wasRemoved || m.Held != "" || m.NonVoter && asked.Voter && m.Step != 0 || asked.Rate > 0 || asked.IgnoreSpace
+	isPromotedEarly := m.NonVoter && asked.Voter && m.Step != 0
+	hasCopyOptions := asked.Rate > 0 || asked.IgnoreSpace
+	return wasRemoved || m.Held != "" || isPromotedEarly || hasCopyOptions
 }
 
 func hasInstance(n *raftlog.Node, node string) bool { return len(instancesOn(n.Status(), node)) > 0 }
@@ -116,7 +118,7 @@ func instancesOn(st raftlog.Status, node string) []raftlog.Member {
 }
 
 // isAwaited reports whether the layout still has to add the member on a node, and would undo its removal or demotion.
-func (w wishes) isAwaited(n *raftlog.Node, node string) bool {
+func (w layoutUpdater) isAwaited(n *raftlog.Node, node string) bool {
 	_, g := w.group(n)
 	if g == nil || g.Provisional || !slices.Contains(g.Wanted(), node) {
 		return false
@@ -134,10 +136,10 @@ func soleInstance(st raftlog.Status, member string) *raftlog.Member {
 }
 
 // settle gives the layout a moment to learn that a node's only instance has become a voter.
-func (w wishes) settle(ctx context.Context, n *raftlog.Node, member string) {
+func (w layoutUpdater) settle(ctx context.Context, n *raftlog.Node, member string) {
 	node := nodeOf(member)
 	if m := soleInstance(n.Status(), member); m != nil && m.Voter {
-		ctx, cancel := context.WithTimeout(ctx, wishTimeout)
+		ctx, cancel := context.WithTimeout(ctx, layoutChangeTimeout)
 		defer cancel()
 		_ = wait.Until(ctx, func() bool { return !w.isAwaited(n, node) }) // the catalog may have no leader
 	}
@@ -145,13 +147,13 @@ func (w wishes) settle(ctx context.Context, n *raftlog.Node, member string) {
 
 // isReplaced reports whether id, which is no member, is an instance that the automatic repair has removed. Scripts
 // that replace a wiped member by hand remove it too.
-func (w wishes) isReplaced(n *raftlog.Node, id string) bool {
+func (w layoutUpdater) isReplaced(n *raftlog.Node, id string) bool {
 	_, g := w.group(n)
 	return g != nil && g.HasReplaced(nodeOf(id), id)
 }
 
 // remove removes a member from Raft, and from the layout if that awaits it, as it does after a recovery.
-func (w wishes) remove(ctx context.Context, n *raftlog.Node, member string) error {
+func (w layoutUpdater) remove(ctx context.Context, n *raftlog.Node, member string) error {
 	w.settle(ctx, n, member)
 	node, err := nodeOf(member), n.RemoveMember(ctx, member)
 	if errors.Is(err, raftlog.ErrNoMember) && w.isReplaced(n, member) {
@@ -168,7 +170,7 @@ func (w wishes) remove(ctx context.Context, n *raftlog.Node, member string) erro
 }
 
 // demote takes a member's vote away in Raft, and in the layout if that would give it back.
-func (w wishes) demote(ctx context.Context, n *raftlog.Node, member string) error {
+func (w layoutUpdater) demote(ctx context.Context, n *raftlog.Node, member string) error {
 	w.settle(ctx, n, member)
 	node := nodeOf(member)
 	willBePromoted := func() bool {
@@ -180,7 +182,7 @@ func (w wishes) demote(ctx context.Context, n *raftlog.Node, member string) erro
 	}
 	err := w.send(ctx, layout.Command{DemoteMember: &layout.MemberChange{Group: n.Status().Group, Node: node}})
 	if err == nil {
-		arriving, cancel := context.WithTimeout(ctx, wishTimeout)
+		arriving, cancel := context.WithTimeout(ctx, layoutChangeTimeout)
 		defer cancel()
 		err = wait.Until(arriving, func() bool { return !willBePromoted() })
 	}

@@ -18,13 +18,13 @@ import (
 
 // memberHandler serves Raft status, leadership transfer and membership changes.
 type memberHandler struct {
-	local      localMembers
-	topology   *topology
-	router     *router
-	placed     func(group, node string) bool
-	wishes     wishes
-	logger     hclog.Logger
-	reachCache reachCache
+	local         localMembers
+	topology      *topology
+	router        *router
+	placed        func(group, node string) bool
+	layoutUpdater layoutUpdater
+	logger        hclog.Logger
+	reachCache    reachCache
 }
 
 func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
@@ -81,7 +81,7 @@ func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 			return errNegativeRate
 		}
 		n.LimitCopy(body.Node, raftlog.CopyLimits{Rate: body.Rate, IgnoreSpace: body.IgnoreSpace, Joining: body.Voter})
-		err := h.wishes.add(ctx, n, body, func() error {
+		err := h.layoutUpdater.add(ctx, n, body, func() error {
 			if st := n.Status(); st.State == "leader" && st.Self.Name() == body.Node { // a repaired member may lead already
 				return nil
 			}
@@ -100,7 +100,7 @@ func (h *memberHandler) removeMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		return h.local.auditMembership(r, eventtext.RemoveMember, member, h.wishes.remove(ctx, n, member))
+		return h.local.auditMembership(r, eventtext.RemoveMember, member, h.layoutUpdater.remove(ctx, n, member))
 	})
 }
 
@@ -110,7 +110,7 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 		if err := h.checkNotPlaced(n.Status(), member); err != nil {
 			return err
 		}
-		return h.local.auditMembership(r, eventtext.DemoteMember, member, h.wishes.demote(ctx, n, member))
+		return h.local.auditMembership(r, eventtext.DemoteMember, member, h.layoutUpdater.demote(ctx, n, member))
 	})
 }
 

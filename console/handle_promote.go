@@ -9,7 +9,7 @@ import (
 
 const promotePath = "/v1/promote"
 
-// promoter is Options.Promote.
+// promoter restores the broker groups of a standby cluster from the bucket.
 type promoter func(context.Context, restore.Promotion) (restore.Promoted, error)
 
 // serve goes on if the caller leaves, because half a promotion serves nobody.

@@ -104,7 +104,8 @@ func (h *tierHandler) getSizes(w http.ResponseWriter, r *http.Request) {
 	sizes, seesAll := TierSizes{Archived: bytes != nil, Complete: complete, Topics: map[string]int64{}}, c.may(clusterResource, access.Get|access.List) == nil
 	maps.Copy(sizes.Topics, bytes)
 	maps.DeleteFunc(sizes.Topics, func(topic string, _ int64) bool {
-		return only != "" && topic != only || !seesAll && !c.readsTopic(topic)
+		isOtherTopic := only != "" && topic != only
+		return isOtherTopic || (!seesAll && !c.readsTopic(topic))
 	})
 	reply(w, http.StatusOK, sizes)
 }

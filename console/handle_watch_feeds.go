@@ -133,6 +133,9 @@ func (l localMembers) waitsForPeers(path string) bool {
 			return true
 		}
 	}
-	return path == nodesPath || path == healthPath || path == "/v1/nameservers" || path == usersPath ||
-		path == "/v1/configurations" || strings.HasSuffix(path, "/checking")
+	switch path {
+	case nodesPath, healthPath, usersPath, "/v1/nameservers", "/v1/configurations":
+		return true
+	}
+	return strings.HasSuffix(path, "/checking")
 }

@@ -29,7 +29,8 @@ func claimOf(fields protocol.Fields) (identity.Claim, error) {
 // keeps out its predecessors and, if it required a login, losers that require none.
 func (g *group) admitClaim(c identity.Claim) error {
 	dropsLogin := g.claim.RequiresLogin && !c.RequiresLogin && c.Lineage != identity.Lineage{} // older releases do not say
-	if g.claim.Succeeds(c) || (len(g.members) > 0 || dropsLogin) && g.claim.Outranks(c) {
+	isDefended := len(g.members) > 0 || dropsLogin
+	if g.claim.Succeeds(c) || (isDefended && g.claim.Outranks(c)) {
 		return &outrankedError{g.claim.ShownTo(c.Ticket)}
 	}
 	return nil

@@ -58,7 +58,8 @@ func askerOf(r *remoting.Request) netip.Addr {
 	return r.Conn.RemoteAddr().Addr().Unmap().WithZone("")
 }
 
-// keyOf is what a member is known by: its node if it names one, because others of its group have its address, too.
+// keyOf returns the key that identifies a member: its node if it names one, because other members of its broker group
+// may have the same address.
 func keyOf(node, addr string) string {
 	if node != "" {
 		return node

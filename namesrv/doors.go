@@ -23,8 +23,8 @@ import (
 // nor sends to it if one is missing.
 type aTool struct{}
 
-// doorsFor is how many doors of each group the asker is shown in the route of the topic: none if it is a tool, unless
-// it asks for a door itself.
+// doorsFor returns how many follower aliases of each broker group the route of a topic shows to the sender of r. A tool
+// gets none, unless it asks for an alias.
 func (o *Options) doorsFor(r *remoting.Request, topic string) int {
 	if _, _, named := protocol.ParseDoor(topic); !named && r.Conn.Value() == (aTool{}) {
 		return 0
@@ -32,8 +32,8 @@ func (o *Options) doorsFor(r *remoting.Request, topic string) int {
 	return o.Doors
 }
 
-// doors is how many doors a group has: never more than followers. A group that does not tell its size, or is not
-// replicated by Raft, has none.
+// doors returns the number of follower aliases of a broker group, at most one for each follower. A broker group that
+// does not report its size, or is not replicated by Raft, has none.
 func (g *group) doors(most int) int { return max(0, min(most, g.size-1)) }
 
 // addDoors appends the doors of the groups to a route of the topic that has the groups already.

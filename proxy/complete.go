@@ -75,8 +75,10 @@ func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) 
 	policy := &pb.RetryPolicy{MaxAttempts: group.RetryMaxTimes + 1}
 	var own groupPolicy
 	_ = json.Unmarshal(group.GroupRetryPolicy, &own) // what does not parse is the default
-	switch e := own.Exponential; {
-	case own.Type == "EXPONENTIAL" && e != nil && e.Initial > 0 && e.Max >= e.Initial && e.Multiplier >= 1:
+	e := own.Exponential
+	isValid := e != nil && e.Initial > 0 && e.Max >= e.Initial && e.Multiplier >= 1
+	switch {
+	case own.Type == "EXPONENTIAL" && isValid:
 		policy.Strategy = exponential(time.Duration(e.Initial)*time.Millisecond, time.Duration(e.Max)*time.Millisecond, e.Multiplier)
 	case own.Type == "EXPONENTIAL" || onlyExponential:
 		policy.Strategy = exponential(5*time.Second, 2*time.Hour, 2)

@@ -275,7 +275,8 @@ func TestACrashAtEveryStepOfAnAdoption(t *testing.T) {
 		_, err = c.adopt("g1")
 		c.must(err)
 		c.converge()
-		if g0.hasUser("revoked") || !g0.hasUser("admin") || g1.messages("orders") != 1 || acknowledged && g1.state().Group("meanwhile") == nil {
+		lostChange := acknowledged && g1.state().Group("meanwhile") == nil
+		if g0.hasUser("revoked") || !g0.hasUser("admin") || g1.messages("orders") != 1 || lostChange {
 			c.t.Errorf("users %v, %d messages, consumer group %v", g0.state().Access().Texts, g1.messages("orders"), g1.state().Group("meanwhile"))
 		}
 		return interrupted

@@ -101,7 +101,8 @@ func TestTwoSelectorsNeverMeetInACompactedTopic(t *testing.T) {
 			go func() { pass(c.ctx, lead); result <- grpc("k", "") }()
 			pass(c.ctx, -lead)
 			custom, chosen := c.sendAsJava("k", 2), <-result
-			if (custom == nil) == (chosen == nil) || lead == time.Second && custom != nil || lead == -time.Second && chosen != nil {
+			firstIsRefused := (lead == time.Second && custom != nil) || (lead == -time.Second && chosen != nil)
+			if (custom == nil) == (chosen == nil) || firstIsRefused {
 				c.t.Errorf("a custom selector that leads by %s gets %v, and gRPC gets %v; want only the first accepted", lead, custom, chosen)
 			}
 		})

@@ -262,7 +262,8 @@ func (c *cluster) raceForQueues(rng *rand.Rand) {
 	c.must(mappingOf(c.groups[0]).CheckDisjoint("g1", mappingOf(c.groups[1])))
 	for _, claim := range claims {
 		stored := claim.g.state().Range(consumequeue.Key{Topic: claim.g.state().Topic(orders).ID, Queue: claim.id}).Max
-		if hosted := mappingOf(claim.g).Hosts(claim.id); (claim.granted || stored > 0) && !hosted || claim.sent && stored == 0 {
+		mustHost := claim.granted || stored > 0
+		if hosted := mappingOf(claim.g).Hosts(claim.id); (mustHost && !hosted) || (claim.sent && stored == 0) {
 			c.t.Errorf("queue %d in %s: granted %t, hosted %t, sent %t, %d messages", claim.id, claim.g.name, claim.granted, hosted, claim.sent, stored)
 		}
 	}

@@ -106,7 +106,9 @@ func TestQuotasWhileTheLeaderDies(t *testing.T) {
 		return nil
 	})
 	for body, err := range results {
-		if n := copies[body]; n > 1 || err == nil && n == 0 || isOverQuota(err) && n > 0 {
+		n := copies[body]
+		isLost, isStoredThoughRefused := err == nil && n == 0, isOverQuota(err) && n > 0
+		if n > 1 || isLost || isStoredThoughRefused {
 			t.Errorf("%s is stored %d times, and its send returned %v", body, n, err)
 		}
 	}

@@ -156,7 +156,7 @@ func (c *Consumer) receive(q *pb.MessageQueue) ([]*pb.Message, error) {
 }
 
 func (c *Consumer) acknowledge(s *pb.SystemProperties) {
-	c.insist(func() error {
+	c.retry(func() error {
 		_, err := call(c.ctx, c.rpc.AckMessage, &pb.AckMessageRequest{Group: named(c.Group), Topic: named(c.Topic),
 			Entries: []*pb.AckMessageEntry{{MessageId: s.GetMessageId(), ReceiptHandle: s.GetReceiptHandle()}}})
 		return err
@@ -164,15 +164,15 @@ func (c *Consumer) acknowledge(s *pb.SystemProperties) {
 }
 
 func (c *Consumer) postpone(s *pb.SystemProperties) {
-	c.insist(func() error {
+	c.retry(func() error {
 		_, err := call(c.ctx, c.rpc.ChangeInvisibleDuration, &pb.ChangeInvisibleDurationRequest{Group: named(c.Group), Topic: named(c.Topic),
 			MessageId: s.GetMessageId(), ReceiptHandle: s.GetReceiptHandle(), InvisibleDuration: durationpb.New(c.Backoff)})
 		return err
 	})
 }
 
-// insist repeats a request about a receipt handle until it succeeds or the handle is refused, as push consumers do.
-func (c *Consumer) insist(request func() error) {
+// retry repeats a request about a receipt handle until it succeeds or the handle is refused, as push consumers do.
+func (c *Consumer) retry(request func() error) {
 	for again := true; again; again = pause(c.ctx, retryPause) {
 		var r refusal
 		if err := request(); err == nil || errors.As(err, &r) && r.status.GetCode() == pb.Code_INVALID_RECEIPT_HANDLE {

@@ -123,7 +123,8 @@ func (l *Ledger) breaks(format string, args ...any) {
 func (g *group) wants(s *send) bool { return s.Topic == g.Topic && (g.Tag == "" || s.Tag == g.Tag) }
 
 func (g *group) owed(s *send) bool {
-	return s.acked && s.index >= g.from && g.wants(s) && (s.Outcome == 0 || s.Outcome == Commit)
+	isCommitted := s.Outcome == 0 || s.Outcome == Commit
+	return s.acked && s.index >= g.from && g.wants(s) && isCommitted
 }
 
 // Broken returns the safety promises that were broken: filters, order, delays, and the isolation of transactions.

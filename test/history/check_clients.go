@@ -141,7 +141,8 @@ func findMissingLarge(h *History, r *report) {
 func findStoredTwice(h *History, r *report) {
 	copies := h.copies()
 	for _, s := range h.Sends {
-		if at := copies[s.Value]; len(at) > 1 && !h.Skewed && (s.Idempotent || s.Once && h.Dedup) {
+		isDeduplicated := s.Idempotent || (s.Once && h.Dedup)
+		if at := copies[s.Value]; len(at) > 1 && !h.Skewed && isDeduplicated {
 			r.add("%s is idempotent, was sent in %d attempts from %v to %v, and stands at %v", s.Value, s.Attempts, s.BeginAt, s.EndAt, at)
 		}
 		if s.Echo && !h.Dedup {

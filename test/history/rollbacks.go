@@ -39,7 +39,8 @@ func (h *History) Skipped(c Consumer) (skipped []*Send) {
 		}
 		for _, s := range slices.Concat(h.Sends, h.Others) {
 			lost := func(r Rollback) bool { return s.End > r.Kept && s.Begin < r.Done }
-			if s.Topic == c.Topic && s.Outcome == OK && s.Begin > c.Since && !got[s.Value] && !slices.ContainsFunc(h.Rollbacks, lost) {
+			isOwed := s.Topic == c.Topic && s.Outcome == OK && s.Begin > c.Since
+			if isOwed && !got[s.Value] && !slices.ContainsFunc(h.Rollbacks, lost) {
 				skipped = append(skipped, s)
 			}
 		}

@@ -84,7 +84,8 @@ func (b *build) test(m *mutant, active string) (testRun, error) {
 	began := time.Now()
 	out, err := test.CombinedOutput()
 	var exit *exec.ExitError
-	if err != nil && (!errors.As(err, &exit) || !exit.Exited() && ctx.Err() == nil) { // a test that somebody else killed has found nothing
+	hasResult := errors.As(err, &exit) && (exit.Exited() || ctx.Err() != nil) // a test that somebody else killed has found nothing
+	if err != nil && !hasResult {
 		return testRun{}, err
 	}
 	return testRun{failed: err != nil, output: string(out), took: time.Since(began)}, nil

@@ -34,7 +34,9 @@ func main() {
 	flag.DurationVar(&o.limit, "limit", 90*time.Minute, "stop after this time, and keep the samples so far")
 	renderOnly := flag.Bool("render", false, "only write the page from performance.jsonl")
 	flag.Parse()
-	if flag.NArg() > 0 || o.rounds < 0 || o.mixedRounds < 0 || o.each <= 0 || o.mixedEach <= 0 || o.warmUp <= 0 {
+	validRounds := o.rounds >= 0 && o.mixedRounds >= 0
+	validTimes := o.each > 0 && o.mixedEach > 0 && o.warmUp > 0
+	if flag.NArg() > 0 || !validRounds || !validTimes {
 		flag.Usage()
 		os.Exit(2)
 	}

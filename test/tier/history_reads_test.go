@@ -86,7 +86,8 @@ func (h *history) checkPull(m *member, t *historyTopic, id int32, from offset.Qu
 		wantFrom = max(from, h.firstOffset(k))
 	}
 	want := filterMessages(q.between(wantFrom, next), filter.matches)
-	if next < from || next > q.end() || len(resp.Body) > 0 && from < first || !bytes.Equal(resp.Body, concatStored(want)) {
+	returnsRemoved := len(resp.Body) > 0 && from < first
+	if next < from || next > q.end() || returnsRemoved || !bytes.Equal(resp.Body, concatStored(want)) {
 		h.t.Fatalf("the last pull is wrong: [%d, %d) has %d matching messages, and the queue begins at %d", from, next, len(want), first)
 	}
 	if next > from {
